@@ -21,6 +21,7 @@ mod directory;
 mod saved_run;
 mod writer;
 
-pub use directory::{create_report_dir, run_dir};
+pub(crate) use directory::{create_report_dir, run_dir};
 pub use saved_run::{BuildMismatch, SavedDigest, SavedRun, plan_path, smallest_plan_path};
-pub use writer::{render, replay_hint, save, save_plan, save_plan_if_aborted, save_to};
+pub(crate) use writer::save_plan;
+pub use writer::{render, replay_hint, save, save_plan_if_aborted, save_to};

@@ -70,7 +70,7 @@ fn extract(bytes: Vec<u8>, dir: &TempDir, path: &Path) -> Result<(), Error> {
 }
 
 /// Extracts a zip archive into a temporary directory.
-pub fn unzip(path: &Path) -> Result<TempDir, Error> {
+pub(crate) fn unzip(path: &Path) -> Result<TempDir, Error> {
     let bytes = fs::read(path).map_err(Error::io(path))?;
     let dir = tempfile::tempdir().map_err(Error::io(path))?;
     if !bytes.starts_with(ZIP_MAGIC) {

@@ -1,6 +1,6 @@
 //! The engine's error type.
 
-use crate::Exit;
+use crate::{Exit, merge::MergeError, night::NightError, sweep::SweepError};
 use serde::{Deserialize, Serialize};
 use squall_history::ReadError;
 use squall_machine::{AbortKind, take_abort};
@@ -124,6 +124,18 @@ pub enum Error {
         /// A description of the directory to run the command in.
         expected_in: &'static str,
     },
+    /// A sweep could not be started, resumed or read.
+    #[error(transparent)]
+    Sweep(#[from] SweepError),
+    /// Sweeps could not be merged.
+    #[error(transparent)]
+    Merge(#[from] MergeError),
+    /// A scheduled job could not be generated, or its history could not be updated.
+    #[error(transparent)]
+    Night(#[from] NightError),
+    /// A scheduled job was not generated because its sweep would fail with this error.
+    #[error("no job was written, because it could not sweep these scenarios")]
+    JobNotWritten(#[source] Box<Error>),
     /// The arguments are invalid in a way that no other variant describes.
     #[error("{0}")]
     Usage(String),
@@ -184,6 +196,8 @@ impl Error {
                 Exit::Harness
             }
             Error::Worker { exit, .. } => *exit,
+            Error::Sweep(SweepError::NothingSelected) => Exit::Nothing,
+            Error::JobNotWritten(cause) => cause.exit(),
             _ => Exit::Usage,
         }
     }
@@ -241,7 +255,7 @@ impl Aborted {
     const NO_PROGRESS: &str = "harness/no-progress";
 
     /// Returns the sweep record for this run.
-    pub fn to_record(&self, scenario: &str, seed: &str) -> Record {
+    pub(crate) fn to_record(&self, scenario: &str, seed: &str) -> Record {
         let (ending, fingerprint) = if self.is_stuck {
             (Ending::TimedOut, Self::NO_PROGRESS)
         } else {
@@ -254,7 +268,7 @@ impl Aborted {
     }
 
     /// Reverses [`Aborted::to_record`]. Returns `None` if the run was not aborted.
-    pub fn from_record(record: &Record) -> Option<Aborted> {
+    pub(crate) fn from_record(record: &Record) -> Option<Aborted> {
         let fingerprint = record
             .fingerprint
             .as_deref()

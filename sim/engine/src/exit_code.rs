@@ -7,21 +7,21 @@ use std::process::ExitCode;
 pub enum Exit {
     /// Every run met its `expect`.
     Ok = 0,
-    /// A violation, or a canary that did not fail.
+    /// A checker found a violation, or a canary did not fail.
     Violation = 1,
-    /// The command line makes no sense.
+    /// The arguments are invalid, or a file could not be read or written.
     Usage = 2,
-    /// Nothing was selected.
+    /// No scenario or run was selected.
     Nothing = 3,
-    /// It could not be decided.
+    /// A checker could not reach a verdict, or a sweep has missing runs or coverage gaps.
     Inconclusive = 4,
     /// The same plan gave two different runs.
     NonDeterminism = 5,
-    /// The scenario has mistakes.
+    /// A scenario has errors.
     Scenario = 65,
     /// The harness itself failed.
     Harness = 70,
-    /// It was interrupted; what was done is kept.
+    /// The command was interrupted. The results so far have been saved.
     Interrupted = 130,
 }
 

@@ -1,4 +1,5 @@
-//! Reads scenario and plan files, so that every command accepts the same encodings, gzip, `-` and pipes.
+//! Reads scenario and plan files, so that every command accepts the same encodings, gzip, `-` and
+//! pipes.
 
 use crate::Error;
 use sha2::{Digest, Sha256};
@@ -8,17 +9,18 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-/// The contents of the streams read so far. A stream can be read only once, but some commands read their input twice.
+/// The contents of the streams read so far. A stream can be read only once, but some commands read
+/// their input twice.
 static STREAMS: Mutex<Vec<(PathBuf, Vec<u8>)>> = Mutex::new(Vec::new());
 
-/// Whether the path is `-`, a pipe or a device.
-pub fn is_stream(path: &Path) -> bool {
+/// Returns true if the path is `-`, a pipe or a device.
+pub(crate) fn is_stream(path: &Path) -> bool {
     squall_input::is_stdin(path)
         || path == Path::new("/dev/stdin")
-        || fs::metadata(path).is_ok_and(|it| !it.is_file() && !it.is_dir())
+        || fs::metadata(path).is_ok_and(|meta| !meta.is_file() && !meta.is_dir())
 }
 
-fn bytes(path: &Path) -> Result<Vec<u8>, Error> {
+fn read_bytes(path: &Path) -> Result<Vec<u8>, Error> {
     if !is_stream(path) {
         return fs::read(path).map_err(Error::io(path));
     }
@@ -31,14 +33,15 @@ fn bytes(path: &Path) -> Result<Vec<u8>, Error> {
     Ok(bytes)
 }
 
-/// The text of a scenario or plan. Bytes that are not text are reported like any other error in a scenario.
+/// Reads the text of a scenario or plan. Bytes that are not text give [`Error::Scenario`].
 pub fn read(path: &Path) -> Result<String, Error> {
-    squall_scenario::decode(&path.display().to_string(), bytes(path)?)
+    squall_scenario::decode(&path.display().to_string(), read_bytes(path)?)
         .map_err(|errors| Error::Scenario(Box::new(errors)))
 }
 
-/// Replaces each stream among the paths with a copy in `REPORTS/stdin`, which child processes and later commands can read.
-pub fn persisted(paths: &[PathBuf], reports: &Path) -> Result<Vec<PathBuf>, Error> {
+/// Replaces each stream among the paths with a copy in `<reports>/stdin`, which worker processes
+/// and later commands can read.
+pub(crate) fn persist_streams(paths: &[PathBuf], reports: &Path) -> Result<Vec<PathBuf>, Error> {
     let persist = |path: &PathBuf| {
         if !is_stream(path) {
             return Ok(path.clone());

@@ -31,7 +31,7 @@ static WORKERS_ENABLED: AtomicBool = AtomicBool::new(false);
 static IS_JOB_WORKER: AtomicBool = AtomicBool::new(false);
 
 /// Work that simulates a plan once. Each implementation must be listed in `worker.rs`.
-pub trait Job: Serialize + DeserializeOwned {
+pub(crate) trait Job: Serialize + DeserializeOwned {
     /// The name that identifies the job on a worker's command line.
     const NAME: &'static str;
     /// The job's result.

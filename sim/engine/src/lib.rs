@@ -8,6 +8,9 @@
 //! | register the systems under test | [`Systems`] |
 //! | load a scenario and plan it for a seed | [`scenario`] |
 //! | run and check one plan, or a range of seeds | [`run`] |
+//! | run many scenarios in supervised processes | [`sweep`] |
+//! | combine the shards of a sweep | [`merge`] |
+//! | generate scheduled jobs and track their findings | [`night`] |
 //! | save a run, or load a saved one | [`artifacts`], [`bundle`] |
 //! | minimize a failing plan, or find what its failure needs | [`shrink`], [`explain`] |
 //! | save a failing plan as a regression | [`keep`] |
@@ -39,20 +42,22 @@ pub mod clock;
 mod error;
 mod exit_code;
 pub mod explain;
-pub mod fork_server;
 pub mod history;
 pub mod input;
 pub mod interrupt;
-pub mod isolate;
+mod isolate;
 pub mod keep;
 mod parallel;
 mod plural;
+pub mod merge;
+pub mod night;
 pub mod process;
 pub mod project;
 pub mod run;
 pub mod scenario;
 pub mod shrink;
 pub mod supervise;
+pub mod sweep;
 mod systems;
 mod violation;
 mod worker;

@@ -69,6 +69,13 @@ fn disable_randomization_on_exec() -> bool {
     }
 }
 
+/// Makes the kernel kill this process when its parent exits. This needs no thread, so the process
+/// can still fork.
+pub(crate) fn die_with_parent() {
+    #[cfg(target_os = "linux")]
+    let _ = rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL));
+}
+
 /// Writes to standard output or error without taking its lock, which the thread of an aborted run
 /// may hold forever.
 pub fn write_unlocked(stream: impl AsFd, text: &str) -> io::Result<()> {
@@ -93,7 +100,7 @@ fn status_kb(field: &str) -> f64 {
 }
 
 /// Returns this machine's host name, or `unknown`.
-pub fn hostname() -> &'static str {
+pub(crate) fn hostname() -> &'static str {
     static NAME: LazyLock<String> = LazyLock::new(|| {
         fs::read_to_string("/proc/sys/kernel/hostname")
             .ok()

@@ -11,7 +11,7 @@ pub struct Project {
     pub release_dir: &'static str,
 }
 
-/// A workspace whose own `.cargo/config.toml` has the simulator's flags, such as a checkout of Squall.
+/// A workspace whose `.cargo/config.toml` has the simulator's flags, such as a checkout of Squall.
 const WORKSPACE: Project = Project {
     build: "cargo build --release --locked",
     release_dir: "target/release",
@@ -33,7 +33,8 @@ impl Project {
         }
     }
 
-    /// Returns the layout that builds the binary at `path`, or `None` if it is not a release build of a project.
+    /// Returns the layout that builds the binary at `path`, or `None` if `path` is not in a
+    /// release directory.
     pub fn building(path: &str) -> Option<Project> {
         [WORKSPACE, HARNESS].into_iter().find(|project| {
             Path::new(path.trim_start_matches("./")).starts_with(project.release_dir)
@@ -54,19 +55,20 @@ pub fn program_name() -> &'static str {
         .unwrap_or("squall")
 }
 
-/// Checks that the current directory is inside the sources of the running program, which `command` has to rebuild.
+/// Checks that the current directory is inside the sources of the running program, which the
+/// subcommand `command` has to rebuild.
 pub fn require_sources(command: &str) -> Result<(), Error> {
     let name = program_name();
-    let marker = if name == "squall" {
+    let manifest = if name == "squall" {
         "sim/cli/Cargo.toml"
     } else {
         "Cargo.toml"
     };
-    let here = std::env::current_dir().map_err(Error::io(Path::new(".")))?;
-    if here.ancestors().any(|dir| dir.join(marker).exists()) {
+    let dir = std::env::current_dir().map_err(Error::io(Path::new(".")))?;
+    if dir.ancestors().any(|parent| parent.join(manifest).exists()) {
         return Ok(());
     }
-    let sources = if name == "squall" {
+    let expected_in = if name == "squall" {
         "a checkout of Squall"
     } else {
         "the project that contains the harness"
@@ -74,8 +76,8 @@ pub fn require_sources(command: &str) -> Result<(), Error> {
     Err(Error::SourcesNotFound {
         program: name,
         command: command.to_string(),
-        dir: here,
-        manifest: marker,
-        expected_in: sources,
+        dir,
+        manifest,
+        expected_in,
     })
 }

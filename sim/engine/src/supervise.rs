@@ -1,105 +1,104 @@
-//! One child process, with a limit on its time and its memory.
-
-#![allow(missing_docs)]
+//! Runs a child process with limits on its time and memory.
 
 use std::{
     io::{self, Read},
-    process::{Child, Command, Stdio},
+    os::unix::process::CommandExt,
+    process::{Command, Stdio},
     sync::{
-        Arc, Mutex,
+        Mutex,
         atomic::{AtomicBool, Ordering},
     },
     time::Duration,
 };
 
-/// What a child may take.
+/// The interval at which a child's limits are checked.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The number of bytes to keep from the end of a child's standard error.
+pub(crate) const MAX_STDERR_BYTES: usize = 8 << 10;
+
+/// The limits of a child process.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// Wall-clock time.
+    /// The wall-clock time.
     pub timeout: Duration,
-    /// Resident memory, in bytes.
+    /// The resident memory, in bytes.
     pub memory: u64,
 }
 
-/// How a child ended.
-#[derive(Debug)]
-pub enum Ended {
-    /// By itself, with this exit code.
+/// The way in which a child process ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Termination {
+    /// The child exited with this code.
     Exit(i32),
-    /// By a signal that nobody here sent.
+    /// The child was killed by a signal that the supervisor did not send.
     Signal,
+    /// The child exceeded its time limit.
     TimedOut,
+    /// The child exceeded its memory limit.
     OutOfMemory,
-    /// The sweep was interrupted.
-    Interrupted,
+    /// The cancellation flag was set.
+    Cancelled,
 }
 
-/// What a child said, and how it ended.
+/// The output of a finished child process.
 #[derive(Debug)]
 pub struct Output {
-    pub ended: Ended,
+    /// The way in which the child ended.
+    pub termination: Termination,
+    /// All of standard output.
     pub stdout: String,
-    /// The end of it.
+    /// The end of standard error.
     pub stderr: String,
-    /// The CPU time that it had used when it was last sampled.
+    /// The CPU time that the child had used when it was last sampled.
     pub cpu: Duration,
 }
 
-/// How often a child is looked at.
-const TICK: Duration = Duration::from_millis(20);
-
-/// No more of what a child says on standard error is kept.
-pub const STDERR_MAX: usize = 8 << 10;
-
-/// Runs a command to its end, or to its limits.
-pub fn run(command: &mut Command, limits: Limits, interrupted: &AtomicBool) -> io::Result<Output> {
-    // A Ctrl-C on the terminal is for the sweep: it ends its children itself, and knows why they ended. Where the sweep dies without a
-    // word (SIGKILL), the pipe to the child's standard input closes, and the child ends by itself ([`end_with_parent`]).
-    #[cfg(unix)]
-    std::os::unix::process::CommandExt::process_group(command, 0);
+/// Runs a command until it exits, exceeds a limit, or `cancel` is set.
+pub fn run(command: &mut Command, limits: Limits, cancel: &AtomicBool) -> io::Result<Output> {
+    // A separate process group keeps Ctrl-C from the child, so that the supervisor kills it and
+    // knows the reason. The pipe on standard input lets the child detect the supervisor's death.
     let mut child = command
+        .process_group(0)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()?;
-    let (mut out, mut err) = (child.stdout.take(), child.stderr.take());
-    let child = Arc::new(Mutex::new(child));
+    let mut stdout_pipe = child.stdout.take().expect("standard output is piped");
+    let stderr_pipe = child.stderr.take().expect("standard error is piped");
+    let (pid, child) = (child.id(), Mutex::new(child));
+    let lock_child = || child.lock().expect("this mutex is never poisoned");
+    let kill = || {
+        let mut child = lock_child();
+        !matches!(child.try_wait(), Ok(Some(_))) && child.kill().is_ok()
+    };
     let finished = AtomicBool::new(false);
     std::thread::scope(|scope| {
-        let listening = scope.spawn(move || err.as_mut().map_or(String::new(), tail));
-        let keeper = scope.spawn(|| {
-            let id = locked(&child).id();
-            // It may have ended by itself by now.
-            let end = || {
-                let mut child = locked(&child);
-                !matches!(child.try_wait(), Ok(Some(_))) && child.kill().is_ok()
-            };
-            keep_limits(|| Some(id), end, limits, &finished, interrupted)
-        });
+        let stderr_reader = scope.spawn(move || read_tail(stderr_pipe));
+        let watchdog =
+            scope.spawn(|| enforce_limits(|| Some(pid), kill, limits, &finished, cancel));
         let mut stdout = String::new();
-        let read = out
-            .as_mut()
-            .map_or(Ok(0), |out| out.read_to_string(&mut stdout));
-        // It has closed its standard output: it ends now, or the keeper of limits ends it.
-        let stderr = listening.join().unwrap_or_default();
+        let read = stdout_pipe.read_to_string(&mut stdout);
+        let stderr = stderr_reader.join().unwrap_or_default();
+        // The child has closed its pipes. Polling leaves the lock free for the watchdog, which
+        // kills the child if it does not exit.
         let status = loop {
-            if let Some(status) = locked(&child).try_wait()? {
+            if let Some(status) = lock_child().try_wait()? {
                 break status;
             }
             std::thread::park_timeout(Duration::from_millis(1));
         };
         finished.store(true, Ordering::Relaxed);
-        keeper.thread().unpark();
-        let (killed, cpu) = keeper.join().unwrap_or_default();
+        watchdog.thread().unpark();
+        let (killed, cpu) = watchdog.join().unwrap_or_default();
         read?;
-        let by_itself = || match status.code() {
-            Some(code) => Ended::Exit(code),
-            None if interrupted.load(Ordering::Relaxed) => Ended::Interrupted,
-            None => Ended::Signal,
-        };
-        let ended = killed.unwrap_or_else(by_itself);
+        let termination = killed.unwrap_or(match status.code() {
+            Some(code) => Termination::Exit(code),
+            None if cancel.load(Ordering::Relaxed) => Termination::Cancelled,
+            None => Termination::Signal,
+        });
         Ok(Output {
-            ended,
+            termination,
             stdout,
             stderr,
             cpu,
@@ -107,86 +106,67 @@ pub fn run(command: &mut Command, limits: Limits, interrupted: &AtomicBool) -> i
     })
 }
 
-/// From now on this process ends when its standard input does: whoever started it holds the other end, and is gone.
-pub fn end_with_parent() {
-    std::thread::spawn(|| {
-        _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
-        std::process::exit(crate::Exit::Interrupted as i32);
-    });
-}
-
-fn locked(child: &Mutex<Child>) -> std::sync::MutexGuard<'_, Child> {
-    child.lock().expect("nothing panics while it holds a child")
-}
-
-/// Reads everything, keeps the end.
-fn tail(from: &mut impl Read) -> String {
-    let (mut kept, mut piece) = (Vec::new(), [0; 4096]);
-    while let Ok(n @ 1..) = from.read(&mut piece) {
-        kept.extend_from_slice(&piece[..n]);
-        if kept.len() > 2 * STDERR_MAX {
-            kept.drain(..kept.len() - STDERR_MAX);
+/// Reads to the end of input, and returns at least its last [`MAX_STDERR_BYTES`].
+fn read_tail(mut reader: impl Read) -> String {
+    let (mut tail, mut buffer) = (Vec::new(), [0; 4096]);
+    while let Ok(n @ 1..) = reader.read(&mut buffer) {
+        tail.extend_from_slice(&buffer[..n]);
+        if tail.len() > 2 * MAX_STDERR_BYTES {
+            tail.drain(..tail.len() - MAX_STDERR_BYTES);
         }
     }
-    String::from_utf8_lossy(&kept).into_owned()
+    String::from_utf8_lossy(&tail).into_owned()
 }
 
-/// Samples a process until it has finished, and calls `end` when it exceeds a limit. `end` returns whether it was still running.
+/// Samples a process until `finished` is set, and calls `kill` if the process exceeds a limit or
+/// `cancel` is set. `kill` returns true if the process was still running.
 ///
-/// Returns why it was killed, if it was, and the CPU time that it used meanwhile.
-pub fn keep_limits(
-    id: impl Fn() -> Option<u32>,
-    end: impl Fn() -> bool,
+/// Returns the reason for the kill, if there was one, and the CPU time used during the call.
+pub(crate) fn enforce_limits(
+    pid: impl Fn() -> Option<u32>,
+    kill: impl Fn() -> bool,
     limits: Limits,
     finished: &AtomicBool,
-    interrupted: &AtomicBool,
-) -> (Option<Ended>, Duration) {
+    cancel: &AtomicBool,
+) -> (Option<Termination>, Duration) {
     let (mut waited, mut cpu) = (Duration::ZERO, Duration::ZERO);
-    // A forked process may have made other runs before this one.
-    let mut cpu_before = None;
+    // A reused process has already spent CPU time on earlier runs.
+    let mut cpu_at_start = None;
     while !finished.load(Ordering::Relaxed) {
-        if let Some(total) = id().and_then(cpu_time) {
-            cpu = total.saturating_sub(*cpu_before.get_or_insert(total));
+        if let Some(total) = pid().and_then(cpu_time) {
+            cpu = total.saturating_sub(*cpu_at_start.get_or_insert(total));
         }
-        let why = if interrupted.load(Ordering::Relaxed) {
-            Some(Ended::Interrupted)
+        let reason = if cancel.load(Ordering::Relaxed) {
+            Some(Termination::Cancelled)
         } else if waited >= limits.timeout {
-            Some(Ended::TimedOut)
-        } else if id()
-            .and_then(resident)
-            .is_some_and(|bytes| bytes > limits.memory)
-        {
-            Some(Ended::OutOfMemory)
+            Some(Termination::TimedOut)
+        } else if pid().and_then(resident_bytes) > Some(limits.memory) {
+            Some(Termination::OutOfMemory)
         } else {
             None
         };
-        if why.is_some() {
-            return (why.filter(|_| end()), cpu);
+        if reason.is_some() {
+            return (reason.filter(|_| kill()), cpu);
         }
-        std::thread::park_timeout(TICK);
-        waited += TICK;
+        std::thread::park_timeout(POLL_INTERVAL);
+        waited += POLL_INTERVAL;
     }
     (None, cpu)
 }
 
 /// Returns the CPU time of all threads of a process.
-fn cpu_time(id: u32) -> Option<Duration> {
-    let stat = std::fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
-    // The user and system times, in hundredths of a second, are the 12th and 13th fields after the name.
-    let ticks = stat
-        .rsplit_once(')')?
-        .1
-        .split_whitespace()
-        .skip(11)
-        .take(2)
-        .map(|ticks| ticks.parse::<u64>().ok());
+fn cpu_time(pid: u32) -> Option<Duration> {
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    // The user and system times, in hundredths of a second, are the 12th and 13th fields after the
+    // process's name.
+    let fields = stat.rsplit_once(')')?.1.split_whitespace();
+    let ticks = fields.skip(11).take(2).map(|t| t.parse::<u64>().ok());
     Some(Duration::from_millis(10 * ticks.sum::<Option<u64>>()?))
 }
 
-/// A process' resident memory, where the system says it.
-pub fn resident(id: u32) -> Option<u64> {
-    let statm = std::fs::read_to_string(format!("/proc/{id}/statm")).ok()?;
+/// Returns the resident memory of a process, or `None` if `/proc` does not report it.
+pub(crate) fn resident_bytes(pid: u32) -> Option<u64> {
+    let statm = std::fs::read_to_string(format!("/proc/{pid}/statm")).ok()?;
     let pages: u64 = statm.split_whitespace().nth(1)?.parse().ok()?;
-    // Linux' page on every machine that we know of; a larger one only makes the limit wider.
-    Some(pages * 4096)
+    Some(pages * rustix::param::page_size() as u64)
 }

@@ -3,12 +3,12 @@
 use crate::{
     Error, Systems,
     explain::TraceResponseJob,
-    fork_server,
     isolate::{self, JOB_MODE, Job, WORKER_FLAG, serve},
-    process::write_unlocked,
+    process::{die_with_parent, write_unlocked},
     run::{RerunJob, SeedJob},
     shrink::SaveTracedJob,
     violation::{CandidateJob, FindFailureJob, VariantJob},
+    sweep::child::{self, FORK_SERVER_MODE, SINGLE_RUN_MODE},
 };
 use std::{ffi::OsString, path::Path, process::ExitCode};
 
@@ -44,6 +44,10 @@ pub fn serve_if_worker(systems: &Systems) -> Option<ExitCode> {
         [mode, job, file, ..] if mode == JOB_MODE => {
             serve_job(&job.to_string_lossy(), Path::new(file), systems)
         }
+        [mode] if mode == FORK_SERVER_MODE => child::serve_forked(systems),
+        [mode, request] if mode == SINGLE_RUN_MODE => {
+            child::serve_single(&request.to_string_lossy(), systems)
+        }
         _ => Err(Error::Usage(format!("{WORKER_FLAG} is for internal use"))),
     };
     Some(match result {
@@ -57,7 +61,7 @@ pub fn serve_if_worker(systems: &Systems) -> Option<ExitCode> {
 }
 
 fn serve_job(name: &str, file: &Path, systems: &Systems) -> Result<(), Error> {
-    fork_server::end_with_parent();
+    die_with_parent();
     let serve = match name {
         SeedJob::NAME => serve::<SeedJob>,
         RerunJob::NAME => serve::<RerunJob>,

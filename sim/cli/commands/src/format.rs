@@ -1,4 +1,4 @@
-//! `--format NAME`: one of the registry's formats, of those that can write what a command has to tell.
+//! The parser for `--format NAME`.
 
 use clap::{
     Arg, Command, Error,
@@ -8,10 +8,10 @@ use clap::{
 use squall_report::{Format, Kind};
 use std::ffi::OsStr;
 
-/// What a history can be written in.
+/// The formats to which `check` can export a history.
 pub(crate) const EXPORTS: [&str; 1] = ["edn"];
 
-/// Reads the name of a format that can write this.
+/// A clap parser for the name of a format that supports this kind of result.
 #[derive(Clone, Copy)]
 pub(crate) struct FormatOf(pub(crate) Kind);
 
@@ -31,20 +31,21 @@ impl TypedValueParser for FormatOf {
         value: &OsStr,
     ) -> Result<&'static Format, Error> {
         let text = value.to_string_lossy();
-        let wrong = |why: String| command.clone().error(ErrorKind::InvalidValue, why);
+        let invalid = |message: String| command.clone().error(ErrorKind::InvalidValue, message);
         if let Some(format) = Format::named(&text) {
-            // `check --format edn` is a deprecated spelling of `check --export edn`. The help does not list it.
+            // `check --format edn` is a deprecated spelling of `check --export edn`. The help does
+            // not list it.
             if self.0 == Kind::Check && EXPORTS.contains(&format.name) {
                 return Ok(format);
             }
             return format
                 .can_write(self.0)
                 .map(|()| format)
-                .map_err(|e| wrong(e.to_string()));
+                .map_err(|e| invalid(e.to_string()));
         }
-        // It says what there is, and what is nearly the same.
+        // clap's error lists the valid names and suggests a similar one.
         let name = PossibleValuesParser::new(self.names()).parse_ref(command, arg, value)?;
-        Format::named(&name).ok_or_else(|| wrong(format!("there is no format `{name}`")))
+        Format::named(&name).ok_or_else(|| invalid(format!("there is no format `{name}`")))
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {

@@ -1,9 +1,12 @@
-//! The command line as a library: give it your own systems under test with [`main`].
+//! Squall's command line. Call [`main`] with the systems under test.
+//!
+//! Each subcommand parses its arguments, calls `squall-engine` and prints the result.
 
 mod commands;
 mod format;
 mod reference;
 mod seed_range;
+mod sweep_report;
 mod terminal;
 
 pub use squall_engine::Exit;
@@ -17,7 +20,7 @@ use std::{process::ExitCode, sync::Arc};
 #[command(
     name = "squall",
     version,
-    about = "Find out, tonight, whether your cluster loses data.",
+    about = "Deterministic chaos testing for distributed systems",
     max_term_width = 100
 )]
 struct Cli {
@@ -27,64 +30,60 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Run a scenario (or a plan) under one seed or many, and judge it
+    /// Run a scenario or plan with one seed or a range of seeds, and check the result
     Run(commands::run::Args),
-    /// Run many seeds of many scenarios, in processes with limits
+    /// Run many seeds of many scenarios, with time and memory limits
     Sweep(commands::sweep::Args),
-    /// Run a plan again, exactly
+    /// Repeat a saved run or a plan exactly
     Replay(commands::replay::Args),
-    /// Find the smallest plan that still fails
+    /// Find the smallest plan that still fails in the same way
     Shrink(commands::shrink::Args),
-    /// Find out what a failure needs: which faults, whom they hit, and from when on it was certain
+    /// Find out which faults and targets a failure needs, and when it became inevitable
     Explain(commands::explain::Args),
-    /// Put the parts of a sweep together, from wherever they ran
+    /// Combine the shards of a sweep into one result
     Merge(commands::merge::Args),
-    /// Write the files with which a scheduler sweeps: Slurm, Kubernetes, GitLab, GitHub or cron
+    /// Generate scheduled sweep jobs, and track their findings over time
     Night(commands::night::Args),
-    /// Find the commit with which a plan began to fail
+    /// Find the first commit at which a plan fails
     Bisect(commands::bisect::Args),
-    /// Build this program once more, optimised by a profile of its own runs
+    /// Rebuild this program with profile-guided optimization
     Tune(commands::tune::Args),
-    /// Write a kept run into one file, which `replay` takes on another machine
+    /// Write a saved run as one file, to replay on another machine
     Export(commands::export::Args),
-    /// Make a regression of a failing plan: every sweep runs it first
+    /// Save a failing plan as a regression, which every sweep runs first
     Keep(commands::keep::Args),
-    /// Run the workloads of a scenario against a cluster that really runs, and judge what its clients saw
+    /// Run a scenario's workloads against a real cluster, and check the recorded history
     Record(commands::record::Args),
-    /// Judge a history that somebody recorded: ours, porcupine's, Jepsen's
+    /// Check a recorded history from Squall, Porcupine or Jepsen
     Check(commands::check::Args),
-    /// Print the plan of a scenario under a seed
+    /// Print the plan that a seed produces for a scenario
     Plan(commands::plan::Args),
-    /// Show every mistake of scenarios, without running them
+    /// Report all errors in scenarios without running them
     Lint(commands::lint::Args),
-    /// Write a scenario to begin with
+    /// Write a starter scenario
     New(commands::new::Args),
     /// Write the bundled scenarios: tutorial, smoke, nightly and more
     #[cfg(feature = "etcd")]
     Examples(commands::examples::Args),
     /// Write a harness for your own service, with an example service and two scenarios
     Init(commands::init::Args),
-    /// Print a JSON Schema of scenarios, for editors
+    /// Print the JSON Schema for scenarios, for use in editors
     Schema,
-    /// List what there is: systems, faults, workloads, checkers, models, bugs, targets, events, failpoints, formats, or the reference
+    /// List systems, faults, workloads, checkers, models, bugs, targets, events, failpoints or
+    /// formats, or print the scenario reference
     List(commands::list::Args),
-    /// Measure
+    /// Benchmark the simulator or the linearizability checker
     #[cfg(feature = "etcd")]
     Bench(commands::bench::Args),
-    /// Print completions for a shell
+    /// Print a shell completion script
     Completions {
-        /// Which shell
+        /// The shell to generate completions for
         shell: clap_complete::Shell,
     },
-    /// One run of a sweep
-    #[command(hide = true)]
-    Seed(commands::seed::Args),
-    /// One run of a sweep for each line of standard input, in forked processes
-    #[command(hide = true)]
-    Seeds,
 }
 
-/// Parses the command line and does what it says, with these systems under test.
+/// Parses the command line, runs the subcommand with these systems under test, and returns the
+/// exit code.
 pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
     let systems = Systems::new(systems);
     if let Some(code) = squall_engine::serve_if_worker(&systems) {
@@ -93,13 +92,13 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(e) => {
-            // Help and version are answers, not mistakes.
+            // clap also returns `--help` and `--version` as errors.
             let exit = if e.use_stderr() {
                 Exit::Usage
             } else {
                 Exit::Ok
             };
-            let _ = e.print();
+            _ = e.print();
             return exit.into();
         }
     };
@@ -115,14 +114,14 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
     if simulates && systems.all().iter().any(|pack| !pack.may_share_process()) {
         process::restart_with_fixed_addresses();
     }
-    let done = match cli.command {
+    let result = match cli.command {
         Command::Run(args) => commands::run::run(&args, &systems),
         Command::Sweep(args) => commands::sweep::run(&args, &systems),
         Command::Replay(args) => commands::replay::run(&args, &systems),
         Command::Shrink(args) => commands::shrink::run(&args, &systems),
         Command::Explain(args) => commands::explain::run(&args, &systems),
         Command::Merge(args) => commands::merge::run(&args),
-        Command::Night(args) => commands::night::run(&args),
+        Command::Night(args) => commands::night::run(&args, &systems),
         Command::Bisect(args) => commands::bisect::run(&args, &systems),
         Command::Tune(args) => commands::tune::run(&args, &systems),
         Command::Export(args) => commands::export::run(&args),
@@ -143,10 +142,8 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
             clap_complete::generate(shell, &mut Cli::command(), "squall", &mut std::io::stdout());
             Ok(Exit::Ok)
         }
-        Command::Seed(args) => commands::seed::run(&args, &systems),
-        Command::Seeds => commands::seed::serve(&systems),
     };
-    match done {
+    match result {
         Ok(exit) => exit.into(),
         Err(error) => {
             terminal::print_error(&error);

@@ -30,6 +30,9 @@ pub(crate) fn show(text: &str) {
 
 /// Prints an error, and any advice for it, on standard error.
 pub(crate) fn print_error(error: &Error) {
+    if let Error::JobNotWritten(cause) = error {
+        print_error(cause);
+    }
     let text = match error {
         // Diagnostics have their own `error:` labels.
         Error::Scenario(_) => error.to_string(),

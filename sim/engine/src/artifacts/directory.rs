@@ -15,7 +15,7 @@ const RUNS_DIR: &str = "runs";
 ///
 /// Its name is the current time, such as `2026-11-23T21-07-25Z`, followed by a number if that name
 /// is taken.
-pub fn create_report_dir(reports: &Path) -> Result<PathBuf, Error> {
+pub(crate) fn create_report_dir(reports: &Path) -> Result<PathBuf, Error> {
     let runs = reports.join(RUNS_DIR);
     fs::create_dir_all(&runs).map_err(Error::io(&runs))?;
     let now = chrono::DateTime::<chrono::Utc>::from(clock::now());
@@ -41,7 +41,7 @@ pub fn create_report_dir(reports: &Path) -> Result<PathBuf, Error> {
 }
 
 /// Returns the directory for a plan's run within a report directory.
-pub fn run_dir(report_dir: &Path, plan: &Plan) -> PathBuf {
+pub(crate) fn run_dir(report_dir: &Path, plan: &Plan) -> PathBuf {
     let seed = plan.seed.as_deref().unwrap_or("plan");
     report_dir.join(&plan.name).join(seed)
 }

@@ -40,7 +40,8 @@ pub fn save(
 /// Saves a run's plan, history and reports in `dir`, replacing that directory.
 ///
 /// For a run with a violation, this simulates the plan again in the calling process, to trace the
-/// messages around the violation.
+/// messages around the violation. The reports show `checked.report.replay` as the command that
+/// repeats the run, if it is set, and otherwise [`SavedRun::replay_command`].
 pub fn save_to(
     plan: &Plan,
     source: Option<&str>,
@@ -55,8 +56,9 @@ pub fn save_to(
         std::process::id()
     )));
     let summary = checked.failure_summary();
+    let replay = checked.report.replay.clone();
     let report = RunReport {
-        replay: Some(saved.replay_command().to_string()),
+        replay: Some(replay.unwrap_or_else(|| saved.replay_command().to_string())),
         columns: None,
         ..with_trace(plan, checked, &summary)
     };
@@ -90,7 +92,7 @@ pub fn save_to(
 }
 
 /// Saves only the plan in `dir`, for a run that has no history.
-pub fn save_plan(plan: &Plan, dir: &Path) -> Result<SavedRun, Error> {
+pub(crate) fn save_plan(plan: &Plan, dir: &Path) -> Result<SavedRun, Error> {
     let saved = SavedRun::new(dir);
     fs::create_dir_all(dir)
         .and_then(|()| fs::write(saved.plan_path(), plan.to_yaml_text()))

@@ -2,7 +2,8 @@
 
 use squall_run::Pack;
 
-/// Returns the pack's own wording, or that of a general checker, or else the checker's description.
+/// Returns the rule that a witness of this kind violates: the pack's wording, a general checker's,
+/// or else the checker's description.
 pub(super) fn rule(pack: &dyn Pack, checker: &str, kind: &str) -> Option<String> {
     let description = || {
         squall_judge::every(pack.checkers())
@@ -10,16 +11,17 @@ pub(super) fn rule(pack: &dyn Pack, checker: &str, kind: &str) -> Option<String>
             .map(|known| known.about)
     };
     pack.rule(checker, kind)
-        .or_else(|| general(checker, kind))
+        .or_else(|| general_rule(checker, kind))
         .or_else(description)
         .filter(|rule| !rule.is_empty())
         .map(str::to_string)
 }
 
-fn general(checker: &str, kind: &str) -> Option<&'static str> {
+fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
     Some(match (checker, kind) {
         ("linearizable", "no-order") => {
-            "Operations must appear to take effect one at a time, as the model specifies (linearizability)."
+            "Operations must appear to take effect one at a time, as the model specifies \
+             (linearizability)."
         }
         ("replicas-equal", _) => {
             "Replicas that have applied the same log entries must have the same state."
@@ -36,7 +38,8 @@ fn general(checker: &str, kind: &str) -> Option<&'static str> {
             "The service must not be unavailable for longer than `available.max_gap`."
         }
         ("quorum-writes", _) => {
-            "A majority that stays connected and healthy must serve writes within the time limit, even during faults."
+            "A majority that stays connected and healthy must serve writes within the time limit, \
+             even during faults."
         }
         ("prompt", _) => {
             "After the faults end, every operation must complete within `prompt.within`."

@@ -26,7 +26,6 @@ pub(crate) mod record;
 pub(crate) mod replay;
 pub(crate) mod run;
 pub(crate) mod schema;
-pub(crate) mod seed;
 pub(crate) mod shrink;
 pub(crate) mod sweep;
 pub(crate) mod tune;

@@ -1,38 +1,36 @@
-//! `squall night`: generates scheduled jobs, and tracks what their sweeps find over time.
+//! `squall night`: generates scheduled jobs, and tracks their findings over time.
 
-mod drafts;
 mod history;
 mod init;
-mod kubernetes;
-mod setup;
-mod template;
 
-use squall_engine::{Error, Exit};
+use squall_engine::{Error, Exit, Systems, night::NightWarning};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
-    what: What,
+    command: Command,
 }
 
 #[derive(clap::Subcommand)]
-enum What {
+enum Command {
     /// Generate a scheduled job for cron, GitHub, GitLab, Kubernetes or Slurm
     Init(init::Args),
-    /// Add a sweep to the history, and report which findings are new, ongoing, resolved or regressed
-    Add(history::Add),
-    /// Acknowledge a finding until a date, with a link to its issue
-    #[command(visible_alias = "acknowledge")]
-    Know(history::Know),
+    /// Add a sweep to the history, and report which findings are new, ongoing, resolved or
+    /// regressed
+    Add(history::AddArgs),
+    /// Mark a finding as known until a date, with a link to its issue
+    #[command(aliases = ["know", "acknowledge"])]
+    MarkKnown(history::MarkKnownArgs),
     /// Render the history as an HTML page
-    Page(history::Page),
+    Page(history::PageArgs),
 }
 
-pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
-    match &args.what {
-        What::Init(args) => init::run(args),
-        What::Add(args) => history::add(args),
-        What::Know(args) => history::know(args),
-        What::Page(args) => history::page(args),
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+    let warn = &|warning: NightWarning| eprintln!("warning: {warning}");
+    match &args.command {
+        Command::Init(args) => init::run(args, systems, warn),
+        Command::Add(args) => history::add(args, warn),
+        Command::MarkKnown(args) => history::mark_known(args, warn),
+        Command::Page(args) => history::page(args, warn),
     }
 }

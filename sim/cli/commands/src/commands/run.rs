@@ -60,7 +60,7 @@ pub(crate) struct Output {
     #[arg(long, default_value = "reports")]
     pub(crate) reports: PathBuf,
     /// Save the run even if it is valid
-    #[arg(long, visible_alias = "save")]
+    #[arg(long = "save", alias = "keep")]
     keep: bool,
     /// End a run at its first violation. Checkers that need the whole run report `unknown`
     #[arg(long)]
@@ -113,7 +113,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         return run_and_print(&plan, mode, &args.output, systems, |_| Ok(None));
     };
     if args.output.history.is_some() || args.output.keep {
-        let message = "--history and --keep apply to a single run: use --seed instead of --seeds";
+        let message = "--history and --save apply to a single run: use --seed instead of --seeds";
         return Err(Error::Usage(message.to_string()));
     }
     run_seeds(&loaded, seeds.clone(), args, systems)
@@ -169,6 +169,8 @@ pub(crate) fn run_and_print(
         print!("{text}")
     }
     if output.keep || (checked.report.verdict() != Judgement::Valid && !is_replay) {
+        // The saved reports must refer to the new directory.
+        checked.report.replay = None;
         // The verdict has been printed, so an error while saving does not change the exit code.
         let saved = artifacts::save(plan, source, &checked, &output.reports);
         output.print_note(&format!("replay      {}", artifacts::replay_hint(&saved)));

@@ -1,381 +1,234 @@
-//! `squall sweep`: runs many seeds of many scenarios in supervised processes, and records each result.
+//! `squall sweep`: runs many seeds of many scenarios in supervised processes.
 
-mod args;
-mod budget;
-pub(crate) mod item;
-pub(crate) mod legacy;
-mod part;
-pub(crate) mod report;
-mod running;
-mod select;
-pub(crate) mod state;
-
-use crate::terminal::columns;
-pub(crate) use args::Args;
-use budget::{Options, millis};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use item::{Item, expected, items};
-use report::{Output, exit, report, shrink_each, small, write_page};
-use running::{BUDGET_SPENT, Running, Stop};
-use select::Selection;
-use squall_engine::scenario::find_files;
-use squall_engine::{
-    Aborted, Error, Exit, NONDETERMINISM_CAUSES, Systems, artifacts::create_report_dir,
-    clock::unix_ms, process::hostname, scenario::load, supervise::Limits,
+use crate::{
+    seed_range,
+    terminal::{Progress, print_error},
+    sweep_report::{Output, warn_damaged_summary},
 };
-use squall_report::{CommandLine, Format, Sweep};
-use state::{Asked, State};
-use std::{
-    fs,
-    io::IsTerminal,
-    path::{Path, PathBuf},
-    sync::{
-        Mutex,
-        atomic::{AtomicBool, AtomicUsize},
+use clap::value_parser;
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use squall_engine::{
+    Error, Exit, Systems, interrupt,
+    sweep::{
+        DEFAULT_SEED_COUNT, PreparedSweep, Selection, Shard, SweepEvent, SweepOptions,
+        seed_from_text,
     },
 };
+use squall_input::units;
+use squall_report::CommandLine;
+use std::{io::IsTerminal, ops::Range, path::PathBuf, time::Duration};
 
-/// The list of runs is held in memory.
-pub(crate) const SEEDS_MAX: u64 = 2_000_000;
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Scenarios, plans, or directories of them
+    #[arg(required_unless_present = "resume")]
+    paths: Vec<PathBuf>,
+    /// Run the seeds A..B, excluding B
+    #[arg(long, value_name = "A..B", value_parser = seed_range::parse)]
+    #[arg(conflicts_with_all = ["count", "seeds_from"])]
+    seeds: Option<Range<u64>>,
+    /// Number of seeds for each scenario [default: 20]
+    #[arg(long, value_parser = value_parser!(u64).range(1..=100_000_000))]
+    count: Option<u64>,
+    /// Derive the first seed from this text, such as a date or a commit hash [default: start at 0]
+    #[arg(long, value_name = "TEXT")]
+    seeds_from: Option<String>,
+    /// Number of parallel runs [default: the number of cores]
+    #[arg(long, value_parser = value_parser!(u64).range(1..=256))]
+    jobs: Option<u64>,
+    /// Stop after this many failures [default: 20]
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u64).range(1..))]
+    max_fail: Option<u64>,
+    /// Start no new runs after this time, such as 30m. With --resume, a new budget that starts now
+    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
+    time_budget: Option<Duration>,
+    /// Stop after this many consecutive runs with no new event, fault or failure
+    #[arg(long, value_name = "RUNS", value_parser = value_parser!(u64).range(1..))]
+    until_quiet: Option<u64>,
+    /// Run shard I of N, such as 1/4. `auto` reads it from Slurm, Kubernetes, GitLab, or
+    /// SQUALL_SHARD_INDEX and SQUALL_SHARDS
+    #[arg(long, value_name = "I/N")]
+    shard: Option<Shard>,
+    /// Rerun this share of the seeds to detect nondeterminism [default: 5%]
+    #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
+    recheck: Option<u64>,
+    /// Wall-clock limit for one run [default: 5m]
+    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
+    timeout: Option<Duration>,
+    /// Memory limit for one run [default: 2GiB]
+    #[arg(long, value_name = "SIZE", value_parser = parse_memory_limit)]
+    memory_limit: Option<u64>,
+    /// Directory for records and failed runs
+    #[arg(long, value_name = "DIR", default_value = "reports")]
+    reports: PathBuf,
+    /// Continue a sweep with its options and the rest of its budget [default: the latest sweep]
+    #[arg(long, value_name = "DIR", num_args = 0..=1, default_missing_value = "")]
+    resume: Option<String>,
+    /// Do not run scenarios/regressions
+    #[arg(long)]
+    no_regressions: bool,
+    /// Enable a planted bug; can be repeated
+    #[arg(long, value_name = "NAME")]
+    bug: Vec<String>,
+    /// Apply each scenario's `sensitivity` section, and require the scenario to fail
+    #[arg(long, aliases = ["bites", "expect-detection"], conflicts_with = "resume")]
+    sensitivity: bool,
+    #[command(flatten)]
+    output: Output,
+    /// Shrink the cheapest failure of each kind
+    #[arg(long)]
+    shrink: bool,
+    /// Validate and list the selected scenarios without running them
+    #[arg(long, conflicts_with_all = ["resume", "junit", "json", "format", "wide", "github"])]
+    dry_run: bool,
+}
 
-/// The default number of seeds.
-const COUNT: u64 = 20;
+fn parse_percent(text: &str) -> Result<u64, String> {
+    text.strip_suffix('%')
+        .and_then(|number| number.trim().parse().ok())
+        .filter(|percent| *percent <= 100)
+        .ok_or_else(|| format!("`{text}` is not a whole percentage from 0% to 100%, such as 5%"))
+}
 
-/// The JUnit report of a shard without runs.
-const EMPTY_JUNIT: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"squall\" tests=\"0\" failures=\"0\" errors=\"0\"/>\n";
+fn parse_memory_limit(text: &str) -> Result<u64, String> {
+    Some(units::size(text)?)
+        .filter(|bytes| *bytes >= 16 << 20)
+        .ok_or_else(|| "the limit must be at least 16MiB".to_string())
+}
+
+impl Args {
+    fn selection(&self) -> Selection {
+        let first = self.seeds_from.as_deref().map_or(0, seed_from_text);
+        let count = self.count.unwrap_or(DEFAULT_SEED_COUNT);
+        Selection {
+            paths: self.paths.clone(),
+            seeds: self.seeds.clone().unwrap_or(first..first + count),
+            shard: self.shard,
+            bugs: self.bug.clone(),
+            regressions: !self.no_regressions,
+            sensitivity: self.sensitivity,
+        }
+    }
+
+    fn options(&self) -> SweepOptions {
+        SweepOptions {
+            reports: self.reports.clone(),
+            jobs: self.jobs,
+            time_budget: self.time_budget,
+            until_quiet: self.until_quiet,
+            max_fail: self.max_fail,
+            recheck_percent: self.recheck,
+            timeout: self.timeout,
+            memory_limit: self.memory_limit,
+            shrink: self.shrink,
+            strict: self.output.strict,
+        }
+    }
+
+    /// Returns the directory of the sweep to resume, if `--resume` is given.
+    fn resume_dir(&self) -> Result<Option<PathBuf>, Error> {
+        let has_selection = !self.paths.is_empty()
+            || self.seeds.is_some()
+            || self.count.is_some()
+            || self.seeds_from.is_some()
+            || self.shard.is_some()
+            || self.no_regressions
+            || !self.bug.is_empty();
+        match self.resume.as_deref() {
+            Some(_) if has_selection => Err(Error::Usage(
+                "--resume uses the scenarios, seeds, shard and bugs of the original sweep: remove \
+                 those arguments"
+                    .to_string(),
+            )),
+            Some("") => Ok(Some(self.reports.join("latest"))),
+            dir => Ok(dir.map(PathBuf::from)),
+        }
+    }
+}
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
-    with_junit(&args.output, || sweep(args, systems))
-}
-
-/// Runs `command`, and ensures that the `--junit` file is red unless it succeeds, even if the process is killed.
-pub(crate) fn with_junit(
-    output: &Output,
-    command: impl FnOnce() -> Result<Exit, Error>,
-) -> Result<Exit, Error> {
-    let write_error = |message: &str| {
-        let mut sweep = Sweep::default();
-        sweep.context.incomplete = Some(message.to_string());
-        write_junit(output, &sweep)
-    };
-    // If the file cannot be written, the final report returns that error.
-    _ = write_error("the sweep did not finish");
-    command()
-        .inspect(|exit| _ = (*exit == Exit::Nothing).then(|| write_error("nothing was run")))
-        .inspect_err(|failure| {
-            // Aborted runs are in the report that has been written already.
-            if !matches!(failure, Error::Aborted(_)) {
-                _ = write_error(failure.to_string().trim());
+    args.output.with_junit_guard(|| {
+        let printer = EventPrinter::new(&args.output);
+        let on_event = |event: SweepEvent<'_>| printer.print(event);
+        let sweep = match args.resume_dir()? {
+            Some(dir) => PreparedSweep::resume(&dir, &args.options(), systems)?,
+            None => PreparedSweep::new(&args.selection(), &args.options(), systems, &on_event)?,
+        };
+        if args.dry_run {
+            for selected in sweep.scenarios() {
+                let file = CommandLine::quote(&selected.file.0);
+                println!("{}\t{}\t{file}", selected.scenario, selected.seeds);
             }
-        })
-}
-
-fn write_junit(output: &Output, sweep: &Sweep) -> Result<(), Error> {
-    let Some(path) = &output.junit else {
-        return Ok(());
-    };
-    path.parent()
-        .map_or(Ok(()), fs::create_dir_all)
-        .map_err(Error::io(path))?;
-    fs::write(path, Format::JUNIT.sweep(sweep)?).map_err(Error::io(path))
-}
-
-/// Prints and writes the reports, and returns the exit code. A verdict takes precedence over a report that could not be written.
-pub(crate) fn finish(
-    output: &Output,
-    sweep: &Sweep,
-    dir: &Path,
-    stop: Option<Stop>,
-) -> Result<Exit, Error> {
-    let exit = match exit(sweep, stop, sweep.context.strict) {
-        Exit::Ok if !sweep.passed() => Exit::Inconclusive,
-        exit => exit,
-    };
-    match report(output, sweep, dir) {
-        Err(failure) if exit == Exit::Ok => return Err(failure),
-        Err(failure) => crate::terminal::print_error(&failure),
-        Ok(()) => {}
-    }
-    if exit == Exit::NonDeterminism {
-        eprintln!("{NONDETERMINISM_CAUSES}");
-    }
-    let failures = sweep.failures();
-    let aborted: Option<Vec<Aborted>> = failures
-        .iter()
-        .filter(|r| r.verdict > squall_report::Ending::Invalid)
-        .map(|r| Aborted::from_record(r))
-        .collect();
-    match aborted
-        .into_iter()
-        .flatten()
-        .min_by_key(|aborted| aborted.is_stuck)
-    {
-        Some(aborted) if exit == Exit::Harness => Err(Error::Aborted(aborted)),
-        _ => Ok(exit),
-    }
-}
-
-fn sweep(args: &Args, systems: &Systems) -> Result<Exit, Error> {
-    let (mut asked, dir) = match &args.resume {
-        Some(dir) => resume(dir, args)?,
-        None => (ask(args, systems)?, PathBuf::new()),
-    };
-    let is_budget_spent =
-        args.time_budget.is_none() && asked.ended.as_deref() == Some(BUDGET_SPENT);
-    let options = options(args, asked.options.take().unwrap_or_default());
-    (asked.options, asked.ended, asked.ended_after, asked.merged) =
-        (Some(options.clone()), None, None, vec![]);
-    asked.scenarios = Selection::new(&asked, systems)?.chosen(systems);
-    if asked.seeds.1 - asked.seeds.0 > SEEDS_MAX {
-        return Err(Error::Usage(format!(
-            "a sweep can have at most {SEEDS_MAX} seeds: split the range into several sweeps"
-        )));
-    }
-    let mut items: Vec<Item<'_>> =
-        items(&asked.scenarios, asked.seeds.0..asked.seeds.1, asked.shard).collect();
-    if items.is_empty() && (asked.scenarios.is_empty() || asked.seeds.0 == asked.seeds.1) {
-        eprintln!("nothing is selected: no scenario was found");
-        return Ok(Exit::Nothing);
-    }
-    let selected = expected(items.iter().copied());
-    if args.dry_run {
-        selected.iter().for_each(|one| {
-            println!(
-                "{}\t{}\t{}",
-                one.scenario,
-                one.seeds,
-                CommandLine::quote(&one.file.0)
-            )
-        });
-        return Ok(Exit::Ok);
-    }
-    let dir = if args.resume.is_some() {
-        dir
-    } else {
-        create_report_dir(&args.reports)?
-    };
-    asked.save(&dir)?;
-    let mut state = State::open(&dir)?;
-    if let (true, Some((i, n))) = (items.is_empty(), asked.shard) {
-        println!(
-            "shard {i} of {n} has nothing to do: the other shards have all runs\nrecords: {}",
-            dir.display()
-        );
-        return args
-            .output
-            .junit
-            .as_ref()
-            .map_or(Ok(()), |path| {
-                fs::write(path, EMPTY_JUNIT).map_err(Error::io(path))
-            })
-            .map(|()| Exit::Ok);
-    }
-    // Another process may still be running this sweep, so successive processes start at opposite ends.
-    if state.number.is_multiple_of(2) {
-        let first = items.iter().take_while(|item| !item.is_ordinary()).count();
-        items[first..].reverse();
-    }
-    let remaining = |budget: u64| {
-        if is_budget_spent {
-            0
-        } else {
-            budget.saturating_sub(state.usage.busy_ms(options.budget_since))
+            return Ok(Exit::Ok);
         }
-    };
-    let remaining = options.time_budget_ms.map(remaining);
-    if remaining == Some(0) && args.resume.is_some() {
-        eprintln!(
-            "note: the time budget is spent; to run more seeds, resume with a new --time-budget"
-        );
-    }
-    let interrupted = squall_engine::interrupt::flag().clone();
-    let plain = !std::io::stderr().is_terminal();
-    let bar = ProgressBar::with_draw_target(
-        Some(items.len() as u64),
-        if plain {
-            ProgressDrawTarget::hidden()
-        } else {
-            ProgressDrawTarget::stderr()
-        },
-    );
-    bar.set_style(
-        ProgressStyle::with_template("{bar:30} {pos}/{len} runs, {msg}, {eta} left")
-            .expect("a constant template"),
-    );
-    let running = Running {
-        items,
-        selected,
-        state: Mutex::new(state),
-        next: AtomicUsize::new(0),
-        interrupted: interrupted.clone(),
-        stop: Mutex::new(None),
-        deadline: remaining.map(|remaining| unix_ms().saturating_add(remaining)),
-        limits: Limits {
-            timeout: options.timeout(),
-            memory: options.memory_limit,
-        },
-        options: options.clone(),
-        dir: dir.clone(),
-        bugs: asked.bugs.clone(),
-        own: own_binary()?,
-        can_fork: AtomicBool::new(true),
-        bar,
-        plain,
-    };
-    let jobs = args
-        .jobs
-        .unwrap_or_else(|| std::thread::available_parallelism().map_or(1, |n| n.get() as u64));
-    let worked: Vec<Result<(), Error>> = std::thread::scope(|scope| {
-        // An error stops all workers. The completed runs are still reported.
-        let work = || running.work().inspect_err(|_| running.halt(Stop::Failed));
-        let workers: Vec<_> = (0..jobs).map(|_| scope.spawn(work)).collect();
-        let panicked = || {
-            Err(Error::Run(squall_run::RunError::Harness(
-                "a worker of the sweep panicked".to_string(),
-            )))
-        };
-        workers
-            .into_iter()
-            .map(|w| w.join().unwrap_or_else(|_| panicked()))
-            .collect()
-    });
-    running.bar.finish_and_clear();
-    let worked = worked.into_iter().collect::<Result<(), Error>>();
-    let stop = if worked.is_ok() {
-        *running
-            .stop
-            .lock()
-            .unwrap_or_else(std::sync::PoisonError::into_inner)
-    } else {
-        Some(Stop::Failed)
-    };
-    let mut sweep = running.swept(stop);
-    (sweep.columns, sweep.context) = (columns(), asked.context());
-    sweep.context.strict = options.strict;
-    match stop {
-        Some(Stop::Failures | Stop::Time | Stop::Quiet) => {
-            (asked.ended, asked.ended_after) = (sweep.cut_short.clone(), Some(sweep.runs()));
-            asked.save(&dir)?;
+        let outcome = sweep.run(systems, interrupt::flag(), &on_event)?;
+        args.output.finish(outcome)
+    })
+}
+
+/// Shows a sweep's events on standard error: a progress bar on a terminal, and lines in a log.
+struct EventPrinter<'a> {
+    output: &'a Output,
+    bar: ProgressBar,
+    shrinking: Progress,
+    is_terminal: bool,
+}
+
+impl<'a> EventPrinter<'a> {
+    fn new(output: &'a Output) -> EventPrinter<'a> {
+        let style = ProgressStyle::with_template("{bar:30} {pos}/{len} runs, {msg}, {eta} left");
+        EventPrinter {
+            output,
+            shrinking: Progress::new(),
+            bar: ProgressBar::hidden().with_style(style.expect("the template is valid")),
+            is_terminal: std::io::stderr().is_terminal(),
         }
-        Some(Stop::Interrupt | Stop::Failed) => {
-            sweep.context.incomplete.clone_from(&sweep.cut_short)
+    }
+
+    fn print(&self, event: SweepEvent<'_>) {
+        match event {
+            SweepEvent::ScenariosSkipped { skipped, total } => eprintln!(
+                "note: skipped {skipped} of {total} scenarios, which have no `sensitivity` section"
+            ),
+            SweepEvent::BudgetAlreadySpent => eprintln!(
+                "note: the time budget is spent; to run more seeds, resume with a new --time-budget"
+            ),
+            SweepEvent::DamagedRecord(path) => eprintln!(
+                "warning: {}: skipped a damaged record; its seed will run again",
+                path.display()
+            ),
+            SweepEvent::DamagedSummary { path, reason } => warn_damaged_summary(path, &reason),
+            SweepEvent::Started { total } if self.is_terminal => {
+                self.bar.set_length(total as u64);
+                self.bar.reset();
+                self.bar.set_draw_target(ProgressDrawTarget::stderr());
+            }
+            SweepEvent::RunFailed(record) => self.bar.suspend(|| {
+                let (scenario, seed) = (&record.scenario, &record.seed);
+                let fingerprint = record.fingerprint.as_deref().unwrap_or("-");
+                let verdict = record.verdict.word();
+                eprintln!("{scenario} seed {seed}: {verdict} ({fingerprint})")
+            }),
+            SweepEvent::Progress {
+                done,
+                total,
+                failures,
+            } => {
+                self.bar.set_position(done as u64);
+                self.bar.set_message(format!("{failures} failed"));
+                // A log gets at most about twenty progress lines.
+                if !self.is_terminal && done.is_multiple_of((total / 20).max(10)) {
+                    eprintln!("{done}/{total} runs, {failures} failed");
+                }
+            }
+            SweepEvent::RunsEnded => self.bar.finish_and_clear(),
+            // If this fails, writing the final report returns the error.
+            SweepEvent::BeforeShrinking(sweep) => _ = self.output.write_junit(sweep),
+            SweepEvent::Shrinking(dir) => eprintln!("shrinking {}", dir.display()),
+SweepEvent::ShrinkProgress(progress) => self.shrinking.update(|| progress.to_string()),
+SweepEvent::Shrunk(report) => { self.shrinking.clear(); eprintln!("{report}"); report.error.iter().for_each(print_error); }
+SweepEvent::ShrinkFailed(error) => { self.shrinking.clear(); print_error(error); }
+            _ => {}
         }
-        None => {}
     }
-    if options.shrink && sweep.context.incomplete.is_none() && !sweep.failures().is_empty() {
-        // A job that is killed while shrinking still has its reports. `finish` writes them again and handles errors.
-        _ = (write_page(&sweep, &dir), write_junit(&args.output, &sweep));
-        shrink_each(&sweep, systems, &interrupted);
-        sweep.small = small(&sweep);
-    }
-    let exit = finish(&args.output, &sweep, &dir, stop);
-    worked.and(exit)
-}
-
-/// Overrides the stored or default options with those on the command line.
-fn options(args: &Args, stored: Options) -> Options {
-    Options {
-        time_budget_ms: args.time_budget.map(millis).or(stored.time_budget_ms),
-        budget_since: if args.time_budget.is_some() && args.resume.is_some() {
-            unix_ms()
-        } else {
-            stored.budget_since
-        },
-        until_quiet: args.until_quiet.or(stored.until_quiet),
-        max_fail: args.max_fail.unwrap_or(stored.max_fail),
-        recheck_percent: args.recheck.unwrap_or(stored.recheck_percent),
-        timeout_ms: args.timeout.map_or(stored.timeout_ms, millis),
-        memory_limit: args.memory_limit.unwrap_or(stored.memory_limit),
-        shrink: args.shrink || stored.shrink,
-        strict: args.output.strict || stored.strict,
-    }
-}
-
-/// This very program, even when the file that it was started from is replaced while the sweep goes on.
-fn own_binary() -> Result<PathBuf, Error> {
-    let link = PathBuf::from("/proc/self/exe");
-    if link.exists() {
-        Ok(link)
-    } else {
-        std::env::current_exe().map_err(Error::io(Path::new("squall")))
-    }
-}
-
-fn ask(args: &Args, systems: &Systems) -> Result<Asked, Error> {
-    let seeds = match &args.seeds {
-        Some(seeds) => seeds.clone(),
-        None => {
-            let first = args.seeds_from.as_deref().map_or(0, select::first_seed);
-            first..first + args.count.unwrap_or(COUNT)
-        }
-    };
-    let mut paths = if args.no_regressions {
-        vec![]
-    } else {
-        select::regressions()
-    };
-    let given = squall_engine::input::persisted(&args.paths, &args.reports)?;
-    paths.extend(given.iter().cloned());
-    if args.bites {
-        paths = bitten(&find_files(&given)?, &args.reports.join("bites"), systems)?;
-    }
-    Asked::new(&find_files(&paths)?, seeds, args.shard, &args.bug)
-}
-
-/// Writes each scenario that has a `bites` section, with that section applied, to a file below `dir`.
-fn bitten(files: &[PathBuf], dir: &Path, systems: &Systems) -> Result<Vec<PathBuf>, Error> {
-    let mut written = Vec::new();
-    for file in files {
-        let Some(bitten) = load(file, &[], systems)?.scenario.bitten else {
-            continue;
-        };
-        let text = bitten.to_yaml_text();
-        // Naming the directory after the contents separates files of the same name, and keeps the commands of earlier sweeps valid.
-        let dir = dir.join(format!("{:010x}", select::first_seed(&text)));
-        let name = file.file_name().unwrap_or_default().to_string_lossy();
-        let (path, fresh) = (
-            dir.join(name.strip_suffix(".gz").unwrap_or(&name)),
-            dir.join(format!(".{}-{}", hostname(), std::process::id())),
-        );
-        let write = || {
-            fs::create_dir_all(&dir)
-                .and_then(|()| fs::write(&fresh, &text))
-                .and_then(|()| fs::rename(&fresh, &path))
-        };
-        write().map_err(Error::io(&path))?;
-        written.push(path);
-    }
-    if written.len() < files.len() {
-        eprintln!(
-            "note: skipped {} of {} scenarios, which have no `bites` section",
-            files.len() - written.len(),
-            files.len()
-        );
-    }
-    Ok(written)
-}
-
-fn resume(dir: &str, args: &Args) -> Result<(Asked, PathBuf), Error> {
-    if !args.paths.is_empty()
-        || args.seeds.is_some()
-        || args.count.is_some()
-        || args.seeds_from.is_some()
-        || args.shard.is_some()
-        || args.no_regressions
-        || !args.bug.is_empty()
-    {
-        let text = "--resume uses the scenarios, seeds, shard and bugs of the original sweep: remove those arguments";
-        return Err(Error::Usage(text.to_string()));
-    }
-    let dir = if dir.is_empty() {
-        args.reports.join("latest")
-    } else {
-        PathBuf::from(dir)
-    };
-    // The link may move on while this sweep goes on.
-    let dir = match fs::read_link(&dir) {
-        Ok(target) => dir.parent().unwrap_or(Path::new(".")).join(target),
-        Err(_) => dir,
-    };
-    Ok((Asked::load(&dir)?, dir))
 }

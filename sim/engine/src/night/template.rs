@@ -1,11 +1,18 @@
 //! Renders the job templates.
 //!
-//! `@NAME@` is replaced by a value. The lines between `%if NAME` and `%end` are kept only if that value is not empty; `%else` is supported.
+//! `@NAME@` is replaced by a value. The lines between `%if NAME` and `%end` are kept only if that
+//! value is not empty. `%else` is supported.
 
 /// The values of a template's placeholders.
 pub(super) type Values = Vec<(&'static str, String)>;
 
-/// Renders `template`. Each further line of a value gets the placeholder's indentation, and a line with only an empty value is dropped.
+/// Returns a value for `%if` to test.
+pub(super) fn flag(is_set: bool) -> String {
+    if is_set { "yes" } else { "" }.to_string()
+}
+
+/// Renders `template`. Each further line of a value gets the placeholder's indentation, and a line
+/// with only an empty value is dropped.
 ///
 /// # Panics
 /// Panics if the template names an unknown value.
@@ -26,7 +33,7 @@ pub(super) fn render(template: &str, values: &Values) -> String {
             *condition = !*condition;
         } else if line == "%end" {
             conditions.pop();
-        } else if conditions.iter().all(|holds| *holds) {
+        } else if conditions.iter().all(|is_true| *is_true) {
             let newline = format!("\n{}", &line[..line.len() - line.trim_start().len()]);
             let (mut filled, mut rest) = (String::new(), line);
             // Values are not searched for placeholders.

@@ -1,10 +1,10 @@
-//! Sweep directories of release 1657bdb.
+//! Reads the sweep directories of release 1657bdb.
 //!
-//! Their `sweep.json` lists files but not scenarios, and their records (format 1) do not mark canaries. Both are inferred from the records,
-//! because the scenario files may be gone.
+//! Their `sweep.json` lists files but not scenarios, and their records (format 1) do not mark
+//! canaries. Both are inferred from the records, because the scenario files may be gone.
 
-use super::item::Chosen;
-use squall_engine::Error;
+use super::schedule::ScenarioEntry;
+use crate::Error;
 use squall_report::{Canary, Ending, Meaning, Record, Selected};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,7 +15,7 @@ use std::{
 /// The last record format without a `canary` field.
 const OLD_FORMAT: u32 = 1;
 
-/// Placeholder for the checker of a canary that was never caught: no old record names it.
+/// A placeholder for the checker of a canary that was never caught, which no old record names.
 const UNKNOWN_CHECKER: &str = "its checker";
 
 /// The seeds and expectations of one scenario, as its records show them.
@@ -49,12 +49,13 @@ impl Observed {
     }
 }
 
-/// Infers the scenarios of an old sweep from its scenario files, its range of seeds and the record files of all its parts.
+/// Infers the scenarios of an old sweep from its file names, its range of seeds and the record
+/// files of all its shards.
 pub(crate) fn infer_scenarios(
     files: &[(PathBuf, String)],
     seeds: (u64, u64),
     record_files: &[PathBuf],
-) -> Result<Vec<Chosen>, Error> {
+) -> Result<Vec<ScenarioEntry>, Error> {
     let mut observed: BTreeMap<String, Observed> = BTreeMap::new();
     for path in record_files {
         let text = fs::read(path).map_err(Error::io(path))?;
@@ -75,12 +76,12 @@ pub(crate) fn infer_scenarios(
     ))
 }
 
-/// Pairs scenarios with files: by name where the file is named after its scenario, otherwise in order.
+/// Pairs scenarios with files: by name if a file is named after its scenario, otherwise in order.
 fn match_files(
     files: Vec<&Path>,
     (first, end): (u64, u64),
     observed: BTreeMap<String, Observed>,
-) -> Vec<Chosen> {
+) -> Vec<ScenarioEntry> {
     let stem = |path: &Path| {
         path.file_stem()
             .unwrap_or_default()
@@ -91,32 +92,33 @@ fn match_files(
         path.parent()
             .is_some_and(|dir| dir.ends_with("regressions"))
     };
-    let chosen = |path: &Path, scenario: &str, seen: &Observed, plan: Option<String>| Chosen {
-        path: path.to_path_buf(),
-        within_seeds: seen.canary.as_ref().map(|_| seen.seeds.len() as u64),
-        expected: Selected {
-            scenario: scenario.to_string(),
-            file: (path.display().to_string(), plan.is_some()),
-            canary: seen.canary.clone(),
-            sometimes: seen.sometimes.iter().cloned().collect(),
-            checkers: vec![],
-            faults: vec![],
-            seeds: 0,
-        },
-        plan,
-        may_share_process: false,
-    };
-    let mut unnamed = files
+    let new_entry =
+        |path: &Path, scenario: &str, seen: &Observed, plan: Option<String>| ScenarioEntry {
+            path: path.to_path_buf(),
+            within_seeds: seen.canary.as_ref().map(|_| seen.seeds.len() as u64),
+            expected: Selected {
+                scenario: scenario.to_string(),
+                file: (path.display().to_string(), plan.is_some()),
+                canary: seen.canary.clone(),
+                sometimes: seen.sometimes.iter().cloned().collect(),
+                checkers: vec![],
+                faults: vec![],
+                seeds: 0,
+            },
+            plan,
+            may_share_process: false,
+        };
+    let mut unmatched_files = files
         .iter()
         .copied()
         .filter(|path| !observed.contains_key(&stem(path)));
-    let mut all = vec![];
+    let mut entries = vec![];
     for (name, seen) in &observed {
         let path = files
             .iter()
             .copied()
             .find(|path| stem(path) == *name)
-            .or_else(|| unnamed.next())
+            .or_else(|| unmatched_files.next())
             .unwrap_or(Path::new(""));
         // A canary runs its own number of seeds, counted from the sweep's first one.
         let end = if seen.canary.is_some() {
@@ -124,44 +126,44 @@ fn match_files(
         } else {
             end
         };
-        let is_foreign =
+        let is_out_of_range =
             |seed: &String| !seed.parse().is_ok_and(|seed| (first..end).contains(&seed));
-        if is_regression(path) || seen.seeds.iter().all(is_foreign) {
+        if is_regression(path) || seen.seeds.iter().all(is_out_of_range) {
             // Several plans may share a name; each has its own file.
             for (i, seed) in seen.seeds.iter().enumerate() {
                 let path = if i == 0 {
                     path
                 } else {
-                    unnamed.next().unwrap_or(path)
+                    unmatched_files.next().unwrap_or(path)
                 };
-                all.push(chosen(path, name, seen, Some(seed.clone())));
+                entries.push(new_entry(path, name, seen, Some(seed.clone())));
             }
         } else {
-            all.push(chosen(path, name, seen, None));
+            entries.push(new_entry(path, name, seen, None));
         }
     }
     // A file without any record still counts, so that `merge` reports its runs as missing.
-    all.extend(unnamed.map(|path| {
-        chosen(
+    entries.extend(unmatched_files.map(|path| {
+        new_entry(
             path,
             &stem(path),
             &Observed::default(),
             is_regression(path).then(String::new),
         )
     }));
-    all.sort_by_key(|one| files.iter().position(|path| *path == one.path));
-    all
+    entries.sort_by_key(|entry| files.iter().position(|path| *path == entry.path));
+    entries
 }
 
-/// Converts an old record of a canary to the current format. Returns whether the record changed.
-pub(crate) fn upgrade(record: &mut Record, scenarios: &[Chosen]) -> bool {
+/// Converts an old record of a canary to the current format. Returns true if the record changed.
+pub(crate) fn upgrade(record: &mut Record, scenarios: &[ScenarioEntry]) -> bool {
     if record.format > OLD_FORMAT || record.canary.is_some() {
         return false;
     }
     let scenario = scenarios
         .iter()
-        .find(|one| one.expected.scenario == record.scenario);
-    let Some(checker) = scenario.and_then(|one| one.expected.canary.clone()) else {
+        .find(|entry| entry.expected.scenario == record.scenario);
+    let Some(checker) = scenario.and_then(|entry| entry.expected.canary.clone()) else {
         return false;
     };
     record.canary = Some(Canary {

@@ -1,0 +1,161 @@
+//! Prints and writes the reports of `sweep` and `merge`.
+
+use crate::{
+    format::FormatOf,
+    terminal::{columns, print_error, show},
+};
+use squall_engine::{Error, Exit, NONDETERMINISM_CAUSES, sweep::SweepOutcome};
+use squall_report::{Format, Kind, Sweep};
+use std::{
+    fs::{self, File},
+    io::Write as _,
+    path::{Path, PathBuf},
+};
+
+/// The JUnit report of a shard without runs.
+const EMPTY_JUNIT: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
+    <testsuites name=\"squall\" tests=\"0\" failures=\"0\" errors=\"0\"/>\n";
+
+/// The options that `sweep` and `merge` share.
+#[derive(clap::Args)]
+pub(crate) struct Output {
+    /// The output format (see `squall list formats`)
+    #[arg(long, value_name = "NAME", default_value = "text", value_parser = FormatOf(Kind::Sweep))]
+    format: &'static Format,
+    /// Short for --format wide: more columns
+    #[arg(long, conflicts_with = "format")]
+    wide: bool,
+    /// Short for --format json: one object for the sweep
+    #[arg(long, conflicts_with = "format")]
+    json: bool,
+    /// Also write JUnit XML to this file
+    #[arg(long)]
+    junit: Option<PathBuf>,
+    /// Also print GitHub annotations and append to the job summary [default on GitHub Actions]
+    #[arg(long)]
+    github: bool,
+    /// Also print the number of runs in which each fault and event occurred, and recovery times
+    #[arg(long)]
+    coverage: bool,
+    /// Exit with 4 on a coverage gap: a `sometimes` event that never happened, a named checker with
+    /// nothing to check, a fault that never fired, or a kind of operation that never succeeded
+    #[arg(long)]
+    pub(crate) strict: bool,
+}
+
+impl Output {
+    /// Runs `command`, and ensures that the `--junit` file shows a failure unless the command
+    /// completes, even if the process is killed.
+    pub(crate) fn with_junit_guard(
+        &self,
+        command: impl FnOnce() -> Result<Exit, Error>,
+    ) -> Result<Exit, Error> {
+        // If the file cannot be written, writing the final report returns that error.
+        let write_failure = |message: &str| {
+            let mut sweep = Sweep::default();
+            sweep.context.incomplete = Some(message.to_string());
+            _ = self.write_junit(&sweep);
+        };
+        write_failure("the sweep did not finish");
+        let result = command();
+        match &result {
+            Ok(Exit::Nothing) => write_failure("nothing was run"),
+            // Aborted runs are in the report that has already been written.
+            Ok(_) | Err(Error::Aborted(_)) => {}
+            Err(error) => write_failure(error.to_string().trim()),
+        }
+        result
+    }
+
+    /// Writes the `--junit` file, if one was requested.
+    pub(crate) fn write_junit(&self, sweep: &Sweep) -> Result<(), Error> {
+        let Some(path) = &self.junit else {
+            return Ok(());
+        };
+        let xml = Format::JUNIT.sweep(sweep)?;
+        path.parent()
+            .map_or(Ok(()), fs::create_dir_all)
+            .and_then(|()| fs::write(path, xml))
+            .map_err(Error::io(path))
+    }
+
+    /// Prints and writes all reports, and returns the exit code. A failing verdict takes precedence
+    /// over a report that could not be written.
+    pub(crate) fn finish(&self, mut outcome: SweepOutcome) -> Result<Exit, Error> {
+        if let Some(shard) = outcome.empty_shard {
+            println!(
+                "shard {} of {} has nothing to do: the other shards have all runs\nrecords: {}",
+                shard.index(),
+                shard.count(),
+                outcome.dir.display()
+            );
+            if let Some(path) = &self.junit {
+                fs::write(path, EMPTY_JUNIT).map_err(Error::io(path))?;
+            }
+            return Ok(Exit::Ok);
+        }
+        (outcome.sweep.columns, outcome.sweep.show_coverage) = (columns(), self.coverage);
+        let exit = outcome.exit();
+        match self.write_reports(&outcome) {
+            Err(error) if exit == Exit::Ok => return outcome.into_result().and(Err(error)),
+            Err(error) => print_error(&error),
+            Ok(()) => {}
+        }
+        if exit == Exit::NonDeterminism {
+            eprintln!("{NONDETERMINISM_CAUSES}");
+        }
+        outcome.into_result()
+    }
+
+    fn format(&self) -> &'static Format {
+        match (self.wide, self.json) {
+            (_, true) => Format::JSON,
+            (true, _) => Format::WIDE,
+            _ => self.format,
+        }
+    }
+
+    fn write_reports(&self, outcome: &SweepOutcome) -> Result<(), Error> {
+        let text = self.format().sweep(&outcome.sweep)?;
+        if self.format().for_people {
+            // The paths go above the last line, which states the result.
+            let text = text.trim_end();
+            let (body, result) = text.rsplit_once('\n').unwrap_or(("", text));
+            let dir = outcome.dir.display().to_string();
+            let dir = dir.replace(char::is_control, "\u{fffd}");
+            show(&format!("{body}\n"));
+            println!("page: {dir}/report.html\nrecords: {dir}");
+            show(&format!("{result}\n"));
+        } else {
+            print!("{text}")
+        }
+        outcome.write_html()?;
+        self.write_junit(&outcome.sweep)?;
+        if self.github || std::env::var("GITHUB_ACTIONS").is_ok_and(|value| value == "true") {
+            self.report_to_github(&outcome.sweep)?;
+        }
+        Ok(())
+    }
+
+    fn report_to_github(&self, sweep: &Sweep) -> Result<(), Error> {
+        // GitHub reads annotations from both streams, so they need not disturb machine-readable
+        // output.
+        match self.format() {
+            format if format.name == Format::GITHUB.name => {}
+            format if format.for_people => print!("{}", Format::GITHUB.sweep(sweep)?),
+            _ => eprint!("{}", Format::GITHUB.sweep(sweep)?),
+        }
+        let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY") else {
+            return Ok(());
+        };
+        let markdown = Format::MARKDOWN.sweep(sweep)?;
+        let file = File::options().append(true).create(true).open(&path);
+        file.and_then(|mut file| file.write_all(markdown.as_bytes()))
+            .map_err(Error::io(Path::new(&path)))
+    }
+}
+
+/// Warns that a saved run's `failure.json` could not be parsed.
+pub(crate) fn warn_damaged_summary(path: &Path, reason: &str) {
+    eprintln!("warning: ignoring {path:?}: {reason}");
+}

@@ -1,0 +1,98 @@
+//! Combines the shards of a sweep into the result that one machine would have produced.
+//!
+//! ```no_run
+//! use squall_engine::{Error, Exit, merge};
+//!
+//! fn merge_downloads() -> Result<Exit, Error> {
+//!     let inputs = ["shard-1.zip".into(), "shard-2.zip".into()];
+//!     let outcome = merge::merge(&inputs, &merge::MergeOptions::default(), &|_| {})?;
+//!     outcome.write_html()?;
+//!     outcome.into_result()
+//! }
+//! ```
+
+mod completeness;
+mod copy;
+mod error;
+mod input;
+
+pub use error::{MergeError, ShardDifference};
+
+use crate::{
+    Error,
+    artifacts::create_report_dir,
+    sweep::{
+        SweepEvent, SweepOutcome,
+        outcome::{load_shrunk_plans, load_summaries},
+        schedule::expectations,
+    },
+};
+use squall_report::Sweep;
+use std::{
+    collections::BTreeSet,
+    fs::File,
+    io::{BufWriter, Write},
+    path::PathBuf,
+};
+
+/// Options for [`merge`].
+#[derive(Clone, Debug)]
+pub struct MergeOptions {
+    /// The directory below which the merged report directory is created.
+    pub reports: PathBuf,
+    /// If true, shards from different builds are accepted if they ran at the same commit.
+    pub trust_commit: bool,
+    /// If true, a coverage gap makes the result inconclusive.
+    pub strict: bool,
+}
+
+impl Default for MergeOptions {
+    fn default() -> MergeOptions {
+        MergeOptions {
+            reports: PathBuf::from("reports"),
+            trust_commit: false,
+            strict: false,
+        }
+    }
+}
+
+/// Merges the sweeps in `paths` into a new report directory, with their records and saved runs.
+///
+/// Each path is a sweep's directory, or a directory or zip archive that contains some. Missing runs
+/// are not an error, but the outcome reports them and does not pass.
+pub fn merge(
+    paths: &[PathBuf],
+    options: &MergeOptions,
+    on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
+) -> Result<SweepOutcome, Error> {
+    let (inputs, _extracted_archives) = input::load_all(paths, options.trust_commit)?;
+    let dir = create_report_dir(&options.reports)?;
+    let path = dir.join("records.jsonl");
+    let mut records = BufWriter::new(File::create_new(&path).map_err(Error::io(&path))?);
+    let (mut sweep, mut shards) = (Sweep::default(), BTreeSet::new());
+    let any_sharded = inputs.iter().any(|input| input.manifest.shard.is_some());
+    for input in &inputs {
+        let record_count = copy::copy_sweep(input, &dir, &mut sweep, &mut records)?;
+        shards.extend(input.shards(record_count, any_sharded));
+    }
+    records.flush().map_err(Error::io(&path))?;
+
+    // Early stops are stored per shard. If this result is merged again, they excuse the missing
+    // runs of those shards only.
+    let mut manifest = inputs[0].manifest.clone();
+    (manifest.shard, manifest.ended) = (None, None);
+    manifest.ended_after = Some(sweep.runs());
+    manifest.merged = shards.into_iter().collect();
+    manifest.save(&dir)?;
+
+    sweep.selected = expectations(manifest.runs(None));
+    sweep.context = manifest.context();
+    sweep.context.strict = options.strict;
+    sweep.context.incomplete = completeness::describe_missing(&manifest, &sweep);
+    let mut reasons = Vec::from_iter(sweep.context.incomplete.clone());
+    reasons.extend(completeness::describe_early_stops(&manifest));
+    sweep.cut_short = (!reasons.is_empty()).then(|| reasons.join("; "));
+    load_shrunk_plans(&mut sweep);
+    load_summaries(&mut sweep, on_event);
+    Ok(SweepOutcome::new(sweep, dir))
+}

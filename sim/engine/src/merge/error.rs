@@ -1,0 +1,53 @@
+//! The errors that are specific to merging.
+
+use std::path::PathBuf;
+
+/// An error that prevents sweeps from being merged.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum MergeError {
+    /// The list of inputs is empty.
+    #[error("there are no sweeps to merge")]
+    NoInputs,
+    /// This directory or archive contains no sweep.
+    #[error("{} contains no sweep: no sweep.json was found", .0.display())]
+    NoSweepFound(PathBuf),
+    /// Two inputs are not shards of the same sweep.
+    #[error(
+        "{} and {} are not shards of one sweep: they ran {difference}",
+        first.display(),
+        second.display()
+    )]
+    Mismatch {
+        /// The directory of one sweep.
+        first: PathBuf,
+        /// The directory of the other sweep.
+        second: PathBuf,
+        /// The first difference that was found.
+        difference: ShardDifference,
+    },
+}
+
+/// A difference between two sweeps that prevents merging them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ShardDifference {
+    /// The builds differ, and have no commit in common.
+    #[error("different code")]
+    Code,
+    /// The builds differ, but have the same commit. The option `trust_commit` accepts this.
+    #[error(
+        "different builds of one commit. Build the program once for all shards, or pass \
+         --trust-commit if the sources were identical"
+    )]
+    Build,
+    /// The scenario files differ.
+    #[error("different scenarios")]
+    Scenarios,
+    /// The planted bugs differ.
+    #[error("different planted bugs")]
+    Bugs,
+    /// The ranges of seeds differ.
+    #[error("different seeds")]
+    Seeds,
+}

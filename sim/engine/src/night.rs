@@ -1,0 +1,32 @@
+//! Generates scheduled sweep jobs, and tracks their findings over time.
+//!
+//! [`generate_job`] writes the files that make a scheduler run a sweep. [`add_sweeps`] appends
+//! results to a history file, from which [`squall_report::findings`] derives which failures are
+//! new, ongoing, resolved or regressed.
+//!
+//! ```no_run
+//! use squall_engine::{Error, night};
+//!
+//! fn update_history() -> Result<(), Error> {
+//!     let history = std::path::PathBuf::from("nights.jsonl");
+//!     night::add_sweeps(&history, &["reports/latest".into()], None, &|_| {})?;
+//!     night::write_page(&[history], "nights.html".as_ref(), &|_| {})
+//! }
+//! ```
+
+mod drafts;
+mod error;
+mod history;
+mod job;
+mod kubernetes;
+mod options;
+mod setup;
+mod template;
+mod warning;
+
+pub use drafts::{Drafts, MAX_DRAFTS, escape_line, short_commit, write_drafts};
+pub use error::NightError;
+pub use history::{add_sweeps, mark_known, write_page};
+pub use job::{GeneratedJob, generate_job};
+pub use options::{JobKind, JobOptions, JobValue, Scheduler};
+pub use warning::NightWarning;

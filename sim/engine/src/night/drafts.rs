@@ -1,0 +1,179 @@
+//! Writes issue drafts, in Markdown, for new and regressed findings.
+
+use crate::{Error, artifacts::SavedRun, project::Project};
+use squall_report::{CommandLine, Finding, NightHistory, Status};
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::{Path, PathBuf},
+};
+
+/// The largest number of drafts that [`write_drafts`] writes.
+pub const MAX_DRAFTS: usize = 10;
+
+/// The largest number of lines in one excerpt.
+const MAX_EXCERPT_LINES: usize = 120;
+
+/// Abbreviates a commit hash.
+pub fn short_commit(commit: &str) -> &str {
+    commit.get(..10).unwrap_or(commit)
+}
+
+/// Escapes line breaks, control characters and changes of text direction, so that untrusted text
+/// displays as one line.
+pub fn escape_line(text: &str) -> String {
+    let is_unsafe =
+        |c: char| c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    text.chars()
+        .map(|c| {
+            if is_unsafe(c) {
+                c.escape_default().to_string()
+            } else {
+                c.to_string()
+            }
+        })
+        .collect()
+}
+
+/// Like [`escape_line`], but also escapes Markdown and HTML syntax.
+fn escape_markdown(text: &str) -> String {
+    escape_line(text)
+        .chars()
+        .map(|c| {
+            if "\\`*_[]<>&#!|~@".contains(c) {
+                format!("\\{c}")
+            } else {
+                c.to_string()
+            }
+        })
+        .collect()
+}
+
+/// The result of [`write_drafts`].
+#[derive(Debug)]
+pub struct Drafts {
+    /// The files that were written.
+    pub files: Vec<PathBuf>,
+    /// The number of findings that got no draft because of [`MAX_DRAFTS`].
+    pub skipped: usize,
+}
+
+/// Writes an issue draft into `dir` for each new or regressed finding that is not marked as known.
+pub fn write_drafts(
+    findings: &[Finding<'_>],
+    history: &NightHistory,
+    dir: &Path,
+) -> Result<Drafts, Error> {
+    let needs_issue = |finding: &&Finding<'_>| {
+        matches!(finding.status, Status::New | Status::Regressed) && finding.known.is_none()
+    };
+    let (mut names, mut files) = (BTreeSet::new(), Vec::new());
+    for finding in findings.iter().filter(needs_issue).take(MAX_DRAFTS) {
+        fs::create_dir_all(dir).map_err(Error::io(dir))?;
+        let slug = |text: &str| {
+            text.chars()
+                .take(100)
+                .map(|c| if c.is_ascii_alphanumeric() { c } else { '-' })
+                .collect::<String>()
+        };
+        let mut name = format!(
+            "{}-{}",
+            slug(&finding.last.scenario),
+            slug(&finding.last.fingerprint)
+        );
+        while !names.insert(name.clone()) {
+            name.push('+');
+        }
+        let path = dir.join(format!("{name}.md"));
+        fs::write(&path, render_draft(finding, history)).map_err(Error::io(&path))?;
+        files.push(path);
+    }
+    let skipped = findings
+        .iter()
+        .filter(needs_issue)
+        .count()
+        .saturating_sub(MAX_DRAFTS);
+    Ok(Drafts { files, skipped })
+}
+
+/// Returns a Markdown code block that `text` cannot break out of. Lines that a CI runner would take
+/// for a `::command` get a prefix.
+fn code_block(language: &str, text: &str) -> String {
+    let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or(0);
+    let fence = "`".repeat((longest + 1).max(3));
+    let line = |line: &str| {
+        if line.trim_start().starts_with("::") {
+            format!("| {}", escape_line(line))
+        } else {
+            escape_line(line)
+        }
+    };
+    let lines: Vec<String> = text.lines().take(MAX_EXCERPT_LINES).map(line).collect();
+    let more = if text.lines().count() > MAX_EXCERPT_LINES {
+        "\n(truncated)"
+    } else {
+        ""
+    };
+    format!("{fence}{language}\n{}{more}\n{fence}\n", lines.join("\n"))
+}
+
+fn render_draft(finding: &Finding<'_>, history: &NightHistory) -> String {
+    let Finding {
+        status,
+        last,
+        nights: (first, night),
+        count,
+        ..
+    } = finding;
+    let runs = night
+        .scenarios
+        .get(&last.scenario)
+        .map_or(0, |scenario| scenario.runs);
+    let origin = match status {
+        Status::Regressed => format!(
+            "It first appeared at commit {}, was resolved, and has returned.",
+            escape_markdown(short_commit(&first.commit))
+        ),
+        _ => "It is new.".to_string(),
+    };
+    let mut text = format!(
+        "# {} in {}\n\n{}\nIn {} of {runs} runs at commit {}; {count} in total. {origin}\n\n",
+        escape_markdown(&last.fingerprint),
+        escape_markdown(&last.scenario),
+        code_block("", &escape_line(&last.why)),
+        last.count,
+        escape_markdown(short_commit(&night.commit))
+    );
+    // The commit may belong to Squall or to the user's project, so the draft does not check it out.
+    let build = Project::building(CommandLine::program())
+        .map_or(String::new(), |project| format!("{}\n", project.build));
+    let rerun = code_block("sh", &format!("{build}{}", history.command(finding)));
+    text.push_str(&format!(
+        "To reproduce it at commit {}:\n\n{rerun}\n",
+        escape_markdown(&night.commit)
+    ));
+    let Some(saved) = last.kept.as_deref().map(SavedRun::new) else {
+        return text;
+    };
+    // A single replay cannot show that two runs differ.
+    if !last.fingerprint.starts_with("harness/non-deterministic") {
+        text.push_str(&format!(
+            "To replay the saved run:\n\n{}\n",
+            code_block("sh", &saved.replay_command().to_string())
+        ));
+    }
+    let read = |path: PathBuf| fs::read_to_string(path).ok();
+    let plan = read(saved.shrunk_plan_path()).or_else(|| read(saved.plan_path()));
+    let timeline = read(saved.shrunk_run().story_path())
+        .or_else(|| read(saved.story_path()))
+        .or_else(|| read(saved.dir().join("timeline.txt")));
+    for (heading, language, excerpt) in [("The plan", "yaml", plan), ("The run", "", timeline)] {
+        if let Some(excerpt) = excerpt {
+            text.push_str(&format!(
+                "{heading}:\n\n{}\n",
+                code_block(language, &excerpt)
+            ));
+        }
+    }
+    text
+}

@@ -1,0 +1,116 @@
+//! The errors that are specific to scheduled jobs and their history.
+
+use std::path::PathBuf;
+
+/// An error in generating a scheduled job or in updating its history.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum NightError {
+    /// A value cannot be embedded in every kind of job file.
+    #[error("job files cannot hold an empty value, `$`, control characters or repeated spaces")]
+    NotEmbeddable,
+    /// A number of shards was given for cron.
+    #[error("cron runs on one machine and uses all its cores: remove --tasks")]
+    ShardedCron,
+    /// The number of shards exceeds GitLab's limit.
+    #[error("GitLab allows at most {max} --tasks")]
+    TooManyShards {
+        /// The largest allowed number.
+        max: u64,
+    },
+    /// An image was given for a scheduler that does not use one.
+    #[error("--image applies only to GitLab and Kubernetes")]
+    UnusedImage,
+    /// A repository was given for a scheduler that does not clone one.
+    #[error("--repository applies only to Kubernetes")]
+    UnusedRepository,
+    /// The time budget does not fit into a hosted runner's time limit.
+    #[error(
+        "hosted runners stop a job after {limit_minutes} minutes, so --time-budget can be at most \
+         {max_budget_minutes}m"
+    )]
+    BudgetTooLong {
+        /// The runner's time limit.
+        limit_minutes: u64,
+        /// The longest budget that fits.
+        max_budget_minutes: u64,
+    },
+    /// This output directory for scripts is not below the current directory.
+    #[error("--out {}: scripts must be written below this directory, where they run", .0.display())]
+    OutputOutsideProject(PathBuf),
+    /// This scenario path does not exist.
+    #[error("{} does not exist: name scenarios, or directories of them", .0.display())]
+    ScenariosNotFound(PathBuf),
+    /// This job file already exists.
+    #[error(
+        "{} already exists: pass --force to overwrite it, or choose another --out",
+        .0.display()
+    )]
+    FileExists(PathBuf),
+    /// A git source for Squall was given, but the job does not install Squall.
+    #[error(
+        "--git and --rev install Squall, but this job uses a program that --binary or --image \
+         provides"
+    )]
+    UnusedGitSource,
+    /// This path is in Cargo's output directory, but is not a valid binary name.
+    #[error("--binary {0}: Cargo does not build a program with such a name")]
+    InvalidBinaryName(String),
+    /// This program is not on `PATH`.
+    #[error("`{0}` is not on PATH: pass its path with --binary")]
+    BinaryNotOnPath(String),
+    /// The current directory is not the project that builds this program.
+    #[error("the job cannot build `{0}`: run this in its project, or pass --binary with its path")]
+    CannotBuild(String),
+    /// The repository from which to install Squall is unknown.
+    #[error(
+        "the job must install Squall, but this build does not know its origin: pass --git URL, or \
+         --binary PATH"
+    )]
+    UnknownOrigin,
+    /// The commit of Squall to install is unknown.
+    #[error(
+        "the job must install Squall, but this build does not know its origin: pass --rev COMMIT"
+    )]
+    UnknownCommit,
+    /// This text is not a git URL.
+    #[error("--git: `{0}` is not a git URL")]
+    InvalidGitUrl(String),
+    /// The project's repository could not be determined.
+    #[error("cannot find this project's repository: pass --repository URL")]
+    UnknownRepository,
+    /// This scenario is not below the current directory, so a ConfigMap cannot hold it.
+    #[error("{}: a ConfigMap needs a path below this directory; copy the file here", .0.display())]
+    ScenarioOutsideProject(PathBuf),
+    /// No scenario files were found for the ConfigMap.
+    #[error("there are no scenarios to copy into the job")]
+    NoScenarios,
+    /// The scenarios do not fit into a ConfigMap.
+    #[error(
+        "the scenarios exceed the 200 KiB of a ConfigMap: pass --repository URL or --image NAME"
+    )]
+    ConfigMapTooLarge,
+    /// The sweep in this directory has no records.
+    #[error("{}: the sweep has no runs", .0.display())]
+    EmptySweep(PathBuf),
+    /// The history has no finding with this fingerprint.
+    #[error("{} has no finding `{fingerprint}`. Its findings: {}", path.display(), list(known))]
+    UnknownFinding {
+        /// The history file.
+        path: PathBuf,
+        /// The requested fingerprint.
+        fingerprint: String,
+        /// The fingerprints in the history, escaped for display.
+        known: Vec<String>,
+    },
+    /// The history has no sweeps.
+    #[error("the history is empty: add a sweep with `night add` first")]
+    EmptyHistory,
+}
+
+fn list(items: &[String]) -> String {
+    match items {
+        [] => "none".to_string(),
+        _ => items.join(", "),
+    }
+}

@@ -1,0 +1,155 @@
+//! Reads and extends `nights.jsonl`. The file is append-only, and concatenating two histories
+//! merges them.
+
+use super::{
+    drafts::escape_line,
+    error::NightError,
+    warning::{NightWarning, OnWarning},
+};
+use crate::{
+    Error,
+    build_info::checked_out_commit,
+    clock::unix_ms,
+    sweep::{manifest::MANIFEST_FILE, records::read_sweep},
+};
+use squall_report::{Known, Night, NightHistory, NightLine};
+use std::{
+    collections::BTreeSet,
+    fs::{self, File},
+    io::Write as _,
+    path::{Path, PathBuf},
+    time::UNIX_EPOCH,
+};
+
+/// Appends sweeps to the history file at `path`, which is created if necessary, and returns the
+/// whole history. A sweep that the history already has is skipped.
+///
+/// Each of `sweeps` is a sweep's directory, or a reports directory, which stands for its latest
+/// sweep. `commit` is the commit that was tested. It defaults to the one that is checked out, or
+/// else to the one in the records.
+pub fn add_sweeps(
+    path: &Path,
+    sweeps: &[PathBuf],
+    commit: Option<&str>,
+    on_warning: &dyn Fn(NightWarning),
+) -> Result<NightHistory, Error> {
+    let mut history = NightHistory::default();
+    if path.exists() {
+        read_into(&mut history, path, on_warning)?;
+    }
+    for dir in sweeps.iter().map(|dir| resolve_latest(dir)) {
+        let (manifest, sweep) = read_sweep(&dir)?;
+        if sweep.runs() == 0 {
+            return Err(NightError::EmptySweep(dir).into());
+        }
+        let file_of = |name: &str| {
+            let mut entries = manifest.scenarios.iter();
+            let entry = entries.find(|entry| entry.expected.scenario == name);
+            entry.map_or(String::new(), |entry| entry.path.display().to_string())
+        };
+        let mut night = Night::of(&sweep, file_of);
+        let commit = commit.map(str::to_string).or_else(checked_out_commit);
+        night.commit = commit.unwrap_or(night.commit);
+        // Records of release 1657bdb have no timestamp. The manifest's modification time is the
+        // best substitute, but it differs between copies, so it cannot identify the sweep.
+        let is_undated = night.at == 0;
+        if is_undated {
+            night.at = modified_ms(&dir.join(MANIFEST_FILE)).unwrap_or(0);
+        }
+        let is_same =
+            |other: &Night| other.digest == night.digest && (is_undated || other.at == night.at);
+        if history.sorted().0.iter().any(is_same) {
+            on_warning(NightWarning::AlreadyAdded {
+                sweep: dir,
+                history: path.to_path_buf(),
+            });
+            continue;
+        }
+        let line = NightHistory::line(&night, &sweep);
+        append(path, &line)?;
+        let parsed = history.read(line.as_bytes());
+        parsed.map_err(|reason| Error::invalid_file(path, reason))?;
+    }
+    Ok(history)
+}
+
+/// Marks a finding in the history file at `path` as known, so that it does not count as open.
+///
+/// A fingerprint without its cause covers every cause. Fails if the history has no such finding.
+pub fn mark_known(
+    path: &Path,
+    known: Known,
+    on_warning: &dyn Fn(NightWarning),
+) -> Result<(), Error> {
+    let mut history = NightHistory::default();
+    read_into(&mut history, path, on_warning)?;
+    let (nights, _) = history.sorted();
+    let findings = nights.iter().flat_map(|night| &night.found);
+    let fingerprints: BTreeSet<&str> = findings.map(|f| f.fingerprint.as_str()).collect();
+    let prefix = format!("{}/", known.fingerprint);
+    let is_covered = |found: &&str| *found == known.fingerprint || found.starts_with(&prefix);
+    if !fingerprints.iter().any(is_covered) {
+        return Err(Error::Night(NightError::UnknownFinding {
+            path: path.to_path_buf(),
+            fingerprint: known.fingerprint,
+            known: fingerprints.into_iter().map(escape_line).collect(),
+        }));
+    }
+    let line = serde_json::to_string(&NightLine::Known(known));
+    append(path, &line.expect("a history line serializes to JSON"))
+}
+
+/// Renders the combined history files as an HTML page at `out`.
+pub fn write_page(
+    paths: &[PathBuf],
+    out: &Path,
+    on_warning: &dyn Fn(NightWarning),
+) -> Result<(), Error> {
+    let mut history = NightHistory::default();
+    for path in paths {
+        read_into(&mut history, path, on_warning)?;
+    }
+    if history.sorted().0.is_empty() {
+        return Err(NightError::EmptyHistory.into());
+    }
+    fs::write(out, history.page(unix_ms())).map_err(Error::io(out))
+}
+
+/// Returns `dir/latest` if that is a sweep and `dir` is not, and otherwise `dir`.
+fn resolve_latest(dir: &Path) -> PathBuf {
+    let latest = dir.join("latest");
+    if !dir.join(MANIFEST_FILE).exists() && latest.join(MANIFEST_FILE).exists() {
+        latest
+    } else {
+        dir.to_path_buf()
+    }
+}
+
+/// Adds a file's lines to `history`. Damaged lines are skipped with a warning.
+fn read_into(
+    history: &mut NightHistory,
+    path: &Path,
+    on_warning: OnWarning<'_>,
+) -> Result<(), Error> {
+    let damaged = history.read(&fs::read(path).map_err(Error::io(path))?);
+    for line in damaged.map_err(|reason| Error::invalid_file(path, reason))? {
+        let path = path.to_path_buf();
+        on_warning(NightWarning::DamagedLine { path, line });
+    }
+    Ok(())
+}
+
+/// Appends a line to a file, first ending any incomplete last line.
+fn append(path: &Path, line: &str) -> Result<(), Error> {
+    let is_torn = fs::read(path).is_ok_and(|text| !text.is_empty() && !text.ends_with(b"\n"));
+    let text = format!("{}{line}\n", if is_torn { "\n" } else { "" });
+    let file = File::options().create(true).append(true).open(path);
+    file.and_then(|mut file| file.write_all(text.as_bytes()))
+        .map_err(Error::io(path))
+}
+
+/// Returns a file's modification time in milliseconds since the Unix epoch.
+fn modified_ms(path: &Path) -> Option<u64> {
+    let modified = fs::metadata(path).ok()?.modified().ok()?;
+    u64::try_from(modified.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok()
+}

@@ -1,0 +1,112 @@
+//! The options of a scheduled job.
+
+use super::error::NightError;
+use squall_report::CommandLine;
+use std::{ops::Deref, path::PathBuf, str::FromStr, time::Duration};
+
+/// The system that starts a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Scheduler {
+    /// A Slurm array job, followed by a merge job.
+    Slurm,
+    /// A Kubernetes CronJob with a pod for each shard and one that merges.
+    Kubernetes,
+    /// Parallel GitLab jobs, followed by a merge job.
+    Gitlab,
+    /// A GitHub Actions job matrix, followed by a merge job.
+    Github,
+    /// A script for cron on one machine.
+    Cron,
+}
+
+/// The purpose of a job, which determines its trigger and default budget.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum JobKind {
+    /// A sweep of ten minutes for each change.
+    PullRequest,
+    /// A sweep of up to six hours each night.
+    Nightly,
+    /// A weekly sweep that runs until 500 consecutive runs show nothing new.
+    Soak,
+}
+
+/// Text that every kind of job file can hold after shell quoting. Create it with [`str::parse`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JobValue(String);
+
+impl FromStr for JobValue {
+    type Err = NightError;
+
+    fn from_str(text: &str) -> Result<JobValue, NightError> {
+        // GitHub and Kubernetes expand `$` before the shell sees the script.
+        if text.is_empty() || text.contains('$') || CommandLine::quote(text).contains('$') {
+            return Err(NightError::NotEmbeddable);
+        }
+        Ok(JobValue(text.to_string()))
+    }
+}
+
+impl Deref for JobValue {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        &self.0
+    }
+}
+
+/// Options for [`generate_job`](super::generate_job).
+#[derive(Clone, Debug)]
+pub struct JobOptions {
+    /// The system that starts the job.
+    pub scheduler: Scheduler,
+    /// The job's purpose.
+    pub kind: JobKind,
+    /// Scenarios, or directories of them. The default is `scenarios/nightly` if it exists, and
+    /// otherwise `scenarios`.
+    pub scenarios: Vec<JobValue>,
+    /// The number of shards. The default is 8. It must be `None` for cron.
+    pub shards: Option<u64>,
+    /// The time budget of each shard. The default depends on the kind and the scheduler.
+    pub time_budget: Option<Duration>,
+    /// The largest number of seeds for each scenario. The default is more than the budget allows.
+    pub seed_count: Option<u64>,
+    /// The program that the job runs. The default is this project's release build, or else an
+    /// installed `squall`.
+    pub binary: Option<JobValue>,
+    /// The git repository from which to install Squall. The default is this build's origin.
+    pub git: Option<JobValue>,
+    /// The commit of Squall to install. The default is this build's commit.
+    pub rev: Option<JobValue>,
+    /// The container image, for GitLab or Kubernetes. A Kubernetes image must contain the program
+    /// and the scenarios.
+    pub image: Option<JobValue>,
+    /// The git repository from which a Kubernetes job clones the project.
+    pub repository: Option<JobValue>,
+    /// The directory for the generated files.
+    pub out: PathBuf,
+    /// If true, existing job files are overwritten.
+    pub overwrite: bool,
+}
+
+impl JobOptions {
+    /// Returns the default options for a nightly job that is written to the current directory.
+    pub fn new(scheduler: Scheduler) -> JobOptions {
+        JobOptions {
+            scheduler,
+            kind: JobKind::Nightly,
+            scenarios: Vec::new(),
+            shards: None,
+            time_budget: None,
+            seed_count: None,
+            binary: None,
+            git: None,
+            rev: None,
+            image: None,
+            repository: None,
+            out: PathBuf::from("."),
+            overwrite: false,
+        }
+    }
+}

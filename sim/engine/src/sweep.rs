@@ -1,0 +1,53 @@
+//! Runs many seeds of many scenarios in supervised worker processes, and records each result.
+//!
+//! A sweep has its own report directory with a manifest, `sweep.json`, and one record per run, so
+//! it can be resumed after an interruption. Shards of a sweep can run on different machines and be
+//! combined with [`merge`](crate::merge). The program must call
+//! [`serve_if_worker`](crate::serve_if_worker) first.
+//!
+//! ```no_run
+//! use squall_engine::sweep::{PreparedSweep, Selection, SweepEvent, SweepOptions};
+//! use squall_engine::{Error, Exit, Systems, interrupt};
+//!
+//! fn sweep(systems: &Systems) -> Result<Exit, Error> {
+//!     let selection = Selection {
+//!         paths: vec!["scenarios".into()],
+//!         seeds: 0..1000,
+//!         ..Default::default()
+//!     };
+//!     let on_event = |event: SweepEvent<'_>| {
+//!         if let SweepEvent::RunFailed(record) = event {
+//!             eprintln!("{} failed with seed {}", record.scenario, record.seed);
+//!         }
+//!     };
+//!     let sweep = PreparedSweep::new(&selection, &SweepOptions::default(), systems, &on_event)?;
+//!     let outcome = sweep.run(systems, interrupt::flag(), &on_event)?;
+//!     outcome.write_html()?;
+//!     outcome.into_result()
+//! }
+//! ```
+
+pub(crate) mod child;
+mod error;
+mod event;
+mod fork_server;
+pub(crate) mod launcher;
+pub(crate) mod legacy;
+pub(crate) mod manifest;
+pub(crate) mod outcome;
+mod prepared;
+pub(crate) mod records;
+mod runner;
+pub(crate) mod schedule;
+pub(crate) mod selection;
+mod settings;
+mod shard;
+mod usage;
+
+pub use error::SweepError;
+pub use event::SweepEvent;
+pub use outcome::SweepOutcome;
+pub use prepared::PreparedSweep;
+pub use selection::{DEFAULT_SEED_COUNT, MAX_SEEDS, Selection, seed_from_text};
+pub use settings::SweepOptions;
+pub use shard::{Shard, ShardError};

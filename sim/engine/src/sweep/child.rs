@@ -1,0 +1,119 @@
+//! The worker's side of a sweep: runs one seed per request, and writes its record to standard
+//! output.
+
+use super::fork_server;
+use crate::{
+    Error, Exit, Systems,
+    artifacts::{run_dir, save_plan, save_to},
+    history,
+    process::write_unlocked,
+    run::run_once,
+    scenario,
+};
+use serde::{Deserialize, Serialize};
+use squall_report::{Canary, Ending, Meaning, Record};
+use std::{
+    ffi::OsString,
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+};
+
+/// The mode of a worker that forks for each request on its standard input.
+pub(crate) const FORK_SERVER_MODE: &str = "fork-server";
+
+/// The mode of a worker that executes the one request in its arguments.
+pub(crate) const SINGLE_RUN_MODE: &str = "single-run";
+
+/// A request for one run. It is sent as one line of JSON.
+#[derive(Serialize, Deserialize)]
+pub(super) struct RunRequest {
+    pub(super) scenario: PathBuf,
+    /// The seed, or `None` for a plan.
+    pub(super) seed: Option<u64>,
+    pub(super) bugs: Vec<String>,
+    /// The sweep's directory, in which the run is saved if it fails.
+    pub(super) report_dir: OsString,
+    /// The file to write the history to, for comparison with a second run.
+    pub(super) history: Option<OsString>,
+    /// If true, a forked process may execute other runs before and after this one.
+    pub(super) may_share_process: bool,
+}
+
+impl RunRequest {
+    fn parse(json: &str) -> Result<RunRequest, Error> {
+        serde_json::from_str(json).map_err(|e| Error::Usage(format!("invalid run request: {e}")))
+    }
+}
+
+/// Serves requests from standard input in forked processes.
+pub(crate) fn serve_forked(systems: &Systems) -> Result<(), Error> {
+    crate::process::die_with_parent();
+    systems.all().iter().for_each(|pack| pack.prepare());
+    let mut next = fork_server::serve();
+    while let Some(json) = next.map_err(Error::io(Path::new("standard input")))? {
+        let request = RunRequest::parse(&json)?;
+        if request.may_share_process {
+            fork_server::use_huge_pages();
+        }
+        // A run that was not valid may have left state behind, so its process is not reused.
+        if execute(&request, systems)? != Ending::Valid || !request.may_share_process {
+            break;
+        }
+        next = fork_server::wait_for_reuse();
+    }
+    Ok(())
+}
+
+/// Serves one request in this process.
+pub(crate) fn serve_single(json: &str, systems: &Systems) -> Result<(), Error> {
+    // The sweep holds the other end of standard input, which closes if the sweep is killed.
+    std::thread::spawn(|| {
+        _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
+        std::process::exit(Exit::Interrupted as i32);
+    });
+    execute(&RunRequest::parse(json)?, systems).map(drop)
+}
+
+/// Runs the request and writes the record on a new line, because the service may have left one
+/// unfinished.
+fn execute(request: &RunRequest, systems: &Systems) -> Result<Ending, Error> {
+    let started = cpu_time::ProcessTime::now();
+    let loaded = scenario::load(&request.scenario, &request.bugs, systems)?;
+    let plan = loaded.plan(request.seed.unwrap_or(0));
+    let dir = run_dir(Path::new(&request.report_dir), &plan);
+    let stdout_error = Error::io(Path::new("standard output"));
+    let checked = match run_once(&plan, systems) {
+        Err(Error::Aborted(aborted)) => {
+            let seed = plan.seed.as_deref().unwrap_or_default();
+            let mut record = aborted.to_record(&plan.name, seed);
+            record.canary = plan.expect.checker().map(|checker| Canary {
+                checker: checker.to_string(),
+                caught: false,
+            });
+            record.cpu_s = started.elapsed().as_secs_f64();
+            let saved = save_plan(&plan, &dir).ok();
+            record.kept = saved.map(|saved| saved.dir().display().to_string());
+            let line = format!("\n{}\n", record.to_line());
+            write_unlocked(io::stdout(), &line).map_err(stdout_error)?;
+            return Ok(record.verdict);
+        }
+        result => result?,
+    };
+    if let Some(path) = &request.history {
+        history::write(&checked.run.history, Path::new(path))?;
+    }
+    let mut record = Record::of(&checked.report, plan.expect.checker());
+    // This saves failures, and also the run that catches a canary.
+    if record.meaning() != Meaning::Met {
+        // The verdict is reported even if the run cannot be saved.
+        match save_to(&plan, Some(&loaded.source), &checked, &dir) {
+            Ok(_) => record.kept = Some(dir.display().to_string()),
+            Err(error) => {
+                let reason = format!("not saved: {error}");
+                record.reasons.insert("harness".to_string(), reason);
+            }
+        }
+    }
+    writeln!(io::stdout(), "\n{}", record.to_line()).map_err(stdout_error)?;
+    Ok(record.verdict)
+}

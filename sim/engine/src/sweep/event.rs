@@ -1,0 +1,60 @@
+//! The progress events of a sweep.
+
+use crate::{Error, shrink::{ShrinkProgress, ShrinkReport}};
+use squall_report::{Record, Sweep};
+use std::path::Path;
+
+/// The callback that receives a sweep's events, possibly on several threads.
+pub(crate) type OnEvent<'a> = &'a (dyn Fn(SweepEvent<'_>) + Sync);
+
+/// A progress event or warning from a sweep or a merge.
+#[non_exhaustive]
+pub enum SweepEvent<'a> {
+    /// A sensitivity sweep skipped the scenarios that have no `sensitivity` section.
+    ScenariosSkipped {
+        /// The number of skipped scenarios.
+        skipped: usize,
+        /// The number of scenarios that were found.
+        total: usize,
+    },
+    /// The resumed sweep has no time budget left.
+    BudgetAlreadySpent,
+    /// A record in this file could not be parsed, so its seed will run again.
+    DamagedRecord(&'a Path),
+    /// A saved run's `failure.json` could not be parsed, so reports omit it.
+    DamagedSummary {
+        /// The file.
+        path: &'a Path,
+        /// The parser's message.
+        reason: String,
+    },
+    /// The runs are about to start.
+    Started {
+        /// The number of runs, including those that an earlier process has recorded.
+        total: usize,
+    },
+    /// A run has failed.
+    RunFailed(&'a Record),
+    /// A run has been recorded.
+    Progress {
+        /// The number of recorded runs.
+        done: usize,
+        /// The number of runs in this sweep or shard.
+        total: usize,
+        /// The number of failed runs.
+        failures: usize,
+    },
+    /// No more runs are in progress.
+    RunsEnded,
+    /// Failures are about to be shrunk. Write reports of this result now, in case the process is
+    /// killed before the sweep returns.
+    BeforeShrinking(&'a Sweep),
+    /// The run saved in this directory is about to be shrunk.
+    Shrinking(&'a Path),
+    /// The shrinker has made progress.
+    ShrinkProgress(ShrinkProgress),
+    /// A run has been shrunk.
+    Shrunk(&'a ShrinkReport),
+    /// A run could not be shrunk. This does not affect the sweep's result.
+    ShrinkFailed(&'a Error),
+}

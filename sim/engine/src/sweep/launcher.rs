@@ -1,0 +1,272 @@
+//! Executes one run of a sweep in a worker process, and turns the outcome into a record.
+
+use super::{
+    child::{FORK_SERVER_MODE, RunRequest, SINGLE_RUN_MODE},
+    fork_server::ForkServer,
+    schedule::ScheduledRun,
+    selection::seed_from_text,
+    settings::Settings,
+};
+use crate::{
+    Error, Systems,
+    artifacts::save_plan,
+    build_info,
+    clock::unix_ms,
+    history::first_difference,
+    isolate::worker_command,
+    process::hostname,
+    scenario,
+    supervise::{self, Output, Termination},
+};
+use squall_history::{Dialect, read_jsonl};
+use squall_report::{Canary, Ending, Made, Record};
+use std::{
+    fs::{self, File},
+    io::BufReader,
+    path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, Ordering},
+};
+
+/// The state that all threads of a sweep need to start worker processes.
+pub(super) struct Launcher<'a> {
+    pub(super) systems: &'a Systems,
+    pub(super) settings: &'a Settings,
+    pub(super) bugs: &'a [String],
+    /// The sweep's directory.
+    pub(super) dir: &'a Path,
+    pub(super) cancel: &'a AtomicBool,
+    /// False once a fork server has failed to start. Each run then executes the program again.
+    pub(super) can_fork: AtomicBool,
+}
+
+impl Launcher<'_> {
+    /// Executes the run at `index` of the schedule, twice if it is chosen for a determinism check.
+    /// Returns `None` if the sweep was cancelled in the meantime.
+    pub(super) fn run(
+        &self,
+        run: &ScheduledRun<'_>,
+        index: usize,
+        server: &mut Option<ForkServer>,
+    ) -> Result<Option<Record>, Error> {
+        // Choosing by a hash covers all scenarios evenly. The first run is always rechecked.
+        let hash = seed_from_text(&format!("recheck {} {}", run.scenario(), run.seed_text()));
+        let percent = self.settings.recheck_percent;
+        let recheck = percent > 0 && (index == 0 || hash % 100 < percent);
+        let started = unix_ms();
+        let record = if recheck {
+            // The names include the process id, because another process may run the same seed.
+            let pid = std::process::id();
+            let histories = ['a', 'b'].map(|c| self.dir.join(format!(".{c}-{pid}-{index}.jsonl")));
+            let record = self.run_twice(run, &histories, server);
+            histories.iter().for_each(|file| _ = fs::remove_file(file));
+            record?
+        } else {
+            self.run_in_worker(run, None, Some(server))?
+        };
+        Ok(record.map(|record| Record {
+            made: Some(Made {
+                at: started,
+                took_s: unix_ms().saturating_sub(started) as f64 / 1e3,
+                commit: build_info::current().commit.clone(),
+                machine: hostname().to_string(),
+                twice: recheck,
+            }),
+            ..record
+        }))
+    }
+
+    /// Executes a run twice and compares the digests. Each run writes one of `histories`.
+    fn run_twice(
+        &self,
+        run: &ScheduledRun<'_>,
+        histories: &[PathBuf; 2],
+        server: &mut Option<ForkServer>,
+    ) -> Result<Option<Record>, Error> {
+        let first = match self.run_in_worker(run, Some(&histories[0]), Some(server))? {
+            Some(first) if !first.digest.is_empty() => first,
+            unfinished => return Ok(unfinished),
+        };
+        // The second run is not forked, so it shares neither hash keys nor addresses with the first.
+        let second = self.run_in_worker(run, Some(&histories[1]), None)?;
+        Ok(second.map(|second| match second.digest.as_str() {
+            digest if digest == first.digest => first,
+            // The second run did not finish. That is reported unless the first run also failed.
+            "" if first.verdict == Ending::Valid => second,
+            "" => first,
+            _ => self.nondeterministic_record(run, first, &second, histories),
+        }))
+    }
+
+    /// Saves both histories of a plan that gave two different runs, and returns a record that
+    /// includes the first run's findings.
+    fn nondeterministic_record(
+        &self,
+        run: &ScheduledRun<'_>,
+        first: Record,
+        second: &Record,
+        histories: &[PathBuf; 2],
+    ) -> Record {
+        let (scenario, seed) = (run.scenario(), run.seed_text());
+        let dir = self.dir.join(scenario).join(format!("{seed}-twice"));
+        let saved = [dir.join("a.jsonl"), dir.join("b.jsonl")];
+        let save = || {
+            fs::create_dir_all(&dir)
+                .and_then(|()| fs::rename(&histories[0], &saved[0]))
+                .and_then(|()| fs::rename(&histories[1], &saved[1]))
+                .map_err(Error::io(&dir))?;
+            let loaded = scenario::load(&run.entry.path, self.bugs, self.systems)?;
+            save_plan(&loaded.plan(run.seed.unwrap_or(0)), &dir)
+        };
+        let difference = match save() {
+            Ok(_) => compare_files(&saved).unwrap_or_else(|error| error.to_string()),
+            Err(error) => format!("the histories could not be saved: {error}"),
+        };
+        let reason = format!(
+            "the same plan gave two runs, {} and {}; {difference}",
+            first.digest, second.digest
+        );
+        let mut record = Record::of_no_run(scenario, &seed, Ending::NonDeterministic, reason);
+        record.reasons.extend(first.reasons);
+        record.canary = first.canary;
+        record.kept = Some(dir.display().to_string());
+        record
+    }
+
+    /// Executes a run once, forked from `server` if one is given. Returns `None` if the sweep was
+    /// cancelled.
+    fn run_in_worker(
+        &self,
+        run: &ScheduledRun<'_>,
+        history: Option<&Path>,
+        server: Option<&mut Option<ForkServer>>,
+    ) -> Result<Option<Record>, Error> {
+        let request = RunRequest {
+            scenario: run.entry.path.clone(),
+            seed: run.seed,
+            bugs: self.bugs.to_vec(),
+            report_dir: without_leading_dash(self.dir).into(),
+            history: history.map(Into::into),
+            may_share_process: run.entry.may_share_process,
+        };
+        let output = self.send(&request, server)?;
+        let (limits, stderr) = (self.settings.limits(), output.stderr.trim());
+        let (ending, reason) = match output.termination {
+            Termination::Cancelled => return Ok(None),
+            Termination::Exit(0) => match serde_json::from_str(last_line(&output.stdout)) {
+                Ok(record) => return Ok(Some(record)),
+                Err(e) => (
+                    Ending::Crashed,
+                    format!("the run's process printed no valid record: {e}: {stderr}"),
+                ),
+            },
+            Termination::Exit(code) => (
+                Ending::Crashed,
+                format!("the run's process exited with code {code}: {stderr}"),
+            ),
+            Termination::Signal => (
+                Ending::Crashed,
+                format!("the run's process was killed by a signal: {stderr}"),
+            ),
+            Termination::TimedOut => (
+                Ending::TimedOut,
+                format!("the run took longer than {:?}", limits.timeout),
+            ),
+            Termination::OutOfMemory => (
+                Ending::OutOfMemory,
+                format!("the run used more than {} MiB", limits.memory >> 20),
+            ),
+        };
+        Ok(Some(Record {
+            canary: run.entry.expected.canary.clone().map(|checker| Canary {
+                checker,
+                caught: false,
+            }),
+            cpu_s: output.cpu.as_secs_f64(),
+            ..Record::of_no_run(run.scenario(), &run.seed_text(), ending, reason)
+        }))
+    }
+
+    /// Sends a request to the fork server, which is started if necessary. Without a working
+    /// server, this executes the program again for the request.
+    fn send(
+        &self,
+        request: &RunRequest,
+        server: Option<&mut Option<ForkServer>>,
+    ) -> Result<Output, Error> {
+        let json = serde_json::to_string(request).expect("scenario paths are UTF-8");
+        let (limits, path) = (self.settings.limits(), &request.scenario);
+        if let Some(slot) = server.filter(|_| self.can_fork.load(Ordering::Relaxed)) {
+            if slot.is_none() {
+                let mut command = worker_command(FORK_SERVER_MODE)?;
+                let started = ForkServer::start(&mut command, limits, self.cancel);
+                *slot = started.map_err(Error::io(path))?;
+            }
+            if let Some(server) = slot.take() {
+                let (output, server) = server
+                    .run(&json, request.may_share_process, limits, self.cancel)
+                    .map_err(Error::io(path))?;
+                *slot = server;
+                // A forked process retains freed memory, including that of earlier runs. Only a
+                // new process shows whether this run exceeds the limit.
+                if let Some(output) = output.filter(|o| o.termination != Termination::OutOfMemory) {
+                    return Ok(output);
+                }
+            } else {
+                self.can_fork.store(false, Ordering::Relaxed);
+            }
+        }
+        let mut command = worker_command(SINGLE_RUN_MODE)?;
+        supervise::run(command.arg(json), limits, self.cancel).map_err(Error::io(path))
+    }
+}
+
+/// Removes the temporary histories in `dir` that a killed process left behind.
+pub(super) fn remove_orphaned_histories(dir: &Path) {
+    let is_orphaned = |name: &str| {
+        let rest = name.strip_prefix(".a-").or(name.strip_prefix(".b-"));
+        let pid = rest.and_then(|rest| rest.split('-').next());
+        pid.is_some_and(|pid| !Path::new("/proc").join(pid).exists())
+    };
+    for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
+        if entry.file_name().to_str().is_some_and(is_orphaned) {
+            _ = fs::remove_file(entry.path());
+        }
+    }
+}
+
+/// Prefixes `./` to a path that a command line would take for an option.
+pub(crate) fn without_leading_dash(path: &Path) -> PathBuf {
+    if path.as_os_str().as_encoded_bytes().starts_with(b"-") {
+        Path::new(".").join(path)
+    } else {
+        path.to_path_buf()
+    }
+}
+
+/// Describes the first difference between two history files.
+fn compare_files([a, b]: &[PathBuf; 2]) -> Result<String, Error> {
+    let read = |path: &PathBuf| {
+        let file = File::open(path).map_err(Error::io(path))?;
+        read_jsonl(BufReader::new(file), Dialect::UNTYPED).map_err(|error| Error::History {
+            path: path.clone(),
+            error,
+        })
+    };
+    Ok(first_difference(&read(a)?, &read(b)?).unwrap_or_default())
+}
+
+/// Returns the last line, which holds the record. Earlier lines are the service's own output.
+fn last_line(stdout: &str) -> &str {
+    stdout.trim_end().lines().next_back().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::last_line;
+
+    #[test]
+    fn finds_the_record_after_service_output() {
+        assert_eq!(last_line("[node 1] leads\n\n{\"a\": 1}\n"), "{\"a\": 1}");
+        assert_eq!(last_line(""), "");
+    }
+}

@@ -1,0 +1,156 @@
+//! `sweep.json`, which defines a sweep's build, scenarios, seeds and settings.
+
+use super::{
+    error::SweepError,
+    schedule::{ScenarioEntry, ScheduledRun, schedule},
+    selection::Selection,
+    settings::Settings,
+    shard::Shard,
+};
+use crate::{Error, build_info, process::hostname};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use squall_report::SweepContext;
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+/// The manifest's file name.
+pub(crate) const MANIFEST_FILE: &str = "sweep.json";
+
+const FORMAT: u32 = 1;
+
+/// The contents of `sweep.json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Manifest {
+    format: u32,
+    /// The build's fingerprint. Records of different builds are never mixed.
+    pub(crate) source_sha256: String,
+    /// The build's commit, if its fingerprint covers the executable rather than the sources.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) commit: Option<String>,
+    /// The path and SHA-256 hash of each scenario file.
+    pub(crate) files: Vec<(PathBuf, String)>,
+    /// The start and the excluded end of the range of seeds.
+    pub(crate) seeds: (u64, u64),
+    pub(crate) shard: Option<Shard>,
+    pub(crate) bugs: Vec<String>,
+    /// One entry per file. It is empty in sweeps of release 1657bdb: see the `legacy` module.
+    #[serde(default)]
+    pub(crate) scenarios: Vec<ScenarioEntry>,
+    /// The limit that stopped the sweep early. The runs that it skipped do not count as missing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) ended: Option<String>,
+    /// The number of records when the sweep stopped. If fewer are found, some were lost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) ended_after: Option<usize>,
+    /// The settings. They are absent in sweeps of release 6ceb66f and earlier.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) options: Option<Settings>,
+    /// In the result of a merge, the shards that it contains.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) merged: Vec<MergedShard>,
+}
+
+/// A shard that went into a merge.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct MergedShard {
+    /// The shard, or `None` for a sweep that was not sharded.
+    pub(crate) shard: Option<Shard>,
+    /// The limit that stopped the shard early, if one did.
+    pub(crate) ended: Option<String>,
+}
+
+fn hash_file(path: &Path) -> Result<String, Error> {
+    let bytes = fs::read(path).map_err(Error::io(path))?;
+    Ok(hex::encode(Sha256::digest(bytes)))
+}
+
+impl Manifest {
+    /// Creates the manifest of a new sweep, without `scenarios` and `options`.
+    pub(super) fn new(files: &[PathBuf], selection: &Selection) -> Result<Manifest, Error> {
+        if let Some(path) = files.iter().find(|path| path.to_str().is_none()) {
+            return Err(SweepError::NonUtf8Path(path.clone()).into());
+        }
+        let hashed = files
+            .iter()
+            .map(|path| Ok((path.clone(), hash_file(path)?)));
+        let build = build_info::current();
+        Ok(Manifest {
+            format: FORMAT,
+            source_sha256: build.fingerprint.clone(),
+            commit: build.has_fallback_commit.then(|| build.commit.clone()),
+            files: hashed.collect::<Result<_, Error>>()?,
+            seeds: (selection.seeds.start, selection.seeds.end),
+            shard: selection.shard,
+            bugs: selection.bugs.clone(),
+            scenarios: vec![],
+            ended: None,
+            ended_after: None,
+            options: None,
+            merged: vec![],
+        })
+    }
+
+    /// Reads the manifest of the sweep in `dir`.
+    pub(crate) fn read(dir: &Path) -> Result<Manifest, Error> {
+        let path = dir.join(MANIFEST_FILE);
+        if !path.exists() {
+            return Err(SweepError::NotASweep(dir.to_path_buf()).into());
+        }
+        let text = fs::read_to_string(&path).map_err(Error::io(&path))?;
+        let invalid = |error| Error::invalid_file(&path, error);
+        let value: serde_json::Value = serde_json::from_str(&text).map_err(invalid)?;
+        if value["format"].as_u64() > Some(FORMAT.into()) {
+            return Err(Error::NewerFormat { path });
+        }
+        serde_json::from_value(value).map_err(invalid)
+    }
+
+    /// Like [`Manifest::read`], but fails if the build or a scenario file has changed.
+    pub(super) fn read_for_resume(dir: &Path) -> Result<Manifest, Error> {
+        let manifest = Manifest::read(dir)?;
+        if manifest.source_sha256 != build_info::current().fingerprint {
+            return Err(SweepError::DifferentBuild(dir.to_path_buf()).into());
+        }
+        for (file, hash) in &manifest.files {
+            if hash_file(file)? != *hash {
+                return Err(SweepError::ScenarioChanged(file.clone()).into());
+            }
+        }
+        Ok(manifest)
+    }
+
+    /// Atomically writes the manifest into `dir`.
+    pub(crate) fn save(&self, dir: &Path) -> Result<(), Error> {
+        let path = dir.join(MANIFEST_FILE);
+        let text = serde_json::to_string_pretty(self).expect("a manifest serializes to JSON");
+        // Other processes, on this machine or another, may save the same sweep at the same time.
+        let temporary = dir.join(format!(".sweep-{}-{}.json", hostname(), std::process::id()));
+        fs::write(&temporary, text)
+            .and_then(|()| fs::rename(&temporary, &path))
+            .map_err(Error::io(&path))
+    }
+
+    /// Returns the runs of `shard`, or of the whole sweep, in order.
+    pub(crate) fn runs(&self, shard: Option<Shard>) -> impl Iterator<Item = ScheduledRun<'_>> {
+        schedule(&self.scenarios, self.seeds.0..self.seeds.1, shard)
+    }
+
+    /// Returns the data that reports need to print commands that reproduce this sweep's runs.
+    pub(crate) fn context(&self) -> SweepContext {
+        let limits = self.options.as_ref().map(Settings::limits);
+        let plan_file = |entry: &ScenarioEntry| {
+            let key = (entry.expected.scenario.clone(), entry.plan.clone()?);
+            Some((key, entry.path.display().to_string()))
+        };
+        let mut context = SweepContext::default();
+        context.bugs.clone_from(&self.bugs);
+        context.first_seed = self.seeds.0;
+        context.timeout = limits.map(|limits| limits.timeout);
+        context.memory_limit = limits.map(|limits| limits.memory);
+        context.plan_files = self.scenarios.iter().filter_map(plan_file).collect();
+        context
+    }
+}

@@ -1,0 +1,124 @@
+//! The result of a sweep or a merge.
+
+use super::{
+    event::{OnEvent, SweepEvent},
+    shard::Shard,
+};
+use crate::{Aborted, Error, Exit, artifacts::SavedRun};
+use squall_report::{Ending, FailureSummary, Format, Small, Sweep};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+/// The result of a sweep or a merge.
+pub struct SweepOutcome {
+    /// The totals and failures. Render them with a [`Format`].
+    pub sweep: Sweep,
+    /// The report directory, which holds the records and the saved runs.
+    pub dir: PathBuf,
+    /// This shard, if it had nothing to do because the other shards have all the runs.
+    pub empty_shard: Option<Shard>,
+    pub(super) is_cancelled: bool,
+    /// The error that stopped the sweep after it had started.
+    pub(super) error: Option<Error>,
+}
+
+impl SweepOutcome {
+    /// Creates the outcome of a sweep that was neither cancelled nor stopped by an error.
+    pub(crate) fn new(sweep: Sweep, dir: PathBuf) -> SweepOutcome {
+        SweepOutcome {
+            sweep,
+            dir,
+            empty_shard: None,
+            is_cancelled: false,
+            error: None,
+        }
+    }
+
+    /// Returns the exit code for the worst verdict.
+    pub fn exit(&self) -> Exit {
+        let sweep = &self.sweep;
+        let has_coverage_gap = sweep.context.strict && !sweep.says_enough();
+        match sweep.worst() {
+            _ if self.empty_shard.is_some() => Exit::Ok,
+            _ if self.is_cancelled => Exit::Interrupted,
+            _ if sweep.runs() == 0 => Exit::Nothing,
+            Some(Ending::NonDeterministic) => Exit::NonDeterminism,
+            Some(Ending::Crashed | Ending::TimedOut | Ending::OutOfMemory) => Exit::Harness,
+            Some(Ending::Invalid) => Exit::Violation,
+            Some(Ending::Unknown) => Exit::Inconclusive,
+            Some(Ending::Valid) | None if has_coverage_gap || !sweep.passed() => Exit::Inconclusive,
+            Some(Ending::Valid) | None => Exit::Ok,
+        }
+    }
+
+    /// Like [`SweepOutcome::exit`], but returns the error that stopped the sweep, if there was one.
+    ///
+    /// If aborted runs are the only reason for [`Exit::Harness`], this returns one of them as
+    /// [`Error::Aborted`], which has a more specific exit code.
+    pub fn into_result(self) -> Result<Exit, Error> {
+        let exit = self.exit();
+        if let Some(error) = self.error {
+            return Err(error);
+        }
+        let aborted: Option<Vec<Aborted>> = (self.sweep.failures().iter())
+            .filter(|record| record.verdict > Ending::Invalid)
+            .map(|record| Aborted::from_record(record))
+            .collect();
+        match aborted.into_iter().flatten().min_by_key(|run| run.is_stuck) {
+            Some(aborted) if exit == Exit::Harness => Err(Error::Aborted(aborted)),
+            _ => Ok(exit),
+        }
+    }
+
+    /// Writes `report.html` into the report directory.
+    pub fn write_html(&self) -> Result<(), Error> {
+        write_html(&self.sweep, &self.dir)
+    }
+}
+
+pub(super) fn write_html(sweep: &Sweep, dir: &Path) -> Result<(), Error> {
+    let path = dir.join("report.html");
+    fs::write(&path, Format::HTML.sweep(sweep)?).map_err(Error::io(&path))
+}
+
+/// Returns the saved directory of the cheapest failure of each fingerprint.
+fn example_dirs(sweep: &Sweep) -> Vec<String> {
+    let groups = sweep.groups().into_iter();
+    groups
+        .filter_map(|group| group.cheapest.kept.clone())
+        .collect()
+}
+
+/// Loads the summaries of the example failures and of their shrunk runs. Runs saved by older
+/// releases have none.
+pub(crate) fn load_summaries(sweep: &mut Sweep, on_event: OnEvent<'_>) {
+    for example in example_dirs(sweep).into_iter().map(SavedRun::new) {
+        for saved in [example.shrunk_run(), example] {
+            let path = saved.summary_path();
+            match fs::read_to_string(&path).map(|text| FailureSummary::from_json(&text)) {
+                Ok(Ok(summary)) => {
+                    let dir = saved.dir().display().to_string();
+                    sweep.failure_summaries.insert(dir, summary);
+                }
+                Ok(Err(reason)) => on_event(SweepEvent::DamagedSummary {
+                    path: &path,
+                    reason: reason.to_string(),
+                }),
+                Err(_) => {}
+            }
+        }
+    }
+}
+
+/// Loads the shrunk plan and story of each example failure that has been shrunk.
+pub(crate) fn load_shrunk_plans(sweep: &mut Sweep) {
+    let load = |dir: String| {
+        let saved = SavedRun::new(&dir);
+        let plan = fs::read_to_string(saved.shrunk_plan_path()).ok()?;
+        let story = fs::read_to_string(saved.shrunk_run().story_path()).ok()?;
+        Some((dir, Small { plan, story }))
+    };
+    sweep.small = example_dirs(sweep).into_iter().filter_map(load).collect();
+}

@@ -1,0 +1,226 @@
+//! Starts, resumes and finishes a sweep.
+
+use super::{
+    error::SweepError,
+    event::{OnEvent, SweepEvent},
+    launcher::{Launcher, remove_orphaned_histories},
+    manifest::Manifest,
+    outcome::{SweepOutcome, load_shrunk_plans, load_summaries, write_html},
+    records::RecordLog,
+    runner::{self, BUDGET_SPENT, Execution, StopReason},
+    schedule::{ScheduledRun, expectations},
+    selection::{MAX_SEEDS, Selection, load_entries},
+    settings::{Settings, SweepOptions},
+};
+use crate::{Error, Systems, artifacts::create_report_dir, clock::unix_ms, isolate, shrink::{ShrinkOptions, shrink}};
+use squall_report::{Ending, Selected, Sweep};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, Ordering},
+};
+
+/// A sweep whose scenarios have been loaded and validated.
+pub struct PreparedSweep {
+    manifest: Manifest,
+    settings: Settings,
+    reports: PathBuf,
+    jobs: Option<u64>,
+    /// The existing directory of a resumed sweep.
+    resumed_dir: Option<PathBuf>,
+    /// True if the sweep had stopped on its time budget, and was resumed without a new one.
+    is_budget_spent: bool,
+}
+
+impl PreparedSweep {
+    /// Prepares a new sweep. Its report directory is created by [`PreparedSweep::run`].
+    pub fn new(
+        selection: &Selection,
+        options: &SweepOptions,
+        systems: &Systems,
+        on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
+    ) -> Result<PreparedSweep, Error> {
+        let files = selection.files(&options.reports, systems, on_event)?;
+        PreparedSweep::prepare(Manifest::new(&files, selection)?, None, options, systems)
+    }
+
+    /// Prepares to continue the sweep in `dir`, such as `reports/latest`.
+    ///
+    /// Fails if the build or a scenario file has changed since the sweep was started.
+    pub fn resume(
+        dir: &Path,
+        options: &SweepOptions,
+        systems: &Systems,
+    ) -> Result<PreparedSweep, Error> {
+        // Another command may repoint `latest` while this sweep runs.
+        let dir = match fs::read_link(dir) {
+            Ok(target) => dir.parent().unwrap_or(Path::new(".")).join(target),
+            Err(_) => dir.to_path_buf(),
+        };
+        let manifest = Manifest::read_for_resume(&dir)?;
+        PreparedSweep::prepare(manifest, Some(dir), options, systems)
+    }
+
+    fn prepare(
+        mut manifest: Manifest,
+        resumed_dir: Option<PathBuf>,
+        options: &SweepOptions,
+        systems: &Systems,
+    ) -> Result<PreparedSweep, Error> {
+        let has_new_budget = options.time_budget.is_some();
+        let is_budget_spent = !has_new_budget && manifest.ended.as_deref() == Some(BUDGET_SPENT);
+        let mut settings = manifest.options.take().unwrap_or_default().with(options);
+        if has_new_budget && resumed_dir.is_some() {
+            settings.budget_since = unix_ms();
+        }
+        manifest.options = Some(settings.clone());
+        (manifest.ended, manifest.ended_after, manifest.merged) = (None, None, vec![]);
+        let files = manifest.files.iter().map(|(path, _)| path.as_path());
+        manifest.scenarios = load_entries(files, &manifest.bugs, systems)?;
+        let seed_count = manifest.seeds.1.saturating_sub(manifest.seeds.0);
+        if seed_count > MAX_SEEDS {
+            return Err(SweepError::TooManySeeds { max: MAX_SEEDS }.into());
+        }
+        if manifest.scenarios.is_empty()
+            || (seed_count == 0 && manifest.runs(manifest.shard).next().is_none())
+        {
+            return Err(SweepError::NothingSelected.into());
+        }
+        Ok(PreparedSweep {
+            manifest,
+            settings,
+            reports: options.reports.clone(),
+            jobs: options.jobs,
+            resumed_dir,
+            is_budget_spent,
+        })
+    }
+
+    /// Returns the scenarios that have runs in this sweep or shard, with their numbers of runs.
+    pub fn scenarios(&self) -> Vec<Selected> {
+        expectations(self.manifest.runs(self.manifest.shard))
+    }
+
+    /// Runs the sweep until it is complete, reaches a limit, or `cancel` is set.
+    ///
+    /// An error after the first run has started does not discard the results. It is returned by
+    /// [`SweepOutcome::into_result`].
+    pub fn run(
+        mut self,
+        systems: &Systems,
+        cancel: &AtomicBool,
+        on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
+    ) -> Result<SweepOutcome, Error> {
+        isolate::require_workers()?;
+        let dir = match &self.resumed_dir {
+            Some(dir) => dir.clone(),
+            None => create_report_dir(&self.reports)?,
+        };
+        self.manifest.save(&dir)?;
+        let log = RecordLog::open(&dir, on_event)?;
+        let selected = self.scenarios();
+        if selected.is_empty() && self.manifest.shard.is_some() {
+            let mut outcome = SweepOutcome::new(Sweep::default(), dir);
+            outcome.empty_shard = self.manifest.shard;
+            return Ok(outcome);
+        }
+
+        let Execution { log, stop, error } = self.execute(log, &dir, systems, cancel, on_event);
+        let mut sweep = log.sweep;
+        sweep.selected = selected;
+        sweep.cut_short = stop.map(|reason| reason.describe(&log.usage));
+        sweep.context = self.manifest.context();
+        sweep.context.strict = self.settings.strict;
+        match stop {
+            Some(StopReason::MaxFailures | StopReason::TimeBudget | StopReason::Quiet) => {
+                self.manifest.ended.clone_from(&sweep.cut_short);
+                self.manifest.ended_after = Some(sweep.runs());
+                self.manifest.save(&dir)?;
+            }
+            Some(StopReason::Cancelled | StopReason::Error) => {
+                sweep.context.incomplete.clone_from(&sweep.cut_short)
+            }
+            None => remove_orphaned_histories(&dir),
+        }
+        let is_complete = sweep.context.incomplete.is_none();
+        if self.settings.shrink && is_complete && !sweep.failures().is_empty() {
+            write_interim_reports(&sweep, &dir, on_event);
+            shrink_examples(&sweep, systems, cancel, on_event);
+            load_shrunk_plans(&mut sweep);
+        }
+        load_summaries(&mut sweep, on_event);
+        Ok(SweepOutcome {
+            is_cancelled: stop == Some(StopReason::Cancelled),
+            error,
+            ..SweepOutcome::new(sweep, dir)
+        })
+    }
+
+    /// Executes the runs that are not yet in `log`.
+    fn execute(
+        &self,
+        mut log: RecordLog,
+        dir: &Path,
+        systems: &Systems,
+        cancel: &AtomicBool,
+        on_event: OnEvent<'_>,
+    ) -> Execution {
+        let mut runs: Vec<ScheduledRun<'_>> = self.manifest.runs(self.manifest.shard).collect();
+        // Another process may still be running this sweep, so successive processes start at
+        // opposite ends of the ordinary runs.
+        if log.file_number.is_multiple_of(2) {
+            let first_ordinary = runs.iter().take_while(|run| !run.is_ordinary()).count();
+            runs[first_ordinary..].reverse();
+        }
+        let remaining_ms = self.settings.time_budget_ms.map(|budget| {
+            if self.is_budget_spent {
+                return 0;
+            }
+            budget.saturating_sub(log.usage.busy_ms(self.settings.budget_since))
+        });
+        if remaining_ms == Some(0) && self.resumed_dir.is_some() {
+            on_event(SweepEvent::BudgetAlreadySpent);
+        }
+        let deadline = remaining_ms.map(|remaining| unix_ms().saturating_add(remaining));
+        let launcher = Launcher {
+            systems,
+            settings: &self.settings,
+            bugs: &self.manifest.bugs,
+            dir,
+            cancel,
+            can_fork: AtomicBool::new(true),
+        };
+        let cores = || std::thread::available_parallelism().map_or(1, |n| n.get() as u64);
+        let jobs = self.jobs.unwrap_or_else(cores).max(1);
+        on_event(SweepEvent::Started { total: runs.len() });
+        let execution = runner::execute(&runs, &launcher, log, jobs, deadline, on_event);
+        on_event(SweepEvent::RunsEnded);
+        execution
+    }
+}
+
+/// Writes reports before shrinking, so that a job that is killed meanwhile still has them.
+fn write_interim_reports(sweep: &Sweep, dir: &Path, on_event: OnEvent<'_>) {
+    let mut interim = sweep.clone();
+    // Warnings and errors recur when the final reports are written.
+    load_summaries(&mut interim, &|_| {});
+    _ = write_html(&interim, dir);
+    on_event(SweepEvent::BeforeShrinking(&interim));
+}
+
+/// Shrinks the cheapest failure of each fingerprint, if it is a saved violation.
+fn shrink_examples(sweep: &Sweep, systems: &Systems, cancel: &AtomicBool, on_event: OnEvent<'_>) {
+    for group in sweep.groups() {
+        if let Some(dir) = group.cheapest.kept.as_deref().map(Path::new)
+            && group.cheapest.verdict == Ending::Invalid
+            && !cancel.load(Ordering::Relaxed)
+        {
+            on_event(SweepEvent::Shrinking(dir));
+let on_progress = |progress| on_event(SweepEvent::ShrinkProgress(progress));
+match shrink(dir, &ShrinkOptions::default(), systems, cancel, &on_progress) {
+    Ok(report) => on_event(SweepEvent::Shrunk(&report)),
+    Err(error) => on_event(SweepEvent::ShrinkFailed(&error)),
+}
+        }
+    }
+}

@@ -1,0 +1,170 @@
+//! Reads and appends a sweep's records, one JSON line per finished run.
+//!
+//! Each process appends to its own file, with one write per record. If the process is killed, at
+//! most the last line is incomplete, and that run counts as not done. Several processes can share
+//! a sweep, because each also reads the files of the others.
+
+use super::{
+    event::{OnEvent, SweepEvent},
+    legacy,
+    manifest::Manifest,
+    schedule::{ScheduledRun, expectations},
+    usage::Usage,
+};
+use crate::Error;
+use squall_report::{Added, RECORD_FORMAT, Record, Sweep};
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io::{ErrorKind, Read, Seek, SeekFrom, Write},
+    path::{Path, PathBuf},
+};
+
+/// Returns the record files of the sweep in `dir`, sorted by name.
+pub(crate) fn record_files(dir: &Path) -> Result<Vec<PathBuf>, Error> {
+    let mut files = vec![];
+    for entry in fs::read_dir(dir).map_err(Error::io(dir))? {
+        let entry = entry.map_err(Error::io(dir))?;
+        let is_records = |name: &str| name.starts_with("records") && name.ends_with(".jsonl");
+        if entry.file_name().to_str().is_some_and(is_records) {
+            files.push(entry.path());
+        }
+    }
+    files.sort();
+    Ok(files)
+}
+
+/// Parses the fields of a record that a sweep's totals need. Returns `None` for a damaged line,
+/// such as one that a kill or a full disk cut short.
+pub(crate) fn parse_record(line: &[u8], path: &Path) -> Result<Option<Record>, Error> {
+    match Record::to_count(line) {
+        Ok(record) if record.format > RECORD_FORMAT => Err(Error::NewerFormat {
+            path: path.to_path_buf(),
+        }),
+        record => Ok(record.ok()),
+    }
+}
+
+fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    bytes.split(|b| *b == b'\n').filter(|line| !line.is_empty())
+}
+
+/// Reads the manifest and all records of the sweep in `dir`.
+pub(crate) fn read_sweep(dir: &Path) -> Result<(Manifest, Sweep), Error> {
+    let (mut manifest, files) = (Manifest::read(dir)?, record_files(dir)?);
+    let is_legacy = manifest.scenarios.is_empty();
+    if is_legacy {
+        manifest.scenarios = legacy::infer_scenarios(&manifest.files, manifest.seeds, &files)?;
+    }
+    let mut sweep = Sweep::default();
+    for path in files {
+        for line in lines(&fs::read(&path).map_err(Error::io(&path))?) {
+            if let Some(mut record) = parse_record(line, &path)? {
+                legacy::upgrade(&mut record, &manifest.scenarios);
+                sweep.add(record);
+            }
+        }
+    }
+    // Inferred scenarios do not show how runs were assigned to shards, so every scenario that has
+    // a record is selected.
+    let mut selected = expectations(manifest.runs(manifest.shard.filter(|_| !is_legacy)));
+    selected.retain(|entry| !is_legacy || sweep.runs_of(&entry.scenario) > 0);
+    (sweep.selected, sweep.context) = (selected, manifest.context());
+    Ok((manifest, sweep))
+}
+
+/// This process's record file, and the totals over the files of all processes.
+pub(super) struct RecordLog {
+    file: File,
+    path: PathBuf,
+    /// The number of bytes read so far from each file of another process.
+    read_offsets: BTreeMap<PathBuf, u64>,
+    pub(super) sweep: Sweep,
+    pub(super) usage: Usage,
+    /// The number of this process's file, counted from 1.
+    pub(super) file_number: u32,
+}
+
+impl RecordLog {
+    /// Creates a new record file in `dir`, and reads the existing ones.
+    pub(super) fn open(dir: &Path, on_event: OnEvent<'_>) -> Result<RecordLog, Error> {
+        let mut file_number = 1;
+        let (file, path) = loop {
+            let path = dir.join(match file_number {
+                1 => "records.jsonl".to_string(),
+                n => format!("records-{n}.jsonl"),
+            });
+            match File::options().create_new(true).append(true).open(&path) {
+                Err(e) if e.kind() == ErrorKind::AlreadyExists => file_number += 1,
+                created => break (created.map_err(Error::io(&path))?, path),
+            }
+        };
+        let mut log = RecordLog {
+            file,
+            path,
+            read_offsets: BTreeMap::new(),
+            sweep: Sweep::default(),
+            usage: Usage::default(),
+            file_number,
+        };
+        log.refresh(on_event)?;
+        Ok(log)
+    }
+
+    /// Reads the records that other processes have appended since the last call.
+    pub(super) fn refresh(&mut self, on_event: OnEvent<'_>) -> Result<(), Error> {
+        let mut paths = record_files(self.path.parent().unwrap_or(Path::new(".")))?;
+        paths.retain(|path| *path != self.path);
+        // Oldest first: records.jsonl, records-2.jsonl, and so on.
+        paths.sort_by_key(|path| path.as_os_str().len());
+        for path in paths {
+            let offset = self.read_offsets.entry(path.clone()).or_default();
+            let mut file = File::open(&path).map_err(Error::io(&path))?;
+            if file.metadata().map_err(Error::io(&path))?.len() == *offset {
+                continue;
+            }
+            let mut appended = vec![];
+            file.seek(SeekFrom::Start(*offset))
+                .and_then(|_| file.read_to_end(&mut appended))
+                .map_err(Error::io(&path))?;
+            // A line without its newline may still be being written.
+            let last_newline = appended.iter().rposition(|b| *b == b'\n');
+            appended.truncate(last_newline.map_or(0, |index| index + 1));
+            *offset += appended.len() as u64;
+            for line in lines(&appended) {
+                match parse_record(line, &path)? {
+                    Some(record) => self.count(record),
+                    None => on_event(SweepEvent::DamagedRecord(&path)),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Appends a record to this process's file.
+    pub(super) fn append(&mut self, record: Record) -> Result<(), Error> {
+        let line = record.to_line() + "\n";
+        if let Err(error) = self.file.write_all(line.as_bytes()) {
+            // End any partial line, so that the next record starts on a new one.
+            _ = self.file.write_all(b"\n");
+            return Err(Error::io(&self.path)(error));
+        }
+        self.count(record);
+        Ok(())
+    }
+
+    fn count(&mut self, record: Record) {
+        if !self.sweep.has(&record.scenario, &record.seed) {
+            self.usage.add(&record);
+        }
+        let is_rechecked = record.made.as_ref().is_some_and(|made| made.twice);
+        let is_new = self.sweep.add(record) == Added::New;
+        self.sweep.rechecked += u64::from(is_new && is_rechecked);
+    }
+}
+
+/// Returns true if `sweep` has a record of the run, or the run's canary has already been caught.
+pub(crate) fn is_done(sweep: &Sweep, run: &ScheduledRun<'_>) -> bool {
+    sweep.has(run.scenario(), &run.seed_text())
+        || (run.entry.expected.canary.is_some() && sweep.is_caught(run.scenario()))
+}

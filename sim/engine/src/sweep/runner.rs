@@ -1,0 +1,199 @@
+//! Executes a sweep's schedule on several threads until it is done or a limit is reached.
+
+use super::{
+    event::{OnEvent, SweepEvent},
+    launcher::Launcher,
+    records::{RecordLog, is_done},
+    schedule::ScheduledRun,
+    usage::Usage,
+};
+use crate::{Error, clock::unix_ms};
+use squall_report::{Meaning, Record};
+use std::sync::{
+    Mutex, MutexGuard, OnceLock, PoisonError,
+    atomic::{AtomicUsize, Ordering},
+};
+
+/// The description of [`StopReason::TimeBudget`]. Resuming looks for it in `sweep.json`.
+pub(super) const BUDGET_SPENT: &str = "the time budget is spent";
+
+/// The reason why a sweep stopped starting runs before the end of its schedule.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum StopReason {
+    MaxFailures,
+    TimeBudget,
+    /// The `until_quiet` limit was reached.
+    Quiet,
+    Cancelled,
+    /// The sweep itself had an error, such as a full disk.
+    Error,
+}
+
+impl StopReason {
+    pub(super) fn describe(self, usage: &Usage) -> String {
+        match self {
+            StopReason::MaxFailures => "reached --max-fail".to_string(),
+            StopReason::TimeBudget => BUDGET_SPENT.to_string(),
+            StopReason::Quiet => format!(
+                "nothing new in {} runs; the last was {}",
+                usage.quiet_runs, usage.last_new
+            ),
+            StopReason::Cancelled => "interrupted; continue with --resume".to_string(),
+            StopReason::Error => "the sweep itself failed".to_string(),
+        }
+    }
+}
+
+/// The result of [`execute`].
+pub(super) struct Execution {
+    pub(super) log: RecordLog,
+    pub(super) stop: Option<StopReason>,
+    /// The error behind [`StopReason::Error`].
+    pub(super) error: Option<Error>,
+}
+
+/// Executes the runs that `log` has no record of, on `jobs` threads.
+///
+/// `deadline` is the end of the time budget, in milliseconds since the Unix epoch.
+pub(super) fn execute(
+    runs: &[ScheduledRun<'_>],
+    launcher: &Launcher<'_>,
+    log: RecordLog,
+    jobs: u64,
+    deadline: Option<u64>,
+    on_event: OnEvent<'_>,
+) -> Execution {
+    let runner = Runner {
+        runs,
+        launcher,
+        log: Mutex::new(log),
+        next_index: AtomicUsize::new(0),
+        stop: OnceLock::new(),
+        deadline,
+        on_event,
+    };
+    let results: Vec<Result<(), Error>> = std::thread::scope(|scope| {
+        // An error stops all threads. The completed runs are still reported.
+        let work = || {
+            runner
+                .work()
+                .inspect_err(|_| runner.stop(StopReason::Error))
+        };
+        let threads: Vec<_> = (0..jobs).map(|_| scope.spawn(work)).collect();
+        let panicked = |_| Err(Error::harness("a thread of the sweep panicked"));
+        let joined = threads.into_iter().map(|thread| thread.join());
+        joined
+            .map(|result| result.unwrap_or_else(panicked))
+            .collect()
+    });
+    let error = results.into_iter().find_map(Result::err);
+    Execution {
+        log: runner
+            .log
+            .into_inner()
+            .unwrap_or_else(PoisonError::into_inner),
+        stop: match error {
+            Some(_) => Some(StopReason::Error),
+            None => runner.stop.into_inner(),
+        },
+        error,
+    }
+}
+
+/// The state that a sweep's threads share.
+struct Runner<'a> {
+    runs: &'a [ScheduledRun<'a>],
+    launcher: &'a Launcher<'a>,
+    log: Mutex<RecordLog>,
+    next_index: AtomicUsize,
+    stop: OnceLock<StopReason>,
+    deadline: Option<u64>,
+    on_event: OnEvent<'a>,
+}
+
+impl Runner<'_> {
+    /// Takes and executes runs until none are left or the sweep is stopped.
+    fn work(&self) -> Result<(), Error> {
+        let mut server = None;
+        loop {
+            if self.launcher.cancel.load(Ordering::Relaxed) {
+                self.stop(StopReason::Cancelled);
+            }
+            if self.stop.get().is_some() {
+                return Ok(());
+            }
+            let index = self.next_index.fetch_add(1, Ordering::Relaxed);
+            let Some(run) = self.runs.get(index) else {
+                return Ok(());
+            };
+            if self.should_start(run, index)?
+                && let Some(record) = self.launcher.run(run, index, &mut server)?
+            {
+                self.record(record)?;
+            }
+        }
+    }
+
+    /// Returns false if the run is already done, or if a limit is reached, which stops the sweep.
+    fn should_start(&self, run: &ScheduledRun<'_>, index: usize) -> Result<bool, Error> {
+        let mut log = self.lock_log();
+        // Refreshing for each run that is already recorded would make resuming slow.
+        if is_done(&log.sweep, run) {
+            return Ok(false);
+        }
+        log.refresh(self.on_event)?;
+        if is_done(&log.sweep, run) {
+            return Ok(false);
+        }
+        let limit = self.limit_reached(&log, run, index);
+        Ok(limit.map(|reason| self.stop(reason)).is_none())
+    }
+
+    /// Returns the limit that forbids starting `run`, which is at `index` of the schedule.
+    fn limit_reached(
+        &self,
+        log: &RecordLog,
+        run: &ScheduledRun<'_>,
+        index: usize,
+    ) -> Option<StopReason> {
+        let settings = self.launcher.settings;
+        if log.sweep.failures().len() as u64 >= settings.max_fail {
+            return Some(StopReason::MaxFailures);
+        }
+        // The first run starts however small the budget is.
+        let is_first = index == 0 && log.sweep.runs() == 0;
+        if !is_first && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
+            return Some(StopReason::TimeBudget);
+        }
+        // Each scenario runs at least once, whatever happened in the others.
+        let may_skip = run.is_ordinary() && log.sweep.runs_of(run.scenario()) > 0;
+        let is_quiet = |limit| may_skip && log.usage.quiet_runs >= limit;
+        settings
+            .until_quiet
+            .is_some_and(is_quiet)
+            .then_some(StopReason::Quiet)
+    }
+
+    /// Prevents further runs from starting. The first reason is kept.
+    fn stop(&self, reason: StopReason) {
+        _ = self.stop.set(reason);
+    }
+
+    fn record(&self, record: Record) -> Result<(), Error> {
+        let mut log = self.lock_log();
+        if record.meaning() == Meaning::Failed {
+            (self.on_event)(SweepEvent::RunFailed(&record));
+        }
+        log.append(record)?;
+        (self.on_event)(SweepEvent::Progress {
+            done: log.sweep.runs(),
+            total: self.runs.len(),
+            failures: log.sweep.failures().len(),
+        });
+        Ok(())
+    }
+
+    fn lock_log(&self) -> MutexGuard<'_, RecordLog> {
+        self.log.lock().expect("the event callback does not panic")
+    }
+}

@@ -1,0 +1,122 @@
+//! Lists the runs of a sweep and assigns them to shards.
+//!
+//! This needs only the manifest and no scenario files, so a merge can compute the same list.
+
+use super::shard::Shard;
+use serde::{Deserialize, Serialize};
+use squall_report::Selected;
+use std::{collections::BTreeMap, ops::Range, path::PathBuf};
+
+/// The manifest's entry for one scenario or plan.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ScenarioEntry {
+    pub(crate) path: PathBuf,
+    /// For a plan, the seed that it came from. A plan runs once, and a scenario once per seed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) plan: Option<String>,
+    /// For a canary, its number of seeds, which is independent of the sweep's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) within_seeds: Option<u64>,
+    /// The scenario's expectations. Their `seeds` is 0, because that depends on the shard.
+    pub(crate) expected: Selected,
+    /// The value of [`squall_run::Pack::may_share_process`] for the scenario's system.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) may_share_process: bool,
+}
+
+/// One run of a sweep. It is kept small because a sweep can have millions.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ScheduledRun<'a> {
+    pub(crate) entry: &'a ScenarioEntry,
+    /// The seed, or `None` for a plan.
+    pub(super) seed: Option<u64>,
+    /// The run belongs to the shard whose zero-based index is this key modulo the shard count.
+    shard_key: u64,
+}
+
+impl<'a> ScheduledRun<'a> {
+    /// Returns true for a seed of an ordinary scenario, and false for a plan or a canary.
+    pub(super) fn is_ordinary(&self) -> bool {
+        self.seed.is_some() && self.entry.within_seeds.is_none()
+    }
+
+    pub(crate) fn scenario(&self) -> &'a str {
+        &self.entry.expected.scenario
+    }
+
+    /// Returns the seed as it appears in the run's record.
+    pub(crate) fn seed_text(&self) -> String {
+        match self.seed {
+            Some(seed) => seed.to_string(),
+            None => self.entry.plan.clone().unwrap_or_default(),
+        }
+    }
+
+    /// Returns true if the run belongs to `shard`. `None` stands for the whole sweep.
+    pub(crate) fn is_in(&self, shard: Option<Shard>) -> bool {
+        shard.is_none_or(|shard| self.shard_key % shard.count() == shard.index() - 1)
+    }
+}
+
+/// Returns the runs of a shard, or of the whole sweep, in order: plans, then canaries, then all
+/// other scenarios seed by seed.
+///
+/// Canaries come early so that a sweep that stops on a budget has still decided them.
+pub(super) fn schedule(
+    entries: &[ScenarioEntry],
+    seeds: Range<u64>,
+    shard: Option<Shard>,
+) -> impl Iterator<Item = ScheduledRun<'_>> {
+    let (plans, scenarios): (Vec<_>, Vec<_>) = entries.iter().partition(|e| e.plan.is_some());
+    let (canaries, ordinary): (Vec<_>, Vec<_>) = scenarios
+        .into_iter()
+        .partition(|entry| entry.within_seeds.is_some());
+    let (first_seed, plan_count) = (seeds.start, plans.len() as u64);
+    let plan_runs = plans.into_iter().zip(0..).map(|(entry, i)| ScheduledRun {
+        entry,
+        seed: None,
+        shard_key: i,
+    });
+    // All seeds of a canary belong to one shard, because the first violation makes the rest
+    // unnecessary.
+    let rounds = canaries.iter().filter_map(|entry| entry.within_seeds).max();
+    let canary_runs = (0..rounds.unwrap_or(0)).flat_map(move |round| {
+        let numbered = canaries.iter().copied().zip(0..);
+        numbered
+            .filter(|(entry, _)| entry.within_seeds > Some(round))
+            .map(|(entry, i)| ScheduledRun {
+                entry,
+                seed: Some(first_seed.saturating_add(round)),
+                shard_key: i,
+            })
+            .collect::<Vec<_>>()
+    });
+    let runs_per_seed = ordinary.len() as u64;
+    let seed_count = seeds.end.saturating_sub(first_seed);
+    let ordinary_runs = (0..seed_count.saturating_mul(runs_per_seed)).map(move |n| ScheduledRun {
+        entry: ordinary[(n % runs_per_seed) as usize],
+        seed: Some(first_seed + n / runs_per_seed),
+        shard_key: plan_count + n,
+    });
+    plan_runs
+        .chain(canary_runs)
+        .chain(ordinary_runs)
+        .filter(move |run| run.is_in(shard))
+}
+
+/// Returns the expectations of each scenario that has a run in `runs`, with its number of runs.
+pub(crate) fn expectations<'a>(runs: impl Iterator<Item = ScheduledRun<'a>>) -> Vec<Selected> {
+    let mut all: Vec<Selected> = Vec::new();
+    let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
+    for run in runs {
+        let count = counts.entry(run.scenario()).or_default();
+        *count += 1;
+        if *count == 1 {
+            all.push(run.entry.expected.clone());
+        }
+    }
+    for selected in &mut all {
+        selected.seeds = counts[selected.scenario.as_str()];
+    }
+    all
+}

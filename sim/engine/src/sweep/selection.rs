@@ -1,0 +1,168 @@
+//! Chooses and loads the scenarios of a sweep.
+
+use super::{
+    error::SweepError,
+    event::{OnEvent, SweepEvent},
+    schedule::ScenarioEntry,
+    shard::Shard,
+};
+use crate::{
+    Error, Systems, input,
+    process::hostname,
+    scenario::{self, find_files, is_plan},
+};
+use sha2::{Digest, Sha256};
+use squall_scenario::{Expect, Scenario};
+use std::{
+    fs,
+    ops::Range,
+    path::{Path, PathBuf},
+};
+
+/// The largest number of seeds in one sweep. The list of runs is held in memory.
+pub const MAX_SEEDS: u64 = 2_000_000;
+
+/// The default number of seeds for each scenario.
+pub const DEFAULT_SEED_COUNT: u64 = 20;
+
+/// The scenarios and seeds of a new sweep.
+#[derive(Clone, Debug)]
+pub struct Selection {
+    /// Scenarios, plans, or directories of them.
+    pub paths: Vec<PathBuf>,
+    /// The seeds for each scenario.
+    pub seeds: Range<u64>,
+    /// The shard to run, or `None` for the whole sweep.
+    pub shard: Option<Shard>,
+    /// The planted bugs to enable.
+    pub bugs: Vec<String>,
+    /// If true, the plans in `scenarios/regressions` run first. This is the default.
+    pub regressions: bool,
+    /// If true, each scenario's `sensitivity` section is applied, and the scenario must fail.
+    /// Regressions and scenarios without that section are skipped.
+    pub sensitivity: bool,
+}
+
+impl Default for Selection {
+    fn default() -> Selection {
+        Selection {
+            paths: Vec::new(),
+            seeds: 0..DEFAULT_SEED_COUNT,
+            shard: None,
+            bugs: Vec::new(),
+            regressions: true,
+            sensitivity: false,
+        }
+    }
+}
+
+impl Selection {
+    /// Returns the files to sweep. Input from streams, and scenarios that are changed for a
+    /// sensitivity sweep, are written to files below `reports`.
+    pub(super) fn files(
+        &self,
+        reports: &Path,
+        systems: &Systems,
+        on_event: OnEvent<'_>,
+    ) -> Result<Vec<PathBuf>, Error> {
+        let paths = input::persist_streams(&self.paths, reports)?;
+        if !self.sensitivity {
+            let regressions = regressions_dir().filter(|_| self.regressions);
+            return find_files(&regressions.into_iter().chain(paths).collect::<Vec<_>>());
+        }
+        let (originals, dir) = (find_files(&paths)?, reports.join("bites"));
+        let mut changed = Vec::new();
+        for file in &originals {
+            changed.extend(write_with_sensitivity(file, &dir, systems)?);
+        }
+        if changed.len() < originals.len() {
+            on_event(SweepEvent::ScenariosSkipped {
+                skipped: originals.len() - changed.len(),
+                total: originals.len(),
+            });
+        }
+        find_files(&changed)
+    }
+}
+
+/// Returns the directory in which `squall keep` saves regressions, if it exists.
+pub(crate) fn regressions_dir() -> Option<PathBuf> {
+    Some(PathBuf::from("scenarios/regressions")).filter(|dir| dir.is_dir())
+}
+
+/// Derives a seed from text, such as a date or a commit hash. It is the same on every machine.
+pub fn seed_from_text(text: &str) -> u64 {
+    let hash = Sha256::digest(text.as_bytes());
+    // 40 bits keep the seed readable, and a range that starts at it cannot overflow.
+    u64::from_be_bytes(hash[..8].try_into().expect("the slice has eight bytes")) >> 24
+}
+
+/// Applies a scenario's `sensitivity` section, and writes the result to a file below `dir`.
+/// Returns that file, or `None` if the scenario has no such section.
+fn write_with_sensitivity(
+    file: &Path,
+    dir: &Path,
+    systems: &Systems,
+) -> Result<Option<PathBuf>, Error> {
+    let Some(changed) = scenario::load(file, &[], systems)?.scenario.bitten else {
+        return Ok(None);
+    };
+    let text = changed.to_yaml_text();
+    // Naming the directory after the contents separates files of the same name, and keeps the
+    // commands in earlier reports valid.
+    let dir = dir.join(format!("{:010x}", seed_from_text(&text)));
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    let path = dir.join(name.strip_suffix(".gz").unwrap_or(&name));
+    let temporary = dir.join(format!(".{}-{}", hostname(), std::process::id()));
+    fs::create_dir_all(&dir)
+        .and_then(|()| fs::write(&temporary, &text))
+        .and_then(|()| fs::rename(&temporary, &path))
+        .map_err(Error::io(&path))?;
+    Ok(Some(path))
+}
+
+/// Loads each file, and returns the manifest entries. Fails if two scenarios have the same name.
+pub(super) fn load_entries<'a>(
+    files: impl Iterator<Item = &'a Path>,
+    bugs: &[String],
+    systems: &Systems,
+) -> Result<Vec<ScenarioEntry>, Error> {
+    let mut loaded: Vec<(&Path, Scenario)> = Vec::new();
+    for path in files {
+        let scenario = scenario::load(path, bugs, systems)?.scenario;
+        if let Some((first, _)) = loaded
+            .iter()
+            .find(|(_, other)| other.name == scenario.name && !may_share_name(other, &scenario))
+        {
+            return Err(Error::Sweep(SweepError::DuplicateName {
+                name: scenario.name,
+                first: first.to_path_buf(),
+                second: path.to_path_buf(),
+            }));
+        }
+        loaded.push((path, scenario));
+    }
+    let entry = |(path, scenario): &(&Path, Scenario)| ScenarioEntry {
+        path: path.to_path_buf(),
+        plan: is_plan(scenario).then(|| scenario.seed.clone().unwrap_or_default()),
+        within_seeds: match scenario.expect {
+            Expect::Violation { within_seeds, .. } => Some(within_seeds),
+            Expect::Valid => None,
+        },
+        expected: scenario::expectations(scenario, path, 0),
+        may_share_process: systems
+            .get(&scenario.system)
+            .is_ok_and(|pack| pack.may_share_process()),
+    };
+    Ok(loaded.iter().map(entry).collect())
+}
+
+/// Returns true for plans that have different seeds and the same expectations, and are not
+/// canaries. Their records can be reported as runs of one scenario.
+fn may_share_name(a: &Scenario, b: &Scenario) -> bool {
+    [a, b]
+        .iter()
+        .all(|s| is_plan(s) && s.expect == Expect::Valid)
+        && a.seed != b.seed
+        && a.sometimes == b.sometimes
+}

@@ -1,0 +1,113 @@
+//! The options of a sweep, and their stored form.
+
+use crate::supervise::Limits;
+use serde::{Deserialize, Serialize};
+use std::{path::PathBuf, time::Duration};
+
+/// The options that control how a sweep runs and when it stops.
+///
+/// A limit that is `None` has its default or, in a resumed sweep, its original value.
+#[derive(Clone, Debug)]
+pub struct SweepOptions {
+    /// The directory below which a new sweep creates its report directory.
+    pub reports: PathBuf,
+    /// The number of parallel runs. The default is the number of cores.
+    pub jobs: Option<u64>,
+    /// The time after which no new run starts. In a resumed sweep, it is counted from now.
+    pub time_budget: Option<Duration>,
+    /// The number of consecutive runs without a new event, fault or failure after which the sweep
+    /// stops.
+    pub until_quiet: Option<u64>,
+    /// The number of failures after which the sweep stops. The default is 20.
+    pub max_fail: Option<u64>,
+    /// The percentage of seeds that run twice to detect nondeterminism. The default is 5.
+    pub recheck_percent: Option<u64>,
+    /// The wall-clock limit for one run. The default is five minutes.
+    pub timeout: Option<Duration>,
+    /// The memory limit for one run, in bytes. The default is 2 GiB.
+    pub memory_limit: Option<u64>,
+    /// If true, the cheapest failure of each fingerprint is shrunk after the runs.
+    pub shrink: bool,
+    /// If true, a coverage gap makes the sweep inconclusive.
+    pub strict: bool,
+}
+
+impl Default for SweepOptions {
+    fn default() -> SweepOptions {
+        SweepOptions {
+            reports: PathBuf::from("reports"),
+            jobs: None,
+            time_budget: None,
+            until_quiet: None,
+            max_fail: None,
+            recheck_percent: None,
+            timeout: None,
+            memory_limit: None,
+            shrink: false,
+            strict: false,
+        }
+    }
+}
+
+/// The effective [`SweepOptions`], which are stored in `sweep.json` for resuming.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Settings {
+    pub(super) time_budget_ms: Option<u64>,
+    /// The start of the current time budget, in milliseconds since the Unix epoch. Earlier runs
+    /// were charged to an earlier budget.
+    pub(super) budget_since: u64,
+    pub(super) until_quiet: Option<u64>,
+    pub(super) max_fail: u64,
+    pub(super) recheck_percent: u64,
+    pub(super) timeout_ms: u64,
+    pub(super) memory_limit: u64,
+    pub(super) shrink: bool,
+    pub(super) strict: bool,
+}
+
+impl Default for Settings {
+    fn default() -> Settings {
+        Settings {
+            time_budget_ms: None,
+            budget_since: 0,
+            until_quiet: None,
+            max_fail: 20,
+            recheck_percent: 5,
+            timeout_ms: 300_000,
+            memory_limit: 2 << 30,
+            shrink: false,
+            strict: false,
+        }
+    }
+}
+
+impl Settings {
+    /// Returns these settings, overridden by the options that are set.
+    pub(super) fn with(self, options: &SweepOptions) -> Settings {
+        Settings {
+            time_budget_ms: options.time_budget.map(millis).or(self.time_budget_ms),
+            budget_since: self.budget_since,
+            until_quiet: options.until_quiet.or(self.until_quiet),
+            max_fail: options.max_fail.unwrap_or(self.max_fail),
+            recheck_percent: options.recheck_percent.unwrap_or(self.recheck_percent),
+            timeout_ms: options.timeout.map_or(self.timeout_ms, millis),
+            memory_limit: options.memory_limit.unwrap_or(self.memory_limit),
+            shrink: options.shrink || self.shrink,
+            strict: options.strict || self.strict,
+        }
+    }
+
+    /// Returns the limits for one run.
+    pub(super) fn limits(&self) -> Limits {
+        Limits {
+            timeout: Duration::from_millis(self.timeout_ms),
+            memory: self.memory_limit,
+        }
+    }
+}
+
+/// Returns a duration in milliseconds, rounded up.
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX)
+}

@@ -1,0 +1,76 @@
+//! Tracks how much of a sweep's budgets its recorded runs have used.
+
+use squall_report::Record;
+use std::collections::BTreeSet;
+
+/// The progress towards the `time_budget` and `until_quiet` limits. It is derived from the records,
+/// so it carries over to a resumed sweep.
+#[derive(Default)]
+pub(super) struct Usage {
+    /// The start and end of each run, in milliseconds since the Unix epoch.
+    intervals: Vec<(u64, u64)>,
+    /// The descriptions of the events, faults and failures observed so far.
+    seen: BTreeSet<String>,
+    /// A description of the last new event, fault or failure.
+    pub(super) last_new: String,
+    /// The number of runs since the last new event, fault or failure.
+    pub(super) quiet_runs: u64,
+}
+
+impl Usage {
+    pub(super) fn add(&mut self, record: &Record) {
+        if let Some(made) = &record.made {
+            let end = made.at.saturating_add((made.took_s * 1e3).ceil() as u64);
+            self.intervals.push((made.at, end));
+        }
+        // A canary's runs are alike until it is caught, which is no reason to stop the sweep.
+        if record.canary.is_some() {
+            return;
+        }
+        self.quiet_runs += 1;
+        let events = record.events.iter().filter(|(_, count)| **count > 0);
+        let observations = std::iter::once("the first run".to_string())
+            .chain(events.map(|(event, _)| format!("the event {event}")))
+            .chain(record.faults.keys().map(|f| format!("the fault {f}")))
+            .chain(
+                record
+                    .fingerprint
+                    .iter()
+                    .map(|f| format!("the failure {f}")),
+            );
+        for observation in observations {
+            let description = format!("{observation} in {}", record.scenario);
+            if !self.seen.contains(&description) {
+                self.last_new = format!("{description}, seed {}", record.seed);
+                self.seen.insert(description);
+                self.quiet_runs = 0;
+            }
+        }
+    }
+
+    /// Returns the milliseconds during which at least one run was in progress, counting the runs
+    /// that started at `since` or later.
+    pub(super) fn busy_ms(&mut self, since: u64) -> u64 {
+        self.intervals.sort_unstable();
+        let (mut busy, mut covered) = (0, since);
+        for (start, end) in self.intervals.iter().filter(|(start, _)| *start >= since) {
+            busy += end.saturating_sub(covered.max(*start));
+            covered = covered.max(*end);
+        }
+        busy
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn charges_parallel_runs_once_and_ignores_pauses() {
+        let mut usage = Usage {
+            intervals: vec![(5_000, 5_100), (100, 200), (150, 300), (160, 170)],
+            ..Usage::default()
+        };
+        assert_eq!((usage.busy_ms(0), usage.busy_ms(1_000)), (300, 100));
+    }
+}
