@@ -1,26 +1,27 @@
-//! Small sets and counters that grow: no word-sized limits.
+//! Bit sets and counters that are cheap while small and have no size limit.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 use smallvec::SmallVec;
 
-/// A set of small numbers. Canonical: no trailing zero words, so that equal sets are equal bytes.
+/// A growable bit set. It never has trailing zero words, so the derived `Eq` and `Hash` are
+/// correct.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Bits {
-    /// 0 to 63: most often all that there is.
+    /// Bits 0 to 63, which are usually all that is needed.
     first: u64,
     rest: Option<Box<[u64]>>,
 }
 
 /// The empty set.
-pub(crate) static NONE: Bits = Bits {
+pub(crate) static EMPTY: Bits = Bits {
     first: 0,
     rest: None,
 };
 
 impl Bits {
     #[inline]
-    pub(crate) fn has(&self, bit: u32) -> bool {
+    pub(crate) fn contains(&self, bit: u32) -> bool {
         self.word(bit as usize / 64) >> (bit % 64) & 1 == 1
     }
 
@@ -69,20 +70,20 @@ impl Bits {
         }
     }
 
-    /// Takes in these of the first word.
+    /// Sets the bits of `more` in the first word.
     #[inline]
-    pub(crate) fn add_first(&mut self, more: u64) {
+    pub(crate) fn insert_first_word(&mut self, more: u64) {
         self.first |= more;
     }
 
-    /// Those of this set that are not in the other, in order.
+    /// Iterates in ascending order over the members that are not in `other`.
     pub(crate) fn without<'a>(&'a self, other: &'a Bits) -> impl Iterator<Item = u32> + 'a {
         (0..self.words()).flat_map(move |at| ones(at, self.word(at) & !other.word(at)))
     }
 
-    /// Takes in those of `more` that are not in `except`.
+    /// Inserts the members of `more` that are not in `except`.
     #[inline]
-    pub(crate) fn add_without(&mut self, more: &Bits, except: &Bits) {
+    pub(crate) fn insert_difference(&mut self, more: &Bits, except: &Bits) {
         self.first |= more.first & !except.first;
         for at in 1..more.words() {
             ones(at, more.word(at) & !except.word(at)).for_each(|bit| self.insert(bit));
@@ -99,7 +100,7 @@ impl Bits {
     }
 }
 
-/// The numbers that the bits of a word stand for.
+/// Iterates over the indexes of the set bits in `word`, which is word number `at` of a bit set.
 pub(crate) fn ones(at: usize, mut word: u64) -> impl Iterator<Item = u32> {
     std::iter::from_fn(move || {
         let bit = (word != 0).then(|| at as u32 * 64 + word.trailing_zeros());
@@ -108,7 +109,8 @@ pub(crate) fn ones(at: usize, mut word: u64) -> impl Iterator<Item = u32> {
     })
 }
 
-/// How many of each class are used: those of which any are, in order.
+/// The number of linearized calls in each class of indeterminate calls, as `(class, count)` pairs
+/// sorted by class. Zero counts are omitted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Counts(SmallVec<[(u32, u32); 3]>);
 
@@ -132,42 +134,43 @@ impl Counts {
         }
     }
 
-    /// Whether it counts no more than `other`, class by class.
+    /// Returns whether every count is at most the corresponding count in `other`.
     pub(crate) fn within(&self, other: &Counts) -> bool {
         if self.0.len() > other.0.len() {
             return false;
         }
-        let mut its = other.0.iter();
+        let mut others = other.0.iter();
         self.0.iter().all(|(class, n)| {
-            its.find(|(c, _)| c >= class)
+            others
+                .find(|(c, _)| c >= class)
                 .is_some_and(|(c, m)| c == class && n <= m)
         })
     }
 }
 
-/// Counters by number, each kept once.
+/// A table of interned [`Counts`], so that a configuration only has to store an ID.
 #[derive(Debug)]
-pub(crate) struct Used {
+pub(crate) struct CountsTable {
     all: Vec<Counts>,
     ids: HashMap<Counts, u32, FxBuildHasher>,
-    /// What one more of a class makes of them.
-    more: HashMap<(u32, u32), u32, FxBuildHasher>,
+    /// A cache of the results of `add`, keyed by `(ID, class)`.
+    increments: HashMap<(u32, u32), u32, FxBuildHasher>,
 }
 
-impl Default for Used {
-    /// Number 0 counts nothing.
-    fn default() -> Used {
+impl Default for CountsTable {
+    /// Creates a table in which ID 0 has all counts at zero.
+    fn default() -> CountsTable {
         let mut ids: HashMap<Counts, u32, FxBuildHasher> = HashMap::default();
         ids.insert(Counts::default(), 0);
-        Used {
+        CountsTable {
             all: vec![Counts::default()],
             ids,
-            more: HashMap::default(),
+            increments: HashMap::default(),
         }
     }
 }
 
-impl Used {
+impl CountsTable {
     pub(crate) fn get(&self, id: u32, class: usize) -> u32 {
         if id == 0 {
             0
@@ -176,13 +179,13 @@ impl Used {
         }
     }
 
-    /// How many are used in all.
+    /// Returns the total of the counts with this ID.
     pub(crate) fn sum(&self, id: u32) -> u32 {
         self.all[id as usize].0.iter().map(|(_, n)| n).sum()
     }
 
-    /// The counter of each class.
-    pub(crate) fn spread(&self, id: u32, classes: usize, into: &mut Vec<u32>) {
+    /// Writes the counts with this ID to `into`, indexed by class.
+    pub(crate) fn write_dense(&self, id: u32, classes: usize, into: &mut Vec<u32>) {
         into.clear();
         into.resize(classes, 0);
         self.all[id as usize]
@@ -191,9 +194,9 @@ impl Used {
             .for_each(|(class, n)| into[*class as usize] = *n);
     }
 
-    /// One more of a class.
+    /// Returns the ID of the counts that equal those of `id`, with `class` incremented.
     pub(crate) fn add(&mut self, id: u32, class: usize) -> u32 {
-        if let Some(more) = self.more.get(&(id, class as u32)) {
+        if let Some(more) = self.increments.get(&(id, class as u32)) {
             return *more;
         }
         let mut counts = self.all[id as usize].clone();
@@ -203,11 +206,11 @@ impl Used {
             self.all.push(counts.clone());
             next
         });
-        self.more.insert((id, class as u32), more);
+        self.increments.insert((id, class as u32), more);
         more
     }
 
-    /// Whether the one counts no more than the other, class by class.
+    /// Returns whether every count of `few` is at most the corresponding count of `many`.
     #[inline]
     pub(crate) fn within(&self, few: u32, many: u32) -> bool {
         few == many
@@ -216,7 +219,7 @@ impl Used {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.all.len() * 112 + self.more.len() * 16
+        self.all.len() * 112 + self.increments.len() * 16
     }
 }
 
@@ -225,11 +228,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sets_and_counts_are_canonical_and_have_no_limit() {
+    fn sets_and_counts_are_canonical_and_unbounded() {
         let mut set = Bits::default();
         set.insert(3);
         set.insert(1_000);
-        assert!(set.has(1_000) && set.has(3) && !set.has(4) && !set.has(5_000));
+        assert!(set.contains(1_000) && set.contains(3) && !set.contains(4) && !set.contains(5_000));
         set.remove(1_000);
         let mut other = Bits::default();
         other.insert(3);

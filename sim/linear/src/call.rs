@@ -1,8 +1,8 @@
-//! Calls.
+//! The calls that make up a history.
 
 use std::fmt;
 
-/// What identifies a call to its caller. Kept small: the engine carries it along.
+/// The identifier of a call, unique within its history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CallId(pub u64);
 
@@ -12,35 +12,39 @@ impl fmt::Display for CallId {
     }
 }
 
-/// One call. Places are ordinals in one total order of invocations and returns.
+/// One operation on an object, from its invocation to its return.
+///
+/// `invoked` and `returned` are *positions*: indexes in the real-time order of all invocations and
+/// returns of the history.
 #[derive(Clone, Debug)]
 pub struct Call<I, O> {
-    /// Its name.
+    /// The call's identifier.
     pub id: CallId,
-    /// What was asked.
+    /// The operation and its arguments.
     pub input: I,
-    /// What was answered; `None`: nobody saw it. Of a call that returned, `None` says that any answer is right.
+    /// The response, or `None` if it was not observed. Any response is then considered legal.
     pub output: Option<O>,
-    /// Where it was invoked.
+    /// The position of the invocation.
     pub invoked: usize,
-    /// Where it returned; [`NEVER`] when its outcome is unknown: it may happen at any time after its invocation, or not
-    /// at all.
+    /// The position of the return, or [`NEVER`] if the outcome is unknown.
     pub returned: usize,
 }
 
-/// Where a call returns of which nobody knows whether it happened.
+/// The return position of an *indeterminate* call, whose outcome is unknown. Such a call may take
+/// effect at any time after its invocation, or not at all.
 pub const NEVER: usize = usize::MAX;
 
-/// Two calls, of which the second takes what the first one brings.
+/// A call that inserts a value, and the call that removes that value.
 pub(crate) type Pair<I, O> = (Call<I, O>, Call<I, O>);
 
-/// A history with less left open.
+/// A simplified history, which is linearizable if and only if the original is.
 #[derive(Clone, Debug)]
 pub struct Settled<I, O> {
-    /// What is left.
+    /// The remaining calls, possibly with narrower intervals.
     pub(crate) calls: Vec<Call<I, O>>,
-    /// Calls that stand beside each other in some order if there is any, and change nothing together.
+    /// Pairs of calls that were removed because they can be linearized back to back, where they
+    /// cancel out.
     pub(crate) pairs: Vec<Pair<I, O>>,
-    /// How many places of these calls make one place of the history.
+    /// The factor by which the positions in `calls` were multiplied.
     pub(crate) scale: usize,
 }

@@ -1,7 +1,8 @@
 //! The interface of release 1657bdb.
 //!
-//! Items whose signature has changed since cannot keep their old form at the crate root, so they have it here. Everything else is
-//! re-exported: old code upgrades by importing from `squall_linear::compat` instead of `squall_linear`.
+//! Items whose signature has changed since cannot keep their old form at the crate root, so they
+//! have it here. Everything else is re-exported: old code upgrades by importing from
+//! `squall_linear::compat` instead of `squall_linear`.
 
 #![allow(deprecated, reason = "this module defines the deprecated items")]
 
@@ -155,7 +156,10 @@ macro_rules! models {
             name: $name,
             about: $about,
             judge: |history, options| {
-                let model = crate::MODELS.iter().find(|model| model.name == $name).expect("released models are never removed");
+                let model = crate::MODELS
+                    .iter()
+                    .find(|model| model.name == $name)
+                    .expect("released models are never removed");
                 adapt(options, |options| (model.judge)(history, options))
             },
         }),*]

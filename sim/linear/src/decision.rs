@@ -1,60 +1,64 @@
-//! What a search is asked and what it finds.
+//! The result of a search, and the watchdog that limits it.
 
 use crate::call::CallId;
 
-/// How far a search has come: enough to decide whether to go on.
+/// The progress of a search, as reported to its watchdog.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Progress {
-    /// Configurations that were tried.
+    /// The number of configurations (partial linearizations) visited so far.
     pub visits: u64,
-    /// About how many bytes the search holds.
+    /// The approximate memory in use, in bytes.
     pub bytes: usize,
-    /// Events that are decided: invocations and returns.
+    /// The number of invocations and returns processed so far.
     pub events: usize,
 }
 
-/// Asked now and then: may the search go on? It is asked each 256 visits, and each 4,096 events.
+/// A callback that stops a search by returning `false`. It is polled every 256 visits and every
+/// 4,096 events.
 pub type Watchdog<'w> = &'w mut dyn FnMut(Progress) -> bool;
 
-/// A search that may take as long as it takes.
+/// A watchdog that never stops the search.
 pub fn unlimited(_: Progress) -> bool {
     true
 }
 
-/// What the search found.
+/// The result of a search for a linearization.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision<S> {
-    /// An order exists: this one, if it was asked for. Calls that never happened are not in it.
+    /// The history is linearizable. Holds a linearization if one was requested, without the
+    /// indeterminate calls that did not take effect in it.
     Linearizable(Vec<CallId>),
-    /// None does.
+    /// The history is not linearizable.
     Stuck(Stuck<S>),
-    /// The watchdog stopped it. Everything before the return of `at` has an order.
+    /// The watchdog stopped the search. The history is linearizable up to the return of `at`.
     Unknown {
-        /// The call whose return was not decided.
+        /// The call that was being processed.
         at: CallId,
-        /// How far it came.
+        /// The number of invocations and returns that were processed.
         events: usize,
     },
 }
 
 impl<S> Decision<S> {
-    /// Whether an order exists.
+    /// Returns whether a linearization was found.
     pub fn is_linearizable(&self) -> bool {
         matches!(self, Decision::Linearizable(_))
     }
 }
 
-/// Where no order was left.
+/// The point in a history at which the search ran out of possible linearizations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stuck<S> {
-    /// The call whose return no configuration survived.
+    /// The call whose return could not be linearized.
     pub call: CallId,
-    /// The states that were possible just before.
+    /// The states that were possible just before that return.
     pub states: Vec<S>,
     /// The other calls that had been invoked and had not returned.
     pub open: Vec<CallId>,
-    /// For each of the states, those of them that have happened in it, whichever way led there.
+    /// For each of `states`, the calls in `open` that have taken effect on every path to that
+    /// state.
     pub taken: Vec<Vec<CallId>>,
-    /// A later call that made states without hope, where one did: what is invoked after both have returned does not matter.
+    /// The last call to return among those whose responses were used to prune states, if there is
+    /// one. Calls invoked after both it and `call` have returned are irrelevant to the violation.
     pub ahead: Option<CallId>,
 }

@@ -1,11 +1,11 @@
-//! A model of which a search knows no types: the searches are compiled once for all such models, and not once for each.
+//! Type erasure for models, so that the searches are compiled once instead of once for each model.
 //!
 //! ```text
-//!   Model<State, Input, Output>  ──Erased::of──▶  Model<Opaque, Opaque, Answer>  ──▶  decide, explain, judge
+//! Model<State, Input, Output>  ──Erased::owned──▶  Model<Opaque, Opaque, OpaqueOutput>
 //! ```
 //!
-//! It costs an allocation for each new state and a call through a table for each step that is not remembered; what the searches do most
-//! is to compare the numbers of states that they know.
+//! Erasure costs an allocation for each new state and a dynamic call for each step that is not
+//! cached. That matters little, because the searches mostly compare the IDs of interned states.
 
 use crate::{
     call::{Call, CallId, Settled},
@@ -24,15 +24,15 @@ use std::{
     rc::Rc,
 };
 
-/// A state, or what is asked: of some type, that only its model knows.
+/// A type-erased state or input of a model.
 #[derive(Clone)]
 pub struct Opaque {
     hash: u64,
     value: Rc<dyn Comparable>,
 }
 
-/// What is answered.
-pub(crate) type Answer = Rc<dyn Any>;
+/// A type-erased output of a model.
+pub(crate) type OpaqueOutput = Rc<dyn Any>;
 
 trait Comparable: Any {
     fn equals(&self, other: &dyn Any) -> bool;
@@ -45,7 +45,7 @@ impl<T: Eq + 'static> Comparable for T {
 }
 
 impl Opaque {
-    pub(crate) fn of<T: Eq + Hash + 'static>(value: T) -> Opaque {
+    pub(crate) fn new<T: Eq + Hash + 'static>(value: T) -> Opaque {
         Opaque {
             hash: FxBuildHasher.hash_one(&value),
             value: Rc::new(value),
@@ -54,14 +54,14 @@ impl Opaque {
 
     fn get<T: 'static>(&self) -> &T {
         let value: &dyn Any = &*self.value;
-        known(value)
+        downcast(value)
     }
 }
 
-fn known<T: 'static>(value: &dyn Any) -> &T {
+fn downcast<T: 'static>(value: &dyn Any) -> &T {
     value
         .downcast_ref()
-        .expect("a model is given what it made itself")
+        .expect("an erased value has the type that its model declares")
 }
 
 impl PartialEq for Opaque {
@@ -79,35 +79,36 @@ impl Hash for Opaque {
     }
 }
 
-/// A model whose types only it knows.
+/// A type-erased model.
 #[derive(Clone)]
-pub(crate) struct Erased<'m>(Rc<dyn Methods<'m> + 'm>);
+pub(crate) struct Erased<'m>(Rc<dyn DynModel<'m> + 'm>);
 
-/// A call of it.
-pub(crate) type OpaqueCall = Call<Opaque, Answer>;
+/// A call with a type-erased input and output.
+pub(crate) type OpaqueCall = Call<Opaque, OpaqueOutput>;
 
-enum Held<'m, M> {
-    Own(M),
-    /// A model that overrides none of the methods that take a whole history, so no typed copy of the history is made for them.
+enum ModelRef<'m, M> {
+    Owned(M),
+    /// A model that overrides none of the methods that take a whole history, so no typed copy of
+    /// the history is made for them.
     Plain(M),
-    Lent(&'m M),
+    Borrowed(&'m M),
 }
 
-impl<M> Deref for Held<'_, M> {
+impl<M> Deref for ModelRef<'_, M> {
     type Target = M;
 
     fn deref(&self) -> &M {
         match self {
-            Held::Own(model) | Held::Plain(model) => model,
-            Held::Lent(model) => model,
+            ModelRef::Owned(model) | ModelRef::Plain(model) => model,
+            ModelRef::Borrowed(model) => model,
         }
     }
 }
 
-impl<M: Model<Input: 'static, Output: 'static>> Held<'_, M> {
-    /// The calls to pass to a method that takes a whole history.
+impl<M: Model<Input: 'static, Output: 'static>> ModelRef<'_, M> {
+    /// Returns the calls to pass to a method that takes a whole history.
     fn history(&self, calls: &[OpaqueCall]) -> Vec<CallOf<M>> {
-        if matches!(self, Held::Plain(_)) {
+        if matches!(self, ModelRef::Plain(_)) {
             vec![]
         } else {
             typed(calls)
@@ -116,35 +117,37 @@ impl<M: Model<Input: 'static, Output: 'static>> Held<'_, M> {
 }
 
 impl<'m> Erased<'m> {
-    pub(crate) fn own<M>(model: M) -> Erased<'m>
+    pub(crate) fn owned<M>(model: M) -> Erased<'m>
     where
         M: Model<State: 'static, Input: 'static, Output: 'static> + 'm,
     {
-        Erased(Rc::new(Held::Own(model)))
+        Erased(Rc::new(ModelRef::Owned(model)))
     }
 
-    /// Like [`Erased::own`], for a model that overrides none of the methods that take a whole history.
+    /// Like [`Erased::owned`], for a model that overrides none of the methods that take a whole
+    /// history.
     pub(crate) fn plain<M>(model: M) -> Erased<'m>
     where
         M: Model<State: 'static, Input: 'static, Output: 'static> + 'm,
     {
-        Erased(Rc::new(Held::Plain(model)))
+        Erased(Rc::new(ModelRef::Plain(model)))
     }
 
-    pub(crate) fn lent<M>(model: &'m M) -> Erased<'m>
+    pub(crate) fn borrowed<M>(model: &'m M) -> Erased<'m>
     where
         M: Model<State: 'static, Input: 'static, Output: 'static>,
     {
-        Erased(Rc::new(Held::Lent(model)))
+        Erased(Rc::new(ModelRef::Borrowed(model)))
     }
 }
 
-/// Shares recently used values, so that a long history with few distinct values needs few allocations.
-pub(crate) struct Recent<T>(Vec<Option<Rc<T>>>);
+/// Shares recently used values, so that a long history with few distinct values needs few
+/// allocations.
+pub(crate) struct RecentValues<T>(Vec<Option<Rc<T>>>);
 
-impl<T: Eq + Hash + 'static> Recent<T> {
+impl<T: Eq + Hash + 'static> RecentValues<T> {
     pub(crate) fn new() -> Self {
-        Recent(vec![None; 1024])
+        RecentValues(vec![None; 1024])
     }
 
     fn share(&mut self, hash: u64, value: T) -> Rc<T> {
@@ -163,12 +166,12 @@ impl<T: Eq + Hash + 'static> Recent<T> {
         }
     }
 
-    pub(crate) fn answer(&mut self, value: T) -> Answer {
+    pub(crate) fn output(&mut self, value: T) -> OpaqueOutput {
         self.share(FxBuildHasher.hash_one(&value), value)
     }
 }
 
-pub(crate) fn answer<O: 'static>(output: O) -> Answer {
+pub(crate) fn erase_output<O: 'static>(output: O) -> OpaqueOutput {
     Rc::new(output)
 }
 
@@ -182,8 +185,8 @@ pub(crate) fn erased<I: Eq + Hash + 'static, O: 'static>(call: Call<I, O>) -> Op
     } = call;
     Call {
         id,
-        input: Opaque::of(input),
-        output: output.map(answer),
+        input: Opaque::new(input),
+        output: output.map(erase_output),
         invoked,
         returned,
     }
@@ -196,7 +199,7 @@ pub(crate) fn typed<I: Clone + 'static, O: Clone + 'static>(
         let output = call
             .output
             .as_deref()
-            .map(|output| known::<O>(output).clone());
+            .map(|output| downcast::<O>(output).clone());
         Call {
             id: call.id,
             input: call.input.get::<I>().clone(),
@@ -208,107 +211,114 @@ pub(crate) fn typed<I: Clone + 'static, O: Clone + 'static>(
     calls.iter().map(typed).collect()
 }
 
-/// What is asked, and what was answered.
-type Said<'c> = (&'c Opaque, Option<&'c Answer>);
+/// The input and the observed output of a type-erased call.
+type Observed<'c> = (&'c Opaque, Option<&'c OpaqueOutput>);
 
-/// The methods of [`Model`], of which it says what they mean.
-trait Methods<'m> {
-    fn may_lose_hope(&self) -> bool;
+/// The methods of [`Model`] in a dyn-compatible form. See that trait for their meaning.
+trait DynModel<'m> {
+    fn can_prune(&self) -> bool;
     fn init(&self) -> Opaque;
-    fn step(&self, state: &Opaque, said: Said<'_>) -> Option<Opaque>;
-    fn nature(&self, said: Said<'_>) -> Nature;
-    fn hopeless(&self, state: &Opaque, input: &Opaque, output: &Answer) -> bool;
-    fn alike(&self, one: Option<&Answer>, other: Option<&Answer>) -> bool;
-    fn goes_with(&self, gone: Said<'_>, other: Said<'_>) -> bool;
-    fn parts(&self, said: Said<'_>) -> Option<Vec<Value>>;
-    fn restrict(&self, said: Said<'_>, kept: &BTreeSet<Value>) -> Option<(Opaque, Option<Answer>)>;
-    fn of_parts(&self, kept: &BTreeSet<Value>) -> Option<Erased<'m>>;
+    fn step(&self, state: &Opaque, call: Observed<'_>) -> Option<Opaque>;
+    fn op_kind(&self, call: Observed<'_>) -> Nature;
+    fn is_unreachable(&self, state: &Opaque, input: &Opaque, output: &OpaqueOutput) -> bool;
+    fn same_output(&self, one: Option<&OpaqueOutput>, other: Option<&OpaqueOutput>) -> bool;
+    fn depends_on(&self, call: Observed<'_>, dependency: Observed<'_>) -> bool;
+    fn parts(&self, call: Observed<'_>) -> Option<Vec<Value>>;
+    fn restrict(
+        &self,
+        call: Observed<'_>,
+        kept: &BTreeSet<Value>,
+    ) -> Option<(Opaque, Option<OpaqueOutput>)>;
+    fn for_parts(&self, kept: &BTreeSet<Value>) -> Option<Erased<'m>>;
     fn suspects(&self, calls: &[OpaqueCall]) -> Suspects;
-    fn outright(&self, calls: &[OpaqueCall]) -> Option<Outright>;
-    fn without_order(
+    fn refute(&self, calls: &[OpaqueCall]) -> Option<Outright>;
+    fn refute_prefix(
         &self,
         calls: &[OpaqueCall],
         last: CallId,
         watchdog: Watchdog<'_>,
     ) -> Option<Outright>;
-    fn built(&self, calls: &[OpaqueCall]) -> Option<Vec<CallId>>;
-    fn settled(&self, calls: &[OpaqueCall]) -> Option<Settled<Opaque, Answer>>;
+    fn construct_order(&self, calls: &[OpaqueCall]) -> Option<Vec<CallId>>;
+    fn simplify(&self, calls: &[OpaqueCall]) -> Option<Settled<Opaque, OpaqueOutput>>;
     fn groups(&self, calls: &[OpaqueCall]) -> Option<Vec<usize>>;
     fn show_state(&self, state: &Opaque) -> String;
-    fn show_call(&self, said: Said<'_>) -> String;
+    fn show_call(&self, call: Observed<'_>) -> String;
 }
 
-fn seen<O: 'static>(output: Option<&Answer>) -> Option<&O> {
-    output.map(|output| known(&**output))
+fn downcast_output<O: 'static>(output: Option<&OpaqueOutput>) -> Option<&O> {
+    output.map(|output| downcast(&**output))
 }
 
-impl<'m, M> Methods<'m> for Held<'m, M>
+impl<'m, M> DynModel<'m> for ModelRef<'m, M>
 where
     M: Model<State: 'static, Input: 'static, Output: 'static> + 'm,
 {
-    fn may_lose_hope(&self) -> bool {
-        (**self).may_lose_hope()
+    fn can_prune(&self) -> bool {
+        (**self).can_prune()
     }
     fn init(&self) -> Opaque {
-        Opaque::of((**self).init())
+        Opaque::new((**self).init())
     }
-    fn step(&self, state: &Opaque, (input, output): Said<'_>) -> Option<Opaque> {
+    fn step(&self, state: &Opaque, (input, output): Observed<'_>) -> Option<Opaque> {
         (**self)
-            .step(state.get(), input.get(), seen(output))
-            .map(Opaque::of)
+            .step(state.get(), input.get(), downcast_output(output))
+            .map(Opaque::new)
     }
-    fn nature(&self, (input, output): Said<'_>) -> Nature {
-        (**self).nature(input.get(), seen(output))
+    fn op_kind(&self, (input, output): Observed<'_>) -> Nature {
+        (**self).op_kind(input.get(), downcast_output(output))
     }
-    fn hopeless(&self, state: &Opaque, input: &Opaque, output: &Answer) -> bool {
-        (**self).hopeless(state.get(), input.get(), known(&**output))
+    fn is_unreachable(&self, state: &Opaque, input: &Opaque, output: &OpaqueOutput) -> bool {
+        (**self).is_unreachable(state.get(), input.get(), downcast(&**output))
     }
-    fn alike(&self, one: Option<&Answer>, other: Option<&Answer>) -> bool {
-        (**self).alike(seen(one), seen(other))
+    fn same_output(&self, one: Option<&OpaqueOutput>, other: Option<&OpaqueOutput>) -> bool {
+        (**self).same_output(downcast_output(one), downcast_output(other))
     }
-    fn goes_with(&self, gone: Said<'_>, other: Said<'_>) -> bool {
-        (**self).goes_with((gone.0.get(), seen(gone.1)), (other.0.get(), seen(other.1)))
+    fn depends_on(&self, call: Observed<'_>, dependency: Observed<'_>) -> bool {
+        (**self).depends_on(
+            (call.0.get(), downcast_output(call.1)),
+            (dependency.0.get(), downcast_output(dependency.1)),
+        )
     }
-    fn parts(&self, (input, output): Said<'_>) -> Option<Vec<Value>> {
-        (**self).parts(input.get(), seen(output))
+    fn parts(&self, (input, output): Observed<'_>) -> Option<Vec<Value>> {
+        (**self).parts(input.get(), downcast_output(output))
     }
     fn restrict(
         &self,
-        (input, output): Said<'_>,
+        (input, output): Observed<'_>,
         kept: &BTreeSet<Value>,
-    ) -> Option<(Opaque, Option<Answer>)> {
-        let (input, output) = (**self).restrict(input.get(), seen(output), kept)?;
-        Some((Opaque::of(input), output.map(answer)))
+    ) -> Option<(Opaque, Option<OpaqueOutput>)> {
+        let (input, output) = (**self).restrict(input.get(), downcast_output(output), kept)?;
+        Some((Opaque::new(input), output.map(erase_output)))
     }
-    fn of_parts(&self, kept: &BTreeSet<Value>) -> Option<Erased<'m>> {
-        (**self).of_parts(kept).map(Erased::own)
+    fn for_parts(&self, kept: &BTreeSet<Value>) -> Option<Erased<'m>> {
+        (**self).for_parts(kept).map(Erased::owned)
     }
     fn suspects(&self, calls: &[OpaqueCall]) -> Suspects {
         (**self).suspects(&self.history(calls))
     }
-    fn outright(&self, calls: &[OpaqueCall]) -> Option<Outright> {
-        (**self).outright(&self.history(calls))
+    fn refute(&self, calls: &[OpaqueCall]) -> Option<Outright> {
+        (**self).refute(&self.history(calls))
     }
-    fn without_order(
+    fn refute_prefix(
         &self,
         calls: &[OpaqueCall],
         last: CallId,
         watchdog: Watchdog<'_>,
     ) -> Option<Outright> {
-        (**self).without_order(&self.history(calls), last, watchdog)
+        (**self).refute_prefix(&self.history(calls), last, watchdog)
     }
-    fn built(&self, calls: &[OpaqueCall]) -> Option<Vec<CallId>> {
-        (**self).built(&self.history(calls))
+    fn construct_order(&self, calls: &[OpaqueCall]) -> Option<Vec<CallId>> {
+        (**self).construct_order(&self.history(calls))
     }
-    fn settled(&self, calls: &[OpaqueCall]) -> Option<Settled<Opaque, Answer>> {
+    fn simplify(&self, calls: &[OpaqueCall]) -> Option<Settled<Opaque, OpaqueOutput>> {
         let Settled {
             calls,
             pairs,
             scale,
-        } = (**self).settled(&self.history(calls))?;
+        } = (**self).simplify(&self.history(calls))?;
         let pairs = pairs
             .into_iter()
-            .map(|(brings, takes)| (erased(brings), erased(takes)))
+            .map(|(insertion, removal)| (erased(insertion), erased(removal)))
             .collect();
         Some(Settled {
             calls: calls.into_iter().map(erased).collect(),
@@ -322,70 +332,75 @@ where
     fn show_state(&self, state: &Opaque) -> String {
         (**self).show_state(state.get())
     }
-    fn show_call(&self, (input, output): Said<'_>) -> String {
-        (**self).show_call(input.get(), seen(output))
+    fn show_call(&self, (input, output): Observed<'_>) -> String {
+        (**self).show_call(input.get(), downcast_output(output))
     }
 }
 
 impl Model for Erased<'_> {
     type State = Opaque;
     type Input = Opaque;
-    type Output = Answer;
+    type Output = OpaqueOutput;
 
-    fn may_lose_hope(&self) -> bool {
-        self.0.may_lose_hope()
+    fn can_prune(&self) -> bool {
+        self.0.can_prune()
     }
     fn init(&self) -> Opaque {
         self.0.init()
     }
-    fn step(&self, state: &Opaque, input: &Opaque, output: Option<&Answer>) -> Option<Opaque> {
+    fn step(
+        &self,
+        state: &Opaque,
+        input: &Opaque,
+        output: Option<&OpaqueOutput>,
+    ) -> Option<Opaque> {
         self.0.step(state, (input, output))
     }
-    fn nature(&self, input: &Opaque, output: Option<&Answer>) -> Nature {
-        self.0.nature((input, output))
+    fn op_kind(&self, input: &Opaque, output: Option<&OpaqueOutput>) -> Nature {
+        self.0.op_kind((input, output))
     }
-    fn hopeless(&self, state: &Opaque, input: &Opaque, output: &Answer) -> bool {
-        self.0.hopeless(state, input, output)
+    fn is_unreachable(&self, state: &Opaque, input: &Opaque, output: &OpaqueOutput) -> bool {
+        self.0.is_unreachable(state, input, output)
     }
-    fn alike(&self, one: Option<&Answer>, other: Option<&Answer>) -> bool {
-        self.0.alike(one, other)
+    fn same_output(&self, one: Option<&OpaqueOutput>, other: Option<&OpaqueOutput>) -> bool {
+        self.0.same_output(one, other)
     }
-    fn goes_with(&self, gone: Said<'_>, other: Said<'_>) -> bool {
-        self.0.goes_with(gone, other)
+    fn depends_on(&self, call: Observed<'_>, dependency: Observed<'_>) -> bool {
+        self.0.depends_on(call, dependency)
     }
-    fn parts(&self, input: &Opaque, output: Option<&Answer>) -> Option<Vec<Value>> {
+    fn parts(&self, input: &Opaque, output: Option<&OpaqueOutput>) -> Option<Vec<Value>> {
         self.0.parts((input, output))
     }
     fn restrict(
         &self,
         input: &Opaque,
-        output: Option<&Answer>,
+        output: Option<&OpaqueOutput>,
         kept: &BTreeSet<Value>,
-    ) -> Option<(Opaque, Option<Answer>)> {
+    ) -> Option<(Opaque, Option<OpaqueOutput>)> {
         self.0.restrict((input, output), kept)
     }
-    fn of_parts(&self, kept: &BTreeSet<Value>) -> Option<Self> {
-        self.0.of_parts(kept)
+    fn for_parts(&self, kept: &BTreeSet<Value>) -> Option<Self> {
+        self.0.for_parts(kept)
     }
     fn suspects(&self, calls: &[OpaqueCall]) -> Suspects {
         self.0.suspects(calls)
     }
-    fn outright(&self, calls: &[OpaqueCall]) -> Option<Outright> {
-        self.0.outright(calls)
+    fn refute(&self, calls: &[OpaqueCall]) -> Option<Outright> {
+        self.0.refute(calls)
     }
-    fn without_order(
+    fn refute_prefix(
         &self,
         calls: &[OpaqueCall],
         last: CallId,
         watchdog: Watchdog<'_>,
     ) -> Option<Outright> {
-        self.0.without_order(calls, last, watchdog)
+        self.0.refute_prefix(calls, last, watchdog)
     }
-    fn built(&self, calls: &[OpaqueCall]) -> Option<Vec<CallId>> {
-        self.0.built(calls)
+    fn construct_order(&self, calls: &[OpaqueCall]) -> Option<Vec<CallId>> {
+        self.0.construct_order(calls)
     }
-    fn settled(&self, calls: &[OpaqueCall]) -> Option<SettledOf<Self>> {
-        self.0.settled(calls)
+    fn simplify(&self, calls: &[OpaqueCall]) -> Option<SettledOf<Self>> {
+        self.0.simplify(calls)
     }
     fn groups(&self, calls: &[OpaqueCall]) -> Option<Vec<usize>> {
         self.0.groups(calls)
@@ -393,40 +408,54 @@ impl Model for Erased<'_> {
     fn show_state(&self, state: &Opaque) -> String {
         self.0.show_state(state)
     }
-    fn show_call(&self, input: &Opaque, output: Option<&Answer>) -> String {
+    fn show_call(&self, input: &Opaque, output: Option<&OpaqueOutput>) -> String {
         self.0.show_call((input, output))
     }
 }
 
-/// A history and its model. [`decide`] and [`explain`] do the same a little faster, and are compiled anew for each model.
+/// A history together with its model, with their types erased.
+///
+/// The free functions [`decide`] and [`explain`] do the same work slightly faster, but are compiled
+/// again for each model.
+///
+/// # Examples
+/// ```
+/// use squall_linear::{Call, CallId, Case, Register, RegisterOp, RegisterResponse, unlimited};
+///
+/// let output = Some(RegisterResponse::Holds(0));
+/// let read = Call { id: CallId(1), input: RegisterOp::Read, output, invoked: 0, returned: 1 };
+/// let case = Case::new(&Register(0), vec![read]);
+/// assert!(case.decide(false, &mut unlimited).is_linearizable());
+/// ```
 pub struct Case<'m> {
     model: Erased<'m>,
     calls: Vec<OpaqueCall>,
 }
 
 impl<'m> Case<'m> {
-    /// Whether these calls are as this model wants it.
+    /// Prepares `calls` for checking against `model`.
     pub fn new<M>(model: &'m M, calls: Vec<CallOf<M>>) -> Case<'m>
     where
         M: Model<State: 'static, Input: 'static, Output: 'static>,
     {
         Case {
-            model: Erased::lent(model),
+            model: Erased::borrowed(model),
             calls: calls.into_iter().map(erased).collect(),
         }
     }
 
-    /// Whether there is an order; with `order`, which one.
+    /// Decides whether the history is linearizable. With `order`, the decision includes a
+    /// linearization.
     pub fn decide(&self, order: bool, watchdog: Watchdog<'_>) -> Decision<Opaque> {
         decide(&self.model, &self.calls, order, watchdog)
     }
 
-    /// Where the search ended, which is known at once: [`Counterexample::of`].
+    /// Describes a violation without minimizing it, like [`Counterexample::of`].
     pub fn ended(&self, stuck: &Stuck<Opaque>) -> Counterexample {
         Counterexample::of(&self.model, None, &self.calls, stuck)
     }
 
-    /// Why there is none.
+    /// Describes a violation and minimizes it, like [`explain`].
     pub fn explain(
         &self,
         stuck: &Stuck<Opaque>,

@@ -1,98 +1,102 @@
-//! Random histories, each decided in every way that there is: brute force, the search, the search along a stream, a few parts of the
-//! state; and every proof is held against the history, which has an order from each of its places on where it has one at all.
+//! Differential fuzzing of the checker.
+//!
+//! Each random history is decided by brute force and by every search, and the verdicts must agree.
+//! Linearizations are replayed and counterexamples are rechecked. For a valid history, the
+//! reductions that minimize counterexamples must also keep it valid.
 
 use crate::{
     AppendKv, Bank, Call, CallId, CallOf, Counter, Decision, Model, MultiRegister, Mutex, NEVER,
-    Progress, Queue, Register, RegisterAnswer, RegisterAsk, Set, Stack, Stream, UnorderedQueue,
+    Progress, Queue, Register, RegisterOp, RegisterResponse, Set, Stack, Stream, UnorderedQueue,
     Value, decide, decide_from,
     erased::{Erased, OpaqueCall, erased},
-    explain::{keeps_an_order, rest},
-    frontier::{Reach, decide_within, places},
+    explain::{stays_linearizable, suffix},
+    frontier::{Strategy, decide_with, visit_returns},
     has_no_order, minimal,
     models::{append_kv, bank, counter, multi_register, mutex, queue, set, stack},
-    refute::{by_pairs, by_parts},
+    refute::{refute_by_pairs, refute_by_parts},
     replay,
-    settle::with_pairs,
+    simplify::with_pairs,
     some_order_exists, unlimited,
 };
 use std::sync::Arc;
 
-/// An endless search may go on for ever, as of a queue into which values come again and again.
-const FEW_VISITS: u64 = 1 << 10;
+/// The visit limit for the approximate searches. The relaxed search need not terminate, for example
+/// if it can repeat an enqueue forever.
+const APPROXIMATE_VISITS_MAX: u64 = 1 << 10;
 
-/// Draws a number below another.
+/// A source of randomness: given `n`, it returns a number below `n`.
 pub type Draw<'d> = &'d mut dyn FnMut(u64) -> u64;
 
-/// What a history was found to be.
+/// A summary of one fuzzed history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Round {
-    /// Whether it has an order.
+    /// Whether the history is linearizable.
     pub legal: bool,
-    /// How many calls it has.
+    /// The number of calls.
     pub calls: usize,
-    /// How many of them a minimal counterexample keeps; 0 when it has an order.
+    /// The number of calls in a minimal counterexample, or 0 if the history is linearizable.
     pub minimal: usize,
 }
 
-/// One random history of a random model.
+/// Generates a random history for a random built-in model, and passes it to [`compare`].
 ///
 /// # Errors
-/// Where two ways differ, or a proof does not hold: the history, and what each said.
+/// If [`compare`] fails.
 pub fn round(draw: Draw<'_>) -> Result<Round, String> {
     match draw(10) {
         0 => {
             let input = |draw: Draw<'_>| match draw(3) {
-                0 => RegisterAsk::Read,
-                1 => RegisterAsk::Write(draw(3) + 1),
-                _ => RegisterAsk::Cas {
+                0 => RegisterOp::Read,
+                1 => RegisterOp::Write(draw(3) + 1),
+                _ => RegisterOp::Cas {
                     from: draw(4),
                     to: draw(3) + 1,
                 },
             };
-            let output = |draw: Draw<'_>, input: &RegisterAsk<u64>| match input {
-                RegisterAsk::Read => RegisterAnswer::Holds(draw(4)),
-                RegisterAsk::Write(_) => RegisterAnswer::Written,
-                RegisterAsk::Cas { .. } => RegisterAnswer::Swapped(draw(2) == 0),
+            let output = |draw: Draw<'_>, input: &RegisterOp<u64>| match input {
+                RegisterOp::Read => RegisterResponse::Holds(draw(4)),
+                RegisterOp::Write(_) => RegisterResponse::Written,
+                RegisterOp::Cas { .. } => RegisterResponse::Swapped(draw(2) == 0),
             };
             compare(&Register(0), &history(&Register(0), draw, &input, &output))
         }
         1 => {
-            use append_kv::Ask;
+            use append_kv::AppendKvOp;
             let model = AppendKv {
                 grows: draw(2) == 0,
             };
             let text = |draw: Draw<'_>| -> Arc<str> { ["a", "b", "ab"][draw(3) as usize].into() };
             let input = |draw: Draw<'_>| match draw(5) {
-                0 | 1 => Ask::Get,
-                2 if !model.grows => Ask::Put(text(draw)),
-                _ => Ask::Append(text(draw)),
+                0 | 1 => AppendKvOp::Get,
+                2 if !model.grows => AppendKvOp::Put(text(draw)),
+                _ => AppendKvOp::Append(text(draw)),
             };
-            let output = |draw: Draw<'_>, input: &Ask| {
+            let output = |draw: Draw<'_>, input: &AppendKvOp| {
                 let shown = || {
                     (0..draw(4))
                         .map(|_| text(draw).to_string())
                         .collect::<String>()
                         .into()
                 };
-                (*input == Ask::Get).then(shown)
+                (*input == AppendKvOp::Get).then(shown)
             };
             compare(&model, &history(&model, draw, &input, &output))
         }
         2 => {
-            use set::{Answer, Ask};
+            use set::{SetOp, SetResponse};
             let member = |draw: Draw<'_>| Value::Int(draw(3) as i64);
             let input = |draw: Draw<'_>| match draw(5) {
-                0 | 1 => Ask::Add(member(draw)),
-                2 => Ask::Remove(member(draw)),
-                3 => Ask::Contains(member(draw)),
-                _ => Ask::Read,
+                0 | 1 => SetOp::Add(member(draw)),
+                2 => SetOp::Remove(member(draw)),
+                3 => SetOp::Contains(member(draw)),
+                _ => SetOp::Read,
             };
-            let output = |draw: Draw<'_>, input: &Ask| match input {
-                Ask::Add(_) | Ask::Remove(_) => Answer::Done,
-                Ask::Contains(_) => Answer::Has(draw(2) == 0),
-                Ask::Read => {
+            let output = |draw: Draw<'_>, input: &SetOp| match input {
+                SetOp::Add(_) | SetOp::Remove(_) => SetResponse::Done,
+                SetOp::Contains(_) => SetResponse::Has(draw(2) == 0),
+                SetOp::Read => {
                     let mask = draw(8);
-                    Answer::Members(
+                    SetResponse::Members(
                         (0..3)
                             .filter(|i| mask >> i & 1 == 1)
                             .map(Value::Int)
@@ -103,91 +107,94 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
             compare(&Set, &history(&Set, draw, &input, &output))
         }
         3 => {
-            use queue::Ask;
+            use queue::QueueOp;
             let input = |draw: Draw<'_>| {
                 if draw(2) == 0 {
-                    Ask::Dequeue
+                    QueueOp::Dequeue
                 } else {
-                    Ask::Enqueue(Value::Int(draw(4) as i64))
+                    QueueOp::Enqueue(Value::Int(draw(4) as i64))
                 }
             };
             compare(
                 &Queue,
-                &history(&Queue, draw, &input, &|draw, _| handed_out(draw)),
+                &history(&Queue, draw, &input, &|draw, _| removed_value(draw)),
             )
         }
         4 => {
-            use mutex::Ask;
+            use mutex::MutexOp;
             let input = |draw: Draw<'_>| {
-                let who = Value::Int(draw(3) as i64);
+                let process = Value::Int(draw(3) as i64);
                 if draw(2) == 0 {
-                    Ask::Acquire(who)
+                    MutexOp::Acquire(process)
                 } else {
-                    Ask::Release(who)
+                    MutexOp::Release(process)
                 }
             };
             compare(&Mutex, &history(&Mutex, draw, &input, &|_, _| ()))
         }
         5 => {
-            use stack::Ask;
+            use stack::StackOp;
             let input = |draw: Draw<'_>| {
                 if draw(2) == 0 {
-                    Ask::Pop
+                    StackOp::Pop
                 } else {
-                    Ask::Push(Value::Int(draw(4) as i64))
+                    StackOp::Push(Value::Int(draw(4) as i64))
                 }
             };
             compare(
                 &Stack,
-                &history(&Stack, draw, &input, &|draw, _| handed_out(draw)),
+                &history(&Stack, draw, &input, &|draw, _| removed_value(draw)),
             )
         }
         6 => {
-            use queue::Ask;
+            use queue::QueueOp;
             let input = |draw: Draw<'_>| {
                 if draw(2) == 0 {
-                    Ask::Dequeue
+                    QueueOp::Dequeue
                 } else {
-                    Ask::Enqueue(Value::Int(draw(4) as i64))
+                    QueueOp::Enqueue(Value::Int(draw(4) as i64))
                 }
             };
             compare(
                 &UnorderedQueue,
-                &history(&UnorderedQueue, draw, &input, &|draw, _| handed_out(draw)),
+                &history(&UnorderedQueue, draw, &input, &|draw, _| {
+                    removed_value(draw)
+                }),
             )
         }
         7 => {
-            use counter::Ask;
+            use counter::CounterOp;
             let input = |draw: Draw<'_>| {
                 if draw(2) == 0 {
-                    Ask::Read
+                    CounterOp::Read
                 } else {
-                    Ask::Add(draw(4) as i64 - 1)
+                    CounterOp::Add(draw(4) as i64 - 1)
                 }
             };
-            let output =
-                |draw: Draw<'_>, input: &Ask| (*input == Ask::Read).then(|| draw(8) as i64 - 2);
+            let output = |draw: Draw<'_>, input: &CounterOp| {
+                (*input == CounterOp::Read).then(|| draw(8) as i64 - 2)
+            };
             compare(&Counter(0), &history(&Counter(0), draw, &input, &output))
         }
         8 => {
-            use bank::Ask;
+            use bank::BankOp;
             let account = |n: u64| Value::Int(n as i64);
             let model = Bank([(account(0), 2), (account(1), 2)].into());
             let input = |draw: Draw<'_>| match draw(2) {
-                0 => Ask::Read,
+                0 => BankOp::Read,
                 _ => {
                     let from = draw(2);
-                    Ask::Transfer {
+                    BankOp::Transfer {
                         from: account(from),
                         to: account(1 - from),
                         amount: draw(3) as i64,
                     }
                 }
             };
-            let output = |draw: Draw<'_>, input: &Ask| {
+            let output = |draw: Draw<'_>, input: &BankOp| {
                 let on = draw(6) as i64 - 1;
                 let other = if draw(6) == 0 { draw(6) as i64 } else { 4 - on };
-                (*input == Ask::Read).then(|| [(account(0), on), (account(1), other)].into())
+                (*input == BankOp::Read).then(|| [(account(0), on), (account(1), other)].into())
             };
             compare(&model, &history(&model, draw, &input, &output))
         }
@@ -215,15 +222,16 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
     }
 }
 
-/// What a queue or a stack hands out.
-fn handed_out(draw: Draw<'_>) -> Value {
+/// Returns a random result for a dequeue or a pop.
+fn removed_value(draw: Draw<'_>) -> Value {
     match draw(5) {
         0 => Value::Nil,
         n => Value::Int(n as i64 - 1),
     }
 }
 
-/// A few processes; each call takes effect at some moment, on a real object; some answers are lost, some are spoilt.
+/// Generates a history by running a few processes against the model. Some responses are lost, and
+/// some may be wrong.
 fn history<M: Model>(
     model: &M,
     draw: Draw<'_>,
@@ -231,16 +239,16 @@ fn history<M: Model>(
     output: &dyn Fn(Draw<'_>, &M::Input) -> M::Output,
 ) -> Vec<CallOf<M>> {
     let processes = draw(6) + 1;
-    let (honest, mut state) = (draw(2) > 0, model.init());
-    let loses = draw(3) > 0;
+    let (is_correct, mut state) = (draw(2) > 0, model.init());
+    let drops_responses = draw(3) > 0;
     let mut calls: Vec<CallOf<M>> = Vec::new();
     let mut busy: Vec<Option<usize>> = vec![None; processes as usize];
-    // Some of those that nobody answers take effect late.
-    let mut lost: Vec<usize> = Vec::new();
-    for place in 0..draw(18) as usize + 2 {
+    // Calls whose response was lost. They may still take effect later.
+    let mut indeterminate: Vec<usize> = Vec::new();
+    for position in 0..draw(18) as usize + 2 {
         let process = draw(processes) as usize;
-        if !lost.is_empty() && draw(4) == 0 {
-            let call = lost.swap_remove(draw(lost.len() as u64) as usize);
+        if !indeterminate.is_empty() && draw(4) == 0 {
+            let call = indeterminate.swap_remove(draw(indeterminate.len() as u64) as usize);
             if let Some(next) = model.step(&state, &calls[call].input, None) {
                 state = next;
             }
@@ -253,49 +261,50 @@ fn history<M: Model>(
                     id,
                     input: input(draw),
                     output: None,
-                    invoked: place,
+                    invoked: position,
                     returned: NEVER,
                 });
             }
-            Some(call) if loses && draw(6) == 0 => lost.push(call),
+            Some(call) if drops_responses && draw(6) == 0 => indeterminate.push(call),
             Some(i) => {
                 let call = &calls[i];
-                // An answer that is legal now, if one of a few draws is; or any.
-                let mut answer = output(draw, &call.input);
-                if honest || draw(3) > 0 {
+                // Try a few random responses to find one that is legal now.
+                let mut response = output(draw, &call.input);
+                if is_correct || draw(3) > 0 {
                     for _ in 0..24 {
-                        if model.step(&state, &call.input, Some(&answer)).is_some() {
+                        if model.step(&state, &call.input, Some(&response)).is_some() {
                             break;
                         }
-                        answer = output(draw, &call.input);
+                        response = output(draw, &call.input);
                     }
                 }
-                match model.step(&state, &call.input, Some(&answer)) {
+                match model.step(&state, &call.input, Some(&response)) {
                     Some(next) => state = next,
-                    None if honest => {
+                    None if is_correct => {
                         busy[process] = Some(i);
                         continue;
                     }
                     None => {}
                 }
-                (calls[i].output, calls[i].returned) = (Some(answer), place);
+                (calls[i].output, calls[i].returned) = (Some(response), position);
             }
         }
     }
-    calls.retain(|call| loses || call.returned != NEVER);
+    calls.retain(|call| drops_responses || call.returned != NEVER);
     calls
 }
 
-/// Decides it in every way.
+/// Decides a history with every algorithm and compares the results with brute force.
 ///
 /// # Errors
-/// Where two ways differ, or a proof does not hold.
+/// If an algorithm disagrees, or returns a wrong linearization or counterexample. The message
+/// includes the history.
 pub fn compare<M>(model: &M, calls: &[CallOf<M>]) -> Result<Round, String>
 where
     M: Model<State: 'static, Input: 'static, Output: 'static>,
 {
     let calls: Vec<OpaqueCall> = calls.iter().cloned().map(erased).collect();
-    compare_erased(&Erased::lent(model), &calls)
+    compare_erased(&Erased::borrowed(model), &calls)
 }
 
 fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, String> {
@@ -316,29 +325,30 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
         };
         calls.iter().map(line).collect::<String>()
     };
-    let wrong = |what: String| {
+    let mismatch = |what: String| {
         Err(format!(
-            "brute force says that an order {}; {what}:\n{}",
+            "by brute force, a linearization {}, but {what}:\n{}",
             if legal { "exists" } else { "does not exist" },
             show()
         ))
     };
     let mut counterexample = 0;
     match decide(model, calls, true, &mut unlimited) {
-        Decision::Unknown { .. } => return wrong("the search gave up".into()),
-        Decision::Linearizable(_) if !legal => return wrong("the search found one".into()),
+        Decision::Unknown { .. } => return mismatch("the search gave up".into()),
+        Decision::Linearizable(_) if !legal => return mismatch("the search found one".into()),
         Decision::Stuck(stuck) if legal => {
-            return wrong(format!("the search is stuck at {}", stuck.call));
+            return mismatch(format!("the search failed at call {}", stuck.call));
         }
         Decision::Linearizable(order) => {
             if let Err(why) = replay(model, calls, &order) {
-                return wrong(format!("the search found {order:?}, and {why}"));
+                return mismatch(format!("the search found {order:?}, in which {why}"));
             }
         }
         Decision::Stuck(_) => {
             let (kept, relaxed, whole) = minimal(model, calls);
             counterexample = kept.len();
-            // Alone, the part has no order only if nothing had to be relaxed, and it is about the whole state, from the beginning.
+            // The counterexample is invalid on its own only if no call was relaxed and it covers
+            // the whole state from the start of the history.
             let part: Vec<OpaqueCall> = calls
                 .iter()
                 .filter(|c| kept.contains(&c.id))
@@ -349,43 +359,54 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
                     && relaxed == 0
                     && (!has_no_order(model, &part) || some_order_exists(model, &part)))
             {
-                return wrong(format!("the counterexample {kept:?} has an order"));
+                return mismatch(format!("the counterexample {kept:?} is linearizable"));
             }
         }
     }
-    for reach in [Reach::Endless, Reach::ByNeed(1), Reach::ByNeed(3)] {
-        let few = &mut |progress: Progress| progress.visits < FEW_VISITS;
-        match decide_within(model, calls, true, reach, few) {
+    for strategy in [Strategy::Relaxed, Strategy::Beam(1), Strategy::Beam(3)] {
+        let watchdog = &mut |progress: Progress| progress.visits < APPROXIMATE_VISITS_MAX;
+        match decide_with(model, calls, true, strategy, watchdog) {
             Decision::Stuck(stuck) if legal => {
-                return wrong(format!("the {reach:?} search is stuck at {}", stuck.call));
+                return mismatch(format!(
+                    "the {strategy:?} search failed at call {}",
+                    stuck.call
+                ));
             }
             Decision::Linearizable(order) => {
                 if let Err(why) = replay(model, calls, &order) {
-                    return wrong(format!("the {reach:?} search found {order:?}, and {why}"));
+                    return mismatch(format!(
+                        "the {strategy:?} search found {order:?}, in which {why}"
+                    ));
                 }
             }
             Decision::Stuck(_) | Decision::Unknown { .. } => {}
         }
     }
-    if let Some(settled) = model.settled(calls) {
-        match decide(model, &settled.calls, true, &mut unlimited) {
+    if let Some(simplified) = model.simplify(calls) {
+        match decide(model, &simplified.calls, true, &mut unlimited) {
             Decision::Linearizable(order) => {
-                let order = with_pairs(order, &settled.calls, &settled.pairs);
+                let order = with_pairs(order, &simplified.calls, &simplified.pairs);
                 if let Err(why) = replay(model, calls, &order) {
-                    return wrong(format!("settled it has {order:?}, and {why}"));
+                    return mismatch(format!("simplifying gave {order:?}, in which {why}"));
                 }
             }
             Decision::Stuck(stuck) if legal => {
-                return wrong(format!("settled it is stuck at {}", stuck.call));
+                return mismatch(format!(
+                    "the simplified history failed at call {}",
+                    stuck.call
+                ));
             }
             Decision::Stuck(_) | Decision::Unknown { .. } => {}
         }
     }
-    if let Some(order) = model.built(calls) {
-        // It is replayed; but what is believed must not depend on that being noticed.
+    if let Some(order) = model.construct_order(calls) {
+        // The checker would discard a wrong order after replaying it, but a model should not
+        // construct one for a valid history.
         match replay(model, calls, &order) {
-            Err(why) if legal => return wrong(format!("built, it has {order:?}, and {why}")),
-            Ok(()) if !legal => return wrong(format!("built, it has {order:?}")),
+            Err(why) if legal => {
+                return mismatch(format!("the model built {order:?}, in which {why}"));
+            }
+            Ok(()) if !legal => return mismatch(format!("the model built {order:?}")),
             _ => {}
         }
     }
@@ -393,9 +414,10 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
         .iter()
         .filter(|call| call.returned != NEVER)
         .map(|call| call.id);
-    let told = at_returns.filter_map(|last| model.without_order(calls, last, &mut unlimited));
-    for found in model.outright(calls).into_iter().chain(told) {
-        // They have no order, whatever became of the others.
+    let prefix_refutations =
+        at_returns.filter_map(|last| model.refute_prefix(calls, last, &mut unlimited));
+    for found in model.refute(calls).into_iter().chain(prefix_refutations) {
+        // The refuted calls must be invalid even if all other calls become indeterminate.
         let relaxed = |c: &OpaqueCall| {
             if found.calls.contains(&c.id) {
                 c.clone()
@@ -409,56 +431,56 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
         };
         let alone: Vec<OpaqueCall> = calls.iter().map(relaxed).collect();
         if legal || some_order_exists(model, &alone) {
-            return wrong(format!(
-                "at a glance {:?} have none: {}",
+            return mismatch(format!(
+                "the model wrongly refuted the calls {:?}: {}",
                 found.calls, found.why
             ));
         }
     }
     if legal
-        && let Some(refuted) = by_parts(model, calls, &mut unlimited)
-            .or_else(|| by_pairs(model, calls, u64::MAX, &mut unlimited))
+        && let Some(refuted) = refute_by_parts(model, calls, &mut unlimited)
+            .or_else(|| refute_by_pairs(model, calls, u64::MAX, &mut unlimited))
     {
-        return wrong(format!(
-            "by what is said of {:?} there is none",
-            refuted.kept
+        return mismatch(format!(
+            "the history restricted to {:?} has none",
+            refuted.parts
         ));
     }
     for every in [1, 2, 3].into_iter().filter(|_| legal) {
-        // Another one for each history.
+        // Vary the dropped call from one history to the next.
         let dropped =
             calls.iter().map(|call| call.invoked * every).sum::<usize>() % calls.len().max(1);
         if !calls.is_empty()
-            && !keeps_an_order(model, calls, |i| every > 1 && i % every == 0, dropped)
+            && !stays_linearizable(model, calls, |i| every > 1 && i % every == 0, dropped)
         {
-            return wrong(format!(
-                "with call {dropped} dropped, and each {every}. relaxed, it has none"
+            return mismatch(format!(
+                "none is left after dropping call {dropped} and relaxing one call in {every}"
             ));
         }
     }
     if legal {
         let mut all = vec![];
-        places(
+        visit_returns(
             model,
             &[model.init()],
             calls,
-            &mut |place, states| all.push((place, states)),
+            &mut |position, states| all.push((position, states)),
             &mut unlimited,
         );
-        for (place, states) in all {
+        for (position, states) in all {
             if matches!(
                 decide_from(
                     model,
                     &states,
-                    &rest::<Erased<'_>>(calls, place),
+                    &suffix::<Erased<'_>>(calls, position),
                     &mut unlimited
                 ),
                 Decision::Stuck(_)
             ) {
                 let states: Vec<String> =
                     states.iter().map(|state| model.show_state(state)).collect();
-                return wrong(format!(
-                    "from place {place} on, from {}, there is none",
+                return mismatch(format!(
+                    "the suffix from position {position} has none from the state {}",
                     states.join(" or ")
                 ));
             }
@@ -483,9 +505,9 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
     }
     stuck |= stream.finish().is_err();
     if stuck == legal {
-        return wrong(format!(
-            "the stream says that it is {}",
-            if stuck { "stuck" } else { "not" }
+        return mismatch(format!(
+            "the incremental checker found {}",
+            if stuck { "none" } else { "one" }
         ));
     }
     Ok(Round {

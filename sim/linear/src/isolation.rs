@@ -2,26 +2,28 @@
 
 use crate::call::CallId;
 
-/// An isolation level for [`Options`](crate::Options). [`txn::Level`](crate::txn::Level) has these and more.
+/// An isolation level for [`Options`](crate::Options). [`txn::Level`](crate::txn::Level) has these
+/// and more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Isolation {
-    /// No dirty writes: G0 is forbidden.
+    /// Forbids dirty writes (G0).
     ReadUncommitted,
-    /// And no dirty reads: G1.
+    /// Also forbids dirty reads (G1).
     ReadCommitted,
-    /// And no skewed reads or lost updates: G-single, G-nonadjacent.
+    /// Also forbids read skew and lost updates (G-single, G-nonadjacent).
     SnapshotIsolation,
-    /// And no skewed writes: G2-item. There is one order of all.
+    /// Also forbids write skew (G2-item), so the transactions have a serial order.
     Serializable,
-    /// And that order is each process's own, too. Of single reads and writes, that is sequential consistency.
+    /// The serial order respects the order of each process. For single reads and writes, this is
+    /// sequential consistency.
     StrongSessionSerializable,
-    /// And it is the order of real time.
+    /// The serial order respects real time.
     #[default]
     StrictSerializable,
 }
 
 impl Isolation {
-    /// All of them, the weakest first.
+    /// Every level with its name, from weakest to strongest.
     pub const ALL: [(Isolation, &'static str); 6] = [
         (Isolation::ReadUncommitted, "read-uncommitted"),
         (Isolation::ReadCommitted, "read-committed"),
@@ -34,7 +36,7 @@ impl Isolation {
         (Isolation::StrictSerializable, "strict-serializable"),
     ];
 
-    /// The one of this name.
+    /// Looks up a level by its name in [`Isolation::ALL`].
     pub fn from_name(name: &str) -> Option<Isolation> {
         Self::ALL
             .iter()
@@ -46,9 +48,10 @@ impl Isolation {
 /// Behaviour that the isolation level forbids.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Anomaly {
-    /// Its name: `G0`, `G1a`, `G-single-realtime`, ...
+    /// The anomaly's name, such as `G0`, `G1a` or `G-single-realtime`.
     pub kind: &'static str,
-    /// The explanation. A cycle has one line for each edge, followed by one for each inferred version order that it relies on.
+    /// The explanation. A cycle has one line for each edge, followed by one for each inferred
+    /// version order that it relies on.
     pub steps: Vec<String>,
     /// The transactions involved. Those of a cycle come first, in its order.
     pub calls: Vec<CallId>,

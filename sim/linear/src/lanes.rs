@@ -1,4 +1,4 @@
-//! Lanes over time: the one way in which operations, nodes and faults are drawn.
+//! Text timelines, used to draw operations, nodes and faults.
 
 use crate::{
     call::{CallId, NEVER},
@@ -6,7 +6,7 @@ use crate::{
 };
 use std::{collections::BTreeSet, fmt::Write};
 
-/// A picture of lanes, a line each: a name, what was when, and a note behind it.
+/// A text timeline. Each line is a lane with a name, a drawing over time and a note.
 ///
 /// ```
 /// use squall_linear::Lanes;
@@ -14,12 +14,12 @@ use std::{collections::BTreeSet, fmt::Write};
 /// let mut lanes = Lanes::new(6, 10);
 /// lanes.axis("0s", "9s");
 /// lanes.lane("put", &lanes.bar(0, 3, false), "ok");
-/// lanes.lane("get", &lanes.bar(2, 9, true), "nobody knows");
+/// lanes.lane("get", &lanes.bar(2, 9, true), "unknown");
 /// lanes.lane("crash", &lanes.band(1, 4), "");
 /// assert_eq!(lanes.text(), "
 ///           0s      9s
 ///   put     ├──┤        ok
-///   get       ├┄┄┄┄┄┄┄  nobody knows
+///   get       ├┄┄┄┄┄┄┄  unknown
 ///   crash    ████
 /// ".trim_start_matches('\n'));
 /// ```
@@ -31,7 +31,8 @@ pub struct Lanes {
 }
 
 impl Lanes {
-    /// Without a lane: how many characters names take, and how many columns time takes.
+    /// Creates an empty timeline with `names` characters for each name and `columns` columns for
+    /// the time axis.
     pub fn new(names: usize, columns: usize) -> Lanes {
         Lanes {
             names,
@@ -40,12 +41,13 @@ impl Lanes {
         }
     }
 
-    /// How many columns time takes.
+    /// Returns the width of the time axis in columns.
     pub fn columns(&self) -> usize {
         self.columns
     }
 
-    /// Where a moment stands, if the first column is `first` and the last one is `last`; what is outside stands at the edge.
+    /// Returns the column for the time `at` on an axis from `first` to `last`. Times outside that
+    /// range are clamped to it.
     pub fn column(&self, at: u64, first: u64, last: u64) -> usize {
         let (edge, whole) = (
             self.columns.saturating_sub(1),
@@ -55,7 +57,8 @@ impl Lanes {
         usize::try_from(column).map_or(edge, |column| column.min(edge))
     }
 
-    /// What lasts from one column to another; if it is `open`, nobody knows until when.
+    /// Draws an interval between two columns. With `open`, it is dashed to show that its end is
+    /// unknown.
     pub fn bar(&self, from: usize, to: usize, open: bool) -> String {
         let (line, end) = if open { ('┄', '┄') } else { ('─', '┤') };
         self.paint(from, to, |i| match i {
@@ -66,7 +69,7 @@ impl Lanes {
         })
     }
 
-    /// What is in force from one column to another.
+    /// Draws a solid band between two columns, such as for an active fault.
     pub fn band(&self, from: usize, to: usize) -> String {
         self.paint(from, to, |_| '█')
     }
@@ -83,7 +86,7 @@ impl Lanes {
             .collect()
     }
 
-    /// Adds a line with the moments at both ends.
+    /// Adds a line that labels both ends of the time axis.
     pub fn axis(&mut self, first: &str, last: &str) {
         let between = self
             .columns
@@ -91,7 +94,7 @@ impl Lanes {
         self.lane("", &format!("{first}{}{last}", " ".repeat(between)), "");
     }
 
-    /// Adds a lane. A name that is too long is cut, and nothing ends the line.
+    /// Adds a lane. A long name is truncated, and control characters become spaces.
     pub fn lane(&mut self, name: &str, lane: &str, note: &str) {
         let name = shortened(name, self.names);
         // A width in a format string is limited to 16 bits.
@@ -101,14 +104,14 @@ impl Lanes {
         self.text.push('\n');
     }
 
-    /// Adds a line that says how many there are besides those that are drawn, if there are any.
+    /// Adds the line "... and `count` more `what`", unless `count` is 0.
     pub fn more(&mut self, count: usize, what: &str) {
         if count > 0 {
             let _ = writeln!(self.text, "  ... and {count} more {what}");
         }
     }
 
-    /// The picture.
+    /// Returns the finished timeline.
     pub fn text(self) -> String {
         self.text
     }
@@ -126,33 +129,39 @@ fn shortened(text: &str, width: usize) -> String {
     }
 }
 
-/// The most characters of a call's description, and of its process.
+/// The maximum widths, in characters, of a call's description and of its process.
 const CALL_WIDTH: usize = 200;
 const PROCESS_WIDTH: usize = 40;
 
-/// No more calls are drawn: a line is as wide as there are places.
+/// The maximum number of calls to draw. Every call makes the timeline wider.
 const CALLS_MAX: usize = 60;
 
-/// The calls of a history with these names, each in a line, from its invocation to its return: only their order is to scale.
-/// Names that no call has are left out, and of many calls the earliest.
-pub fn lanes(history: &RawHistory, ids: &[CallId], said: impl Fn(&RawCall) -> String) -> String {
+/// Draws the calls with these IDs as a timeline, one call per line, labelled by `describe`.
+///
+/// The timeline shows the order of invocations and returns, not their times. Unknown IDs are
+/// skipped, and only the last 60 calls are drawn.
+pub fn lanes(
+    history: &RawHistory,
+    ids: &[CallId],
+    describe: impl Fn(&RawCall) -> String,
+) -> String {
     let mut calls: Vec<(CallId, &RawCall)> = ids
         .iter()
         .filter_map(|id| Some((*id, history.call(*id)?)))
         .collect();
     let earlier = calls.len().saturating_sub(CALLS_MAX);
     calls.drain(..earlier);
-    let places: BTreeSet<usize> = calls
+    let positions: BTreeSet<usize> = calls
         .iter()
         .flat_map(|(_, c)| [c.invoked, c.returned])
-        .filter(|place| *place != NEVER)
+        .filter(|position| *position != NEVER)
         .collect();
-    let step = (72 / places.len().max(1)).clamp(2, 6);
-    let column = |place: usize| places.range(..place).count() * step;
+    let step = (72 / positions.len().max(1)).clamp(2, 6);
+    let column = |position: usize| positions.range(..position).count() * step;
     let name = |(id, call): &(CallId, &RawCall)| {
         format!(
             "{id}  {} by {}",
-            shortened(&said(call), CALL_WIDTH),
+            shortened(&describe(call), CALL_WIDTH),
             shortened(&call.process.to_string(), PROCESS_WIDTH)
         )
     };
@@ -162,11 +171,11 @@ pub fn lanes(history: &RawHistory, ids: &[CallId], said: impl Fn(&RawCall) -> St
         .map(|name| name.chars().count())
         .max()
         .unwrap_or(0);
-    let mut drawn = Lanes::new(longest, places.len() * step + 1);
+    let mut drawn = Lanes::new(longest, positions.len() * step + 1);
     drawn.more(earlier, "before these");
     for ((_, call), name) in calls.iter().zip(names) {
         let (to, open) = if call.returned == NEVER {
-            (places.len() * step, true)
+            (positions.len() * step, true)
         } else {
             (column(call.returned), false)
         };
@@ -182,9 +191,11 @@ mod tests {
     use crate::formats;
 
     #[test]
-    fn lanes_are_in_order_of_time() {
-        let text = "{:process 0, :type :invoke, :f :write, :value 1}\n{:process 1, :type :invoke, :f :read, :value nil}\n\
-                    {:process 1, :type :ok, :f :read, :value 1}\n{:process 0, :type :info, :f :write, :value 1}\n";
+    fn draws_calls_in_time_order() {
+        let text = "{:process 0, :type :invoke, :f :write, :value 1}\n\
+                    {:process 1, :type :invoke, :f :read, :value nil}\n\
+                    {:process 1, :type :ok, :f :read, :value 1}\n\
+                    {:process 0, :type :info, :f :write, :value 1}\n";
         let (_, history) = formats::read(text, Default::default()).unwrap();
         let shown = lanes(&history, &[CallId(1), CallId(2)], |call| {
             call.kind.to_string()
@@ -196,10 +207,11 @@ mod tests {
     }
 
     #[test]
-    fn of_many_calls_the_last_are_drawn() {
+    fn draws_only_the_last_of_many_calls() {
         let call = |i| {
             format!(
-                "{{:process 0, :type :invoke, :f :write, :value {i}}}\n{{:process 0, :type :ok, :f :write, :value {i}}}\n"
+                "{{:process 0, :type :invoke, :f :write, :value {i}}}\n\
+                 {{:process 0, :type :ok, :f :write, :value {i}}}\n"
             )
         };
         let (_, history) =
@@ -219,7 +231,8 @@ mod tests {
 
     #[test]
     fn a_wide_value_is_shortened_and_a_wide_column_is_allowed() {
-        let text = "{:process 0, :type :invoke, :f :read, :value nil}\n{:process 0, :type :ok, :f :read, :value 1}\n";
+        let text = "{:process 0, :type :invoke, :f :read, :value nil}\n\
+                    {:process 0, :type :ok, :f :read, :value 1}\n";
         let (_, history) = formats::read(text, Default::default()).unwrap();
         let shown = lanes(&history, &[CallId(1)], |_| "é\n".repeat(70_000));
         assert!(
@@ -234,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn moments_are_to_scale_and_what_is_outside_stands_at_the_edge() {
+    fn scales_and_clamps_times() {
         let lanes = Lanes::new(4, 11);
         assert_eq!(
             [0, 100, 150, 199, 200, 900].map(|at| lanes.column(at, 100, 200)),
@@ -248,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_is_no_wider_than_it_needs_to_be_and_says_what_it_left_out() {
+    fn trims_lines_and_counts_omitted_lanes() {
         let mut lanes = Lanes::new(4, 5);
         lanes.lane("a-long-name", &lanes.bar(2, 2, false), "");
         lanes.lane("\n", &lanes.band(0, 9), "two\nlines\u{1b}[31m");

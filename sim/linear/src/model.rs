@@ -1,4 +1,4 @@
-//! What a sequential specification is, and what the engine must know of each call.
+//! The [`Model`] trait: a sequential specification, with optional hints for the search.
 
 use crate::{
     call::{Call, CallId, Settled},
@@ -7,63 +7,125 @@ use crate::{
 };
 use std::{collections::BTreeSet, hash::Hash};
 
-/// What a call does to the state, whatever the state is.
+/// The kind of effect that a call has on the state. See [`Model::op_kind`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Nature {
-    /// It changes nothing, in *every* state in which it is legal. (`write 3` does not qualify for changing nothing where
-    /// 3 is held already: being greedy with it gives wrong verdicts.)
+    /// The call is read-only: it changes nothing in *any* state in which it is legal. A write never
+    /// qualifies, even if the state already has its value. Marking one gives wrong verdicts.
     Observes,
-    /// It is legal in every state, and the state after it does not depend on the one before.
+    /// The call is legal in every state, and the new state does not depend on the old one, as for a
+    /// write to a register.
     Overwrites,
-    /// Wherever it changes anything, the state after it is one and the same: a compare-and-swap.
+    /// Whenever the call changes the state, it produces one fixed state, as for a compare-and-swap.
     Sets,
-    /// It is legal in every state.
+    /// The call is legal in every state, as for an append or an increment.
     Adds,
-    /// Anything else.
+    /// The call may have any effect.
     Changes,
 }
 
-/// Calls whose answers no order can explain, whatever became of all others: found by counting rather than by searching.
+/// A violation that a model found by its own reasoning. See [`Model::refute`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outright {
-    /// They, in order of invocation.
+    /// The calls that are not linearizable whether or not the others took effect, in order of
+    /// invocation.
     pub calls: Vec<CallId>,
-    /// The one of them whose answer it is.
+    /// The call among them whose response is impossible.
     pub call: CallId,
-    /// What was possible, for people; empty where that says nothing.
+    /// A description of the possible states, such as "3 to 5". It may be empty.
     pub possible: String,
-    /// Why, for people.
+    /// An explanation of the violation, for reports.
     pub why: String,
-    /// Whether each of the calls is needed; if not, looking for less was ended.
+    /// Whether every one of `calls` is needed. It is `false` if minimization was stopped early.
     pub minimal: bool,
 }
 
-/// What a quick look at the parts of a state found.
+/// The parts of a state that are likely to show a violation. See [`Model::suspects`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Suspects {
-    /// Sets of parts by which there may be no order.
+    /// The sets of parts to search first.
     pub parts: Vec<Vec<Value>>,
-    /// Whether another part may have none by itself: it was not looked at.
+    /// Whether every single part must be searched too, because the model has not ruled them out.
     pub others: bool,
 }
 
-/// A sequential specification: which answers are legal in a state, and what the state is after.
+/// A sequential specification of an object: its legal responses and state transitions.
 ///
-/// Only [`init`](Model::init), [`step`](Model::step) and the two `show`s must be written; the rest makes the search
-/// faster or its explanation smaller, and may be left as it is.
+/// # The core
+///
+/// A model needs only four methods. [`init`](Model::init) and [`step`](Model::step) define its
+/// behaviour, and [`show_state`](Model::show_state) and [`show_call`](Model::show_call) format it
+/// for counterexamples.
+///
+/// ```
+/// use squall_linear::{Call, CallId, Model, Nature, decide, unlimited};
+///
+/// /// A counter. The input `Some(n)` adds `n`, and `None` reads the sum.
+/// struct Counter;
+///
+/// impl Model for Counter {
+///     type State = i64;
+///     type Input = Option<i64>;
+///     type Output = i64;
+///
+///     fn init(&self) -> i64 {
+///         0
+///     }
+///     fn step(&self, sum: &i64, input: &Option<i64>, output: Option<&i64>) -> Option<i64> {
+///         match (input, output) {
+///             (None, Some(read)) if read != sum => None,
+///             _ => Some(sum + input.unwrap_or(0)),
+///         }
+///     }
+///     fn show_state(&self, sum: &i64) -> String {
+///         sum.to_string()
+///     }
+///     fn show_call(&self, input: &Option<i64>, output: Option<&i64>) -> String {
+///         format!("{input:?}: {output:?}")
+///     }
+///
+///     // An optional hint that speeds up the search.
+///     fn op_kind(&self, input: &Option<i64>, _: Option<&i64>) -> Nature {
+///         if input.is_none() { Nature::Observes } else { Nature::Adds }
+///     }
+/// }
+///
+/// let add = Call { id: CallId(1), input: Some(5), output: None, invoked: 0, returned: 1 };
+/// let read = Call { id: CallId(2), input: None, output: Some(5), invoked: 2, returned: 3 };
+/// assert!(decide(&Counter, &[add, read], false, &mut unlimited).is_linearizable());
+/// ```
+///
+/// # Optional hints
+///
+/// Every other method is a hint with a default that is always correct. The checker trusts hints, so
+/// a wrong one can cause a wrong verdict. [`fuzz::compare`](crate::fuzz::compare) tests a model's
+/// hints against brute force.
+///
+/// * To speed up the search: [`op_kind`](Model::op_kind), [`same_output`](Model::same_output),
+///   [`is_unreachable`](Model::is_unreachable) and [`can_prune`](Model::can_prune).
+/// * To decide or simplify a whole history: [`refute`](Model::refute),
+///   [`refute_prefix`](Model::refute_prefix), [`construct_order`](Model::construct_order) and
+///   [`simplify`](Model::simplify).
+/// * To split the state into independent parts: [`parts`](Model::parts),
+///   [`restrict`](Model::restrict), [`for_parts`](Model::for_parts) and
+///   [`suspects`](Model::suspects).
+/// * To make counterexamples smaller: [`depends_on`](Model::depends_on) and
+///   [`groups`](Model::groups).
 pub trait Model {
-    /// A state.
+    /// The state of the object.
     type State: Clone + Eq + Hash;
-    /// What is asked.
+    /// An operation with its arguments.
     type Input: Clone + Eq + Hash;
-    /// What is answered.
+    /// The response to an operation.
     type Output: Clone;
 
-    /// The state at the beginning.
+    /// Returns the initial state.
     fn init(&self) -> Self::State;
 
-    /// The state after this call with this answer; `None` when a call in this state never answers so.
-    /// Without an answer (nobody saw it), the state after whatever the call would do; `None` if it cannot happen now.
+    /// Returns the state after a call, or `None` if the call is illegal in `state`.
+    ///
+    /// If `output` is `None`, the response was not observed. Return the state that the operation
+    /// would produce, or `None` if it cannot take effect in `state` at all.
     fn step(
         &self,
         state: &Self::State,
@@ -71,45 +133,107 @@ pub trait Model {
         output: Option<&Self::Output>,
     ) -> Option<Self::State>;
 
-    /// What such a call does. [`Nature::Changes`] is always right.
-    fn nature(&self, _input: &Self::Input, _output: Option<&Self::Output>) -> Nature {
-        Nature::Changes
+    /// Formats a state for a counterexample.
+    fn show_state(&self, state: &Self::State) -> String;
+
+    /// Formats an operation and its response, if any, for a counterexample.
+    fn show_call(&self, input: &Self::Input, output: Option<&Self::Output>) -> String;
+
+    // Hints that speed up the search.
+
+    /// Hint: classifies a call by its effect on the state.
+    ///
+    /// This is the most useful hint: marking reads as [`Nature::Observes`] removes most of the
+    /// branching from the search. The default, [`Nature::Changes`], is always correct.
+    fn op_kind(&self, input: &Self::Input, output: Option<&Self::Output>) -> Nature {
+        self.nature(input, output)
     }
 
-    /// Whether [`Model::hopeless`] may be true of anything. `true` is always right; `false` saves asking.
-    fn may_lose_hope(&self) -> bool {
-        true
+    /// Hint: returns whether two responses to the same input are equal, so that the search need not
+    /// try both orders of the calls. The default, `false`, is always correct.
+    fn same_output(&self, one: Option<&Self::Output>, other: Option<&Self::Output>) -> bool {
+        self.alike(one, other)
     }
 
-    /// Whether this answer cannot be had any more, whatever is done to this state but overwriting it
-    /// ([`Nature::Overwrites`]). `false` is always right. Asked only of models that [may lose hope](Model::may_lose_hope).
-    fn hopeless(&self, _state: &Self::State, _input: &Self::Input, _output: &Self::Output) -> bool {
-        false
-    }
-
-    /// Whether these two answers to one question are the same. `false` is always right.
-    fn alike(&self, _one: Option<&Self::Output>, _other: Option<&Self::Output>) -> bool {
-        false
-    }
-
-    /// Whether taking the first call out of a legal sequence may make the second one illegal; or, if nobody saw its answer, make it do less.
-    /// Used to find small counterexamples; `true` is always right, and calls that only observe are not asked about.
-    fn goes_with(
+    /// Hint: returns whether the read `input` cannot return `output` in `state` or in any later
+    /// state, unless a call [overwrites](Nature::Overwrites) the state first.
+    ///
+    /// The search prunes such states. The default, `false`, is always correct.
+    fn is_unreachable(
         &self,
-        _gone: (&Self::Input, Option<&Self::Output>),
-        _other: (&Self::Input, Option<&Self::Output>),
+        state: &Self::State,
+        input: &Self::Input,
+        output: &Self::Output,
     ) -> bool {
-        true
+        self.hopeless(state, input, output)
     }
 
-    /// Where the state is made of parts that have nothing to do with each other (members of a set, values in a queue, registers): the
-    /// parts that a call is about, which [`Model::restrict`] can then tell apart. `None`: it is not. Used to find small counterexamples.
+    /// Hint: returns whether [`is_unreachable`](Model::is_unreachable) can ever return `true`.
+    ///
+    /// Returning `false` disables the lookahead and allows a faster search. The default, `true`, is
+    /// always correct.
+    fn can_prune(&self) -> bool {
+        self.may_lose_hope()
+    }
+
+    // Hints that decide or simplify a whole history.
+
+    /// Hint: looks for a violation without searching, for example by checking an invariant. The
+    /// default, `None`, proves nothing.
+    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Outright>
+    where
+        Self: Sized,
+    {
+        self.outright(calls)
+    }
+
+    /// Hint: looks for a violation among the calls up to the return of `last`, where a search has
+    /// failed or given up. The default, `None`, proves nothing.
+    fn refute_prefix(
+        &self,
+        calls: &[CallOf<Self>],
+        last: CallId,
+        watchdog: Watchdog<'_>,
+    ) -> Option<Outright>
+    where
+        Self: Sized,
+    {
+        self.without_order(calls, last, watchdog)
+    }
+
+    /// Hint: constructs a linearization without searching. The checker replays the result and
+    /// ignores it if it is wrong. The default, `None`, proves nothing.
+    fn construct_order(&self, calls: &[CallOf<Self>]) -> Option<Vec<CallId>>
+    where
+        Self: Sized,
+    {
+        self.built(calls)
+    }
+
+    /// Hint: returns an equivalent history that is easier to search, with irrelevant indeterminate
+    /// calls removed and intervals narrowed. The default, `None`, leaves the history as it is.
+    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>>
+    where
+        Self: Sized,
+    {
+        self.settled(calls)
+    }
+
+    // Hints that split the state into independent parts.
+
+    /// Hint: returns the independent parts of the state that a call touches, such as members of a
+    /// set, values in a queue or registers.
+    ///
+    /// Implement it together with [`restrict`](Model::restrict). The default, `None`, means that
+    /// the state cannot be split.
     fn parts(&self, _input: &Self::Input, _output: Option<&Self::Output>) -> Option<Vec<Value>> {
         None
     }
 
-    /// What is left of a call when only these parts are looked at; `None`: nothing. Whatever order is legal of whole calls must be
-    /// legal of what is left of them.
+    /// Hint: projects a call onto the parts in `kept`, or returns `None` if it involves none of
+    /// them.
+    ///
+    /// Any legal sequence of calls must stay legal when all of them are projected.
     fn restrict(
         &self,
         _input: &Self::Input,
@@ -119,16 +243,18 @@ pub trait Model {
         None
     }
 
-    /// The same specification, of a state of which there are only these parts: a call may have another nature then. `None`: this one
-    /// serves.
-    fn of_parts(&self, _kept: &BTreeSet<Value>) -> Option<Self>
+    /// Hint: returns a version of this model for a state that has only the parts in `kept`. Its
+    /// [`op_kind`](Model::op_kind) can be more precise: a write to all those parts is an overwrite.
+    /// The default, `None`, reuses this model.
+    fn for_parts(&self, kept: &BTreeSet<Value>) -> Option<Self>
     where
         Self: Sized,
     {
-        None
+        self.of_parts(kept)
     }
 
-    /// A few sets of parts by which there may be no order, found by a quick look: they are tried first.
+    /// Hint: returns the sets of parts that are most likely to show a violation, so that they are
+    /// searched first. The default has no suspects.
     fn suspects(&self, _calls: &[CallOf<Self>]) -> Suspects
     where
         Self: Sized,
@@ -139,7 +265,62 @@ pub trait Model {
         }
     }
 
-    /// Calls whose answers no order can explain, if that can be told at a glance.
+    // Hints that make counterexamples smaller.
+
+    /// Hint: returns whether removing `dependency` from a legal sequence can make `call` illegal
+    /// or, if `call` has no response, change its effect. Each argument is an input with its output.
+    ///
+    /// The minimizer drops a call only together with the calls that depend on it. `dependency` is
+    /// normally a call that changes the state. The default, `true`, is always correct.
+    fn depends_on(
+        &self,
+        call: (&Self::Input, Option<&Self::Output>),
+        dependency: (&Self::Input, Option<&Self::Output>),
+    ) -> bool {
+        self.goes_with(dependency, call)
+    }
+
+    /// Hint: returns a group number for each call, such that removing a whole group from a legal
+    /// sequence leaves it legal. An example is an acquire with its release.
+    ///
+    /// The minimizer then uses the groups instead of [`depends_on`](Model::depends_on). The
+    /// default, `None`, defines no groups.
+    fn groups(&self, _calls: &[CallOf<Self>]) -> Option<Vec<usize>>
+    where
+        Self: Sized,
+    {
+        None
+    }
+
+    // The former names of the hints, which models may still implement. The checker reaches them
+    // only through the defaults above. See the `old_hints` module.
+
+    /// The former name of [`Model::op_kind`].
+    #[doc(hidden)]
+    fn nature(&self, _input: &Self::Input, _output: Option<&Self::Output>) -> Nature {
+        Nature::Changes
+    }
+
+    /// The former name of [`Model::same_output`].
+    #[doc(hidden)]
+    fn alike(&self, _one: Option<&Self::Output>, _other: Option<&Self::Output>) -> bool {
+        false
+    }
+
+    /// The former name of [`Model::is_unreachable`].
+    #[doc(hidden)]
+    fn hopeless(&self, _state: &Self::State, _input: &Self::Input, _output: &Self::Output) -> bool {
+        false
+    }
+
+    /// The former name of [`Model::can_prune`].
+    #[doc(hidden)]
+    fn may_lose_hope(&self) -> bool {
+        true
+    }
+
+    /// The former name of [`Model::refute`].
+    #[doc(hidden)]
     fn outright(&self, _calls: &[CallOf<Self>]) -> Option<Outright>
     where
         Self: Sized,
@@ -147,8 +328,8 @@ pub trait Model {
         None
     }
 
-    /// The same, among the calls up to the return where a search found no order, if that can be told by another way than
-    /// that search's. `None` says nothing.
+    /// The former name of [`Model::refute_prefix`].
+    #[doc(hidden)]
     fn without_order(
         &self,
         _calls: &[CallOf<Self>],
@@ -161,7 +342,8 @@ pub trait Model {
         None
     }
 
-    /// An order that is built rather than searched for. It is replayed before it is believed; `None` says nothing.
+    /// The former name of [`Model::construct_order`].
+    #[doc(hidden)]
     fn built(&self, _calls: &[CallOf<Self>]) -> Option<Vec<CallId>>
     where
         Self: Sized,
@@ -169,8 +351,8 @@ pub trait Model {
         None
     }
 
-    /// The same history, with less left open: calls of unknown outcome that make no difference are gone, and a call lasts only as long
-    /// as it can matter. It has an order if and only if the first one has. `None`: there is nothing to be made of it.
+    /// The former name of [`Model::simplify`].
+    #[doc(hidden)]
     fn settled(&self, _calls: &[CallOf<Self>]) -> Option<SettledOf<Self>>
     where
         Self: Sized,
@@ -178,20 +360,24 @@ pub trait Model {
         None
     }
 
-    /// Calls that can be taken out of any legal order together, and nothing else with them: each call's group. `None`: there are no
-    /// such groups. Used to find small counterexamples.
-    fn groups(&self, _calls: &[CallOf<Self>]) -> Option<Vec<usize>>
+    /// The former name of [`Model::for_parts`].
+    #[doc(hidden)]
+    fn of_parts(&self, _kept: &BTreeSet<Value>) -> Option<Self>
     where
         Self: Sized,
     {
         None
     }
 
-    /// A state, for people.
-    fn show_state(&self, state: &Self::State) -> String;
-
-    /// A call, for people: what was asked, and what was answered.
-    fn show_call(&self, input: &Self::Input, output: Option<&Self::Output>) -> String;
+    /// The former name of [`Model::depends_on`], with the arguments reversed.
+    #[doc(hidden)]
+    fn goes_with(
+        &self,
+        _dependency: (&Self::Input, Option<&Self::Output>),
+        _call: (&Self::Input, Option<&Self::Output>),
+    ) -> bool {
+        true
+    }
 }
 
 impl<M: Model> Model for &M {
@@ -199,9 +385,6 @@ impl<M: Model> Model for &M {
     type Input = M::Input;
     type Output = M::Output;
 
-    fn may_lose_hope(&self) -> bool {
-        (**self).may_lose_hope()
-    }
     fn init(&self) -> M::State {
         (**self).init()
     }
@@ -213,21 +396,42 @@ impl<M: Model> Model for &M {
     ) -> Option<M::State> {
         (**self).step(state, input, output)
     }
-    fn nature(&self, input: &M::Input, output: Option<&M::Output>) -> Nature {
-        (**self).nature(input, output)
+    fn show_state(&self, state: &M::State) -> String {
+        (**self).show_state(state)
     }
-    fn hopeless(&self, state: &M::State, input: &M::Input, output: &M::Output) -> bool {
-        (**self).hopeless(state, input, output)
+    fn show_call(&self, input: &M::Input, output: Option<&M::Output>) -> String {
+        (**self).show_call(input, output)
     }
-    fn alike(&self, one: Option<&M::Output>, other: Option<&M::Output>) -> bool {
-        (**self).alike(one, other)
+
+    // `for_parts` keeps its default, because there is no new model to return a reference to.
+    fn op_kind(&self, input: &M::Input, output: Option<&M::Output>) -> Nature {
+        (**self).op_kind(input, output)
     }
-    fn goes_with(
+    fn same_output(&self, one: Option<&M::Output>, other: Option<&M::Output>) -> bool {
+        (**self).same_output(one, other)
+    }
+    fn is_unreachable(&self, state: &M::State, input: &M::Input, output: &M::Output) -> bool {
+        (**self).is_unreachable(state, input, output)
+    }
+    fn can_prune(&self) -> bool {
+        (**self).can_prune()
+    }
+    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
+        (**self).refute(calls)
+    }
+    fn refute_prefix(
         &self,
-        gone: (&M::Input, Option<&M::Output>),
-        other: (&M::Input, Option<&M::Output>),
-    ) -> bool {
-        (**self).goes_with(gone, other)
+        calls: &[CallOf<Self>],
+        last: CallId,
+        watchdog: Watchdog<'_>,
+    ) -> Option<Outright> {
+        (**self).refute_prefix(calls, last, watchdog)
+    }
+    fn construct_order(&self, calls: &[CallOf<Self>]) -> Option<Vec<CallId>> {
+        (**self).construct_order(calls)
+    }
+    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
+        (**self).simplify(calls)
     }
     fn parts(&self, input: &M::Input, output: Option<&M::Output>) -> Option<Vec<Value>> {
         (**self).parts(input, output)
@@ -242,6 +446,29 @@ impl<M: Model> Model for &M {
     }
     fn suspects(&self, calls: &[CallOf<Self>]) -> Suspects {
         (**self).suspects(calls)
+    }
+    fn depends_on(
+        &self,
+        call: (&M::Input, Option<&M::Output>),
+        dependency: (&M::Input, Option<&M::Output>),
+    ) -> bool {
+        (**self).depends_on(call, dependency)
+    }
+    fn groups(&self, calls: &[CallOf<Self>]) -> Option<Vec<usize>> {
+        (**self).groups(calls)
+    }
+
+    fn nature(&self, input: &M::Input, output: Option<&M::Output>) -> Nature {
+        (**self).nature(input, output)
+    }
+    fn alike(&self, one: Option<&M::Output>, other: Option<&M::Output>) -> bool {
+        (**self).alike(one, other)
+    }
+    fn hopeless(&self, state: &M::State, input: &M::Input, output: &M::Output) -> bool {
+        (**self).hopeless(state, input, output)
+    }
+    fn may_lose_hope(&self) -> bool {
+        (**self).may_lose_hope()
     }
     fn outright(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
         (**self).outright(calls)
@@ -260,24 +487,22 @@ impl<M: Model> Model for &M {
     fn settled(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
         (**self).settled(calls)
     }
-    fn groups(&self, calls: &[CallOf<Self>]) -> Option<Vec<usize>> {
-        (**self).groups(calls)
-    }
-    fn show_state(&self, state: &M::State) -> String {
-        (**self).show_state(state)
-    }
-    fn show_call(&self, input: &M::Input, output: Option<&M::Output>) -> String {
-        (**self).show_call(input, output)
+    fn goes_with(
+        &self,
+        dependency: (&M::Input, Option<&M::Output>),
+        call: (&M::Input, Option<&M::Output>),
+    ) -> bool {
+        (**self).goes_with(dependency, call)
     }
 }
 
-/// A call of a model.
+/// A call with the input and output types of the model `M`.
 pub type CallOf<M> = Call<<M as Model>::Input, <M as Model>::Output>;
 
-/// The settled form of a model's histories.
+/// A simplified history with the input and output types of the model `M`.
 pub type SettledOf<M> = Settled<<M as Model>::Input, <M as Model>::Output>;
 
-/// The calls, and what they are calls of.
+/// A history and its model, as passed to the steps of a search.
 pub(crate) struct Context<'c, M: Model> {
     pub(crate) model: &'c M,
     pub(crate) calls: &'c [CallOf<M>],

@@ -1,5 +1,5 @@
-//! States that grow: sharing what they have in common, so that a step costs little however long they are, and is told apart by a
-//! hash that is kept up to date.
+//! Persistent collections for model states. They share structure and maintain their hashes
+//! incrementally, so a step is cheap even if the state is large.
 
 use crate::raw::Value;
 use rpds::{List, Queue, RedBlackTreeSet};
@@ -14,11 +14,11 @@ fn hash(value: &Value) -> u64 {
     FxBuildHasher.hash_one(value) | 1
 }
 
-/// Odd, so that there is a number that undoes it.
+/// The base of the polynomial hashes. It is odd, so it has an inverse modulo 2^64.
 const BASE: u64 = 0x9E37_79B9_7F4A_7C15;
 
-/// `BASE * UNDO == 1`, modulo 2^64 (Newton).
-const UNDO: u64 = {
+/// The inverse of `BASE` modulo 2^64, computed by Newton's method.
+const BASE_INVERSE: u64 = {
     let (mut x, mut i) = (BASE, 0);
     while i < 6 {
         x = x.wrapping_mul(2_u64.wrapping_sub(BASE.wrapping_mul(x)));
@@ -27,12 +27,12 @@ const UNDO: u64 = {
     x
 };
 
-/// First in, first out.
+/// A persistent FIFO queue.
 #[derive(Clone, Debug)]
 pub struct Fifo {
     values: Queue<Value>,
     last: Option<Value>,
-    /// The sum of each value's hash times `BASE` to the power of its place.
+    /// The sum of each value's hash times `BASE` to the power of its index.
     hash: u64,
     /// `BASE` to the power of the length.
     power: u64,
@@ -50,7 +50,7 @@ impl Default for Fifo {
 }
 
 impl Fifo {
-    /// With this behind all others.
+    /// Returns a copy with `value` added at the back.
     #[must_use]
     pub fn with(&self, value: &Value) -> Fifo {
         let added = self.hash.wrapping_add(hash(value).wrapping_mul(self.power));
@@ -66,23 +66,26 @@ impl Fifo {
         }
     }
 
-    /// The oldest.
+    /// Returns the oldest value.
     pub fn first(&self) -> Option<&Value> {
         self.values.peek()
     }
 
-    /// The newest.
+    /// Returns the newest value.
     pub fn last(&self) -> Option<&Value> {
         self.last.as_ref()
     }
 
-    /// Without the oldest.
+    /// Returns a copy without the oldest value.
     #[must_use]
     pub fn rest(&self) -> Fifo {
         let Some(first) = self.values.peek() else {
             return self.clone();
         };
-        let left = self.hash.wrapping_sub(hash(first)).wrapping_mul(UNDO);
+        let remaining = self
+            .hash
+            .wrapping_sub(hash(first))
+            .wrapping_mul(BASE_INVERSE);
         let values = self.values.dequeue().unwrap_or_default();
         let last = if values.is_empty() {
             None
@@ -92,17 +95,17 @@ impl Fifo {
         Fifo {
             values,
             last,
-            hash: left,
-            power: self.power.wrapping_mul(UNDO),
+            hash: remaining,
+            power: self.power.wrapping_mul(BASE_INVERSE),
         }
     }
 
-    /// Whether nothing is in it.
+    /// Returns whether the queue is empty.
     pub fn is_empty(&self) -> bool {
         self.values.is_empty()
     }
 
-    /// All of it, the oldest first.
+    /// Returns the values as a list, oldest first.
     pub fn list(&self) -> Value {
         Value::List(self.values.iter().cloned().collect())
     }
@@ -124,7 +127,7 @@ impl Hash for Fifo {
     }
 }
 
-/// Last in, first out.
+/// A persistent stack.
 #[derive(Clone, Debug, Default)]
 pub struct Lifo {
     values: List<Value>,
@@ -132,7 +135,7 @@ pub struct Lifo {
 }
 
 impl Lifo {
-    /// With this on top.
+    /// Returns a copy with `value` on top.
     #[must_use]
     pub fn with(&self, value: &Value) -> Lifo {
         let added = self.hash.wrapping_mul(BASE).wrapping_add(hash(value));
@@ -142,30 +145,30 @@ impl Lifo {
         }
     }
 
-    /// The newest.
+    /// Returns the top value.
     pub fn top(&self) -> Option<&Value> {
         self.values.first()
     }
 
-    /// Without the newest.
+    /// Returns a copy without the top value.
     #[must_use]
     pub fn rest(&self) -> Lifo {
         let Some(top) = self.values.first() else {
             return self.clone();
         };
-        let left = self.hash.wrapping_sub(hash(top)).wrapping_mul(UNDO);
+        let remaining = self.hash.wrapping_sub(hash(top)).wrapping_mul(BASE_INVERSE);
         Lifo {
             values: self.values.drop_first().unwrap_or_default(),
-            hash: left,
+            hash: remaining,
         }
     }
 
-    /// Whether nothing is in it.
+    /// Returns whether the stack is empty.
     pub fn is_empty(&self) -> bool {
         self.values.is_empty()
     }
 
-    /// All of it, the oldest first.
+    /// Returns the values as a list, from bottom to top.
     pub fn list(&self) -> Value {
         let mut all: Vec<Value> = self.values.iter().cloned().collect();
         all.reverse();
@@ -189,7 +192,7 @@ impl Hash for Lifo {
     }
 }
 
-/// Members, each once.
+/// A persistent set.
 #[derive(Clone, Debug, Default)]
 pub struct Members {
     values: RedBlackTreeSet<Value>,
@@ -197,7 +200,7 @@ pub struct Members {
 }
 
 impl Members {
-    /// With this one.
+    /// Returns a copy that contains `value`.
     #[must_use]
     pub fn with(&self, value: &Value) -> Members {
         if self.has(value) {
@@ -209,7 +212,7 @@ impl Members {
         }
     }
 
-    /// Without it.
+    /// Returns a copy that does not contain `value`.
     #[must_use]
     pub fn without(&self, value: &Value) -> Members {
         if !self.has(value) {
@@ -221,22 +224,22 @@ impl Members {
         }
     }
 
-    /// Whether it is one.
+    /// Returns whether the set contains `value`.
     pub fn has(&self, value: &Value) -> bool {
         self.values.contains(value)
     }
 
-    /// How many there are.
+    /// Returns the number of members.
     pub fn len(&self) -> usize {
         self.values.size()
     }
 
-    /// Whether there is none.
+    /// Returns whether the set is empty.
     pub fn is_empty(&self) -> bool {
         self.values.is_empty()
     }
 
-    /// All of them, in order.
+    /// Returns the members in ascending order.
     pub fn sorted(&self) -> Vec<&Value> {
         self.values.iter().collect()
     }
@@ -266,22 +269,22 @@ impl Hash for Members {
     }
 }
 
-/// Text that grows at its end.
+/// A persistent string that supports appending.
 #[derive(Clone, Debug, Default)]
 pub struct Text {
-    /// The last one first.
+    /// The appended pieces, newest first.
     pieces: List<Arc<str>>,
     len: usize,
     hash: u64,
 }
 
 impl Text {
-    /// Nothing but this.
+    /// Creates a string that consists of `piece`.
     pub fn of(piece: &Arc<str>) -> Text {
         Text::default().with(piece)
     }
 
-    /// With this behind it.
+    /// Returns a copy with `piece` appended.
     #[must_use]
     pub fn with(&self, piece: &Arc<str>) -> Text {
         if piece.is_empty() {
@@ -297,23 +300,23 @@ impl Text {
         }
     }
 
-    /// Whether this text begins so, with all of it.
+    /// Returns whether this string is a prefix of `text`.
     pub fn begins(&self, text: &str) -> bool {
-        let Some(mut left) = text.as_bytes().get(..self.len) else {
+        let Some(mut remaining) = text.as_bytes().get(..self.len) else {
             return false;
         };
         self.pieces
             .iter()
-            .all(|piece| match left.strip_suffix(piece.as_bytes()) {
+            .all(|piece| match remaining.strip_suffix(piece.as_bytes()) {
                 Some(rest) => {
-                    left = rest;
+                    remaining = rest;
                     true
                 }
                 None => false,
             })
     }
 
-    /// Whether it is this.
+    /// Returns whether this string equals `text`.
     pub fn is(&self, text: &str) -> bool {
         self.len == text.len() && self.begins(text)
     }
@@ -347,7 +350,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_same_contents_are_equal_whichever_way_they_came_about() {
+    fn equality_depends_only_on_contents() {
         let n = |n: i64| Value::Int(n);
         let queue = |all: &[i64]| all.iter().fold(Fifo::default(), |q, v| q.with(&n(*v)));
         assert_eq!(queue(&[1, 2, 3]).rest(), queue(&[2, 3]));

@@ -4,35 +4,35 @@ use crate::call::CallId;
 use squall_input::escape;
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
-/// A value of an input or an output.
+/// A dynamically typed input or output of a call.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Value {
-    /// Nothing: an absent key, an empty register.
+    /// No value, as in an absent key or an empty register.
     Nil,
-    /// Yes or no.
+    /// A boolean.
     Bool(bool),
-    /// A number.
+    /// A 64-bit integer.
     Int(i64),
-    /// Text.
+    /// A string, keyword or symbol.
     Text(Arc<str>),
-    /// Several. Copies share them.
+    /// A list. Clones share the elements.
     List(Arc<[Value]>),
-    /// Values by key, in order of the keys, each key once.
+    /// A map, as entries with unique keys in ascending order.
     Map(Arc<[(Value, Value)]>),
 }
 
 impl Value {
-    /// Text.
+    /// Creates a [`Value::Text`].
     pub fn text(text: &str) -> Value {
         Value::Text(text.into())
     }
 
-    /// Several.
+    /// Creates a [`Value::List`].
     pub fn list(all: impl Into<Arc<[Value]>>) -> Value {
         Value::List(all.into())
     }
 
-    /// Values by key: of a key that is there twice the last one counts.
+    /// Creates a [`Value::Map`]. If a key occurs more than once, its last value wins.
     pub fn map(entries: impl IntoIterator<Item = (Value, Value)>) -> Value {
         Value::Map(
             entries
@@ -44,7 +44,8 @@ impl Value {
     }
 }
 
-/// Shows the value on one line: control characters are escaped, and text is cut after 60 characters.
+/// Shows the value on one line: control characters are escaped, and text is cut after 60
+/// characters.
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -73,64 +74,66 @@ impl fmt::Display for Value {
     }
 }
 
-/// How a call ended.
+/// The outcome of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RawEnd {
-    /// It happened. `None`: what it answered is not known, and does not matter.
+    /// The call succeeded. Holds its result, or `None` if the result was not recorded.
     Ok(Option<Value>),
-    /// It came back refused. A model says what that means: most often, that it did not happen.
+    /// The call failed, possibly with a reason. Most models take this to mean that it had no
+    /// effect.
     Failed(Option<Value>),
-    /// Nobody knows, or it never came back.
+    /// The call timed out or never completed, so it may or may not have taken effect.
     Unknown,
 }
 
-/// One call, as a file tells it.
+/// A call as recorded in a history file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RawCall {
-    /// Its name: no two calls of a history have the same.
+    /// The call's identifier, unique within the history.
     pub id: CallId,
-    /// Who: a thread, a client, a process; a number, or a name.
+    /// The number or name of the client, thread or process that made the call.
     pub process: Value,
-    /// What: `read`, `write`, `cas`, `append`, `enqueue`, ...
+    /// The name of the operation, such as `read`, `write`, `cas` or `enqueue`.
     pub kind: Arc<str>,
-    /// Of which object, where there are several.
+    /// The key of the object, if the history covers several objects.
     pub key: Option<Value>,
-    /// With what.
+    /// The operation's argument.
     pub input: Value,
-    /// How it ended.
+    /// The outcome.
     pub end: RawEnd,
-    /// Where in the file it was invoked, and where it returned; `NEVER`.
+    /// The position of the invocation among all events of the history.
     pub invoked: usize,
-    /// Where it returned.
+    /// The position of the return, or [`NEVER`](crate::NEVER) if the outcome is unknown.
     pub returned: usize,
-    /// When, in nanoseconds, where the file tells; else the same as the places.
+    /// The times of the invocation and the return in nanoseconds, or their positions if the file
+    /// has no times.
     pub times: (u64, u64),
 }
 
 impl RawCall {
-    /// Whether it is a read that came back with nil.
+    /// Returns whether this is a read that returned nil.
     pub fn is_read_of_nil(&self) -> bool {
         matches!(&*self.kind, "read" | "get") && matches!(self.end, RawEnd::Ok(Some(Value::Nil)))
     }
 }
 
-/// A whole history, in order of invocation.
+/// A history that has been parsed but not yet interpreted by a model.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RawHistory {
-    /// Its calls. Where a file gives them no names, the place in this list, counted from 1, is the name.
+    /// The calls in order of invocation. If the file has no IDs, they are numbered from 1.
     pub calls: Vec<RawCall>,
-    /// What was passed over or taken otherwise than it stands there, each with how often: nothing is, in silence.
+    /// Notes on everything that the reader skipped or had to assume.
     pub remarks: Vec<Remark>,
 }
 
-/// Something about a history that whoever reads the verdict must know.
+/// A caveat to report with the verdict, such as a count of skipped events.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Remark {
-    /// What, as a sentence that begins with `count`.
+    /// The text that follows `count`, such as "nemesis events were skipped".
     pub what: String,
-    /// How often.
+    /// The number of occurrences.
     pub count: u64,
-    /// The line where it is first, where that is known.
+    /// The line of the first occurrence, if known.
     pub line: Option<usize>,
 }
 
@@ -143,22 +146,22 @@ impl fmt::Display for Remark {
 }
 
 impl RawHistory {
-    /// The call of this name.
+    /// Returns the call with this ID.
     pub fn call(&self, id: CallId) -> Option<&RawCall> {
-        let named = |call: &&RawCall| call.id == id;
-        let by_place = usize::try_from(id.0)
+        let has_id = |call: &&RawCall| call.id == id;
+        let by_index = usize::try_from(id.0)
             .ok()
             .and_then(|n| self.calls.get(n.wrapping_sub(1)))
-            .filter(named);
-        // Mostly they ascend.
+            .filter(has_id);
+        // IDs usually ascend, so try a binary search before a linear one.
         let ascending = || {
             self.calls
                 .binary_search_by_key(&id.0, |call| call.id.0)
                 .ok()
                 .and_then(|n| self.calls.get(n))
         };
-        by_place
+        by_index
             .or_else(ascending)
-            .or_else(|| self.calls.iter().find(named))
+            .or_else(|| self.calls.iter().find(has_id))
     }
 }

@@ -1,45 +1,47 @@
-//! Looks at few parts of the state at a time: one member of a set, two values of a queue. What has no order by what it says of
-//! these has none at all, and that is found without the whole.
+//! Refutes a history by restricting it to a few parts of the state, such as one member of a set or
+//! two values in a queue. If the restricted history is not linearizable, neither is the original,
+//! and the restricted one is much cheaper to search.
 
 use crate::{
     call::NEVER,
     decision::{Decision, Progress, Stuck, Watchdog},
-    frontier::{Reach, decide_within},
+    frontier::{Strategy, decide_with},
     model::{CallOf, Model, Suspects},
     raw::Value,
 };
 use rustc_hash::FxHashMap;
 use std::collections::BTreeSet;
 
-/// Smaller histories are decided whole.
+/// The number of calls below which a history is searched only as a whole.
 const FEW_CALLS: usize = 64;
 
-/// How many configurations may be tried for one part.
+/// The visit budget for one restricted search, unless `VISITS_PER_CALL` allows more.
 const VISITS_MAX: u64 = 1 << 15;
 
-/// And how many more for each of its calls.
+/// The visit budget for each call of a long restricted history.
 const VISITS_PER_CALL: u64 = 16;
 
-/// How many calls are looked at in all; a call counts once for each part that it is about.
+/// The maximum total number of calls over all restricted searches.
 const CALLS_MAX: usize = 8 << 20;
 
-/// From how many parts on not every two are looked at.
+/// The maximum number of parts for which every pair is tried.
 const PARTS_IN_PAIRS_MAX: usize = 12;
 
-/// A model names no more suspects.
+/// The maximum number of suspects that a built-in model returns.
 pub(crate) const SUSPECTS_MAX: usize = 16;
 
-/// What has no order: the parts, what the calls say of these, and where that ends.
+/// A restricted history that is not linearizable: its parts, its calls and the violation.
 pub(crate) struct Refuted<M: Model> {
-    pub(crate) kept: Vec<Value>,
-    /// The model of these parts, where they have one of their own.
+    pub(crate) parts: Vec<Value>,
+    /// The model specialized to these parts, if it provides one.
     pub(crate) model: Option<M>,
     pub(crate) calls: Vec<CallOf<M>>,
     pub(crate) stuck: Stuck<M::State>,
 }
 
-/// A few parts by which there is no order; `None` says nothing.
-pub(crate) fn refuted<M: Model>(
+/// Looks for a few parts of the state whose history is not linearizable. Skips short histories.
+/// `None` proves nothing.
+pub(crate) fn refute_long_history<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
     watchdog: Watchdog<'_>,
@@ -47,45 +49,45 @@ pub(crate) fn refuted<M: Model>(
     if calls.len() < FEW_CALLS {
         None
     } else {
-        by_parts(model, calls, watchdog)
+        refute_by_parts(model, calls, watchdog)
     }
 }
 
-/// The same, of however few calls.
-pub(crate) fn by_parts<M: Model>(
+/// Tries the model's suspects and then each single part, regardless of the history's length.
+pub(crate) fn refute_by_parts<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
     watchdog: Watchdog<'_>,
 ) -> Option<Refuted<M>> {
-    by_some(model, calls, Which::Each, watchdog)
+    refute_by_selection(model, calls, Selection::Each, watchdog)
 }
 
-/// Two parts by which there is no order, found with at most so many visits for each two; `None` says nothing.
-pub(crate) fn by_pairs<M: Model>(
+/// Tries every pair of parts, with a budget of `visits` for each pair. `None` proves nothing.
+pub(crate) fn refute_by_pairs<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
     visits: u64,
     watchdog: Watchdog<'_>,
 ) -> Option<Refuted<M>> {
-    by_some(model, calls, Which::Pairs(visits), watchdog)
+    refute_by_selection(model, calls, Selection::Pairs(visits), watchdog)
 }
 
-/// Which parts are looked at together.
+/// The sets of parts to try.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Which {
-    /// Those that the model suspects, then each by itself.
+enum Selection {
+    /// The model's suspects, then each part alone.
     Each,
-    /// Each two, with at most so many visits.
+    /// Every pair of parts, with this visit budget for each.
     Pairs(u64),
 }
 
-fn by_some<M: Model>(
+fn refute_by_selection<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
-    which: Which,
+    selection: Selection,
     watchdog: Watchdog<'_>,
 ) -> Option<Refuted<M>> {
-    let suspects = if which == Which::Each {
+    let suspects = if selection == Selection::Each {
         model.suspects(calls)
     } else {
         Suspects {
@@ -108,14 +110,15 @@ fn by_some<M: Model>(
             calls[at].output.as_ref()
         }
     };
-    let nothing = BTreeSet::new();
-    // Those that say something of every part; and of each part those that name it.
+    let no_parts = BTreeSet::new();
+    // `always` lists the calls that constrain every part, such as a read of a whole set. `about`
+    // lists the other calls by part.
     let mut always: Vec<usize> = vec![];
     let mut about: FxHashMap<Value, Vec<usize>> = FxHashMap::default();
     let mut parts: Vec<Value> = vec![];
     for (at, call) in calls.iter().enumerate() {
         let named = model.parts(&call.input, seen(at))?;
-        if model.restrict(&call.input, seen(at), &nothing).is_some() {
+        if model.restrict(&call.input, seen(at), &no_parts).is_some() {
             always.push(at);
             continue;
         }
@@ -127,19 +130,20 @@ fn by_some<M: Model>(
             of.push(at);
         }
     }
-    // A member that is read and that nobody put there.
-    let mut unheard: BTreeSet<Value> = BTreeSet::new();
+    // Parts that only the calls in `always` mention, such as a member that was read but never
+    // added, are tried first.
+    let mut only_observed: BTreeSet<Value> = BTreeSet::new();
     for at in &always {
-        unheard.extend(
+        only_observed.extend(
             model
                 .parts(&calls[*at].input, seen(*at))?
                 .into_iter()
                 .filter(|part| !about.contains_key(part)),
         );
     }
-    let parts: Vec<Value> = unheard.into_iter().chain(parts).collect();
-    let groups: Vec<Vec<Value>> = match which {
-        Which::Each => {
+    let parts: Vec<Value> = only_observed.into_iter().chain(parts).collect();
+    let groups: Vec<Vec<Value>> = match selection {
+        Selection::Each => {
             let others = if suspects.others { parts } else { vec![] };
             suspects
                 .parts
@@ -147,36 +151,37 @@ fn by_some<M: Model>(
                 .chain(others.into_iter().map(|part| vec![part]))
                 .collect()
         }
-        // Two are all that there are, or too many pairs to look at.
-        Which::Pairs(_) if !(3..=PARTS_IN_PAIRS_MAX).contains(&parts.len()) => return None,
-        Which::Pairs(_) => parts
+        // With two parts, the only pair is the whole state. With many, there are too many pairs.
+        Selection::Pairs(_) if !(3..=PARTS_IN_PAIRS_MAX).contains(&parts.len()) => return None,
+        Selection::Pairs(_) => parts
             .iter()
             .enumerate()
             .flat_map(|(i, a)| parts[i + 1..].iter().map(|b| vec![a.clone(), b.clone()]))
             .collect(),
     };
-    let (mut looked_at, mut stopped) = (0, false);
+    let (mut total_calls, mut stopped) = (0, false);
     for kept in groups {
-        let mut some: Vec<usize> = kept
+        let mut indexes: Vec<usize> = kept
             .iter()
             .filter_map(|part| about.get(part))
             .flatten()
             .chain(&always)
             .copied()
             .collect();
-        some.sort();
-        some.dedup();
-        looked_at += some.len();
-        // Each of these searches may be too short to ask.
+        indexes.sort();
+        indexes.dedup();
+        total_calls += indexes.len();
+        // Poll here, because each search may be too short to poll the watchdog itself.
         stopped |= !watchdog(Progress::default());
-        if looked_at > CALLS_MAX || stopped {
+        if total_calls > CALLS_MAX || stopped {
             return None;
         }
         let set: BTreeSet<Value> = kept.iter().cloned().collect();
-        let left = some.into_iter().filter_map(|at| {
+        let restricted = indexes.into_iter().filter_map(|at| {
             let call = &calls[at];
             let (input, output) = model.restrict(&call.input, seen(at), &set)?;
-            // Whoever returned and told nothing may have done it to another part.
+            // A call without a response may have affected another part instead, so it becomes
+            // indeterminate.
             let returned = if output.is_none() {
                 NEVER
             } else {
@@ -190,31 +195,31 @@ fn by_some<M: Model>(
                 returned,
             })
         });
-        let left: Vec<CallOf<M>> = left.collect();
-        let visits = if let Which::Pairs(visits) = which {
+        let restricted: Vec<CallOf<M>> = restricted.collect();
+        let visits = if let Selection::Pairs(visits) = selection {
             visits
         } else {
-            VISITS_MAX.max(VISITS_PER_CALL * left.len() as u64)
+            VISITS_MAX.max(VISITS_PER_CALL * restricted.len() as u64)
         };
-        let mut may_go_on = |progress: Progress| {
+        let mut within_budget = |progress: Progress| {
             stopped |= !watchdog(progress);
             !stopped && progress.visits < visits
         };
-        let open = left.iter().any(|call| call.returned == NEVER);
-        let of_parts = model.of_parts(&set);
-        let specific = of_parts.as_ref().unwrap_or(model);
-        let reaches: &[Reach] = if open && which == Which::Each {
-            &[Reach::Exact, Reach::Endless]
+        let has_indeterminate = restricted.iter().any(|call| call.returned == NEVER);
+        let restricted_model = model.for_parts(&set);
+        let specific = restricted_model.as_ref().unwrap_or(model);
+        let strategies: &[Strategy] = if has_indeterminate && selection == Selection::Each {
+            &[Strategy::Exact, Strategy::Relaxed]
         } else {
-            &[Reach::Exact]
+            &[Strategy::Exact]
         };
-        for reach in reaches {
-            match decide_within(specific, &left, false, *reach, &mut may_go_on) {
+        for strategy in strategies {
+            match decide_with(specific, &restricted, false, *strategy, &mut within_budget) {
                 Decision::Stuck(stuck) => {
                     return Some(Refuted {
-                        kept,
-                        model: of_parts,
-                        calls: left,
+                        parts: kept,
+                        model: restricted_model,
+                        calls: restricted,
                         stuck,
                     });
                 }
@@ -226,50 +231,53 @@ fn by_some<M: Model>(
     None
 }
 
-/// A call by which something comes into a line, and the one by which it goes: when each was invoked, and returned.
+/// The time that a value spends in a queue or a stack: the invocation and return positions of its
+/// insertion and of its removal.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Stay<'v> {
+pub(crate) struct Lifetime<'v> {
     pub(crate) value: &'v Value,
-    pub(crate) comes: (usize, usize),
-    pub(crate) goes: (usize, usize),
+    pub(crate) inserted: (usize, usize),
+    pub(crate) removed: (usize, usize),
 }
 
-/// The stays of values that come once, and go at the most once. `comes` and `goes` tell what a call brings, or takes. Where calls of
-/// unknown outcome may have taken something, a value that was not seen to go says nothing: it is left out.
-pub(crate) fn stays<'c, M: Model>(
+/// Returns the lifetimes of the values that are inserted once and removed at most once, sorted by
+/// insertion. `inserted` and `removed` extract a call's value.
+///
+/// If some removal has an unknown result, the values that no removal returned are omitted.
+pub(crate) fn lifetimes<'c, M: Model>(
     calls: &'c [CallOf<M>],
-    comes: impl Fn(&'c CallOf<M>) -> Option<&'c Value>,
-    goes: impl Fn(&'c CallOf<M>) -> Option<&'c Value>,
-) -> Vec<Stay<'c>> {
-    let mut all: FxHashMap<&Value, (Option<Stay<'_>>, u8)> = FxHashMap::default();
+    inserted: impl Fn(&'c CallOf<M>) -> Option<&'c Value>,
+    removed: impl Fn(&'c CallOf<M>) -> Option<&'c Value>,
+) -> Vec<Lifetime<'c>> {
+    let mut all: FxHashMap<&Value, (Option<Lifetime<'_>>, u8)> = FxHashMap::default();
     for call in calls {
-        if let Some(value) = comes(call) {
-            let (stay, times) = all.entry(value).or_default();
+        if let Some(value) = inserted(call) {
+            let (lifetime, times) = all.entry(value).or_default();
             *times = times.saturating_add(1);
-            *stay = Some(Stay {
+            *lifetime = Some(Lifetime {
                 value,
-                comes: (call.invoked, call.returned),
-                goes: stay.map_or((NEVER, NEVER), |stay| stay.goes),
+                inserted: (call.invoked, call.returned),
+                removed: lifetime.map_or((NEVER, NEVER), |lifetime| lifetime.removed),
             });
         }
-        if let Some(value) = goes(call) {
-            let (stay, times) = all.entry(value).or_default();
+        if let Some(value) = removed(call) {
+            let (lifetime, times) = all.entry(value).or_default();
             *times = times.saturating_add(16);
-            let comes = stay.map_or((NEVER, NEVER), |stay| stay.comes);
-            *stay = Some(Stay {
+            let inserted = lifetime.map_or((NEVER, NEVER), |lifetime| lifetime.inserted);
+            *lifetime = Some(Lifetime {
                 value,
-                comes,
-                goes: (call.invoked, call.returned),
+                inserted,
+                removed: (call.invoked, call.returned),
             });
         }
     }
-    let taken_unseen = calls
+    let has_unknown_removal = calls
         .iter()
-        .any(|call| (call.returned == NEVER || call.output.is_none()) && comes(call).is_none());
-    let once = |(stay, times): (Option<Stay<'c>>, u8)| {
-        stay.filter(|_| times == 17 || (times == 1 && !taken_unseen))
+        .any(|call| (call.returned == NEVER || call.output.is_none()) && inserted(call).is_none());
+    let once = |(lifetime, times): (Option<Lifetime<'c>>, u8)| {
+        lifetime.filter(|_| times == 17 || (times == 1 && !has_unknown_removal))
     };
-    let mut stays: Vec<Stay<'c>> = all.into_values().filter_map(once).collect();
-    stays.sort_by_key(|stay| stay.comes);
-    stays
+    let mut sorted: Vec<Lifetime<'c>> = all.into_values().filter_map(once).collect();
+    sorted.sort_by_key(|lifetime| lifetime.inserted);
+    sorted
 }

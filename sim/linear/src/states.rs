@@ -1,4 +1,4 @@
-//! The states of a search, each kept once and known by its number.
+//! Interning of model states, so that a search can compare them by ID.
 
 use hashbrown::{HashTable, hash_table::Entry};
 use rustc_hash::FxBuildHasher;
@@ -7,7 +7,7 @@ use std::{
     ops::Index,
 };
 
-/// States, numbered in the order in which they were met.
+/// A set of distinct states, numbered in order of insertion.
 pub(crate) struct States<S> {
     all: Vec<S>,
     ids: HashTable<u32>,
@@ -35,8 +35,8 @@ impl<S: Eq + Hash> States<S> {
         self.all.len()
     }
 
-    /// The number of this state.
-    pub(crate) fn id(&mut self, state: S) -> u32 {
+    /// Returns the ID of `state`, inserting it if it is new.
+    pub(crate) fn intern(&mut self, state: S) -> u32 {
         let hash = |state: &S| FxBuildHasher.hash_one(state);
         let entry = self.ids.entry(
             hash(&state),

@@ -1,7 +1,4 @@
-//! A history that is still being made: told event by event, decided as soon as it can be.
-//!
-//! Whether a call may happen depends on its answer, so an event is decided once every call that was invoked before it has
-//! ended: returned, or lost. The delay is thus the longest time that a call takes, at the most its deadline.
+//! Incremental checking of a history that is still being recorded.
 
 use crate::{
     call::{Call, CallId, NEVER},
@@ -11,21 +8,39 @@ use crate::{
 };
 use std::collections::{BTreeMap, VecDeque};
 
-/// A search that goes along with a history.
+/// A checker that receives a history one event at a time and reports a violation as early as it
+/// can.
+///
+/// Whether a call is legal depends on its response, so an event is checked only once every call
+/// invoked before it has returned or been [marked as unknown](Stream::lost). The checker therefore
+/// lags by at most the duration of the longest call.
+///
+/// # Examples
+/// ```
+/// use squall_linear::{CallId, Register, RegisterOp, RegisterResponse, Stream};
+///
+/// let mut checker = Stream::new(Register(0));
+/// checker.invoke(CallId(1), RegisterOp::Write(1));
+/// assert!(checker.returned(CallId(1), Some(RegisterResponse::Written)).is_ok());
+///
+/// checker.invoke(CallId(2), RegisterOp::Read);
+/// let violation = checker.returned(CallId(2), Some(RegisterResponse::Holds(0))).unwrap_err();
+/// assert_eq!(violation.call, CallId(2));
+/// ```
 pub struct Stream<M: Model> {
     model: M,
     engine: Engine<M>,
     calls: Vec<CallOf<M>>,
-    /// Calls without an end so far, by name.
+    /// The index in `calls` of each call that is still open.
     pending: BTreeMap<CallId, u32>,
-    /// Events that are not decided yet: whether it is a return, and of which call.
+    /// The events that have not been checked yet, as `(is_return, call index)`.
     events: VecDeque<(bool, u32)>,
-    place: usize,
-    stuck: Option<Stuck<M::State>>,
+    position: usize,
+    violation: Option<Stuck<M::State>>,
 }
 
 impl<M: Model> Stream<M> {
-    /// A history without any event.
+    /// Creates a checker with an empty history.
     pub fn new(model: M) -> Stream<M> {
         let engine = Engine::new(&[model.init()], false);
         Stream {
@@ -34,39 +49,39 @@ impl<M: Model> Stream<M> {
             calls: vec![],
             pending: BTreeMap::new(),
             events: VecDeque::new(),
-            place: 0,
-            stuck: None,
+            position: 0,
+            violation: None,
         }
     }
 
-    /// Somebody asks.
+    /// Records the invocation of a call.
     ///
     /// # Panics
-    /// When a call of this name is open.
+    /// If a call with this ID is already open.
     pub fn invoke(&mut self, id: CallId, input: M::Input) {
         let call = self.calls.len() as u32;
         assert!(
             self.pending.insert(id, call).is_none(),
-            "call {id} is open already"
+            "call {id} is already open"
         );
         self.calls.push(Call {
             id,
             input,
             output: None,
-            invoked: self.place,
+            invoked: self.position,
             returned: NEVER,
         });
         self.events.push_back((false, call));
-        self.place += 1;
+        self.position += 1;
     }
 
-    /// It is answered. `Err` as soon as no order is left, from there on for every event.
+    /// Records the return of a call.
     ///
     /// # Errors
-    /// Where no order is left.
+    /// If the history so far is not linearizable. Every later event returns the same error.
     ///
     /// # Panics
-    /// When no call of this name is open.
+    /// If no call with this ID is open.
     pub fn returned(
         &mut self,
         id: CallId,
@@ -77,41 +92,41 @@ impl<M: Model> Stream<M> {
             .remove(&id)
             .unwrap_or_else(|| panic!("call {id} is not open"));
         self.calls[call as usize].output = output;
-        self.calls[call as usize].returned = self.place;
+        self.calls[call as usize].returned = self.position;
         self.events.push_back((true, call));
-        self.place += 1;
-        self.go_on()
+        self.position += 1;
+        self.advance()
     }
 
-    /// It will never be known whether it happened.
+    /// Records that the outcome of a call will never be known, as after a timeout.
     ///
     /// # Errors
-    /// Where no order is left.
+    /// If the history so far is not linearizable.
     pub fn lost(&mut self, id: CallId) -> Result<(), &Stuck<M::State>> {
         self.pending.remove(&id);
-        self.go_on()
+        self.advance()
     }
 
-    /// The history is over: what has not ended is lost.
+    /// Ends the history. Calls that are still open have an unknown outcome.
     ///
     /// # Errors
-    /// Where no order is left.
+    /// If the history is not linearizable.
     pub fn finish(&mut self) -> Result<(), &Stuck<M::State>> {
         self.pending.clear();
-        self.go_on()
+        self.advance()
     }
 
-    /// How many events are not decided yet.
+    /// Returns the number of events that have not been checked yet.
     pub fn undecided(&self) -> usize {
         self.events.len()
     }
 
-    fn go_on(&mut self) -> Result<(), &Stuck<M::State>> {
+    fn advance(&mut self) -> Result<(), &Stuck<M::State>> {
         let context = Context {
             model: &self.model,
             calls: &self.calls,
         };
-        while self.stuck.is_none()
+        while self.violation.is_none()
             && let Some(&(returns, call)) = self.events.front()
         {
             if !returns && self.pending.contains_key(&self.calls[call as usize].id) {
@@ -121,14 +136,14 @@ impl<M: Model> Stream<M> {
             let mut watchdog: fn(Progress) -> bool = unlimited;
             let step = match returns {
                 false => self.engine.invoke(context, call, &mut watchdog),
-                true => self.engine.returns(context, call, &mut watchdog),
+                true => self.engine.process_return(context, call, &mut watchdog),
             };
             match step {
                 Ok(()) => {}
-                Err(Halt::Stuck(stuck)) => self.stuck = Some(stuck),
-                Err(Halt::Stopped) => unreachable!("nobody stops it"),
+                Err(Halt::NotLinearizable(stuck)) => self.violation = Some(stuck),
+                Err(Halt::Stopped) => unreachable!("the search has no limit"),
             }
         }
-        self.stuck.as_ref().map_or(Ok(()), Err)
+        self.violation.as_ref().map_or(Ok(()), Err)
     }
 }

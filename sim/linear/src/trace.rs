@@ -1,16 +1,17 @@
-//! How a search came to where it is: the steps of every order that it follows, each with the one before it.
+//! Records the steps of a search, so that it can return a linearization.
 
-/// No order is recorded.
+/// The step index that stands for an empty or unrecorded order.
 pub(crate) const NO_TRACE: u32 = u32::MAX;
 
-/// A step of an order: what was before, which call, at which event.
+/// One linearized call, with the index of the previous step and the event being processed.
 struct Step {
     before: u32,
     call: u32,
     event: u32,
 }
 
-/// The steps of all orders, if one is wanted.
+/// A tree of steps in which each path from the root is a partial linearization. It records steps
+/// only if a linearization was requested.
 pub(crate) struct Trace {
     steps: Option<Vec<Step>>,
     /// For each call, the events at which it was invoked and returned.
@@ -25,12 +26,12 @@ impl Trace {
         }
     }
 
-    /// Room for this many calls.
-    pub(crate) fn make_room(&mut self, calls: usize) {
+    /// Sizes the per-call table for `calls` calls.
+    pub(crate) fn resize(&mut self, calls: usize) {
         self.spans.resize(calls, (u32::MAX, u32::MAX));
     }
 
-    pub(crate) fn is_kept(&self) -> bool {
+    pub(crate) fn is_enabled(&self) -> bool {
         self.steps.is_some()
     }
 
@@ -48,7 +49,8 @@ impl Trace {
         self.spans[call as usize].1 = event as u32;
     }
 
-    /// A call happens at an event, after this step.
+    /// Records that `call` is linearized at `event`, after the step `before`. Returns the index of
+    /// the new step.
     #[inline]
     pub(crate) fn record(&mut self, before: u32, call: u32, event: usize) -> u32 {
         let Some(steps) = &mut self.steps else {
@@ -62,7 +64,8 @@ impl Trace {
         (steps.len() - 1) as u32
     }
 
-    /// The order that ends with this step. Calls that were overwritten unseen are put before the one that did it.
+    /// Returns the linearization that ends with the step `last`. A call that was overwritten
+    /// without being observed has no step, so it is inserted just before a call that overwrote it.
     pub(crate) fn order(
         &self,
         last: u32,
@@ -79,23 +82,23 @@ impl Trace {
             at = trace[at as usize].before;
         }
         steps.reverse();
-        let mut happened = vec![false; self.spans.len()];
+        let mut has_step = vec![false; self.spans.len()];
         steps
             .iter()
-            .for_each(|step| happened[step.call as usize] = true);
-        let mut unseen: Vec<u32> = (0..self.spans.len() as u32)
-            .filter(|call| !happened[*call as usize] && returns(*call))
+            .for_each(|step| has_step[step.call as usize] = true);
+        let mut unobserved: Vec<u32> = (0..self.spans.len() as u32)
+            .filter(|call| !has_step[*call as usize] && returns(*call))
             .collect();
         let mut order = Vec::with_capacity(self.spans.len());
         for step in steps {
-            if overwrites(step.call) && !unseen.is_empty() {
+            if overwrites(step.call) && !unobserved.is_empty() {
                 let was_open = |call: &u32| {
                     let (invoked, returned) = self.spans[*call as usize];
                     invoked < step.event && step.event <= returned
                 };
-                let (now, rest): (Vec<u32>, Vec<u32>) = unseen.into_iter().partition(was_open);
+                let (now, rest): (Vec<u32>, Vec<u32>) = unobserved.into_iter().partition(was_open);
                 order.extend(now);
-                unseen = rest;
+                unobserved = rest;
             }
             order.push(step.call);
         }

@@ -21,8 +21,8 @@ pub struct Judged {
 }
 
 impl Judged {
-    /// Renames the calls in the verdict, keeping only the first occurrence of each new name.
-    pub(crate) fn named(mut self, name: impl Fn(CallId) -> CallId) -> Judged {
+    /// Maps the call IDs in the verdict, keeping only the first occurrence of each new ID.
+    pub(crate) fn map_ids(mut self, name: impl Fn(CallId) -> CallId) -> Judged {
         let all = |ids: &mut Vec<CallId>| {
             ids.iter_mut().for_each(|id| *id = name(*id));
             let mut seen = std::collections::BTreeSet::new();
@@ -30,10 +30,10 @@ impl Judged {
         };
         match &mut self.verdict {
             Found::Linearizable(orders) => orders.iter_mut().for_each(|(_, order)| all(order)),
-            Found::Not(why) => {
-                why.call = name(why.call);
-                all(&mut why.open);
-                all(&mut why.minimal);
+            Found::Not(counterexample) => {
+                counterexample.call = name(counterexample.call);
+                all(&mut counterexample.open);
+                all(&mut counterexample.minimal);
             }
             Found::Anomalies(_) | Found::Unknown(_) => {}
         }
@@ -55,7 +55,8 @@ pub enum Found {
 }
 
 impl Found {
-    /// The verdict on a history in which no call succeeded. Every system allows such a history, so it is not evidence of correctness.
+    /// Returns the verdict on a history in which no call succeeded. Every system allows such a
+    /// history, so it is not evidence of correctness.
     pub fn nothing_succeeded() -> Found {
         Found::Unknown("no call succeeded, so there is nothing to check".to_string())
     }

@@ -1,4 +1,5 @@
-//! Tables of legal and illegal histories, each decided in every way.
+//! Valid and invalid example histories for each built-in model, and randomized tests of the
+//! searches.
 
 mod differential;
 
@@ -9,17 +10,18 @@ fn model(name: &str) -> &'static Named {
     MODELS.iter().find(|m| m.name == name).unwrap()
 }
 
-/// A call in a table: who, what with which input and answer, and from where to where; `..` never returned.
+/// Converts rows of the form `PROCESS KIND [INPUT] [-> OUTPUT] | INVOKED RETURNED` to a JSON
+/// history. A return of `..` means that the outcome is unknown.
 ///
-/// `1 write 3 | 0 1`, `2 read nil -> 3 | 2 4`, `1 cas [1 2] -> false | 5 6`, `2 write 4 | 7 ..`
+/// Examples: `1 write 3 | 0 1`, `1 cas [1 2] -> false | 5 6`, `2 write 4 | 7 ..`
 fn table(rows: &[&str]) -> String {
     let mut events: Vec<(usize, String)> = Vec::new();
     for row in rows {
         let (call, span) = row.split_once(" | ").unwrap_or_else(|| panic!("{row}"));
-        let (asked, output) = call
+        let (request, output) = call
             .split_once(" -> ")
             .map_or((call, None), |(a, o)| (a, Some(o)));
-        let mut words = asked.splitn(3, ' ');
+        let mut words = request.splitn(3, ' ');
         let (process, kind, input) = (
             words.next().unwrap(),
             words.next().unwrap(),
@@ -30,8 +32,13 @@ fn table(rows: &[&str]) -> String {
             format!(",\"output\":{}", o.replace(' ', ","))
         });
         let input = input.replace(' ', ",");
-        events
-            .push((from.parse().unwrap(), format!("{{\"process\":{process},\"type\":\"invoke\",\"kind\":\"{kind}\",\"input\":{input}}}")));
+        events.push((
+            from.parse().unwrap(),
+            format!(
+                "{{\"process\":{process},\"type\":\"invoke\",\
+                 \"kind\":\"{kind}\",\"input\":{input}}}"
+            ),
+        ));
         if to != ".." {
             events.push((
                 to.parse().unwrap(),
@@ -57,10 +64,12 @@ fn check(name: &str, cases: &[(&str, bool, &[&str])]) {
             initial,
             ..Options::default()
         };
-        let judged = (model(name).judge)(&history, &mut options)
+        let result = (model(name).judge)(&history, &mut options)
             .unwrap_or_else(|e| panic!("{name}, {case}: {e}"));
-        match judged.verdict {
-            Found::Linearizable(_) => assert!(*legal, "{name}, {case}: is taken for legal"),
+        match result.verdict {
+            Found::Linearizable(_) => {
+                assert!(*legal, "{name}, {case}: an invalid history was accepted")
+            }
             Found::Not(why) => {
                 assert!(!*legal, "{name}, {case}: {why:#?}");
                 assert!(
@@ -74,7 +83,7 @@ fn check(name: &str, cases: &[(&str, bool, &[&str])]) {
     }
     assert!(
         cases.iter().filter(|c| c.1).count() >= 3 && cases.iter().filter(|c| !c.1).count() >= 3,
-        "{name}: more cases"
+        "{name}: expected at least 3 valid and 3 invalid cases"
     );
 }
 
@@ -84,8 +93,12 @@ fn register() {
         check(
             name,
             &[
-                ("nothing is there at first", true, &["1 read -> null | 0 1"]),
-                ("a read of what nobody wrote", false, &["1 read -> 7 | 0 1"]),
+                ("initially nil", true, &["1 read -> null | 0 1"]),
+                (
+                    "a read of an unwritten value",
+                    false,
+                    &["1 read -> 7 | 0 1"],
+                ),
                 (
                     "a write is read",
                     true,
@@ -97,12 +110,12 @@ fn register() {
                     &["1 write 1 | 0 1", "1 write 2 | 2 3", "2 read -> 1 | 4 5"],
                 ),
                 (
-                    "beside the write either may be read",
+                    "old value during a write",
                     true,
                     &["1 write 1 | 0 1", "1 write 2 | 2 5", "2 read -> 1 | 3 4"],
                 ),
                 (
-                    "no write comes and goes",
+                    "a visible write disappears",
                     false,
                     &[
                         "1 write 1 | 0 9",
@@ -111,7 +124,7 @@ fn register() {
                     ],
                 ),
                 (
-                    "an unanswered write may be late",
+                    "an indeterminate write takes effect late",
                     true,
                     &[
                         "1 write 1 | 0 ..",
@@ -120,7 +133,7 @@ fn register() {
                     ],
                 ),
                 (
-                    "but not twice",
+                    "an indeterminate write takes effect twice",
                     false,
                     &[
                         "1 write 1 | 0 ..",
@@ -131,7 +144,7 @@ fn register() {
                     ],
                 ),
                 (
-                    "of two swaps from one value",
+                    "two swaps from the same value succeed",
                     false,
                     &[
                         "1 write 1 | 0 1",
@@ -140,17 +153,17 @@ fn register() {
                     ],
                 ),
                 (
-                    "a refused swap saw another value",
+                    "a swap fails on a mismatch",
                     true,
                     &["1 write 1 | 0 1", "2 cas [2 3] -> false | 2 3"],
                 ),
                 (
-                    "a refused swap saw the very value",
+                    "a swap fails despite a match",
                     false,
                     &["1 write 1 | 0 1", "2 cas [1 3] -> false | 2 3"],
                 ),
                 (
-                    "many writes at once, overwritten unseen",
+                    "concurrent writes are overwritten unobserved",
                     true,
                     &[
                         "1 write 1 | 0 9",
@@ -160,7 +173,7 @@ fn register() {
                     ],
                 ),
                 (
-                    "and read in two orders",
+                    "concurrent writes are read in both orders",
                     false,
                     &[
                         "1 write 1 | 0 9",
@@ -181,7 +194,7 @@ fn multi_register() {
         "multi-register",
         &[
             (
-                "both at once",
+                "both writes are visible",
                 true,
                 &[
                     "1 txn [[\"w\" \"x\" 1] [\"w\" \"y\" 1]] | 0 5",
@@ -189,7 +202,7 @@ fn multi_register() {
                 ],
             ),
             (
-                "half of it",
+                "only one of two writes is visible",
                 false,
                 &[
                     "1 txn [[\"w\" \"x\" 1] [\"w\" \"y\" 1]] | 0 5",
@@ -197,12 +210,12 @@ fn multi_register() {
                 ],
             ),
             (
-                "its own write is read",
+                "a transaction reads its own write",
                 true,
                 &["1 txn [[\"w\" \"x\" 1] [\"r\" \"x\" 1]] | 0 5"],
             ),
             (
-                "another than its own",
+                "a transaction misses its own write",
                 false,
                 &["1 txn [[\"w\" \"x\" 1] [\"r\" \"x\" 2]] | 0 5"],
             ),
@@ -216,7 +229,7 @@ fn multi_register() {
                 ],
             ),
             (
-                "two readers do not",
+                "two readers disagree",
                 false,
                 &[
                     "1 txn [[\"w\" \"x\" 1]] | 0 9",
@@ -233,7 +246,7 @@ fn append_kv() {
     check(
         "append-kv",
         &[
-            ("empty at first", true, &["1 get -> \"\" | 0 1"]),
+            ("initially empty", true, &["1 get -> \"\" | 0 1"]),
             (
                 "in order",
                 true,
@@ -253,7 +266,7 @@ fn append_kv() {
                 ],
             ),
             (
-                "at once, in either",
+                "concurrent appends in either order",
                 true,
                 &[
                     "1 append \"a\" | 0 3",
@@ -262,7 +275,7 @@ fn append_kv() {
                 ],
             ),
             (
-                "one is lost",
+                "an update is lost",
                 false,
                 &[
                     "1 append \"a\" | 0 1",
@@ -271,7 +284,7 @@ fn append_kv() {
                 ],
             ),
             (
-                "put begins anew",
+                "a put replaces the value",
                 true,
                 &[
                     "1 append \"a\" | 0 1",
@@ -280,12 +293,12 @@ fn append_kv() {
                 ],
             ),
             (
-                "twice",
+                "an append is applied twice",
                 false,
                 &["1 append \"a\" | 0 1", "2 get -> \"aa\" | 4 5"],
             ),
             (
-                "an unanswered one, late",
+                "an indeterminate update takes effect late",
                 true,
                 &[
                     "1 append \"a\" | 0 ..",
@@ -302,14 +315,14 @@ fn set() {
     check(
         "set",
         &[
-            ("empty at first", true, &["1 read -> [] | 0 1"]),
+            ("initially empty", true, &["1 read -> [] | 0 1"]),
             (
                 "any order",
                 true,
                 &["1 add 2 | 0 1", "1 add 1 | 2 3", "2 read -> [1 2] | 4 5"],
             ),
             (
-                "one is lost",
+                "an update is lost",
                 false,
                 &["1 add 2 | 0 1", "1 add 1 | 2 3", "2 read -> [1] | 4 5"],
             ),
@@ -323,7 +336,7 @@ fn set() {
                 ],
             ),
             (
-                "removed, and there",
+                "present after its removal",
                 false,
                 &[
                     "1 add 2 | 0 1",
@@ -332,7 +345,7 @@ fn set() {
                 ],
             ),
             (
-                "there, and not any more",
+                "a member disappears",
                 false,
                 &[
                     "1 add 2 | 0 9",
@@ -369,7 +382,7 @@ fn queue() {
                 ],
             ),
             (
-                "put in at once",
+                "concurrent insertions in either order",
                 true,
                 &[
                     "1 enqueue 1 | 0 3",
@@ -378,7 +391,7 @@ fn queue() {
                 ],
             ),
             (
-                "handed out twice",
+                "a value is returned twice",
                 false,
                 &[
                     "1 enqueue 1 | 0 1",
@@ -387,17 +400,17 @@ fn queue() {
                 ],
             ),
             (
-                "empty, and it is not",
+                "wrongly reported as empty",
                 false,
                 &["1 enqueue 1 | 0 1", "2 dequeue -> null | 2 3"],
             ),
             (
-                "empty, beside it",
+                "empty during an enqueue",
                 true,
                 &["1 enqueue 1 | 0 4", "2 dequeue -> null | 2 3"],
             ),
             (
-                "an unanswered dequeue took it",
+                "an indeterminate dequeue takes the value",
                 true,
                 &[
                     "1 enqueue 1 | 0 1",
@@ -415,37 +428,37 @@ fn mutex() {
         "mutex",
         &[
             (
-                "taken and given",
+                "acquired and released",
                 true,
                 &["1 acquire | 0 1", "1 release | 2 3", "2 acquire | 4 5"],
             ),
             (
-                "taken twice",
+                "two holders",
                 false,
                 &["1 acquire | 0 1", "2 acquire | 2 3"],
             ),
             (
-                "taken while it is given",
+                "acquired during a release",
                 true,
                 &["1 acquire | 0 1", "1 release | 2 5", "2 acquire | 3 4"],
             ),
             (
-                "given by another",
+                "released by another process",
                 false,
                 &["1 acquire | 0 1", "2 release | 2 3"],
             ),
             (
-                "an unanswered release",
+                "an indeterminate release",
                 true,
                 &["1 acquire | 0 1", "1 release | 2 ..", "2 acquire | 4 5"],
             ),
-            ("given without being taken", false, &["1 release | 0 1"]),
+            ("released while free", false, &["1 release | 0 1"]),
         ],
     );
 }
 
 #[test]
-fn queues_that_hand_out_in_another_order() {
+fn unordered_queue_priority_queue_and_stack() {
     check(
         "unordered-queue",
         &[
@@ -460,12 +473,12 @@ fn queues_that_hand_out_in_another_order() {
                 ],
             ),
             (
-                "what never came",
+                "a value that was never enqueued",
                 false,
                 &["1 enqueue 1 | 0 1", "2 dequeue -> 2 | 4 5"],
             ),
             (
-                "twice",
+                "a value is returned twice",
                 false,
                 &[
                     "1 enqueue 1 | 0 1",
@@ -474,17 +487,17 @@ fn queues_that_hand_out_in_another_order() {
                 ],
             ),
             (
-                "before it came",
+                "dequeued before its enqueue",
                 false,
                 &["2 dequeue -> 1 | 0 1", "1 enqueue 1 | 2 3"],
             ),
             (
-                "empty, beside it",
+                "empty during an enqueue",
                 true,
                 &["1 enqueue 1 | 0 4", "2 dequeue -> null | 2 3"],
             ),
             (
-                "an unanswered one came",
+                "an indeterminate enqueue takes effect",
                 true,
                 &["1 enqueue 1 | 0 ..", "2 dequeue -> 1 | 2 3"],
             ),
@@ -499,7 +512,7 @@ fn queues_that_hand_out_in_another_order() {
                 ],
             ),
             (
-                "and one is left",
+                "a drain misses a value",
                 false,
                 &[
                     "1 enqueue 1 | 0 1",
@@ -509,7 +522,7 @@ fn queues_that_hand_out_in_another_order() {
                 ],
             ),
             (
-                "an unanswered drain took it",
+                "an indeterminate drain takes the value",
                 true,
                 &[
                     "1 enqueue 1 | 0 1",
@@ -542,7 +555,7 @@ fn queues_that_hand_out_in_another_order() {
                 ],
             ),
             (
-                "the smallest came later",
+                "the smallest is enqueued concurrently",
                 true,
                 &[
                     "1 enqueue 2 | 0 1",
@@ -551,7 +564,7 @@ fn queues_that_hand_out_in_another_order() {
                 ],
             ),
             (
-                "twice",
+                "a value is returned twice",
                 false,
                 &[
                     "1 enqueue 1 | 0 1",
@@ -560,7 +573,7 @@ fn queues_that_hand_out_in_another_order() {
                 ],
             ),
             (
-                "an unanswered dequeue took it",
+                "an indeterminate dequeue takes the value",
                 true,
                 &[
                     "1 enqueue 1 | 0 1",
@@ -569,7 +582,7 @@ fn queues_that_hand_out_in_another_order() {
                 ],
             ),
             (
-                "empty, and it is not",
+                "wrongly reported as empty",
                 false,
                 &["1 enqueue 1 | 0 1", "2 dequeue -> null | 2 3"],
             ),
@@ -594,17 +607,17 @@ fn queues_that_hand_out_in_another_order() {
                 &["1 push 1 | 0 1", "1 push 2 | 2 3", "2 pop -> 1 | 4 5"],
             ),
             (
-                "put in at once",
+                "concurrent insertions in either order",
                 true,
                 &["1 push 1 | 0 3", "3 push 2 | 1 2", "2 pop -> 1 | 4 5"],
             ),
             (
-                "handed out twice",
+                "a value is returned twice",
                 false,
                 &["1 push 1 | 0 1", "2 pop -> 1 | 2 3", "3 pop -> 1 | 2 3"],
             ),
             (
-                "an unanswered pop took it",
+                "an indeterminate pop takes the value",
                 true,
                 &[
                     "1 push 1 | 0 1",
@@ -614,7 +627,7 @@ fn queues_that_hand_out_in_another_order() {
                 ],
             ),
             (
-                "an unanswered push came",
+                "an indeterminate push takes effect",
                 true,
                 &[
                     "1 push 1 | 0 1",
@@ -624,7 +637,7 @@ fn queues_that_hand_out_in_another_order() {
                 ],
             ),
             (
-                "empty, and it is not",
+                "wrongly reported as empty",
                 false,
                 &["1 push 1 | 0 1", "2 pop -> null | 2 3"],
             ),
@@ -633,24 +646,28 @@ fn queues_that_hand_out_in_another_order() {
 }
 
 #[test]
-fn numbers() {
+fn counter_and_bank() {
     check(
         "counter",
         &[
-            ("0 at first", true, &["1 read -> 0 | 0 1"]),
+            ("initially 0", true, &["1 read -> 0 | 0 1"]),
             (
                 "a sum",
                 true,
                 &["1 add 2 | 0 1", "1 add 3 | 2 3", "2 read -> 5 | 4 5"],
             ),
             (
-                "one is lost",
+                "an update is lost",
                 false,
                 &["1 add 2 | 0 1", "1 add 3 | 2 3", "2 read -> 3 | 4 5"],
             ),
-            ("too much", false, &["1 add 2 | 0 1", "2 read -> 3 | 4 5"]),
             (
-                "within bounds, and no sum",
+                "above the sum",
+                false,
+                &["1 add 2 | 0 1", "2 read -> 3 | 4 5"],
+            ),
+            (
+                "within bounds, but not a possible sum",
                 false,
                 &["1 add 2 | 0 9", "3 add 2 | 0 9", "2 read -> 3 | 4 5"],
             ),
@@ -674,7 +691,7 @@ fn numbers() {
                 ],
             ),
             (
-                "an unanswered one, late",
+                "an indeterminate update takes effect late",
                 true,
                 &["1 add 2 | 0 ..", "2 read -> 0 | 1 2", "2 read -> 2 | 3 4"],
             ),
@@ -686,12 +703,12 @@ fn numbers() {
         "bank",
         &[
             (
-                "what the first read shows was there",
+                "the first read gives the initial balances",
                 true,
                 &["2 read -> {\"1\":5,\"2\":5} | 0 1"],
             ),
             (
-                "moved",
+                "a transfer is visible",
                 true,
                 &[
                     "2 read -> {\"1\":5,\"2\":5} | 0 1",
@@ -700,7 +717,7 @@ fn numbers() {
                 ],
             ),
             (
-                "not moved",
+                "a transfer is lost",
                 false,
                 &[
                     "2 read -> {\"1\":5,\"2\":5} | 0 1",
@@ -732,7 +749,7 @@ fn numbers() {
                 &["2 read -> {\"1\":null,\"2\":5} | 0 1"],
             ),
             (
-                "moved twice",
+                "a transfer is applied twice",
                 false,
                 &[
                     "2 read -> {\"1\":5,\"2\":5} | 0 1",
@@ -741,7 +758,7 @@ fn numbers() {
                 ],
             ),
             (
-                "an unanswered one",
+                "an indeterminate update has no effect",
                 true,
                 &[
                     "2 read -> {\"1\":5,\"2\":5} | 0 1",
@@ -754,33 +771,33 @@ fn numbers() {
 }
 
 #[test]
-fn more_locks() {
+fn other_locks_and_semaphore() {
     check(
         "mutex-without-owners",
         &[
             (
-                "taken and given",
+                "acquired and released",
                 true,
                 &["1 acquire | 0 1", "1 release | 2 3", "2 acquire | 4 5"],
             ),
             (
-                "given by another",
+                "released by another process",
                 true,
                 &["1 acquire | 0 1", "2 release | 2 3", "3 acquire | 4 5"],
             ),
             (
-                "taken twice",
+                "two holders",
                 false,
                 &["1 acquire | 0 1", "2 acquire | 2 3"],
             ),
-            ("given without being taken", false, &["1 release | 0 1"]),
+            ("released while free", false, &["1 release | 0 1"]),
             (
-                "an unanswered release",
+                "an indeterminate release",
                 true,
                 &["1 acquire | 0 1", "1 release | 2 ..", "2 acquire | 4 5"],
             ),
             (
-                "given twice",
+                "released twice",
                 false,
                 &["1 acquire | 0 1", "1 release | 2 3", "1 release | 4 5"],
             ),
@@ -790,7 +807,7 @@ fn more_locks() {
         "reentrant-mutex",
         &[
             (
-                "taken again by its holder",
+                "reacquired by its holder",
                 true,
                 &[
                     "1 acquire | 0 1",
@@ -801,7 +818,7 @@ fn more_locks() {
                 ],
             ),
             (
-                "given once of twice",
+                "acquired twice but released once",
                 false,
                 &[
                     "1 acquire | 0 1",
@@ -811,22 +828,22 @@ fn more_locks() {
                 ],
             ),
             (
-                "given by another",
+                "released by another process",
                 false,
                 &["1 acquire | 0 1", "2 release | 2 3"],
             ),
             (
-                "taken by another",
+                "two holders",
                 false,
                 &["1 acquire | 0 1", "2 acquire | 2 3"],
             ),
             (
-                "an unanswered release",
+                "an indeterminate release",
                 true,
                 &["1 acquire | 0 1", "1 release | 2 ..", "2 acquire | 4 5"],
             ),
             (
-                "taken while it is given",
+                "acquired during a release",
                 true,
                 &["1 acquire | 0 1", "1 release | 2 5", "2 acquire | 3 4"],
             ),
@@ -845,7 +862,7 @@ fn more_locks() {
                 ],
             ),
             (
-                "a token twice",
+                "a token is reused",
                 false,
                 &[
                     "1 acquire -> 3 | 0 1",
@@ -874,12 +891,12 @@ fn more_locks() {
                 ],
             ),
             (
-                "taken twice",
+                "two holders",
                 false,
                 &["1 acquire -> 3 | 0 1", "2 acquire -> 4 | 2 3"],
             ),
             (
-                "an unanswered release",
+                "an indeterminate release",
                 true,
                 &[
                     "1 acquire -> 1 | 0 1",
@@ -892,14 +909,18 @@ fn more_locks() {
     check(
         "semaphore",
         &[
-            ("two of two", true, &["1 acquire | 0 1", "2 acquire | 2 3"]),
             (
-                "three of two",
+                "both permits are taken",
+                true,
+                &["1 acquire | 0 1", "2 acquire | 2 3"],
+            ),
+            (
+                "three holders of two permits",
                 false,
                 &["1 acquire | 0 1", "2 acquire | 2 3", "3 acquire | 4 5"],
             ),
             (
-                "given back by anybody",
+                "released by another process",
                 true,
                 &[
                     "1 acquire | 0 1",
@@ -908,9 +929,9 @@ fn more_locks() {
                     "3 acquire | 6 7",
                 ],
             ),
-            ("more than there are", false, &["1 release | 0 1"]),
+            ("released while all are free", false, &["1 release | 0 1"]),
             (
-                "an unanswered release",
+                "an indeterminate release",
                 true,
                 &[
                     "1 acquire | 0 1",
@@ -920,7 +941,7 @@ fn more_locks() {
                 ],
             ),
             (
-                "given back twice",
+                "released twice",
                 false,
                 &["1 acquire | 0 1", "1 release | 2 3", "1 release | 4 5"],
             ),
@@ -934,27 +955,27 @@ fn set_full() {
         "set-full",
         &[
             (
-                "it comes to stay",
+                "an element is read",
                 true,
                 &["1 add 1 | 0 1", "2 read -> [1] | 2 3"],
             ),
             (
-                "late",
+                "an element appears late",
                 true,
                 &["1 add 1 | 0 1", "2 read -> [] | 2 3", "2 read -> [1] | 4 5"],
             ),
             (
-                "not at all",
+                "an element never appears",
                 false,
                 &["1 add 1 | 0 1", "2 read -> [] | 2 3", "2 read -> [] | 4 5"],
             ),
             (
-                "it goes again",
+                "an element disappears",
                 false,
                 &["1 add 1 | 0 1", "2 read -> [1] | 2 3", "2 read -> [] | 4 5"],
             ),
             (
-                "an unanswered one that was shown goes",
+                "an indeterminate add is read and then lost",
                 false,
                 &[
                     "1 add 1 | 0 ..",
@@ -963,7 +984,7 @@ fn set_full() {
                 ],
             ),
             (
-                "an unanswered one",
+                "an indeterminate update has no effect",
                 true,
                 &["1 add 1 | 0 ..", "3 add 2 | 0 1", "2 read -> [2] | 2 3"],
             ),
@@ -992,30 +1013,43 @@ fn set_full() {
 }
 
 #[test]
-fn what_no_read_could_show_is_not_called_valid() {
+fn set_full_is_unknown_without_a_confirming_read() {
     for rows in [
         &["1 add 1 | 0 1"][..],
         &["1 add 1 | 0 ..", "2 read -> [] | 2 3"],
         &["1 add 1 | 0 3", "2 read -> [] | 1 2"],
     ] {
         let (_, history) = formats::read(&table(rows), Default::default()).unwrap();
-        let judged = (model("set-full").judge)(&history, &mut Options::default()).unwrap();
+        let result = (model("set-full").judge)(&history, &mut Options::default()).unwrap();
         assert!(
-            matches!(&judged.verdict, Found::Unknown(why) if why.contains("no final read")),
-            "{rows:?}: {judged:?}"
+            matches!(&result.verdict, Found::Unknown(why) if why.contains("no final read")),
+            "{rows:?}: {result:?}"
         );
     }
 }
 
 #[test]
-fn calls_that_do_the_same_have_an_order_however_many_are_open_and_wherever_they_return() {
+fn decides_many_equivalent_concurrent_writes() {
     use squall_linear::{
-        Call, CallId, Decision, Register, RegisterAnswer as A, RegisterAsk as Q, decide, replay,
-        unlimited,
+        Call, CallId, Decision, Register, RegisterOp, RegisterResponse, decide, replay, unlimited,
     };
     let history = |writes: usize, reads: &[u64]| {
-        let write = |n: usize| (Q::Write(n as u64 % 2 + 1), A::Written, n, 1_000);
-        let read = |(n, seen): (usize, &u64)| (Q::Read, A::Holds(*seen), 100 + 2 * n, 101 + 2 * n);
+        let write = |n: usize| {
+            (
+                RegisterOp::Write(n as u64 % 2 + 1),
+                RegisterResponse::Written,
+                n,
+                1_000,
+            )
+        };
+        let read = |(n, seen): (usize, &u64)| {
+            (
+                RegisterOp::Read,
+                RegisterResponse::Holds(*seen),
+                100 + 2 * n,
+                101 + 2 * n,
+            )
+        };
         let all = (0..writes)
             .map(write)
             .chain(reads.iter().enumerate().map(read))
@@ -1051,7 +1085,7 @@ fn calls_that_do_the_same_have_an_order_however_many_are_open_and_wherever_they_
     }
 }
 
-/// Restarting the search because a history is long made its cost grow faster than its length.
+/// A search that restarted just because the history is long would take superlinear time.
 #[test]
 fn a_long_easy_history_is_searched_once() {
     let calls = (0..34_000).map(|n| squall_linear::RawCall {
@@ -1090,20 +1124,20 @@ fn a_long_easy_history_is_searched_once() {
 }
 
 #[test]
-fn every_way_agrees_on_random_histories() {
+fn all_searches_agree_on_random_histories() {
     compare_engines(250);
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn full_every_way_agrees_on_random_histories() {
+fn full_all_searches_agree_on_random_histories() {
     compare_engines(20_000);
 }
 
 fn compare_engines(histories: u32) {
     let round = |seed: u64| {
-        let mut draws = stream(seed, "linear");
-        fuzz::round(&mut |n| draws.below(n)).unwrap_or_else(|why| panic!("seed {seed}: {why}"))
+        let mut rng = stream(seed, "linear");
+        fuzz::round(&mut |n| rng.below(n)).unwrap_or_else(|why| panic!("seed {seed}: {why}"))
     };
     let (mut legal, mut illegal, mut smaller) = (0, 0, 0);
     for round in on_all_cores(histories.into(), round) {
@@ -1113,7 +1147,7 @@ fn compare_engines(histories: u32) {
     }
     assert!(
         legal > histories / 4 && illegal > histories * 3 / 20 && smaller > histories * 3 / 40,
-        "legal {legal}, illegal {illegal}, smaller {smaller}: this proves little"
+        "legal {legal}, illegal {illegal}, smaller {smaller}: too one-sided"
     );
 }
 
@@ -1137,24 +1171,25 @@ fn on_all_cores<T: Send>(seeds: u64, round: impl Fn(u64) -> T + Copy + Send) -> 
     })
 }
 
-/// Of each step: whether it writes, where, and which value.
+/// The steps of a transaction, as `(is_write, key, value)`.
 type Steps = Vec<(bool, usize, u64)>;
 
-/// What ten clients saw of five registers that hold five values: transactions of up to three steps, of some of which nobody knows
-/// whether they happened. With `wrong`, the value that one read saw late in the history is another.
-fn of_few_values(seed: u64, many: usize, wrong: bool) -> String {
-    let mut draws = stream(seed, "few-values");
+/// Generates an EDN history of ten clients that use five registers and five values. Transactions
+/// have up to three steps, and about 1 % have an unknown outcome. With `corrupt`, one read late in
+/// the history returns a different value.
+fn few_values_history(seed: u64, transactions: usize, corrupt: bool) -> String {
+    let mut rng = stream(seed, "few-values");
     let mut registers = [0; 5];
     let (mut events, mut reads) = (vec![], vec![]);
-    // By client: its steps, and whether they happened.
+    // Each client's open transaction, and whether it has taken effect.
     let mut open: Vec<Option<(Steps, bool)>> = vec![None; 10];
     let mut process: Vec<usize> = (0..10).collect();
     let (mut begun, mut last) = (0, 10);
-    while begun < many || open.iter().any(Option::is_some) {
-        let client = draws.below(10) as usize;
-        let text = |steps: &[(bool, usize, u64)], answered: bool| {
+    while begun < transactions || open.iter().any(Option::is_some) {
+        let client = rng.below(10) as usize;
+        let text = |steps: &[(bool, usize, u64)], completed: bool| {
             let value = |writes: bool, value: u64| {
-                if writes || answered {
+                if writes || completed {
                     value.to_string()
                 } else {
                     "nil".into()
@@ -1178,16 +1213,10 @@ fn of_few_values(seed: u64, many: usize, wrong: bool) -> String {
             )
         };
         match open[client].take() {
-            None if begun < many => {
+            None if begun < transactions => {
                 begun += 1;
-                let steps: Steps = (0..=draws.below(3))
-                    .map(|_| {
-                        (
-                            draws.below(2) == 0,
-                            draws.below(5) as usize,
-                            1 + draws.below(5),
-                        )
-                    })
+                let steps: Steps = (0..=rng.below(3))
+                    .map(|_| (rng.below(2) == 0, rng.below(5) as usize, 1 + rng.below(5)))
                     .collect();
                 events.push(event("invoke", text(&steps, false)));
                 open[client] = Some((steps, false));
@@ -1198,8 +1227,8 @@ fn of_few_values(seed: u64, many: usize, wrong: bool) -> String {
                 events.push(event("ok", text(&steps, true)));
             }
             Some((mut steps, false)) => {
-                let is_lost = draws.below(100) == 0;
-                if !is_lost || draws.below(2) == 0 {
+                let is_indeterminate = rng.below(100) == 0;
+                if !is_indeterminate || rng.below(2) == 0 {
                     for (writes, key, value) in &mut steps {
                         if *writes {
                             registers[*key] = *value
@@ -1208,7 +1237,7 @@ fn of_few_values(seed: u64, many: usize, wrong: bool) -> String {
                         }
                     }
                 }
-                if is_lost {
+                if is_indeterminate {
                     events.push(event("info", text(&steps, false)));
                     (process[client], last) = (last, last + 1);
                 } else {
@@ -1217,10 +1246,14 @@ fn of_few_values(seed: u64, many: usize, wrong: bool) -> String {
             }
         }
     }
-    if wrong {
+    if corrupt {
         let at: usize = reads[reads.len() * 4 / 5];
-        let (before, after) = events[at].split_once("[:r ").expect("it reads");
-        let (seen, rest) = after.split_once(']').expect("what it saw");
+        let (before, after) = events[at]
+            .split_once("[:r ")
+            .expect("the transaction has a read");
+        let (seen, rest) = after
+            .split_once(']')
+            .expect("the read has a closing bracket");
         let (key, value) = seen.split_once(' ').expect("a key and a value");
         let another = value.parse::<u64>().expect("a number") % 5 + 1;
         events[at] = format!("{before}[:r {key} {another}]{rest}");
@@ -1229,42 +1262,42 @@ fn of_few_values(seed: u64, many: usize, wrong: bool) -> String {
 }
 
 #[test]
-fn writes_of_unknown_outcome_that_left_few_values_are_judged_in_time() {
+fn indeterminate_writes_of_few_values_are_decided_within_budget() {
     check_few_values(4, 200);
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn full_writes_of_unknown_outcome_that_left_few_values_are_judged_in_time() {
+fn full_indeterminate_writes_of_few_values_are_decided_within_budget() {
     check_few_values(12, 1_000);
 }
 
 fn check_few_values(seeds: u64, transactions: usize) {
     let is_valid = on_all_cores(seeds, |seed| {
-        let wrong = seed % 2 == 1;
+        let corrupt = seed % 2 == 1;
         let (_, history) = formats::read(
-            &of_few_values(seed, transactions, wrong),
+            &few_values_history(seed, transactions, corrupt),
             Default::default(),
         )
         .unwrap();
-        let mut asked = 0;
-        let may = |_| {
-            asked += 1;
-            asked < 4_000
+        let mut polls = 0;
+        let watchdog = |_| {
+            polls += 1;
+            polls < 4_000
         };
         let initial = Initial::Value(Value::Int(0));
-        let judged = (model("multi-register").judge)(
+        let result = (model("multi-register").judge)(
             &history,
             &mut Options {
                 initial,
-                ..Options::with(may, |_| true, |_| {})
+                ..Options::with(watchdog, |_| true, |_| {})
             },
         )
         .unwrap();
-        match judged.verdict {
+        match result.verdict {
             Found::Linearizable(_) => true,
             Found::Not(why) => {
-                assert!(wrong, "seed {seed} has an order: {why:#?}");
+                assert!(corrupt, "seed {seed} is linearizable: {why:#?}");
                 assert!(why.minimal.len() < 100, "seed {seed}: {why:#?}");
                 false
             }
@@ -1275,6 +1308,6 @@ fn check_few_values(seeds: u64, transactions: usize) {
     let invalid = seeds - valid;
     assert!(
         valid * 2 >= seeds && invalid * 4 >= seeds,
-        "valid {valid}, invalid {invalid}: this proves little"
+        "valid {valid}, invalid {invalid}: too one-sided"
     );
 }

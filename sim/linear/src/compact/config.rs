@@ -1,46 +1,50 @@
-//! Configurations in machine words.
+//! Configurations whose bit sets are single machine words.
 
-use super::object::WORD;
+use super::transitions::WORD;
 use crate::bits::ones;
 
-pub(super) const NOBODY: u32 = u32::MAX;
+pub(super) const NO_INDEX: u32 = u32::MAX;
 
 #[derive(Clone, Copy)]
 pub(super) struct Config {
-    /// Open calls that happened, and those that may count as done or as to come.
+    /// The slots of the linearized open calls.
     pub(super) done: u64,
+    /// The slots of the open calls that may count either as overwritten unobserved or as not yet
+    /// linearized.
     pub(super) free: u64,
-    /// The last step of the order that led here.
+    /// The last step of this configuration's linearization, as an index into the trace.
     pub(super) trace: u32,
-    /// The place of the one before it in the same state.
-    pub(super) before: u32,
+    /// The index of the previous configuration with the same state in its `ConfigSet`.
+    pub(super) previous: u32,
     pub(super) state: u8,
-    /// Whether another one dominates it.
-    pub(super) gone: bool,
+    /// Whether another configuration dominates this one.
+    pub(super) dominated: bool,
 }
 
 impl Config {
-    /// Whether it can do all that another one can that is in the same state.
+    /// Returns whether `self` allows every continuation that `other` does. Both must have the same
+    /// state.
     #[inline]
-    fn is_as_good(&self, other: &Config, observers: u64) -> bool {
+    fn dominates(&self, other: &Config, observers: u64) -> bool {
         let differ = (self.done ^ other.done) | (self.free ^ other.free);
         differ & !self.free & !(observers & self.done) == 0
     }
 }
 
-/// Configurations without the dominated ones.
-pub(super) struct Best {
+/// A set of configurations in which none dominates another.
+pub(super) struct ConfigSet {
     pub(super) all: Vec<Config>,
-    /// The place of the last one in each state, and which states have any.
+    /// For each state, the index of its latest configuration. `states` is the mask of states that
+    /// have one.
     last: [u32; WORD],
     states: u64,
 }
 
-impl Best {
-    pub(super) fn new() -> Best {
-        Best {
+impl ConfigSet {
+    pub(super) fn new() -> ConfigSet {
+        ConfigSet {
             all: vec![],
-            last: [NOBODY; WORD],
+            last: [NO_INDEX; WORD],
             states: 0,
         }
     }
@@ -48,22 +52,22 @@ impl Best {
     pub(super) fn clear(&mut self) {
         self.all.clear();
         ones(0, std::mem::take(&mut self.states))
-            .for_each(|state| self.last[state as usize] = NOBODY);
+            .for_each(|state| self.last[state as usize] = NO_INDEX);
     }
 
-    /// Whether one that is as good is there already; those that are not as good as it go.
+    /// Returns whether a member dominates `config`, and marks the members that `config` dominates.
     #[inline]
-    fn has_as_good(&mut self, config: &Config, observers: u64) -> bool {
+    fn is_dominated(&mut self, config: &Config, observers: u64) -> bool {
         let mut at = self.last[config.state as usize];
         while let Some(other) = self.all.get_mut(at as usize) {
-            at = other.before;
-            if other.gone {
+            at = other.previous;
+            if other.dominated {
                 continue;
             }
-            if other.is_as_good(config, observers) {
+            if other.dominates(config, observers) {
                 return true;
             }
-            other.gone = config.is_as_good(other, observers);
+            other.dominated = config.dominates(other, observers);
         }
         false
     }
@@ -71,14 +75,14 @@ impl Best {
     #[inline]
     pub(super) fn push(&mut self, mut config: Config) {
         self.states |= 1 << config.state;
-        config.before =
+        config.previous =
             std::mem::replace(&mut self.last[config.state as usize], self.all.len() as u32);
         self.all.push(config);
     }
 
     #[inline]
     pub(super) fn insert(&mut self, config: Config, observers: u64) {
-        if !self.has_as_good(&config, observers) {
+        if !self.is_dominated(&config, observers) {
             self.push(config);
         }
     }

@@ -1,17 +1,21 @@
-//! The search of [`frontier`](crate::frontier) where everything fits machine words: at the most 64 calls open at a time and 64 states
-//! possible at a time, no call of unknown outcome that may change something, and no foresight. Most histories are so.
+//! A faster implementation of the [`frontier`](crate::frontier) search for histories that fit in
+//! machine words, as most do.
 //!
-//! It keeps the same configurations and drops them for the same reasons; there the reasons are told. It knows nothing of the model: what
-//! a call makes of a state is asked once for each open call and state ([`Object`]), and looked up from then on. A history that does not
-//! fit is given up, and searched there.
+//! It supports at most 64 open calls and 64 live states at a time, no indeterminate calls that
+//! change the state, and no lookahead. On any other history it gives up, and the general search
+//! takes over.
+//!
+//! It keeps and drops the same configurations as the general search, whose documentation gives the
+//! reasons. It is not generic over the model: it gets each transition once through [`Transitions`],
+//! and caches it.
 
 mod config;
-mod object;
 mod search;
+mod transitions;
 
 use self::{
-    object::{Asked, Halt, Object},
     search::Search,
+    transitions::{Halt, ModelTransitions, Transitions},
 };
 use crate::{
     bits::ones,
@@ -20,39 +24,41 @@ use crate::{
     model::{Context, Model, Nature},
 };
 
-/// Decides whether an order exists from any of these states. `None`: the history does not fit.
+/// Decides whether the history is linearizable from any of `states`. Returns `None` if it exceeds
+/// the limits of this search.
 ///
-/// `all_asked`: from which event on every call that is not legal in every state was invoked.
+/// From event number `all_constraints_invoked` on, only calls that are legal in every state are
+/// invoked.
 pub(crate) fn decide<M: Model>(
     context: Context<'_, M>,
     states: &[M::State],
-    (events, all_asked): (&[(usize, bool, u32)], usize),
+    (events, all_constraints_invoked): (&[(usize, bool, u32)], usize),
     order: bool,
     watchdog: Watchdog<'_>,
 ) -> Option<Decision<M::State>> {
     let calls = context.calls;
-    let may_change = |lost: &M::Input| context.model.nature(lost, None) != Nature::Observes;
+    let may_change = |input: &M::Input| context.model.op_kind(input, None) != Nature::Observes;
     if calls
         .iter()
         .any(|call| call.returned == NEVER && may_change(&call.input))
     {
         return None;
     }
-    let mut asked = Asked::new(context);
+    let mut transitions = ModelTransitions::new(context);
     let mut search = Search::new(calls.len(), order);
     for state in states {
-        search.begin(asked.intern(state.clone()).ok()?);
+        search.add_initial_state(transitions.intern(state.clone()).ok()?);
     }
     for (at, (_, returns, call)) in events.iter().enumerate() {
-        search.all_asked = at >= all_asked;
-        if search.sure && !order {
+        search.all_constraints_invoked = at >= all_constraints_invoked;
+        if search.will_succeed && !order {
             return Some(Decision::Linearizable(vec![]));
         }
         let halt = match returns {
-            // What of unknown outcome only observes says nothing.
+            // An indeterminate read constrains nothing.
             false if calls[*call as usize].returned == NEVER => Ok(()),
-            false => search.invoke(&mut asked, *call),
-            true => search.returns(&mut asked, *call, watchdog),
+            false => search.invoke(&mut transitions, *call),
+            true => search.process_return(&mut transitions, *call, watchdog),
         };
         let id = |call: u32| calls[call as usize].id;
         match halt.and_then(|()| search.tick(watchdog)) {
@@ -64,9 +70,9 @@ pub(crate) fn decide<M: Model>(
                     events: at,
                 });
             }
-            Err(Halt::Stuck(states, open, taken)) => {
+            Err(Halt::NotLinearizable(states, open, taken)) => {
                 let states = ones(0, states)
-                    .map(|state| asked.states[state as usize].clone())
+                    .map(|state| transitions.states[state as usize].clone())
                     .collect();
                 let open = open.into_iter().map(id).collect();
                 let taken = taken
@@ -83,7 +89,7 @@ pub(crate) fn decide<M: Model>(
             }
         }
     }
-    let overwrites = |call: u32| asked.nature(call) == Nature::Overwrites;
+    let overwrites = |call: u32| transitions.op_kind(call) == Nature::Overwrites;
     let order = search
         .trace
         .order(search.frontier[0].trace, overwrites, |call| {
@@ -100,30 +106,31 @@ pub(crate) fn decide<M: Model>(
 #[cfg(test)]
 mod tests {
     use crate::{
-        Call, CallId, CallOf, Decision, NEVER, Register, RegisterAnswer as A, RegisterAsk as Q,
-        Stream, decide, replay, unlimited,
+        Call, CallId, CallOf, Decision, NEVER, Register, RegisterOp, RegisterResponse, Stream,
+        decide, replay, unlimited,
     };
 
-    /// Clients of a register that take turns at random; each call takes effect between its invocation and its return.
+    /// Generates a valid register history in which randomly scheduled clients invoke a call, apply
+    /// it and return.
     fn history(seed: u64, clients: usize, values: u64) -> Vec<CallOf<Register<u64>>> {
-        let mut drawn = seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1;
+        let mut rng = seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1;
         let mut draw = |below: u64| {
-            drawn ^= drawn << 13;
-            drawn ^= drawn >> 7;
-            drawn ^= drawn << 17;
-            drawn % below
+            rng ^= rng << 13;
+            rng ^= rng >> 7;
+            rng ^= rng << 17;
+            rng % below
         };
-        let (mut held, mut calls, mut open) = (0, vec![], vec![None; clients]);
-        for place in 0..2_000 {
+        let (mut pinned, mut calls, mut open) = (0, vec![], vec![None; clients]);
+        for position in 0..2_000 {
             let client = draw(clients as u64) as usize;
             match open[client].take() {
                 None => {
                     open[client] = Some(calls.len());
                     let input = match draw(10) {
-                        0..5 => Q::Read,
-                        5..8 => Q::Write(draw(values)),
-                        _ => Q::Cas {
-                            from: held,
+                        0..5 => RegisterOp::Read,
+                        5..8 => RegisterOp::Write(draw(values)),
+                        _ => RegisterOp::Cas {
+                            from: pinned,
                             to: draw(values),
                         },
                     };
@@ -131,26 +138,26 @@ mod tests {
                         id: CallId(calls.len() as u64),
                         input,
                         output: None,
-                        invoked: place,
+                        invoked: position,
                         returned: NEVER,
                     });
                 }
                 Some(at) if calls[at].output.is_none() => {
                     open[client] = Some(at);
                     let (output, next) = match calls[at].input {
-                        Q::Read => (A::Holds(held), held),
-                        Q::Write(value) => (A::Written, value),
-                        Q::Cas { from, to } => (
-                            A::Swapped(from == held),
-                            if from == held { to } else { held },
+                        RegisterOp::Read => (RegisterResponse::Holds(pinned), pinned),
+                        RegisterOp::Write(value) => (RegisterResponse::Written, value),
+                        RegisterOp::Cas { from, to } => (
+                            RegisterResponse::Swapped(from == pinned),
+                            if from == pinned { to } else { pinned },
                         ),
                     };
-                    (calls[at].output, held) = (Some(output), next);
+                    (calls[at].output, pinned) = (Some(output), next);
                 }
-                Some(at) => calls[at].returned = place,
+                Some(at) => calls[at].returned = position,
             }
         }
-        // What took effect returns at last.
+        // Drop the calls that never took effect, and let the remaining open ones return.
         calls.retain(|call| call.output.is_some());
         let open = calls.iter_mut().filter(|call| call.returned == NEVER);
         open.enumerate()
@@ -158,7 +165,8 @@ mod tests {
         calls
     }
 
-    /// What the other search finds, which goes along with the history.
+    /// Returns the call at which the incremental checker fails. That checker always uses the
+    /// general search.
     fn streamed(calls: &[CallOf<Register<u64>>]) -> Option<CallId> {
         let mut events: Vec<(usize, bool, usize)> = vec![];
         for (at, call) in calls.iter().enumerate() {
@@ -179,36 +187,36 @@ mod tests {
     }
 
     #[test]
-    fn both_searches_agree_where_states_come_and_go() {
+    fn agrees_with_the_general_search_when_states_are_recycled() {
         let mut illegal = 0;
         for seed in 0..60 {
             let values = [3, 40, 100_000][seed as usize % 3];
             let mut calls = history(seed, 3 + seed as usize % 5, values);
             let Decision::Linearizable(order) = decide(&Register(0), &calls, true, &mut unlimited)
             else {
-                panic!("{seed}: it has an order")
+                panic!("{seed}: the history should be linearizable")
             };
             assert_eq!(
                 (replay(&Register(0), &calls, &order), streamed(&calls)),
                 (Ok(()), None),
                 "{seed}"
             );
-            // A read that sees what was there long ago, or never.
-            let spoilt = calls
+            // Corrupt one read, so that it probably returns a stale or unwritten value.
+            let corrupted = calls
                 .iter_mut()
                 .filter(|call| call.invoked > 900)
                 .find_map(|call| match &mut call.output {
-                    Some(A::Holds(seen)) => Some(seen),
+                    Some(RegisterResponse::Holds(seen)) => Some(seen),
                     _ => None,
                 });
-            *spoilt.unwrap() += 1;
+            *corrupted.unwrap() += 1;
             let found = match decide(&Register(0), &calls, true, &mut unlimited) {
                 Decision::Stuck(stuck) => Some(stuck.call),
                 Decision::Linearizable(order) => {
                     assert_eq!(replay(&Register(0), &calls, &order), Ok(()), "{seed}");
                     None
                 }
-                Decision::Unknown { .. } => panic!("{seed}: nobody stops it"),
+                Decision::Unknown { .. } => panic!("{seed}: the search has no limit"),
             };
             assert_eq!(found, streamed(&calls), "{seed}");
             illegal += u32::from(found.is_some());

@@ -1,8 +1,8 @@
-//! The search itself: events in order, and every configuration that is possible.
+//! The compact search's state, and its handling of invocations and returns.
 
 use super::{
-    config::{Best, Config, NOBODY},
-    object::{Halt, Object, WORD},
+    config::{Config, ConfigSet, NO_INDEX},
+    transitions::{Halt, Transitions, WORD},
 };
 use crate::{
     bits::ones,
@@ -15,65 +15,67 @@ pub(super) struct Search {
     /// The call in each slot, and the slot of each call.
     call_in: [u32; WORD],
     slot_of: Vec<u8>,
-    /// Slots of open calls: all, those that only observe, those that only overwrite, those that are not legal in every state.
+    /// Masks of slots: all open calls, the read-only ones, the overwriting ones, and those that are
+    /// illegal in some states.
     open: u64,
     observers: u64,
     overwriters: u64,
-    delicate: u64,
-    /// For each state, of which slots it is known what their calls make of it; which are legal in it; and the state after.
-    asked: [u64; WORD],
+    constrained: u64,
+    /// The transition cache, by state: the slots that are cached, the slots that are legal, and the
+    /// next state for each slot.
+    cached: [u64; WORD],
     legal: [u64; WORD],
     next: Box<[[u8; WORD]; WORD]>,
-    /// For each slot, the slots of open calls that do the same and return earlier.
-    sooner: [u64; WORD],
-    /// For each slot of a call that overwrites, the state that it leaves.
-    leaves: [u8; WORD],
-    pub(super) all_asked: bool,
-    /// Whether the first configuration is past everything that could go wrong.
-    pub(super) sure: bool,
+    /// For each slot, the slots of the equivalent open calls that return earlier.
+    returns_earlier: [u64; WORD],
+    /// For each slot with an overwriting call, the state that the call produces.
+    overwrite_state: [u8; WORD],
+    pub(super) all_constraints_invoked: bool,
+    /// Whether the first configuration is certain to extend to a full linearization.
+    pub(super) will_succeed: bool,
     pub(super) trace: Trace,
     event: usize,
     visits: u64,
     pub(super) frontier: Vec<Config>,
-    after: Best,
-    seen: Best,
+    after: ConfigSet,
+    seen: ConfigSet,
 }
 
 impl Search {
     pub(super) fn new(calls: usize, order: bool) -> Search {
         let mut trace = Trace::new(order);
-        trace.make_room(calls);
+        trace.resize(calls);
         Search {
-            call_in: [NOBODY; WORD],
+            call_in: [NO_INDEX; WORD],
             slot_of: vec![0; calls],
             open: 0,
             observers: 0,
             overwriters: 0,
-            delicate: 0,
-            asked: [0; WORD],
+            constrained: 0,
+            cached: [0; WORD],
             legal: [0; WORD],
             next: Box::new([[0; WORD]; WORD]),
-            sooner: [0; WORD],
-            leaves: [0; WORD],
-            all_asked: false,
-            sure: false,
+            returns_earlier: [0; WORD],
+            overwrite_state: [0; WORD],
+            all_constraints_invoked: false,
+            will_succeed: false,
             trace,
             event: 1,
             visits: 0,
             frontier: vec![],
-            after: Best::new(),
-            seen: Best::new(),
+            after: ConfigSet::new(),
+            seen: ConfigSet::new(),
         }
     }
 
-    pub(super) fn begin(&mut self, state: u8) {
+    pub(super) fn add_initial_state(&mut self, state: u8) {
         self.frontier.push(Config {
             done: 0,
             free: 0,
             trace: NO_TRACE,
-            before: NOBODY,
+            previous: NO_INDEX,
             state,
-            gone: false,
+            dominated: false,
         });
     }
 
@@ -95,129 +97,140 @@ impl Search {
         }
     }
 
-    /// The state after the call in a slot, if it is legal: asked once.
+    /// Returns the state after the call in `slot`, or `None` if the call is illegal. The result is
+    /// cached.
     #[inline]
     fn step(
         &mut self,
-        object: &mut dyn Object,
+        transitions: &mut dyn Transitions,
         state: u8,
         slot: u32,
-        held: u64,
+        pinned: u64,
     ) -> Result<Option<u8>, Halt> {
-        let is_legal = self.legal_of(object, state, 1 << slot, held)? != 0;
+        let is_legal = self.legal_in(transitions, state, 1 << slot, pinned)? != 0;
         Ok(is_legal.then(|| self.next[state as usize][slot as usize]))
     }
 
-    /// Which of these slots have a call that is legal in this state. `held`: states that must be kept, besides this one.
+    /// Returns the subset of `slots` whose calls are legal in `state`. If states have to be freed,
+    /// `state` and those in `pinned` are kept.
     #[inline]
-    fn legal_of(
+    fn legal_in(
         &mut self,
-        object: &mut dyn Object,
-        state: u8,
-        some: u64,
-        held: u64,
-    ) -> Result<u64, Halt> {
-        let unknown = some & !self.asked[state as usize];
-        if unknown != 0 {
-            self.ask(object, state, unknown, held | 1 << state)?;
-        }
-        Ok(self.legal[state as usize] & some)
-    }
-
-    fn ask(
-        &mut self,
-        object: &mut dyn Object,
+        transitions: &mut dyn Transitions,
         state: u8,
         slots: u64,
-        held: u64,
+        pinned: u64,
+    ) -> Result<u64, Halt> {
+        let unknown = slots & !self.cached[state as usize];
+        if unknown != 0 {
+            self.fill_cache(transitions, state, unknown, pinned | 1 << state)?;
+        }
+        Ok(self.legal[state as usize] & slots)
+    }
+
+    fn fill_cache(
+        &mut self,
+        transitions: &mut dyn Transitions,
+        state: u8,
+        slots: u64,
+        pinned: u64,
     ) -> Result<(), Halt> {
         let row = state as usize;
         for slot in ones(0, slots) {
             let (bit, call) = (1 << slot, self.call_in[slot as usize]);
             let next = if self.overwriters & bit != 0 {
-                Some(self.leaves[slot as usize])
+                Some(self.overwrite_state[slot as usize])
             } else if self.observers & bit != 0 {
-                object.is_legal(state, call).then_some(state)
+                transitions.is_legal(state, call).then_some(state)
             } else {
-                match object.step(state, call) {
+                match transitions.step(state, call) {
                     Err(Halt::Full) => {
-                        self.forget(object, held);
-                        object.step(state, call)?
+                        self.collect_states(transitions, pinned);
+                        transitions.step(state, call)?
                     }
                     next => next?,
                 }
             };
-            self.asked[row] |= bit;
+            self.cached[row] |= bit;
             self.legal[row] = self.legal[row] & !bit | if next.is_some() { bit } else { 0 };
             self.next[row][slot as usize] = next.unwrap_or(state);
         }
         Ok(())
     }
 
-    /// Makes room: what is known of states that nothing is in any more, or leads to, is forgotten.
+    /// Frees the states that are not pinned, used by a configuration or produced by an open
+    /// overwrite, and evicts their cached transitions.
     #[cold]
-    fn forget(&mut self, object: &mut dyn Object, held: u64) {
+    fn collect_states(&mut self, transitions: &mut dyn Transitions, pinned: u64) {
         let all = self
             .frontier
             .iter()
             .chain(&self.seen.all)
             .chain(&self.after.all);
-        let kept = all
-            .filter(|config| !config.gone)
-            .fold(held, |kept, config| kept | 1 << config.state);
-        let kept = ones(0, self.overwriters)
-            .fold(kept, |kept, slot| kept | 1 << self.leaves[slot as usize]);
+        let live = all
+            .filter(|config| !config.dominated)
+            .fold(pinned, |live, config| live | 1 << config.state);
+        let live = ones(0, self.overwriters).fold(live, |live, slot| {
+            live | 1 << self.overwrite_state[slot as usize]
+        });
         for state in 0..WORD {
-            if kept >> state & 1 == 0 {
-                self.asked[state] = 0;
+            if live >> state & 1 == 0 {
+                self.cached[state] = 0;
                 continue;
             }
-            let leads = |slot: &u32| kept >> self.next[state][*slot as usize] & 1 == 0;
-            let lost = ones(0, self.asked[state] & self.legal[state])
-                .filter(leads)
-                .fold(0, |lost, slot| lost | 1 << slot);
-            self.asked[state] &= !lost;
+            let leads_to_freed = |slot: &u32| live >> self.next[state][*slot as usize] & 1 == 0;
+            let evicted = ones(0, self.cached[state] & self.legal[state])
+                .filter(leads_to_freed)
+                .fold(0, |evicted, slot| evicted | 1 << slot);
+            self.cached[state] &= !evicted;
         }
-        object.keep(kept);
+        transitions.retain(live);
     }
 
-    pub(super) fn invoke(&mut self, object: &mut dyn Object, call: u32) -> Result<(), Halt> {
+    pub(super) fn invoke(
+        &mut self,
+        transitions: &mut dyn Transitions,
+        call: u32,
+    ) -> Result<(), Halt> {
         self.trace.invoked(call, self.event);
         let slot = (!self.open).trailing_zeros();
         if slot as usize == WORD {
             return Err(Halt::Full);
         }
         let bit = 1 << slot;
-        self.asked.iter_mut().for_each(|slots| *slots &= !bit);
+        self.cached.iter_mut().for_each(|slots| *slots &= !bit);
         (self.slot_of[call as usize], self.call_in[slot as usize]) = (slot as u8, call);
         self.open |= bit;
-        self.sooner[slot as usize] = 0;
-        match object.nature(call) {
+        self.returns_earlier[slot as usize] = 0;
+        match transitions.op_kind(call) {
             Nature::Overwrites => {
                 let state = self.frontier[0].state;
-                // As any other call, until it is known what it leaves.
-                let leaves = self.step(object, state, slot, 0)?.ok_or(Halt::Full)?;
-                self.leaves[slot as usize] = leaves;
-                self.rank(object, slot, self.overwriters, |search, other| {
-                    search.leaves[other as usize] == leaves
-                });
+                // The slot is not yet marked as an overwrite, so this queries the model.
+                let written = self.step(transitions, state, slot, 0)?.ok_or(Halt::Full)?;
+                self.overwrite_state[slot as usize] = written;
+                self.order_equivalent_calls(
+                    transitions,
+                    slot,
+                    self.overwriters,
+                    |search, other| search.overwrite_state[other as usize] == written,
+                );
                 self.overwriters |= bit;
             }
-            nature @ (Nature::Adds | Nature::Changes | Nature::Sets) => {
+            kind @ (Nature::Adds | Nature::Changes | Nature::Sets) => {
                 let others = self.open & !bit & !self.overwriters & !self.observers;
-                self.rank(object, slot, others, |search, other| {
-                    object.alike(call, search.call_in[other as usize])
+                self.order_equivalent_calls(transitions, slot, others, |search, other| {
+                    transitions.are_equivalent(call, search.call_in[other as usize])
                 });
-                if nature != Nature::Adds {
-                    self.delicate |= bit;
+                if kind != Nature::Adds {
+                    self.constrained |= bit;
                 }
             }
             Nature::Observes => {
-                self.delicate |= bit;
+                self.constrained |= bit;
                 self.observers |= bit;
                 for at in 0..self.frontier.len() {
                     let config = self.frontier[at];
-                    if self.legal_of(object, config.state, bit, 0)? != 0 {
+                    if self.legal_in(transitions, config.state, bit, 0)? != 0 {
                         self.frontier[at].done |= bit;
                         self.frontier[at].trace = self.trace.record(config.trace, call, self.event);
                     }
@@ -232,49 +245,52 @@ impl Search {
         self.open &= bit;
         self.observers &= bit;
         self.overwriters &= bit;
-        self.delicate &= bit;
-        ones(0, self.open).for_each(|other| self.sooner[other as usize] &= bit);
+        self.constrained &= bit;
+        ones(0, self.open).for_each(|other| self.returns_earlier[other as usize] &= bit);
     }
 
-    /// Whether nothing can go wrong any more from here: what is open and could has happened, and no more is asked.
+    /// Returns whether `config` is certain to extend to a full linearization: all calls that could
+    /// be illegal have been invoked and linearized.
     #[inline]
-    fn is_sure(&self, config: &Config) -> bool {
-        self.all_asked && self.delicate & !config.done == 0
+    fn is_certain_to_succeed(&self, config: &Config) -> bool {
+        self.all_constraints_invoked && self.constrained & !config.done == 0
     }
 
-    /// Which of these open calls do the same as the one in this slot: of two such calls the one that returns earlier happens first. In
-    /// any order where it does not, the two can change places.
-    fn rank(
+    /// Updates `returns_earlier` for `slot` and the equivalent calls among `others`. Of two
+    /// equivalent calls, the one that returns earlier can be linearized first, because any other
+    /// order stays valid if they are swapped.
+    fn order_equivalent_calls(
         &mut self,
-        object: &dyn Object,
+        transitions: &dyn Transitions,
         slot: u32,
         others: u64,
-        alike: impl Fn(&Search, u32) -> bool,
+        is_equivalent: impl Fn(&Search, u32) -> bool,
     ) {
-        // Of two that return at one place, the one that stands first.
+        // Break ties by call index.
         let end = |search: &Search, slot: u32| {
             (
-                object.returned(search.call_in[slot as usize]),
+                transitions.returned(search.call_in[slot as usize]),
                 search.call_in[slot as usize],
             )
         };
         for other in ones(0, others) {
-            if alike(self, other) {
+            if is_equivalent(self, other) {
                 let (first, then) = if end(self, other) < end(self, slot) {
                     (other, slot)
                 } else {
                     (slot, other)
                 };
-                self.sooner[then as usize] |= 1 << first;
+                self.returns_earlier[then as usize] |= 1 << first;
             }
         }
     }
 
-    /// A call happens in a configuration, in which it is legal and leads to this state; and so does every observation that is legal then.
+    /// Linearizes the call in `slot`, which must be legal and lead to `state`, followed by every
+    /// open read that is legal in that state.
     #[inline]
-    fn happen(
+    fn linearize(
         &mut self,
-        object: &mut dyn Object,
+        transitions: &mut dyn Transitions,
         config: &Config,
         slot: u32,
         state: u8,
@@ -282,13 +298,18 @@ impl Search {
         let bit = 1 << slot;
         let (mut done, mut free) = (config.done | bit, config.free & !bit);
         if self.overwriters & bit != 0 {
-            // The call itself is done by now.
+            // Every other open overwrite may have taken effect, unobserved, just before this one.
             free |= self.overwriters & !done;
         }
-        let seen = self.legal_of(object, state, self.observers & !done, 1 << config.state)?;
+        let seen = self.legal_in(
+            transitions,
+            state,
+            self.observers & !done,
+            1 << config.state,
+        )?;
         done |= seen;
         let mut trace = NO_TRACE;
-        if self.trace.is_kept() {
+        if self.trace.is_enabled() {
             trace = self
                 .trace
                 .record(config.trace, self.call_in[slot as usize], self.event);
@@ -302,27 +323,28 @@ impl Search {
             done,
             free,
             trace,
-            before: NOBODY,
+            previous: NO_INDEX,
             state,
-            gone: false,
+            dominated: false,
         })
     }
 
-    /// A call returns: it must have happened by now.
-    pub(super) fn returns(
+    /// Processes the return of `call`, replacing the frontier with the configurations that have
+    /// linearized it.
+    pub(super) fn process_return(
         &mut self,
-        object: &mut dyn Object,
+        transitions: &mut dyn Transitions,
         call: u32,
         watchdog: Watchdog<'_>,
     ) -> Result<(), Halt> {
         self.trace.returned(call, self.event);
         let slot = u32::from(self.slot_of[call as usize]);
         let bit = 1u64 << slot;
-        if self.sure {
-            return self.returns_anyhow(object, slot);
+        if self.will_succeed {
+            return self.process_return_unchecked(transitions, slot);
         }
         if self.frontier.iter().all(|config| config.done & bit != 0)
-            && !(self.all_asked && self.frontier.len() > 1)
+            && !(self.all_constraints_invoked && self.frontier.len() > 1)
         {
             self.close(slot);
             self.frontier
@@ -340,8 +362,8 @@ impl Search {
         for at in 0..self.frontier.len() {
             let config = self.frontier[at];
             if (config.done | config.free) & bit != 0 {
-                if self.is_sure(&config) {
-                    self.end(slot, without(&config));
+                if self.is_certain_to_succeed(&config) {
+                    self.succeed_with(slot, without(&config));
                     return Ok(());
                 }
                 self.after.insert(without(&config), self.observers);
@@ -350,37 +372,39 @@ impl Search {
                 self.seen.push(config);
             }
         }
-        let mut turn = 0;
-        while let Some(config) = self.seen.all.get(turn).copied() {
-            turn += 1;
-            if config.gone {
+        let mut cursor = 0;
+        while let Some(config) = self.seen.all.get(cursor).copied() {
+            cursor += 1;
+            if config.dominated {
                 continue;
             }
             self.visits += 1;
             if self.visits.is_multiple_of(256) && !watchdog(self.progress()) {
                 return Err(Halt::Stopped);
             }
-            let may = self.open & !config.done;
-            let legal = self.legal_of(object, config.state, may, 0)?;
+            let candidates = self.open & !config.done;
+            let legal = self.legal_in(transitions, config.state, candidates, 0)?;
             for other in ones(0, legal) {
-                if self.sooner[other as usize] & !config.done != 0 {
+                if self.returns_earlier[other as usize] & !config.done != 0 {
                     continue;
                 }
-                let Some(state) = self.step(object, config.state, other, 0)? else {
+                let Some(state) = self.step(transitions, config.state, other, 0)? else {
                     continue;
                 };
-                // Whatever overwrites is in vain unless something is legal then that does not just overwrite in its turn.
-                let held = 1 << config.state;
+                // An overwrite that is not returning now is useless unless some non-overwriting
+                // call can follow it.
+                let pinned = 1 << config.state;
                 if other != slot
                     && self.overwriters >> other & 1 == 1
-                    && self.legal_of(object, state, may & !self.overwriters, held)? == 0
+                    && self.legal_in(transitions, state, candidates & !self.overwriters, pinned)?
+                        == 0
                 {
                     continue;
                 }
-                let next = self.happen(object, &config, other, state)?;
+                let next = self.linearize(transitions, &config, other, state)?;
                 if (next.done | next.free) & bit != 0 {
-                    if self.is_sure(&next) {
-                        self.end(slot, without(&next));
+                    if self.is_certain_to_succeed(&next) {
+                        self.succeed_with(slot, without(&next));
                         return Ok(());
                     }
                     self.after.insert(without(&next), self.observers);
@@ -401,38 +425,43 @@ impl Search {
                 .collect();
             open.sort_unstable();
             let taken = ones(0, states).map(|state| {
-                let ways = self
+                let configs = self
                     .frontier
                     .iter()
                     .filter(|config| u32::from(config.state) == state);
-                let all = ways.fold(self.open, |all, config| all & config.done);
+                let all = configs.fold(self.open, |all, config| all & config.done);
                 ones(0, all)
                     .map(|slot| self.call_in[slot as usize])
                     .collect()
             });
-            return Err(Halt::Stuck(states, open, taken.collect()));
+            return Err(Halt::NotLinearizable(states, open, taken.collect()));
         }
         self.close(slot);
         self.frontier.clear();
         self.frontier
-            .extend(self.after.all.iter().filter(|config| !config.gone));
+            .extend(self.after.all.iter().filter(|config| !config.dominated));
         Ok(())
     }
 
-    /// Nothing can go wrong from this configuration on, whatever the others are.
-    fn end(&mut self, slot: u32, sure: Config) {
+    /// Closes `slot` and reduces the frontier to one configuration that is certain to succeed.
+    fn succeed_with(&mut self, slot: u32, certain: Config) {
         self.close(slot);
-        self.frontier = vec![sure];
-        self.sure = true;
+        self.frontier = vec![certain];
+        self.will_succeed = true;
     }
 
-    /// A call returns, and so will only calls that are legal in every state: any configuration will do.
-    fn returns_anyhow(&mut self, object: &mut dyn Object, slot: u32) -> Result<(), Halt> {
+    /// Processes a return once success is certain. All remaining calls are legal in every state, so
+    /// this only extends the linearization.
+    fn process_return_unchecked(
+        &mut self,
+        transitions: &mut dyn Transitions,
+        slot: u32,
+    ) -> Result<(), Halt> {
         let mut config = self.frontier[0];
         if config.done >> slot & 1 == 0
-            && let Some(state) = self.step(object, config.state, slot, 0)?
+            && let Some(state) = self.step(transitions, config.state, slot, 0)?
         {
-            config = self.happen(object, &config, slot, state)?;
+            config = self.linearize(transitions, &config, slot, state)?;
         }
         (config.done, config.free) = (config.done & !(1 << slot), config.free & !(1 << slot));
         self.close(slot);

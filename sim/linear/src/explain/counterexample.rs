@@ -1,6 +1,6 @@
-//! What is told of a history without an order.
+//! The description of a linearizability violation.
 
-use super::surviving::{STATES_MAX, Surviving};
+use super::partial_linearization::{STATES_MAX, Surviving};
 use crate::{
     call::{Call, CallId, NEVER},
     decision::Stuck,
@@ -9,55 +9,60 @@ use crate::{
 };
 use std::collections::BTreeSet;
 
-/// Why a history has no order.
+/// The evidence that a history is not linearizable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Counterexample {
-    /// The key, where the history was decided key by key.
+    /// The key with the violation, if keys were checked separately.
     pub key: Option<Value>,
-    /// The call whose return left no order.
+    /// The call whose return could not be linearized.
     pub call: CallId,
-    /// The states that were possible just before, at the most ten; and how many there were.
+    /// Up to ten of the states that were possible just before that return.
     pub states: Vec<String>,
-    /// How many there were.
+    /// The total number of states that were possible.
     pub states_in_all: usize,
-    /// The calls that were open then.
+    /// The other calls that were open at that return.
     pub open: Vec<CallId>,
-    /// From each of these states, why none of the open calls leads on.
+    /// For each of `states`, the reason why neither `call` nor another open call leads to a
+    /// linearization.
     pub why: Vec<String>,
-    /// A part of the history that has no order either. For a stale read it includes the missed write, even if the proof does not need it.
+    /// A small subset of the calls that is not linearizable either. For a stale read it includes
+    /// the missed write, even if the proof does not need it.
     pub minimal: Vec<CallId>,
-    /// Whether each call of that part was tried in vain to be spared. Else the effort, or the watchdog, ended that.
+    /// Whether `minimal` is 1-minimal, meaning that no single call can be removed. It is `false` if
+    /// the effort limit or the watchdog ended the minimization.
     pub one_minimal: bool,
-    /// Calls that may have happened or not, with any answer: it makes no difference.
+    /// The number of other calls for which the violation holds whether or not they took effect.
     pub relaxed: usize,
-    /// What that part is about, where only some of the parts of the state are looked at.
+    /// The parts of the state that `minimal` is restricted to. Empty if it covers the whole state.
     pub about: Vec<Value>,
-    /// The parts of the state that were looked at, where its violation was found by some of them: `states` and `why` are of these.
+    /// The parts of the state that the search was restricted to, which `states` and `why` refer to.
+    /// Empty if it covered the whole state.
     pub looked_at: Vec<Value>,
-    /// The states that were possible where that part begins, if it does not begin with the history.
+    /// The possible states at the start of `minimal`. Empty if it starts from the initial state.
     pub from: Vec<String>,
-    /// Of that part: the orders that explain every answer but the last one, one for each state that they leave.
+    /// The linearizations of `minimal` that explain every response but the last, one for each
+    /// resulting state.
     pub surviving: Vec<Surviving>,
 }
 
-/// How much is done to make a counterexample small.
+/// The effort to spend on minimizing a counterexample.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effort {
-    /// Nothing: where the search got stuck is all that is told.
+    /// No minimization. Only the point at which the search failed is reported.
     Nothing,
-    /// A tenth of the next: for models of which nobody knows what a step costs.
+    /// A tenth of the budget of [`Effort::Bounded`], for models whose steps may be expensive.
     Brief,
-    /// As much as helps in most cases; the same for the same history.
+    /// A fixed number of visits that is enough for most histories. The result is deterministic.
     Bounded,
-    /// Whatever it takes, as long as the watchdog lets it.
+    /// No limit other than the watchdog.
     Full,
 }
 
-/// No more open calls are told of, for each state.
+/// The maximum number of open calls to describe for each state.
 pub(super) const OPEN_MAX: usize = 12;
 
 impl Counterexample {
-    /// Where a search got stuck, without a small part of the history.
+    /// Describes the point at which a search failed, without minimizing the history.
     pub fn of<M: Model>(
         model: &M,
         key: Option<Value>,
@@ -88,18 +93,18 @@ impl Counterexample {
 }
 
 impl Counterexample {
-    /// What was found without a search.
-    pub(crate) fn outright<I, O>(
+    /// Describes a violation that a model found without a search.
+    pub(crate) fn from_refutation<I, O>(
         key: Option<Value>,
         calls: &[Call<I, O>],
         found: &Outright,
     ) -> Counterexample {
-        let place = calls
+        let position = calls
             .iter()
             .find(|call| call.id == found.call)
             .map_or(NEVER, |call| call.returned);
         let was_open = |call: &&Call<I, O>| {
-            call.invoked < place && call.returned > place && call.id != found.call
+            call.invoked < position && call.returned > position && call.id != found.call
         };
         let possible: Vec<String> = Some(found.possible.clone())
             .filter(|possible| !possible.is_empty())
@@ -108,7 +113,7 @@ impl Counterexample {
         let states_in_all = possible.len();
         let others = calls
             .iter()
-            .filter(|call| call.invoked < place && !found.calls.contains(&call.id))
+            .filter(|call| call.invoked < position && !found.calls.contains(&call.id))
             .count();
         Counterexample {
             key,
@@ -128,7 +133,8 @@ impl Counterexample {
     }
 }
 
-/// From each state that was possible, what each open call would have done.
+/// Returns one sentence for each state that was possible at the violation, up to ten. It describes
+/// the effect of the failing call and of each other open call in that state.
 pub fn why<M: Model>(model: &M, calls: &[CallOf<M>], stuck: &Stuck<M::State>) -> Vec<String> {
     let wanted: BTreeSet<CallId> = stuck.open.iter().chain([&stuck.call]).copied().collect();
     let found: std::collections::BTreeMap<CallId, &CallOf<M>> = calls
@@ -157,7 +163,7 @@ pub fn why<M: Model>(model: &M, calls: &[CallOf<M>], stuck: &Stuck<M::State>) ->
             } else {
                 call.output.as_ref()
             };
-            let (after, doubt) = (
+            let (after, caveat) = (
                 model.step(state, &call.input, output),
                 if call.returned == NEVER {
                     " (outcome unknown)"
@@ -165,12 +171,12 @@ pub fn why<M: Model>(model: &M, calls: &[CallOf<M>], stuck: &Stuck<M::State>) ->
                     ""
                 },
             );
-            // One that asks the very same is told of already.
+            // Skip a call with the same input as the failing one, which is described already.
             let same = call.input == last.input && after.is_none();
             let text = match after {
-                None => format!("`{}`{doubt} is impossible", show(call)),
+                None => format!("`{}`{caveat} is impossible", show(call)),
                 Some(after) if after == *state => {
-                    format!("`{}`{doubt} changes nothing", show(call))
+                    format!("`{}`{caveat} changes nothing", show(call))
                 }
                 Some(after) => {
                     let next = if model
@@ -184,7 +190,7 @@ pub fn why<M: Model>(model: &M, calls: &[CallOf<M>], stuck: &Stuck<M::State>) ->
                     format!(
                         "after `{}`{}, in state {}, {next}",
                         show(call),
-                        doubt,
+                        caveat,
                         model.show_state(&after)
                     )
                 }
@@ -227,7 +233,7 @@ mod tests {
     use super::*;
     use crate::{Decision, decide, unlimited};
 
-    /// An account: `Some` is paid in, `None` asks for the balance.
+    /// An account: the input `Some(n)` deposits `n`, and `None` reads the balance.
     struct Account;
 
     impl Model for Account {
@@ -238,32 +244,39 @@ mod tests {
         fn init(&self) -> u64 {
             0
         }
-        fn step(&self, balance: &u64, paid: &Option<u64>, told: Option<&u64>) -> Option<u64> {
-            match paid {
-                Some(paid) => Some(balance + paid),
-                None => told.is_none_or(|told| told == balance).then_some(*balance),
+        fn step(
+            &self,
+            balance: &u64,
+            deposit: &Option<u64>,
+            observed: Option<&u64>,
+        ) -> Option<u64> {
+            match deposit {
+                Some(deposit) => Some(balance + deposit),
+                None => observed
+                    .is_none_or(|observed| observed == balance)
+                    .then_some(*balance),
             }
         }
         fn show_state(&self, balance: &u64) -> String {
             balance.to_string()
         }
-        fn show_call(&self, paid: &Option<u64>, told: Option<&u64>) -> String {
-            format!("{paid:?} {told:?}")
+        fn show_call(&self, deposit: &Option<u64>, observed: Option<&u64>) -> String {
+            format!("{deposit:?} {observed:?}")
         }
     }
 
     #[test]
-    fn what_has_happened_does_not_happen_again() {
-        // While 5 are paid in, somebody is told of 10.
+    fn does_not_apply_a_linearized_call_twice() {
+        // A read returns 10 during a single deposit of 5.
         for ends in [(Some(0), 9), (None, NEVER)] {
-            let paid = Call {
+            let deposit = Call {
                 id: CallId(1),
                 input: Some(5),
                 output: ends.0,
                 invoked: 0,
                 returned: ends.1,
             };
-            let told = |id, balance, invoked| Call {
+            let observed = |id, balance, invoked| Call {
                 id: CallId(id),
                 input: None,
                 output: Some(balance),
@@ -272,18 +285,21 @@ mod tests {
             };
             let Decision::Stuck(stuck) = decide(
                 &Account,
-                &[paid.clone(), told(2, 10, 1)],
+                &[deposit.clone(), observed(2, 10, 1)],
                 false,
                 &mut unlimited,
             ) else {
-                panic!("10")
+                panic!("a balance of 10 is impossible")
             };
-            let why = why(&Account, &[paid, told(2, 10, 1)], &stuck).join("\n");
+            let why = why(&Account, &[deposit, observed(2, 10, 1)], &stuck).join("\n");
             assert!(
                 why.contains("in state 0: ") && why.contains("in state 5, it is still impossible"),
                 "{why}"
             );
-            assert!(!why.contains("state 10"), "it was paid in once: {why}");
+            assert!(
+                !why.contains("state 10"),
+                "the deposit was applied twice: {why}"
+            );
         }
     }
 }

@@ -1,37 +1,42 @@
-//! Why there is no order: where it ends, what was possible there, and a small part of the history that has none either.
+//! Explains a violation and minimizes it by delta debugging (Zeller and Hildebrandt, "Simplifying
+//! and isolating failure-inducing input", 2002).
 //!
-//! Taking a call out of a history that has an order can leave one that has none (the read of a value whose write is gone), and
-//! that would prove nothing. So a history is made less in ways only that leave an order where there was one:
+//! Removing an arbitrary call can make a valid history invalid, for example by leaving a read
+//! without its write. Such a counterexample would prove nothing. The minimizer therefore uses only
+//! reductions that keep a valid history valid:
 //!
-//! * *cut*: what was invoked after the violation goes, and what was open then may as well never have returned;
-//! * *begun later*: at any return, what came before is nothing but the states that it may have left, and calls that were open there
-//!   and may have happened or not;
-//! * *restricted* to some of the parts that the state is made of, members of a set or values in a queue ([`Model::restrict`]);
-//! * a call is *dropped*, together with every call that its going may make illegal ([`Model::goes_with`], [`Model::groups`]);
-//! * or *relaxed*: it may happen at any time after its invocation, with any answer, or not at all.
+//! * *Truncate*: remove the calls invoked after the violation, and make those that are open at the
+//!   violation indeterminate.
+//! * *Start later*: replace everything before some return with the states that are possible there,
+//!   and make the calls that are open there indeterminate.
+//! * *Restrict* the history to some parts of the state, such as members of a set
+//!   ([`Model::restrict`]).
+//! * *Drop* a call together with every call that depends on it ([`Model::depends_on`],
+//!   [`Model::groups`]).
+//! * *Relax* a call by making it indeterminate.
 //!
-//! It works from the violation backwards: the last few calls first, then twice as many. What is left is 1-minimal: with any one of
-//! its calls dropped or relaxed, an order exists (or is not known not to, within the effort). Delta debugging: Zeller and
-//! Hildebrandt 2002.
+//! It starts with the last few calls before the violation and doubles that window until it is
+//! invalid. The result is 1-minimal: if any one call is dropped or relaxed, the rest is
+//! linearizable or cannot be refuted within the budget.
 
 mod counterexample;
-mod less;
-mod surviving;
+mod minimizer;
+mod partial_linearization;
 
 use crate::{
     call::{Call, CallId, NEVER},
     decision::{Decision, Progress, Stuck, Watchdog, unlimited},
-    frontier::{decide, where_stuck_from},
+    frontier::{decide, find_first_violation_from},
     model::{CallOf, Model},
     raw::Value,
 };
 pub use counterexample::{Counterexample, Effort, why};
-pub(crate) use less::rest;
-use less::{Part, Search};
-pub use surviving::Surviving;
-use surviving::surviving;
+pub(crate) use minimizer::suffix;
+use minimizer::{Minimizer, Subset};
+pub use partial_linearization::Surviving;
+use partial_linearization::surviving;
 
-/// How many configurations the search for a small counterexample may try in all.
+/// The total visit budget of [`Effort::Bounded`].
 const VISITS_MAX: u64 = 400_000;
 
 fn visits_of(effort: Effort) -> u64 {
@@ -43,14 +48,40 @@ fn visits_of(effort: Effort) -> u64 {
     }
 }
 
-/// Up to this number, calls are told rather than a state in the middle.
-const FEW: usize = 16;
+/// The largest counterexample that is shown from the initial state. For a larger one, a suffix that
+/// starts from an intermediate state is tried.
+const SHORT_COUNTEREXAMPLE_MAX: usize = 16;
 
-/// Of more calls than these a small part is looked for from the middle only.
-const MANY: usize = 1000;
+/// The history length above which minimization always starts by looking for a suffix.
+const MINIMIZE_WHOLE_MAX: usize = 1000;
 
-/// Explains where a search got stuck, by a small part of the history, too. It takes no longer
-/// than the watchdog lets it: what it has by then is right, and not yet small.
+/// Describes the violation that [`decide`] found, and minimizes it with the given effort.
+///
+/// `key` is only copied to the result. If the watchdog stops the minimization, the counterexample
+/// is still correct but may not be minimal.
+///
+/// # Examples
+/// ```
+/// use squall_linear::{
+///     Call, CallId, Decision, Effort, Register, RegisterOp, RegisterResponse, decide, explain,
+///     unlimited,
+/// };
+///
+/// let call = |id, input, output, invoked| {
+///     Call { id: CallId(id), input, output: Some(output), invoked, returned: invoked + 1 }
+/// };
+/// let calls = [
+///     call(1, RegisterOp::Read, RegisterResponse::Holds(0), 0),
+///     call(2, RegisterOp::Write(1), RegisterResponse::Written, 2),
+///     call(3, RegisterOp::Read, RegisterResponse::Holds(0), 4), // stale
+/// ];
+/// let model = Register(0);
+/// let Decision::Stuck(violation) = decide(&model, &calls, false, &mut unlimited) else {
+///     panic!("the last read is stale");
+/// };
+/// let found = explain(&model, None, &calls, &violation, Effort::Bounded, &mut unlimited);
+/// assert_eq!(found.minimal, [CallId(2), CallId(3)]);
+/// ```
 pub fn explain<M: Model>(
     model: &M,
     key: Option<Value>,
@@ -62,30 +93,33 @@ pub fn explain<M: Model>(
     explain_from(model, &[model.init()], key, calls, stuck, effort, watchdog)
 }
 
-/// The same, where it began with any of these states.
+/// Like [`explain`], for a history that may start in any of `initial_states`.
 pub(crate) fn explain_from<M: Model>(
     model: &M,
-    beginnings: &[M::State],
+    initial_states: &[M::State],
     key: Option<Value>,
     calls: &[CallOf<M>],
     stuck: &Stuck<M::State>,
     effort: Effort,
     watchdog: Watchdog<'_>,
 ) -> Counterexample {
-    let told = Counterexample::of(model, key.clone(), calls, stuck);
+    let observed = Counterexample::of(model, key.clone(), calls, stuck);
     if effort == Effort::Nothing {
-        return told;
+        return observed;
     }
-    let small = part(model, beginnings, calls, stuck, effort, watchdog);
-    // Without looking ahead the search ends where the answer is that cannot be: that is easier to understand.
+    let core = minimal_core(model, initial_states, calls, stuck, effort, watchdog);
+    // A search without pruning fails at the impossible response itself, which is easier to
+    // understand.
     let plain = if stuck.ahead.is_none() {
         None
     } else {
-        let mut may_go_on =
+        let mut within_budget =
             |progress: Progress| progress.visits < visits_of(effort) && watchdog(progress);
-        where_stuck_from(model, beginnings, calls, &mut may_go_on)
+        find_first_violation_from(model, initial_states, calls, &mut within_budget)
     };
-    let told = plain.map_or(told, |plain| Counterexample::of(model, key, calls, &plain));
+    let observed = plain.map_or(observed, |plain| {
+        Counterexample::of(model, key, calls, &plain)
+    });
     let MinimalCore {
         calls: minimal,
         one_minimal,
@@ -94,7 +128,7 @@ pub(crate) fn explain_from<M: Model>(
         from,
         surviving,
         with_missed_write,
-    } = small;
+    } = core;
     let (minimal, relaxed) = with_missed_write.unwrap_or((minimal, relaxed));
     Counterexample {
         minimal,
@@ -103,17 +137,20 @@ pub(crate) fn explain_from<M: Model>(
         about,
         from,
         surviving,
-        ..told
+        ..observed
     }
 }
 
-/// The calls of a minimal part, in order of invocation; how many others may have happened or not; and whether the part is about the
-/// whole state, from its beginning.
+/// Decides a history and minimizes its counterexample with [`Effort::Bounded`].
+///
+/// Returns the calls of the counterexample in order of invocation, the number of other calls that
+/// were made indeterminate, and whether it covers the whole state from the start of the history.
+/// The list is empty if the history is linearizable.
 pub fn minimal<M: Model>(model: &M, calls: &[CallOf<M>]) -> (Vec<CallId>, usize, bool) {
     let Decision::Stuck(stuck) = decide(model, calls, false, &mut unlimited) else {
         return (vec![], 0, true);
     };
-    let small = part(
+    let core = minimal_core(
         model,
         &[model.init()],
         calls,
@@ -122,13 +159,13 @@ pub fn minimal<M: Model>(model: &M, calls: &[CallOf<M>]) -> (Vec<CallId>, usize,
         &mut unlimited,
     );
     (
-        small.calls,
-        small.relaxed,
-        small.about.is_empty() && small.from.is_empty(),
+        core.calls,
+        core.relaxed,
+        core.about.is_empty() && core.from.is_empty(),
     )
 }
 
-/// A part of a history that has no order either.
+/// A minimized counterexample. See [`Counterexample`] for the meaning of the fields.
 #[derive(Default)]
 struct MinimalCore {
     calls: Vec<CallId>,
@@ -141,9 +178,9 @@ struct MinimalCore {
     with_missed_write: Option<(Vec<CallId>, usize)>,
 }
 
-fn part<M: Model>(
+fn minimal_core<M: Model>(
     model: &M,
-    beginnings: &[M::State],
+    initial_states: &[M::State],
     calls: &[CallOf<M>],
     stuck: &Stuck<M::State>,
     effort: Effort,
@@ -159,16 +196,17 @@ fn part<M: Model>(
     };
     let (end, last) = (last.returned, last.id);
     let visits = visits_of(effort);
-    let mut search = Search {
+    let mut search = Minimizer {
         model,
-        states: beginnings.to_vec(),
+        states: initial_states.to_vec(),
         calls: vec![],
         groups: None,
         visits,
         visits_left: visits,
         watchdog,
     };
-    // What came later does not matter; what was open then may as well never have returned.
+    // Truncate: later calls are irrelevant, and calls that are open at the violation become
+    // indeterminate.
     let cut = |call: &CallOf<M>| {
         let output = if call.returned > end {
             None
@@ -187,60 +225,65 @@ fn part<M: Model>(
     };
     search.calls = calls.iter().filter(|c| c.invoked < end).map(cut).collect();
     search.calls.sort_by_key(|c| c.invoked);
-    let about = search.restricted(last);
-    // A few calls tell more than a state that they leave: that is where many would have to be told, and at once where there are so many
-    // that looking for few would take all the effort.
-    let (mut from, mut part) = (vec![], None);
-    if search.calls.len() <= MANY {
+    let about = search.restrict_to_few_parts(last);
+    // A few calls are easier to understand than an intermediate state. Use a suffix only if the
+    // counterexample would otherwise be long, or if the history is too long to minimize whole.
+    let (mut from, mut subset) = (vec![], None);
+    if search.calls.len() <= MINIMIZE_WHOLE_MAX {
         search.visits_left = visits / 2;
-        let plain = search.small(last);
-        if plain.kept.len() <= FEW {
-            part = Some(plain);
+        let plain = search.minimize(last);
+        if plain.kept.len() <= SHORT_COUNTEREXAMPLE_MAX {
+            subset = Some(plain);
         } else {
             let whole = search.calls.clone();
             search.visits_left += visits - visits / 2;
-            from = search.begun_later(last);
+            from = search.start_later(last);
             if from.is_empty() {
-                (search.calls, part) = (whole, Some(plain));
+                (search.calls, subset) = (whole, Some(plain));
             }
         }
     } else {
-        from = search.begun_later(last);
+        from = search.start_later(last);
     }
-    let part = part.unwrap_or_else(|| search.small(last));
-    let surviving = surviving(model, &search.states, &search.calls_of(&part), visits / 10);
+    let subset = subset.unwrap_or_else(|| search.minimize(last));
+    let surviving = surviving(
+        model,
+        &search.states,
+        &search.calls_of(&subset),
+        visits / 10,
+    );
     let one_minimal = search.visits_left > 0;
     let with_missed_write = search
-        .missed_write(&part, last, !from.is_empty())
+        .missed_write(&subset, last, !from.is_empty())
         .map(|write| {
-            let mut shown = [&part.kept[..], &[write]].concat();
+            let mut shown = [&subset.kept[..], &[write]].concat();
             shown.sort();
             (
                 shown.iter().map(|i| search.calls[*i].id).collect(),
-                part.relaxed.iter().filter(|i| **i != write).count(),
+                subset.relaxed.iter().filter(|i| **i != write).count(),
             )
         });
     MinimalCore {
         with_missed_write,
         surviving,
-        calls: part.kept.iter().map(|i| search.calls[*i].id).collect(),
+        calls: subset.kept.iter().map(|i| search.calls[*i].id).collect(),
         one_minimal,
-        relaxed: part.relaxed.len(),
+        relaxed: subset.relaxed.len(),
         about,
         from: from.iter().map(|state| model.show_state(state)).collect(),
     }
 }
 
-/// Whether a history that has an order still has one when calls that are `relaxed` may have happened or not, and one is dropped: for tests
-/// of the ways in which a history is made less.
-pub(crate) fn keeps_an_order<M: Model>(
+/// Returns whether a valid history stays valid after relaxing the calls that `relaxed` selects and
+/// dropping the call `dropped`. The fuzzer uses this to test those reductions.
+pub(crate) fn stays_linearizable<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
     relaxed: impl Fn(usize) -> bool,
     dropped: usize,
 ) -> bool {
     let (states, watchdog, visits) = (vec![model.init()], &mut unlimited, u64::MAX);
-    let mut search = Search {
+    let mut search = Minimizer {
         model,
         states,
         calls: calls.to_vec(),
@@ -251,18 +294,19 @@ pub(crate) fn keeps_an_order<M: Model>(
     };
     search.calls.sort_by_key(|call| call.invoked);
     search.groups = model.groups(&search.calls);
-    let mut part = Part::of(&search.calls, (0..calls.len()).collect());
-    let (more, kept) = part
+    let mut subset = Subset::new(&search.calls, (0..calls.len()).collect());
+    let (more, kept) = subset
         .kept
         .iter()
         .partition(|i| relaxed(**i) && !search.observes(**i));
-    part.relaxed.extend::<Vec<usize>>(more);
-    part.kept = kept;
-    let left = search.dropped(&part, &[dropped]);
+    subset.relaxed.extend::<Vec<usize>>(more);
+    subset.kept = kept;
+    let left = search.without(&subset, &[dropped]);
     !search.has_no_order(&left)
 }
 
-/// Whether a part of a history has no order, without any bound: for tests of counterexamples.
+/// Returns whether the history is not linearizable, searching without any limit. This is meant for
+/// verifying counterexamples in tests.
 pub fn has_no_order<M: Model>(model: &M, calls: &[CallOf<M>]) -> bool {
     matches!(
         decide(model, calls, false, &mut unlimited),
@@ -273,19 +317,19 @@ pub fn has_no_order<M: Model>(model: &M, calls: &[CallOf<M>]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Register, RegisterAnswer as Answer, RegisterAsk as Ask};
+    use crate::{Register, RegisterOp, RegisterResponse};
 
-    type Step = (Ask<u64>, Answer<u64>);
+    type Step = (RegisterOp<u64>, RegisterResponse<u64>);
 
     fn write(value: u64) -> Step {
-        (Ask::Write(value), Answer::Written)
+        (RegisterOp::Write(value), RegisterResponse::Written)
     }
 
     fn read(value: u64) -> Step {
-        (Ask::Read, Answer::Holds(value))
+        (RegisterOp::Read, RegisterResponse::Holds(value))
     }
 
-    /// Returns the calls, one after the other, numbered from 0.
+    /// Returns a history without concurrency, with calls numbered from 0.
     fn sequential(steps: impl IntoIterator<Item = Step>) -> Vec<CallOf<Register<u64>>> {
         let call = |(i, (input, output)): (usize, Step)| Call {
             id: CallId(i as u64),
@@ -332,7 +376,10 @@ mod tests {
         // The write that the swap depends on is outside the first window, and the swap is inside.
         let before = [write(1)].into_iter().chain((0..20).map(|_| read(1)));
         let calls = sequential(before.chain([
-            (Ask::Cas { from: 1, to: 2 }, Answer::Swapped(true)),
+            (
+                RegisterOp::Cas { from: 1, to: 2 },
+                RegisterResponse::Swapped(true),
+            ),
             write(3),
             read(2),
         ]));

@@ -9,8 +9,8 @@ use super::{
 };
 use crate::{
     call::{CallId, NEVER},
+    conversion::Reads,
     raw::{RawCall, RawEnd, RawHistory, Value},
-    reading::Reads,
 };
 use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
@@ -24,7 +24,7 @@ pub(super) struct Builder {
     independent: bool,
     /// Whether each completion is a whole call.
     completions_only: bool,
-    /// Whether `independent` leaves alone an event that has a `key` field.
+    /// Whether an event with a `key` field is exempt from `independent`.
     key_field_wins: bool,
     calls: Vec<RawCall>,
     /// The index of each process's open call.
@@ -35,7 +35,7 @@ pub(super) struct Builder {
     fields: Fields,
     pub(super) notes: Notes,
     pub(super) records: Records,
-    /// What a read of nil means, if the history declares it.
+    /// The meaning of a read of nil, if the history declares it.
     pub(super) reads: Option<Reads>,
     /// Whether a client's invocation was read, and whether a completion without an open call was.
     pub(super) saw_invocation: bool,
@@ -73,7 +73,11 @@ impl Builder {
         if self.independent {
             self.split_key(event_type, &mut event)?;
         } else if event.is_tuple {
-            return Err("the value is a `jepsen.independent` tuple; pass --independent to check each key separately".into());
+            return Err(
+                "the value is a `jepsen.independent` tuple; pass --independent to check each key \
+                 separately"
+                    .into(),
+            );
         }
         event.key.take_if(|key| *key == Value::Nil);
         match event_type {
@@ -137,7 +141,7 @@ impl Builder {
         Ok(())
     }
 
-    /// The next position in the history, and the event's time.
+    /// Returns the next position in the history, and the event's time.
     fn advance(&mut self, time: Option<u64>, at: usize) -> (usize, u64) {
         let position = self.position;
         self.position += 1;
@@ -156,7 +160,13 @@ impl Builder {
             Some(kind) => &**kind,
             // Elle's histories often omit `:f`.
             None if event.value.iter().chain(&event.input).any(is_transaction) => "txn",
-            None => return Err("the invocation has no `f` to name its operation, and its value is not a transaction".into()),
+            None => {
+                return Err(
+                    "the invocation has no `f` to name its operation, and its value is not a \
+                     transaction"
+                        .into(),
+                );
+            }
         };
         let needs = (repeats_argument(kind) || kind == "txn").then_some(Needs::Argument);
         if self.fields.record(&event, needs, at)? {
@@ -184,7 +194,8 @@ impl Builder {
         if let Some(open) = self.open.insert(process.clone(), self.calls.len()) {
             let (kind, open) = (excerpt(&kind), describe(&self.calls[open]));
             return Err(format!(
-                "process {process} invokes `{kind}` while its {open} is open; complete that first with ok, fail or info"
+                "process {process} invokes `{kind}` while its {open} is open; complete that first \
+                 with ok, fail or info"
             ));
         }
         let (id, (invoked, time)) = (
@@ -348,7 +359,8 @@ impl Builder {
     }
 }
 
-/// The result of a successful call, or how the completion contradicts the invocation.
+/// Returns the result of a successful call, or an error if the completion contradicts the
+/// invocation.
 fn result(call: &RawCall, event: &mut Event<'_>) -> Result<Option<Value>, String> {
     let value = match (event.value.take(), event.output.take()) {
         (None, None) if event.result_is_optional || !returns_value(&call.kind) => return Ok(None),

@@ -3,7 +3,7 @@
 use super::line_shape::{Prefix, after_any_prefix, is_comment, logged_message, split_event, trim};
 use squall_input::lines;
 
-/// How many bytes are examined at a line that may start EDN or JSON.
+/// The number of bytes to examine at a line that may start EDN or JSON.
 const LOOKAHEAD: usize = 512;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,7 +15,8 @@ pub(super) enum Layout {
 }
 
 pub(super) fn detect(text: &str) -> Option<Layout> {
-    // Any line with an event of `history.txt` or of a Jepsen logger decides. The others are fallbacks, since logs contain all sorts.
+    // A line with a `history.txt` event or a Jepsen log event settles the format. Other matches are
+    // only fallbacks, because a log can contain anything.
     let (mut is_first, mut maps, mut other) = (true, None, None);
     for line in lines(text)
         .map(|line| trim(line).trim_start_matches('\u{1e}'))
@@ -53,7 +54,8 @@ pub(super) fn detect(text: &str) -> Option<Layout> {
     })
 }
 
-/// Whether the bytes start a map or a sequence of maps: `Some(true)` for JSON, `Some(false)` for EDN.
+/// Returns `Some(true)` if the bytes start a JSON object or an array of objects, and `Some(false)`
+/// for the EDN equivalents.
 fn starts_maps(bytes: &[u8]) -> Option<bool> {
     let skip =
         |bytes: &'_ [u8], test: fn(&u8) -> bool| bytes.iter().take_while(|byte| test(byte)).count();
@@ -62,7 +64,8 @@ fn starts_maps(bytes: &[u8]) -> Option<bool> {
     });
     match &bytes[opened..] {
         [b'{', inside @ ..] => {
-            // EDN may have strings as keys too, but no colon follows them unless it starts a keyword.
+            // EDN may have strings as keys too, but no colon follows them unless it starts a
+            // keyword.
             let mut parts = inside
                 .trim_ascii_start()
                 .strip_prefix(b"\"")

@@ -7,18 +7,18 @@ use super::{
 };
 use crate::{
     call::NEVER,
+    conversion::Reads,
     raw::{RawCall, RawEnd, RawHistory, Value},
-    reading::Reads,
 };
 use squall_input::escape;
 use std::{collections::BTreeMap, fmt::Write};
 
-/// What the text must preserve besides the calls.
+/// The information that the output must preserve besides the calls.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Context<'p> {
     /// The notation of the values, if they were read from a text.
     pub(super) pool: Option<&'p Pool>,
-    /// What a read of nil means.
+    /// The meaning of a read of nil.
     pub(super) reads: Option<Reads>,
     /// Whether the source had no invocations. Writing some would invent a real-time order.
     pub(super) completions_only: bool,
@@ -67,7 +67,8 @@ pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
             writer.completion(&processes[index], call, true);
             continue;
         }
-        // A process has one open call at a time. An unknown outcome is reported as late as that allows.
+        // A process has one open call at a time. An unknown outcome is reported as late as that
+        // allows.
         match open.get(&call.process) {
             Some(&other) if !returns(&calls[other]) => {
                 writer.completion(&call.process, &calls[other], false)
@@ -97,7 +98,7 @@ pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
     writer.out
 }
 
-/// Whether a call's result is nil, or has a read of nil in it.
+/// Returns whether a call's result is nil, or contains a read of nil.
 fn returns_nil(call: &RawCall) -> bool {
     match &call.end {
         RawEnd::Ok(Some(Value::List(steps))) => steps

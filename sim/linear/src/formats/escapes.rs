@@ -2,7 +2,8 @@
 
 use squall_input::excerpt;
 
-/// Decodes the text between a string's quotes. A lone surrogate is an error, since replacing it could make two strings equal.
+/// Decodes the text between a string's quotes. A lone surrogate is an error, since replacing it
+/// could make two strings equal.
 pub(super) fn unescape(raw: &str) -> Result<String, String> {
     let (mut out, mut rest) = (String::with_capacity(raw.len()), raw);
     while let Some((before, after)) = rest.split_once('\\') {

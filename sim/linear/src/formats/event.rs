@@ -1,6 +1,6 @@
 //! One event of a history, independent of the file's syntax.
 
-use crate::{raw::Value, reading::Reads};
+use crate::{conversion::Reads, raw::Value};
 use smallvec::SmallVec;
 use squall_input::excerpt;
 use std::borrow::Cow;
@@ -45,18 +45,18 @@ pub(super) struct Event<'t> {
     pub(super) is_tuple: bool,
     /// Whether a missing result means that it is unknown, rather than nil.
     pub(super) result_is_optional: bool,
-    /// What a read of nil means in the whole history, if the event declares it.
+    /// The meaning of a read of nil in the whole history, if the event declares it.
     pub(super) reads: Option<Reads>,
     /// The names of unrecognized fields whose value is not nil.
     pub(super) unknown: SmallVec<[Cow<'t, str>; 2]>,
 }
 
-/// Whether a process name is that of Jepsen's fault injector.
+/// Returns whether a process name is that of Jepsen's fault injector.
 pub(super) fn is_nemesis(name: &str) -> bool {
     name.trim_start_matches(':').eq_ignore_ascii_case("nemesis")
 }
 
-/// Whether the value of such an operation's completion is always a result.
+/// Returns whether the value in a completion of this kind of operation is always its result.
 pub(super) fn returns_value(kind: &str) -> bool {
     matches!(
         kind,
@@ -64,7 +64,7 @@ pub(super) fn returns_value(kind: &str) -> bool {
     )
 }
 
-/// Whether such an operation has an argument, which its completion repeats.
+/// Returns whether this kind of operation has an argument that its completion repeats.
 pub(super) fn repeats_argument(kind: &str) -> bool {
     matches!(
         kind,
@@ -82,13 +82,17 @@ pub(super) fn repeats_argument(kind: &str) -> bool {
     )
 }
 
-/// Whether a value is a list of Elle's micro-operations, such as `[[:r :x nil] [:append :y 1]]`.
+/// Returns whether a value is a list of Elle's micro-operations, such as `[[:r :x nil] [:append :y
+/// 1]]`.
 pub(super) fn is_transaction(value: &Value) -> bool {
-    let is_step = |step: &Value| matches!(step, Value::List(words) if matches!(&words[..], [Value::Text(_), _, ..]));
+    let is_step = |step: &Value| match step {
+        Value::List(words) => matches!(&words[..], [Value::Text(_), _, ..]),
+        _ => false,
+    };
     matches!(value, Value::List(steps) if steps.iter().all(is_step))
 }
 
-/// The two elements of a list that has exactly two.
+/// Returns the elements of a list that has exactly two.
 pub(super) fn pair(value: &Value) -> Option<(&Value, &Value)> {
     match value {
         Value::List(items) if items.len() == 2 => Some((&items[0], &items[1])),
@@ -96,7 +100,7 @@ pub(super) fn pair(value: &Value) -> Option<(&Value, &Value)> {
     }
 }
 
-/// A value in backticks, shortened for an error message.
+/// Formats a value in backticks, shortened for an error message.
 pub(super) fn quoted(value: &Value) -> String {
     format!("`{}`", excerpt(&value.to_string()))
 }

@@ -1,7 +1,7 @@
 //! Decides whether an unrecognized field is metadata, or a value under the wrong name.
 //!
-//! Writers may omit a value that is nil, and may add fields of their own. So an event without a value is rejected only if it has
-//! a field that no comparable event has next to a value.
+//! Writers may omit a value that is nil, and may add fields of their own. So an event without a
+//! value is rejected only if it has a field that no comparable event has next to a value.
 
 use super::{event::Event, notes::remark, syntax::Error};
 use crate::raw::{Remark, Value};
@@ -26,7 +26,7 @@ const RESULT_NAMES: &[&str] = &[
     "val", "values", "result", "results", "res", "ret", "retval", "return", "response", "out",
 ];
 
-/// The most field names that a remark lists.
+/// The maximum number of field names that a remark lists.
 const LISTED_MAX: usize = 8;
 
 pub(super) fn is_metadata(name: &str) -> bool {
@@ -42,7 +42,7 @@ pub(super) enum Needs {
     Result,
 }
 
-/// How a field was used. The arrays are indexed by [`Needs`].
+/// The events in which an unrecognized field has occurred. The arrays are indexed by [`Needs`].
 #[derive(Default)]
 struct Usage {
     with_value: [bool; 2],
@@ -101,7 +101,8 @@ impl Fields {
                 && is_nil()
             {
                 return Err(format!(
-                    "the result is nil or missing, but the unknown field `{name}` is set; put the result in `value`"
+                    "the result is nil or missing, but the unknown field `{name}` is set; put the \
+                     result in `value`"
                 ));
             }
             if !self.usage.contains_key(&**name) {
@@ -117,7 +118,8 @@ impl Fields {
         Ok(needs.is_some() && !has_value)
     }
 
-    /// Rejects a value under the wrong name. Otherwise returns a remark that lists the ignored fields, if there are any.
+    /// Rejects a value under the wrong name. Otherwise returns a remark that lists the ignored
+    /// fields, if there are any.
     pub(super) fn finish(&self, text: &str) -> Result<Option<Remark>, Error> {
         let suspects = self.usage.iter().flat_map(|(name, usage)| {
             (0..2).filter_map(move |needs| {

@@ -1,4 +1,5 @@
-//! Recognizes histories whose values are `[key value]` pairs without a tag, as Maelstrom and `jepsen.independent` write them.
+//! Recognizes histories whose values are `[key value]` pairs without a tag, as Maelstrom and
+//! `jepsen.independent` write them.
 
 use super::{
     event::{is_transaction, pair},
@@ -6,7 +7,7 @@ use super::{
 };
 use crate::raw::{RawCall, RawEnd, Remark, Value};
 
-/// How strongly a history without keys suggests that its values are pairs of a key and a value.
+/// The strength of the evidence that a history's values are `[key value]` pairs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Evidence {
     None,
@@ -38,13 +39,14 @@ pub(super) fn evidence(calls: &[RawCall]) -> Evidence {
     evidence
 }
 
-/// A remark on keys that may have been misread.
+/// Returns a remark if the keys may have been misread.
 pub(super) fn remark(calls: &[RawCall], evidence: Evidence) -> Option<Remark> {
     let count = |test: fn(&RawCall) -> bool| calls.iter().filter(|call| test(call)).count() as u64;
     let (count, what) = if evidence != Evidence::None {
         (
             count(|call| call.input != Value::Nil),
-            "<call has|calls have> a pair as the value; if that is `[key value]`, pass --independent",
+            "<call has|calls have> a pair as the value; if that is `[key value]`, pass \
+             --independent",
         )
     } else if has_keys(calls) {
         let lacks_key = |call: &RawCall| {
@@ -60,7 +62,7 @@ pub(super) fn remark(calls: &[RawCall], evidence: Evidence) -> Option<Remark> {
     (count > 0).then(|| notes::remark(count, what, None))
 }
 
-/// Whether the calls have keys.
+/// Returns whether any call has a key.
 pub(super) fn has_keys(calls: &[RawCall]) -> bool {
     calls.iter().any(|call| call.key.is_some())
 }

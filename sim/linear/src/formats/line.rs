@@ -18,7 +18,7 @@ use squall_input::{excerpt, lines};
 const EVENT_SYNTAX: &str =
     "an event of the form `PROCESS :invoke|:ok|:fail|:info :OPERATION VALUE`";
 
-/// What a line of `history.txt` is if it is not an event.
+/// The interpretation of a line in `history.txt` that is not an event.
 #[derive(Clone, Copy)]
 enum Stray {
     Banner,
@@ -103,12 +103,12 @@ pub(super) fn read(
 }
 
 impl<'t> Lines<'t, '_> {
-    /// The offset of a slice of the text.
+    /// Returns the byte offset of `slice` within the text.
     fn offset(&self, slice: &str) -> usize {
         slice.as_ptr().addr() - self.text.as_ptr().addr()
     }
 
-    /// A reader for a slice of the text.
+    /// Returns a reader for a slice of the text.
     fn reader(&mut self, slice: &'t str) -> Reader<'t, '_> {
         let start = self.offset(slice);
         Reader::new(
@@ -120,7 +120,8 @@ impl<'t> Lines<'t, '_> {
         )
     }
 
-    /// Adds an event, of which `rest` is the part after the type. Returns what a stray line after it would be.
+    /// Adds an event, of which `rest` is the part after the type. Returns how to interpret a
+    /// following line that is not an event.
     fn event(
         &mut self,
         process: &'t str,
@@ -174,7 +175,8 @@ impl<'t> Lines<'t, '_> {
                 .value(rest, &mut event)
                 .or_else(|error| self.multiline_value(rest, &mut event).ok_or(error))?;
             let extra = after.trim_start();
-            // Jepsen puts a tab before an error. After a single space, a word is more likely a part of the value.
+            // Jepsen puts a tab before an error. After a single space, a word is more likely a part
+            // of the value.
             let is_error = after.starts_with('\t')
                 || after.starts_with("  ")
                 || (after.starts_with(' ') && extra.starts_with([':', '[', '{']));
@@ -185,7 +187,8 @@ impl<'t> Lines<'t, '_> {
                 return Err((
                     at,
                     format!(
-                        "unexpected `{}` after the value; put text in double quotes, and lists in brackets",
+                        "unexpected `{}` after the value; put text in double quotes, and lists in \
+                         brackets",
                         excerpt(extra)
                     ),
                 ));
@@ -197,7 +200,8 @@ impl<'t> Lines<'t, '_> {
         Ok(stray)
     }
 
-    /// Reads the event's value from the start of `slice`, and returns what follows it on the same line.
+    /// Reads the event's value from the start of `slice`, and returns what follows it on the same
+    /// line.
     fn value(&mut self, slice: &'t str, event: &mut Event<'_>) -> Result<&'t str, Error> {
         self.pool.items.clear();
         let mut reader = self.reader(slice);

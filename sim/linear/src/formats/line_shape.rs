@@ -12,7 +12,7 @@ use super::event::{Type, is_nemesis};
 /// The Jepsen namespaces that have logged operations.
 const LOGGERS: &[&str] = &["util", "core", "print", "generator.interpreter"];
 
-/// What precedes the events of a file.
+/// The text that precedes each event on its line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Prefix {
     /// Nothing, as in `history.txt`.
@@ -75,7 +75,7 @@ pub(super) fn split_event(text: &str) -> Option<(&str, Type, &str)> {
         .then_some((process, event_type, rest))
 }
 
-/// Whether text that [`split_event`] rejects is probably a damaged event.
+/// Returns whether text that [`split_event`] rejects is probably a damaged event.
 pub(super) fn resembles_event(text: &str) -> bool {
     let (first, rest) = word(text);
     let (second, _) = word(rest);
@@ -83,13 +83,15 @@ pub(super) fn resembles_event(text: &str) -> bool {
         || (event_type(first).is_some() && second.starts_with(':'))
 }
 
-/// The message of a line from one of Jepsen's loggers, and whether the line has the old layout `jepsen.util - MESSAGE`.
+/// Returns the message of a line from one of Jepsen's loggers, and whether the line has the old
+/// layout `jepsen.util - MESSAGE`.
 pub(super) fn logged_message(line: &str) -> Option<(&str, bool)> {
     line.match_indices("jepsen.").find_map(|(at, found)| {
         let rest = LOGGERS
             .iter()
             .find_map(|logger| line[at + found.len()..].strip_prefix(logger))?;
-        // What follows the name may be a colon, a bracket, a line number or a color code, but not more of the name.
+        // What follows the name may be a colon, a bracket, a line number or a color code, but not
+        // more of the name.
         if rest
             .starts_with(|c: char| c.is_alphanumeric() || matches!(c, '.' | '$' | '/' | '-' | '_'))
         {
@@ -103,7 +105,8 @@ pub(super) fn logged_message(line: &str) -> Option<(&str, bool)> {
     })
 }
 
-/// The rest of a line from the first event of a numbered process or of the nemesis on.
+/// Returns the rest of the line, starting at the first event of a numbered process or of the
+/// nemesis.
 pub(super) fn after_any_prefix(line: &str) -> Option<&str> {
     let mut text = line;
     while !text.is_empty() {

@@ -7,7 +7,7 @@ use super::{
     notes::Note,
     syntax::{Error, Reader},
 };
-use crate::{raw::Value, reading::Reads};
+use crate::{conversion::Reads, raw::Value};
 use squall_input::excerpt;
 use std::borrow::Cow;
 
@@ -61,7 +61,8 @@ struct Partial<'t> {
     kind: Option<Cow<'t, str>>,
     /// The [bits](Field::bit) of the fields so far.
     seen: u16,
-    /// The first field with an invalid value. That is an error only if the event turns out to need the field.
+    /// The first field with an invalid value. That is an error only if the event turns out to need
+    /// the field.
     invalid: Option<(Field, Error)>,
 }
 
@@ -137,7 +138,11 @@ fn event(reader: &mut Reader<'_, '_>, builder: &mut Builder) -> Result<(), Error
                 .map_err(in_event);
         }
         if event.unknown.iter().any(|name| name == "squall_history") {
-            return Err(in_event("this header of Squall's own format must start the file, with no comment or array around it".into()));
+            return Err(in_event(
+                "this header of Squall's own format must start the file, with no comment or array \
+                 around it"
+                    .into(),
+            ));
         }
         return Err(in_event(
             "the event has no `type`; expected invoke, ok, fail or info".into(),
@@ -246,7 +251,8 @@ fn field_value<'t>(
     Ok(())
 }
 
-/// Reads an event's `value`. A `jepsen.independent` tuple becomes a pair, whether it is printed as a vector or as a record.
+/// Reads an event's `value`. A `jepsen.independent` tuple becomes a pair, whether it is printed as
+/// a vector or as a record.
 pub(super) fn value(reader: &mut Reader<'_, '_>, event: &mut Event<'_>) -> Result<(), Error> {
     event.is_tuple = reader.peek()? == b'#' && reader.rest().starts_with(b"#jepsen.independent");
     event.value = Some(match reader.value()? {

@@ -1,7 +1,8 @@
-//! Reads histories from other tools: Jepsen's `history.edn`, `history.txt` and logs, Knossos's and Elle's EDN, Porcupine's logs and
-//! operation records, and JSON.
+//! Reads histories from other tools: Jepsen's `history.edn`, `history.txt` and logs, Knossos's and
+//! Elle's EDN, Porcupine's logs and operation records, and JSON.
 //!
-//! Nothing is skipped silently. What a reader ignores or has to assume is in the history's remarks, and ambiguous input is an error.
+//! Nothing is skipped silently. What a reader ignores or has to assume is in the history's remarks,
+//! and ambiguous input is an error.
 
 mod builder;
 mod detect;
@@ -24,8 +25,8 @@ mod syntax;
 mod tests;
 
 use crate::{
+    conversion::{Initial, Reads},
     raw::{RawHistory, Remark, Value},
-    reading::{Initial, Reads},
 };
 use builder::Builder;
 use detect::{Layout, detect};
@@ -39,15 +40,18 @@ use syntax::Reader;
 /// A history's file format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
-    /// A log whose events have a prefix: `INFO  jepsen.util - PROCESS :invoke|:ok|:fail|:info :OPERATION VALUE`. A read of `nil`
-    /// observed an empty register. With this old prefix, as in Porcupine's test data, a bare `:fail :cas` observed a mismatch.
+    /// A log whose events have a prefix: `INFO  jepsen.util - PROCESS :invoke|:ok|:fail|:info
+    /// :OPERATION VALUE`. A read of `nil` observed an empty register. With this old prefix, as in
+    /// Porcupine's test data, a bare `:fail :cas` observed a mismatch.
     JepsenLog,
     /// Jepsen's `history.txt`: `PROCESS :invoke|:ok|:fail|:info :OPERATION VALUE`.
     JepsenText,
-    /// One EDN map per event, or a vector of them: `{:process 0, :type :invoke, :f :read, :value nil}`, optionally with a `:key`.
+    /// One EDN map per event, or a vector of them: `{:process 0, :type :invoke, :f :read, :value
+    /// nil}`, optionally with a `:key`.
     Edn,
-    /// One JSON object per event, or an array of them. The fields are those of EDN, or `kind`, `input` and `output`:
-    /// `{"process":0,"type":"invoke","kind":"read","key":"x","input":null}`, then `{"process":0,"type":"ok","output":5}`.
+    /// One JSON object per event, or an array of them. The fields are those of EDN, or `kind`,
+    /// `input` and `output`: `{"process":0,"type":"invoke","kind":"read","key":"x","input":null}`,
+    /// then `{"process":0,"type":"ok","output":5}`.
     Json,
 }
 
@@ -79,7 +83,7 @@ pub struct ReadOptions {
     pub independent: bool,
 }
 
-/// Why a history could not be read.
+/// An error in reading a history.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// A line is invalid, or contradicts an earlier one.
@@ -87,7 +91,7 @@ pub enum ReadError {
     Line {
         /// The line, counted from 1.
         line: usize,
-        /// What is wrong, and what was expected.
+        /// A description of the problem and of what was expected.
         what: String,
     },
     /// An event is invalid. The built-in readers report [`ReadError::Line`] instead.
@@ -95,7 +99,7 @@ pub enum ReadError {
     Event {
         /// The event, counted from 1.
         event: usize,
-        /// What is wrong, and what was expected.
+        /// A description of the problem and of what was expected.
         what: String,
     },
     /// The text has no events.
@@ -106,7 +110,8 @@ pub enum ReadError {
     NoCalls(String),
     /// The text is in none of the formats.
     #[error(
-        "this is not a history: expected EDN maps, JSON objects, or lines such as `0 :invoke :write 1`, with or without a log prefix"
+        "this is not a history: expected EDN maps, JSON objects, or lines such as `0 :invoke \
+         :write 1`, with or without a log prefix"
     )]
     Unknown,
 }
@@ -119,16 +124,20 @@ pub struct Loaded {
     pub format: Format,
     /// The calls and the remarks.
     pub history: RawHistory,
-    /// What a read of nil means by the conventions of the format.
+    /// The meaning of a read of nil under the conventions of the format.
     pub reads: Reads,
-    /// The text has no invocations, as Elle allows. The calls follow one another in file order, which says nothing about real time,
-    /// so they must not be checked for linearizability or strict serializability.
+    /// The text has no invocations, as Elle allows. The calls follow one another in file order,
+    /// which says nothing about real time, so they must not be checked for linearizability or
+    /// strict serializability.
     pub completions_only: bool,
-    /// The values are almost certainly `[key value]` pairs, but [`ReadOptions::independent`] was not set.
+    /// The values are almost certainly `[key value]` pairs, but [`ReadOptions::independent`] was
+    /// not set.
     pub looks_keyed: bool,
-    /// The text holds Porcupine's operation records. Each call has the kind `operation`, with the record's `Input` and `Output`.
+    /// The text holds Porcupine's operation records. Each call has the kind `operation`, with the
+    /// record's `Input` and `Output`.
     pub has_records: bool,
-    /// Some number is not a 64-bit integer. It is a [`Value::Text`] in canonical notation, so it has equality but no numeric order.
+    /// Some number is not a 64-bit integer. It is a [`Value::Text`] in canonical notation, so it
+    /// has equality but no numeric order.
     pub has_decimals: bool,
 }
 
@@ -137,10 +146,24 @@ pub fn guess(text: &str) -> Option<Format> {
     detect(text).map(Format::of)
 }
 
-/// Reads a history in any of the formats.
+/// Parses a history, detecting its format.
 ///
 /// # Errors
-/// If the text is invalid or has no calls. A history without invocations is also rejected; use [`load`] for it.
+/// If the text is invalid or has no calls. A history without invocations is also rejected; use
+/// [`load`] for it.
+///
+/// # Examples
+/// ```
+/// use squall_linear::{RawEnd, Value, formats};
+///
+/// let file = "
+///     {:process 0, :type :invoke, :f :read, :value nil}
+///     {:process 0, :type :ok, :f :read, :value 3}";
+/// let (format, history) = formats::read(file, formats::ReadOptions::default())?;
+/// assert_eq!(format, formats::Format::Edn);
+/// assert_eq!(history.calls[0].end, RawEnd::Ok(Some(Value::Int(3))));
+/// # Ok::<(), formats::ReadError>(())
+/// ```
 pub fn read(text: &str, options: ReadOptions) -> Result<(Format, RawHistory), ReadError> {
     let source = Source {
         text,
@@ -153,16 +176,28 @@ pub fn read(text: &str, options: ReadOptions) -> Result<(Format, RawHistory), Re
         .map(|loaded| (loaded.format, loaded.history))
 }
 
-/// Like [`read`], for the result of [`squall_input::decode_lossy`]. Bytes that were not UTF-8 are an error only in the parts of an event
-/// that are compared.
+/// Like [`read`], for the result of [`squall_input::decode_lossy`]. Bytes that were not UTF-8 are
+/// an error only in the parts of an event that are compared.
 ///
 /// # Errors
 /// If the text is invalid or has no calls.
+///
+/// # Examples
+/// ```
+/// use squall_linear::{Reads, formats};
+///
+/// let bytes = b"0 :invoke :read nil\n0 :ok :read nil".to_vec();
+/// let text = squall_input::decode_lossy(bytes, 1 << 20).unwrap();
+/// let loaded = formats::load(&text, formats::ReadOptions::default()).unwrap();
+/// // Pass this on in `Options::reads` when checking the history.
+/// assert_eq!(loaded.reads, Reads::NilIsUnknown);
+/// ```
 pub fn load(input: &LossyText, options: ReadOptions) -> Result<Loaded, ReadError> {
     Source::new(input, options).load(&mut Pool::new(input.text.len(), false))
 }
 
-/// Converts a history to EDN. Unlike [`write_edn`], it keeps keywords, symbols, sets, tags and decimal numbers as they are.
+/// Converts a history to EDN. Unlike [`write_edn`], it keeps keywords, symbols, sets, tags and
+/// decimal numbers as they are.
 ///
 /// # Errors
 /// If [`load`] would fail.
@@ -189,7 +224,8 @@ pub fn write_edn(history: &RawHistory) -> String {
     edn_writer::write(history, Context::default())
 }
 
-/// Like [`write_edn`], but declares what a read of nil means if [`load`] would otherwise assume the opposite.
+/// Like [`write_edn`], but declares what a read of nil means if [`load`] would otherwise assume the
+/// opposite.
 pub fn write_edn_with_reads(history: &RawHistory, reads: Reads) -> String {
     edn_writer::write(
         history,
@@ -260,13 +296,15 @@ impl Source<'_> {
             .remarks
             .extend(keyed::remark(&history.calls, evidence));
         if pool.renamed > 0 {
-            let template = "<name occurs|names occur> in more than one notation; values such as :a and \"a\" count as different";
+            let template = "<name occurs|names occur> in more than one notation; values such as \
+                            :a and \"a\" count as different";
             history
                 .remarks
                 .push(notes::remark(pool.renamed, template, None));
         }
         if completions_only {
-            let template = "<call has|calls have> no invocation, so the real-time order is unknown and was not checked";
+            let template = "<call has|calls have> no invocation, so the real-time order is \
+                            unknown and was not checked";
             history
                 .remarks
                 .push(notes::remark(history.calls.len() as u64, template, None));
@@ -344,11 +382,19 @@ impl Source<'_> {
 
 fn no_calls(layout: Layout, remarks: &[Remark]) -> ReadError {
     match remarks {
-        [] if layout == Layout::Lines(Prefix::Logger) => {
-            ReadError::NoCalls("no line of this log has an event such as `0 :invoke :write 1`; use the run's history.edn".into())
-        }
+        [] if layout == Layout::Lines(Prefix::Logger) => ReadError::NoCalls(
+            "no line of this log has an event such as `0 :invoke :write 1`; use the run's \
+             history.edn"
+                .into(),
+        ),
         [] => ReadError::Empty,
-        _ => ReadError::NoCalls(remarks.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")),
+        _ => ReadError::NoCalls(
+            remarks
+                .iter()
+                .map(ToString::to_string)
+                .collect::<Vec<_>>()
+                .join("; "),
+        ),
     }
 }
 
@@ -358,7 +404,7 @@ fn no_calls(layout: Layout, remarks: &[Remark]) -> ReadError {
 /// If the text is none of these.
 pub fn initial(text: &str) -> Result<Initial, String> {
     match text.trim() {
-        "" => Err("it is empty".into()),
+        "" => Err("the initial state is empty".into()),
         "unknown" => Ok(Initial::Unknown),
         text if text.contains('=') && !(text.starts_with('"') && one_value(text).is_ok()) => {
             let each = text.split(',').map(|pair| {

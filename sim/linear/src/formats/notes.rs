@@ -18,7 +18,7 @@ pub(super) enum Note {
 }
 
 impl Note {
-    /// The template for [`remark`].
+    /// Returns the template for [`remark`].
     fn text(self) -> &'static str {
         match self {
             Note::Nemesis => "nemesis <event was|events were> skipped",
@@ -26,20 +26,23 @@ impl Note {
                 "`info` <event was|events were> skipped because the process has no open call"
             }
             Note::TimeDecreases => {
-                "<event has|events have> an earlier time than a previous one; the order in the file is used, not the times"
+                "<event has|events have> an earlier time than a previous one; the order in the \
+                 file is used, not the times"
             }
             Note::Banner => "<line was|lines were> skipped before the first event",
             Note::ErrorContinuation => {
                 "<line was|lines were> skipped as the continuation of an error message"
             }
             Note::EventOutsideLog => {
-                "<line that resembles an event was|lines that resemble events were> skipped for having another prefix"
+                "<line that resembles an event was|lines that resemble events were> skipped for \
+                 having another prefix"
             }
             Note::TextAfterResult => {
                 "`ok` <event has|events have> text after the value, which was ignored"
             }
             Note::FailedCasIsMismatch => {
-                "failed `cas` <call has no error, so it counts|calls have no error, so they count> as an observed mismatch"
+                "failed `cas` <call has no error, so it counts|calls have no error, so they \
+                 count> as an observed mismatch"
             }
             Note::MissingValueIsNil => "<event has|events have> no value, which was read as nil",
             Note::MissingResultIsUnknown => {
@@ -49,7 +52,8 @@ impl Note {
     }
 }
 
-/// A remark whose text follows the count. The first `<singular|plural>` in the template is replaced with the form for that count.
+/// Builds a remark whose text follows the count. The first `<singular|plural>` in the template is
+/// replaced with the form for that count.
 pub(super) fn remark(count: u64, template: &str, line: Option<usize>) -> Remark {
     let (before, rest) = template.split_once('<').expect("the template has `<`");
     let (forms, after) = rest.split_once('>').expect("the template has `>`");

@@ -1,11 +1,12 @@
 //! Numbers that are not plain 64-bit integers.
 //!
-//! They are compared as exact decimals and never converted to floating point, so two different numbers cannot become equal.
+//! They are compared as exact decimals and never converted to floating point, so two different
+//! numbers cannot become equal.
 
 /// Numbers with more zeros than this are written with an exponent.
 const ZEROS_MAX: i64 = 40;
 
-/// Whether a token starts like a number.
+/// Returns whether a token starts like a number.
 pub(super) fn starts_like_number(token: &str) -> bool {
     matches!(
         token.as_bytes(),
@@ -13,9 +14,10 @@ pub(super) fn starts_like_number(token: &str) -> bool {
     )
 }
 
-/// The canonical spelling of a decimal number, or `None` if the token is not one.
+/// Returns the canonical spelling of a decimal number, or `None` if the token is not one.
 ///
-/// `1.50` and `15e-1` both become `1.5`. In JSON, `2.0` becomes `2`. In EDN it stays `2.0`, because Clojure distinguishes the two.
+/// `1.50` and `15e-1` both become `1.5`. In JSON, `2.0` becomes `2`. In EDN it stays `2.0`, because
+/// Clojure distinguishes the two.
 pub(super) fn canonical(token: &str, json: bool) -> Option<String> {
     let (sign, unsigned) = token
         .strip_prefix('-')

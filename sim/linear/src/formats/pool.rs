@@ -1,7 +1,9 @@
-//! Creates the values of one history. Equal values share memory, and different notations stay different.
+//! Creates the values of one history. Equal values share memory, and different notations stay
+//! different.
 //!
-//! [`Value`] has one variant for all text, so the keyword `:a`, the symbol `a` and the string `"a"` would compare equal. That is
-//! convenient as long as a history uses only one of them. If it uses several, all but one get a name that shows their notation.
+//! [`Value`] has one variant for all text, so the keyword `:a`, the symbol `a` and the string `"a"`
+//! would compare equal. That is convenient as long as a history uses only one of them. If it uses
+//! several, all but one get a name that shows their notation.
 
 use crate::raw::Value;
 use hashbrown::{HashMap, HashSet};
@@ -17,20 +19,22 @@ const RESERVED: &[&str] = &[
 const SHARED_STRING_MAX: usize = 16;
 
 pub(super) struct Pool {
-    /// The name of each atom, by its spelling. An atom is any text other than a string: a keyword, symbol, character, tagged string
-    /// or number. In a spelling, a string has its opening quote, no escapes and no closing quote.
+    /// The name of each atom, by its spelling. An atom is any text other than a string: a keyword,
+    /// symbol, character, tagged string or number. In a spelling, a string has its opening quote,
+    /// no escapes and no closing quote.
     names: HashMap<Box<str>, Arc<str>, FxBuildHasher>,
     /// The inverse of `names`.
     spellings: HashMap<Arc<str>, Box<str>, FxBuildHasher>,
     /// The fingerprints of the strings so far.
     strings: Vec<u64>,
-    /// The fingerprints of all strings of the history. It is empty unless [`Pool::separate_strings`] found a clash.
+    /// The fingerprints of all strings of the history. It is empty unless
+    /// [`Pool::separate_strings`] found a clash.
     all_strings: HashSet<u64, FxBuildHasher>,
     /// Direct-mapped caches of recent values.
     recent_strings: Vec<Option<Arc<str>>>,
     recent_lists: Vec<Option<(u64, Arc<[Value]>)>>,
-    /// The `#` of each set and the tag of each tagged collection, by address. It is recorded only for an export. The entry holds the
-    /// value so that its address is not reused.
+    /// The `#` of each set and the tag of each tagged collection, by address. It is recorded only
+    /// for an export. The entry holds the value so that its address is not reused.
     prefixes: Option<HashMap<usize, (Value, String), FxBuildHasher>>,
     /// The items of the collections that are being read, innermost last.
     pub(super) items: Vec<Value>,
@@ -53,7 +57,8 @@ fn address(value: &Value) -> Option<usize> {
 }
 
 impl Pool {
-    /// A pool for a text of `length` bytes. With `for_export`, it remembers which collections are sets or tagged.
+    /// Creates a pool for a text of `length` bytes. With `for_export`, it remembers which
+    /// collections are sets or tagged.
     pub(super) fn new(length: usize, for_export: bool) -> Pool {
         let slots = (length / 64).clamp(1, 1 << 13).next_power_of_two();
         Pool {
@@ -70,7 +75,7 @@ impl Pool {
         }
     }
 
-    /// The atom with this spelling. It is called `name` unless something else has that name.
+    /// Returns the atom with this spelling. It is called `name` unless another value has that name.
     pub(super) fn atom(&mut self, spelling: &str, name: &str) -> Value {
         if let Some(name) = self.names.get(spelling) {
             return Value::Text(name.clone());
@@ -134,7 +139,8 @@ impl Pool {
         Value::List(new)
     }
 
-    /// Records what is written before a collection's opening brace or bracket: `#` for a set, or a tag and a space.
+    /// Records what is written before a collection's opening brace or bracket: `#` for a set, or a
+    /// tag and a space.
     pub(super) fn add_prefix(&mut self, collection: &Value, prefix: impl FnOnce() -> String) {
         if let (Some(prefixes), Some(address)) = (&mut self.prefixes, address(collection)) {
             prefixes
@@ -152,12 +158,13 @@ impl Pool {
             .map_or("", |(_, prefix)| prefix)
     }
 
-    /// The spelling of the atom with this name, or `None` for a string.
+    /// Returns the spelling of the atom with this name, or `None` for a string.
     pub(super) fn spelling(&self, name: &str) -> Option<&str> {
         self.spellings.get(name).map(|spelling| &**spelling)
     }
 
-    /// Checks whether a string equals the name of an atom. If so, it assigns new names, and the text must be read again.
+    /// Checks whether a string equals the name of an atom. If so, it assigns new names, and the
+    /// text must be read again.
     pub(super) fn separate_strings(&mut self) -> bool {
         let names: HashSet<u64, FxBuildHasher> = self
             .spellings

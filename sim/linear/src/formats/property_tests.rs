@@ -1,4 +1,5 @@
-//! Seeded property tests: round trips through EDN, JSON against `serde_json`, and a mutation fuzzer.
+//! Seeded property tests: round trips through EDN, JSON against `serde_json`, and a mutation
+//! fuzzer.
 
 use super::*;
 use crate::{call::NEVER, raw::RawEnd};
@@ -12,8 +13,9 @@ fn input(bytes: impl Into<Vec<u8>>) -> Option<LossyText> {
 fn edn_value(rng: &mut SeededStream, depth: u32) -> String {
     #[rustfmt::skip]
     const ATOMS: &[&str] = &[
-        "nil", "true", "false", "0", "-3", "7N", "1.50", "2.0", "1e99", "2/3", "##Inf", "99999999999999999999", ":a", ":b/c", "a", "\\a",
-        "\\\"", "\"a\"", "\"\"", "\"1.5\"", r#""\u001b[0m\n\r\\\"""#, r#""\ud83d\ude00é\u2028""#, "#uuid \"a\"", "#\"a+\"",
+        "nil", "true", "false", "0", "-3", "7N", "1.50", "2.0", "1e99", "2/3", "##Inf",
+        "99999999999999999999", ":a", ":b/c", "a", "\\a", "\\\"", "\"a\"", "\"\"", "\"1.5\"",
+        r#""\u001b[0m\n\r\\\"""#, r#""\ud83d\ude00é\u2028""#, "#uuid \"a\"", "#\"a+\"",
     ];
     let kind = if depth == 0 { 9 } else { rng.below(9) };
     let mut items = |count: u64| {
@@ -55,7 +57,8 @@ fn json_value(rng: &mut SeededStream, depth: u32) -> Json {
     }
 }
 
-/// A consistent history in one of the syntaxes, with every outcome and with processes that continue after `info`.
+/// Generates a well-formed history in a random syntax, with every outcome and with processes that
+/// continue after `info`.
 fn history(rng: &mut SeededStream) -> String {
     let (syntax, has_keys) = (rng.below(4), rng.ratio(1, 3));
     let value = |rng: &mut SeededStream| {
@@ -106,7 +109,8 @@ fn history(rng: &mut SeededStream) -> String {
                     *rng.pick(&["output", "output", "error"])
                 };
                 format!(
-                    "{{\"process\":{process},\"type\":\"{event_type}\",\"kind\":\"{kind}\"{},\"{name}\":{shown}}}\n",
+                    "{{\"process\":{process},\"type\":\"{event_type}\",\
+                     \"kind\":\"{kind}\"{},\"{name}\":{shown}}}\n",
                     key(",\"key\":")
                 )
             }
@@ -121,7 +125,8 @@ fn history(rng: &mut SeededStream) -> String {
     text
 }
 
-/// What a model can observe: the calls, and the order of invocations and returns.
+/// Returns the part of a history that a model can observe: the calls, and the order of invocations
+/// and returns.
 fn meaning(history: &RawHistory) -> impl PartialEq + std::fmt::Debug {
     let invoked_before = |position: usize| {
         history
@@ -167,7 +172,8 @@ fn round_trips(seeds: u64) {
             );
             let again = load(&input(edn).unwrap(), options)
                 .unwrap_or_else(|error| panic!("{error}, {context}"));
-            // Renamed atoms get the same names only if the same ones occur, and the values of failed calls are not exported.
+            // Renamed atoms get the same names only if the same ones occur, and the values of
+            // failed calls are not exported.
             if !original
                 .history
                 .remarks
@@ -195,7 +201,7 @@ fn round_trips(seeds: u64) {
     }
 }
 
-/// For each input and result, the index of the first one that equals it.
+/// Returns, for each input and result, the index of the first one that equals it.
 fn equalities(history: &RawHistory) -> Vec<Option<usize>> {
     let results = history
         .calls
@@ -263,9 +269,11 @@ fn json_values_agree_with_serde_json() {
 fn mutate(rng: &mut SeededStream, bytes: &mut Vec<u8>) {
     #[rustfmt::skip]
     const PIECES: &[&[u8]] = &[
-        b"#_", b"#", b"##", b"#{", b"\\", b"\\u", b"\\ud83d", b"\"", b"[", b"]", b"{", b"}", b"(", b":", b";", b"\r", b"\n", b"\n ",
-        b"\t", b"\0", b"\xff", b"\xc3\xa9", b"\xef\xbb\xbf", b"\x1b", b"-", b"0x", b"e99999", b".", b"9223372036854775808", b":nemesis",
-        b" jepsen.util ", b"\"Call\":1,\"Return\":2,", b"#jepsen.independent/tuple ", b"\xe2\x80\xa8",
+        b"#_", b"#", b"##", b"#{", b"\\", b"\\u", b"\\ud83d", b"\"", b"[", b"]", b"{", b"}", b"(",
+        b":", b";", b"\r", b"\n", b"\n ", b"\t", b"\0", b"\xff", b"\xc3\xa9", b"\xef\xbb\xbf",
+        b"\x1b", b"-", b"0x", b"e99999", b".", b"9223372036854775808", b":nemesis",
+        b" jepsen.util ", b"\"Call\":1,\"Return\":2,", b"#jepsen.independent/tuple ",
+        b"\xe2\x80\xa8",
     ];
     let start = rng.below(bytes.len() as u64 + 1) as usize;
     let end = bytes.len().min(start + rng.below(40) as usize);
@@ -278,7 +286,8 @@ fn mutate(rng: &mut SeededStream, bytes: &mut Vec<u8>) {
     }
 }
 
-/// No input may panic a reader. An error is short, printable and on an existing line, and what is accepted can be exported and reread.
+/// Reads mutated histories. The reader must not panic, its errors must be short, printable and on
+/// an existing line, and any history that it accepts must survive an export.
 fn fuzz(seeds: std::ops::Range<u64>) {
     let (mut accepted, mut rejected) = (0, 0);
     for seed in seeds {

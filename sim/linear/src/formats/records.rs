@@ -1,4 +1,5 @@
-//! Porcupine's operation records: one object for a whole call, with `ClientId`, `Input`, `Call`, `Output` and `Return`.
+//! Porcupine's operation records: one object for a whole call, with `ClientId`, `Input`, `Call`,
+//! `Output` and `Return`.
 
 use super::event::quoted;
 use crate::{
@@ -15,12 +16,13 @@ pub(super) struct Records {
 }
 
 impl Records {
-    /// The byte offset of the first record, if there is one.
+    /// Returns the byte offset of the first record, if there is one.
     pub(super) fn first_offset(&self) -> Option<usize> {
         self.first_offset
     }
 
-    /// Adds a record. If `Return` is nil, negative, or 0 with a later `Call`, the outcome is unknown.
+    /// Adds a record. If `Return` is nil, negative, or 0 with a later `Call`, the outcome is
+    /// unknown.
     pub(super) fn add(&mut self, record: &Value, at: usize) -> Result<(), String> {
         let entries = if let Value::Map(entries) = record {
             &entries[..]
@@ -67,7 +69,8 @@ impl Records {
         Ok(())
     }
 
-    /// The calls in order of invocation. As in Porcupine, a call overlaps one that returns at the very time when it is invoked.
+    /// Returns the calls in order of invocation. As in Porcupine, two calls overlap if one is
+    /// invoked at the exact time when the other returns.
     pub(super) fn into_calls(self) -> Vec<RawCall> {
         let mut calls = self.calls;
         calls.sort_by_key(|call| call.times);

@@ -1,7 +1,7 @@
 //! Reads values in EDN or JSON syntax.
 //!
-//! One reader handles both, because JSON differs only in its atoms and in the colon after a key. It makes a single pass and builds
-//! no syntax tree (ADR 14). Commas are whitespace in both syntaxes.
+//! One reader handles both, because JSON differs only in its atoms and in the colon after a key. It
+//! makes a single pass and builds no syntax tree (ADR 14). Commas are whitespace in both syntaxes.
 
 use super::{escapes::unescape, number, pool::Pool};
 use crate::raw::Value;
@@ -78,7 +78,7 @@ impl<'t, 'p> Reader<'t, 'p> {
         Err((self.at, message.into()))
     }
 
-    /// An error that quotes the rest of the line.
+    /// Returns an error that names what was expected and quotes the rest of the line.
     #[cold]
     pub(super) fn expected<T>(&self, what: &str) -> Result<T, Error> {
         let found = squall_input::lines(&self.text[self.at..])
@@ -201,7 +201,8 @@ impl<'t, 'p> Reader<'t, 'p> {
         Ok(key)
     }
 
-    /// Reads a keyword, symbol or string as its text, without a leading colon. Returns `None` for nil.
+    /// Reads a keyword, symbol or string as its text, without a leading colon. Returns `None` for
+    /// nil.
     #[inline]
     pub(super) fn name(&mut self) -> Result<Option<Cow<'t, str>>, Error> {
         if self.peek()? == b'"' {
@@ -263,7 +264,8 @@ impl<'t, 'p> Reader<'t, 'p> {
         Ok(())
     }
 
-    /// JSON keys are always strings, so one that is exactly how an integer is printed stands for that integer.
+    /// Reads one entry of a JSON object. JSON keys are always strings, so a key that spells an
+    /// integer canonically becomes that integer.
     fn push_json_entry(&mut self) -> Result<(), Error> {
         let key = self.json_key()?;
         let key = key
@@ -315,9 +317,18 @@ impl<'t, 'p> Reader<'t, 'p> {
             "nil" => Value::Nil,
             "true" => Value::Bool(true),
             "false" => Value::Bool(false),
-            "..." => return Err((start, "the value was abbreviated with `...` when it was printed; use the run's history.edn".into())),
+            "..." => {
+                return Err((
+                    start,
+                    "the value was abbreviated with `...` when it was printed; use the run's \
+                     history.edn"
+                        .into(),
+                ));
+            }
             // Ratios and the like are compared as they are written.
-            _ if number::starts_like_number(token) => self.number(token).unwrap_or_else(|| self.decimal(token)),
+            _ if number::starts_like_number(token) => {
+                self.number(token).unwrap_or_else(|| self.decimal(token))
+            }
             _ => self.pool.atom(token, without_colon(token)),
         })
     }
@@ -374,7 +385,8 @@ impl<'t, 'p> Reader<'t, 'p> {
         }
     }
 
-    /// Returns the text from `start` on, unless it has an invisible character that would make it differ from what it looks like.
+    /// Returns the text from `start` on, unless it has an invisible character that would make it
+    /// differ from what it looks like.
     fn check_token(&self, start: usize) -> Result<&'t str, Error> {
         let token = &self.text[start..self.at];
         match token

@@ -31,7 +31,8 @@ fn assert_rejected(text: impl AsRef<[u8]>, expected: &str) {
     assert!(error.contains(expected) && error.len() < 600, "{error}");
 }
 
-/// Histories in which one process writes each of the values, in EDN, `history.txt` and JSON.
+/// Returns an EDN history in which one process writes each of the values. The next two functions do
+/// the same for `history.txt` and JSON.
 fn edn_writes(values: &[&str]) -> String {
     values
         .iter()
@@ -53,7 +54,8 @@ fn text_writes(values: &[&str]) -> String {
 fn json_writes(values: &[&str]) -> String {
     let call = |value| {
         format!(
-            "{{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":{value}}}\n{{\"process\":0,\"type\":\"ok\"}}\n"
+            "{{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":{value}}}\n\
+             {{\"process\":0,\"type\":\"ok\"}}\n"
         )
     };
     values.iter().map(call).collect()
@@ -68,8 +70,12 @@ fn inputs(text: &str) -> Vec<Value> {
         .collect()
 }
 
-const PLAIN: &str = "0\t:invoke\t:write\t1\n1\t:invoke\t:read\tnil\n0\t:info\t:write\t:timed-out\n1\t:ok\t:read\t1\n\
-                     2\t:invoke\t:cas\t[0 3]\n2\t:fail\t:cas\t[0 3]\t:refused\n";
+const PLAIN: &str = "0\t:invoke\t:write\t1\n\
+                     1\t:invoke\t:read\tnil\n\
+                     0\t:info\t:write\t:timed-out\n\
+                     1\t:ok\t:read\t1\n\
+                     2\t:invoke\t:cas\t[0 3]\n\
+                     2\t:fail\t:cas\t[0 3]\t:refused\n";
 
 const JSON: &str = r#"{"process":0,"type":"invoke","f":"write","value":1}
 {"process":1,"type":"invoke","f":"read","value":null}
@@ -195,12 +201,15 @@ fn edn_values_have_their_meaning() {
     let int = Value::Int;
     #[rustfmt::skip]
     let cases = [
-        ("nil", Value::Nil), ("true", Value::Bool(true)), ("-7", int(-7)), ("+7", int(7)), ("0xa0", int(160)), ("5N", int(5)),
-        ("2.50", Value::text("2.5")), ("1/2", Value::text("1/2")), (":a/b", Value::text("a/b")), ("sym", Value::text("sym")),
-        (r#""a\n\"b\u0041\ud83d\ude00""#, Value::text("a\n\"bA😀")), ("\\x", Value::text("x")), ("-", Value::text("-")),
-        ("[1 [2] ()]", Value::list([int(1), Value::list([int(2)]), Value::list([])])), ("#{3 1}", Value::list([int(1), int(3)])),
-        ("{1 2, 0 5}", Value::map([(int(0), int(5)), (int(1), int(2))])), ("#inst \"2020\"", Value::text("2020")),
-        ("#_ {gone 1} 4", int(4)),
+        ("nil", Value::Nil), ("true", Value::Bool(true)), ("-7", int(-7)), ("+7", int(7)),
+        ("0xa0", int(160)), ("5N", int(5)), ("2.50", Value::text("2.5")),
+        ("1/2", Value::text("1/2")), (":a/b", Value::text("a/b")), ("sym", Value::text("sym")),
+        (r#""a\n\"b\u0041\ud83d\ude00""#, Value::text("a\n\"bA😀")), ("\\x", Value::text("x")),
+        ("-", Value::text("-")),
+        ("[1 [2] ()]", Value::list([int(1), Value::list([int(2)]), Value::list([])])),
+        ("#{3 1}", Value::list([int(1), int(3)])),
+        ("{1 2, 0 5}", Value::map([(int(0), int(5)), (int(1), int(2))])),
+        ("#inst \"2020\"", Value::text("2020")), ("#_ {gone 1} 4", int(4)),
     ];
     for (text, expected) in cases {
         assert_eq!(
@@ -216,13 +225,16 @@ fn edn_values_have_their_meaning() {
 fn different_values_stay_different() {
     #[rustfmt::skip]
     let edn = [
-        "\"a\"", ":a", "a", "\\a", "#uuid \"a\"", "\":a\"", "\"\\\"a\\\"\"", "[:a]", "[\"a\"]", ":r", "\"r\"", "nil", ":nil", "\"nil\"",
-        "1", "1.0", "\"1\"", "\"1.0\"", ":1.0", r#""\ud83d\ude00""#, r#""\ud83d\ude01""#, "18446744073709551616N", "18446744073709551617N",
+        "\"a\"", ":a", "a", "\\a", "#uuid \"a\"", "\":a\"", "\"\\\"a\\\"\"", "[:a]", "[\"a\"]",
+        ":r", "\"r\"", "nil", ":nil", "\"nil\"", "1", "1.0", "\"1\"", "\"1.0\"", ":1.0",
+        r#""\ud83d\ude00""#, r#""\ud83d\ude01""#, "18446744073709551616N",
+        "18446744073709551617N",
     ];
     #[rustfmt::skip]
     let json = [
-        "1.5", "\"1.5\"", "0.1", "0.10000000000000001", "18446744073709551616", "18446744073709551617", "1e400", "1e401", "-1e-400",
-        r#"{"1":0}"#, r#"{"01":0}"#, r#"{"+1":0}"#, "NaN", "\"a\rb\"", "\"a\nb\"",
+        "1.5", "\"1.5\"", "0.1", "0.10000000000000001", "18446744073709551616",
+        "18446744073709551617", "1e400", "1e401", "-1e-400", r#"{"1":0}"#, r#"{"01":0}"#,
+        r#"{"+1":0}"#, "NaN", "\"a\rb\"", "\"a\nb\"",
     ];
     for text in [edn_writes(&edn), text_writes(&edn), json_writes(&json)] {
         // The second half repeats the first.
@@ -388,11 +400,15 @@ fn values_under_other_names_are_not_read_as_nil() {
 
 #[test]
 fn skipped_events_are_counted() {
-    let text = "{:process :nemesis :type :info :f :start :value {1}}\n{:process :w :type :invoke :f :write :value 1 :time 9}\n\
-                {:process :w :type :ok :value 1 :time 7}\n{:process \"x\" :type :info :f :read}\n";
+    let text = "{:process :nemesis :type :info :f :start :value {1}}\n\
+                {:process :w :type :invoke :f :write :value 1 :time 9}\n\
+                {:process :w :type :ok :value 1 :time 7}\n\
+                {:process \"x\" :type :info :f :read}\n";
     let expected = "1 nemesis event was skipped (first on line 1)\n\
-                    1 `info` event was skipped because the process has no open call (first on line 4)\n\
-                    1 event has an earlier time than a previous one; the order in the file is used, not the times (first on line 3)\n";
+                    1 `info` event was skipped because the process has no open call (first on \
+                    line 4)\n\
+                    1 event has an earlier time than a previous one; the order in the file is \
+                    used, not the times (first on line 3)\n";
     assert_eq!(notes(text), expected);
     assert!(
         notes(&format!("title\n{PLAIN}more of the error"))
@@ -494,7 +510,9 @@ fn untagged_pairs_suggest_independent() {
 
 #[test]
 fn elle_histories_need_no_f_and_no_invocations() {
-    let text = "{:process 0 :type :info :value [[:append :x 1]]}\n{:type :ok :value [[:r :x [1]]]}\n{:process 0 :type :fail :value []}";
+    let text = "{:process 0 :type :info :value [[:append :x 1]]}\n\
+                {:type :ok :value [[:r :x [1]]]}\n\
+                {:process 0 :type :fail :value []}";
     let found = loaded(text);
     let summary: Vec<_> = found
         .history
@@ -574,7 +592,10 @@ fn deep_nesting_and_long_lines_give_short_errors() {
 
 #[test]
 fn export_keeps_the_notation() {
-    let value = r#"[:red sym \a "s\u001b\n" #{1 :b} #{} #uuid "00" #my.Rec {:k [1 2]} [1 2] 1.5 2.0 1/3 "red"]"#;
+    let value = concat!(
+        r#"[:red sym \a "s\u001b\n" #{1 :b} #{} #uuid "00" "#,
+        r#"#my.Rec {:k [1 2]} [1 2] 1.5 2.0 1/3 "red"]"#
+    );
     let exported = convert_to_edn(&input(text_writes(&[value])), ReadOptions::default()).unwrap();
     assert_eq!(
         exported.lines().next().unwrap(),

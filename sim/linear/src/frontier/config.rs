@@ -1,112 +1,117 @@
-//! Configurations, and which of them are worth keeping.
+//! Configurations, and sets of them from which dominated ones are removed.
 
-use crate::bits::{Bits, Used};
+use crate::bits::{Bits, CountsTable};
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 pub(super) type FxMap<K, V> = HashMap<K, V, FxBuildHasher>;
 
-/// Of how many states it is remembered what calls make of them: registers of a few values have no more.
-pub(super) const FIRST: usize = 14;
+/// The number of states, counted from ID 0, for which transitions are cached. That covers a
+/// register with few distinct values.
+pub(super) const CACHED_STATES: usize = 14;
 
+/// The result of one way to linearize the history so far.
 #[derive(Clone, Debug)]
 pub(super) struct Config {
     pub(super) state: u32,
-    /// Open calls that happened.
+    /// The slots of the open calls that have been linearized.
     pub(super) done: Bits,
-    /// Open calls that may count as done or as to come.
+    /// The slots of the open calls that may count either as overwritten unobserved or as not yet
+    /// linearized.
     pub(super) free: Bits,
-    /// How many of each class of unknown outcome happened: its number in `Used`.
+    /// The number of linearized calls in each class of indeterminate calls, as an ID in
+    /// `CountsTable`.
     pub(super) used: u32,
-    /// The last step of the order that led here.
+    /// The last step of this configuration's linearization, as an index into the trace.
     pub(super) trace: u32,
-    /// Among others: the place of the one before it in the same state.
-    pub(super) before: u32,
+    /// The index of the previous configuration with the same state in its `ConfigSet`.
+    pub(super) previous: u32,
 }
 
-/// The state of a configuration that another one dominates.
-pub(super) const GONE: u32 = u32::MAX;
+/// The value of `Config::state` that marks a dominated configuration.
+pub(super) const DOMINATED: u32 = u32::MAX;
 
-/// Configurations without the dominated ones.
-pub(super) struct Best {
+/// A set of configurations in which none dominates another.
+pub(super) struct ConfigSet {
     pub(super) all: Vec<Config>,
-    /// The place of the last one in each of the first few states.
-    pub(super) last: [u32; FIRST],
-    /// The same of the other states: kept once there are many.
+    /// For each of the first `CACHED_STATES` states, the index of its latest configuration.
+    pub(super) last: [u32; CACHED_STATES],
+    /// The index of the latest configuration for each other state. It is built only once the set is
+    /// large.
     pub(super) by_state: FxMap<u32, u32>,
 }
 
-/// Up to this number, configurations are looked through one by one.
-pub(super) const FEW: usize = 24;
+/// The size below which a set is scanned instead of being indexed by state.
+pub(super) const SCAN_MAX: usize = 24;
 
-pub(super) const NOBODY: u32 = u32::MAX;
+pub(super) const NO_INDEX: u32 = u32::MAX;
 
-impl Default for Best {
-    fn default() -> Best {
-        Best {
+impl Default for ConfigSet {
+    fn default() -> ConfigSet {
+        ConfigSet {
             all: vec![],
-            last: [NOBODY; FIRST],
+            last: [NO_INDEX; CACHED_STATES],
             by_state: FxMap::default(),
         }
     }
 }
 
-impl Best {
+impl ConfigSet {
     pub(super) fn clear(&mut self) {
         self.all.clear();
-        self.last = [NOBODY; FIRST];
+        self.last = [NO_INDEX; CACHED_STATES];
         self.by_state.clear();
     }
 
-    /// Takes it, unless one that is as good is there already.
-    pub(super) fn insert(&mut self, config: Config, observers: &Bits, used: &Used) {
+    /// Inserts `config` unless a member dominates it, and marks the members that it dominates.
+    pub(super) fn insert(&mut self, config: Config, observers: &Bits, used: &CountsTable) {
         let state = config.state as usize;
-        if state >= FIRST && self.all.len() < FEW {
+        if state >= CACHED_STATES && self.all.len() < SCAN_MAX {
             for other in self
                 .all
                 .iter_mut()
                 .rev()
                 .filter(|other| other.state == config.state)
             {
-                if as_good(other, &config, observers, used) {
+                if dominates(other, &config, observers, used) {
                     return;
                 }
-                if as_good(&config, other, observers, used) {
-                    other.state = GONE;
+                if dominates(&config, other, observers, used) {
+                    other.state = DOMINATED;
                 }
             }
             self.all.push(config);
             return;
         }
         let mut at = self.last_in(config.state);
-        while at != NOBODY {
+        while at != NO_INDEX {
             let other = &mut self.all[at as usize];
-            at = other.before;
-            if other.state != GONE {
-                if as_good(other, &config, observers, used) {
+            at = other.previous;
+            if other.state != DOMINATED {
+                if dominates(other, &config, observers, used) {
                     return;
                 }
-                if as_good(&config, other, observers, used) {
-                    other.state = GONE;
+                if dominates(&config, other, observers, used) {
+                    other.state = DOMINATED;
                 }
             }
         }
         self.push(config);
     }
 
-    /// Takes it: it is known that none is as good, nor it as good as any.
+    /// Inserts `config` without a dominance check. The caller guarantees that none is needed.
     pub(super) fn push(&mut self, mut config: Config) {
         let (at, state) = (self.all.len() as u32, config.state as usize);
         if let Some(last) = self.last.get_mut(state) {
-            config.before = std::mem::replace(last, at);
-        } else if at as usize >= FEW {
-            config.before = self.last_in(config.state);
+            config.previous = std::mem::replace(last, at);
+        } else if at as usize >= SCAN_MAX {
+            config.previous = self.last_in(config.state);
             self.by_state.insert(config.state, at);
         }
         self.all.push(config);
     }
 
-    /// The place of the last one in a state.
+    /// Returns the index of the latest configuration in `state`, or `NO_INDEX`.
     pub(super) fn last_in(&mut self, state: u32) -> u32 {
         if let Some(last) = self.last.get(state as usize) {
             return *last;
@@ -116,47 +121,56 @@ impl Best {
                 .all
                 .iter_mut()
                 .enumerate()
-                .filter(|(_, config)| config.state as usize >= FIRST)
+                .filter(|(_, config)| config.state as usize >= CACHED_STATES)
             {
-                config.before = self
+                config.previous = self
                     .by_state
                     .insert(config.state, at as u32)
-                    .unwrap_or(NOBODY);
+                    .unwrap_or(NO_INDEX);
             }
         }
-        self.by_state.get(&state).copied().unwrap_or(NOBODY)
+        self.by_state.get(&state).copied().unwrap_or(NO_INDEX)
     }
 
-    pub(super) fn is_best(&self, place: usize) -> bool {
-        self.all[place].state != GONE
+    pub(super) fn is_undominated(&self, index: usize) -> bool {
+        self.all[index].state != DOMINATED
     }
 
     pub(super) fn is_empty(&self) -> bool {
         self.all.is_empty()
     }
 
-    /// Those that nothing dominates, in order of their arrival.
-    pub(super) fn move_best(&mut self, into: &mut Vec<Config>) {
+    /// Moves the undominated configurations to `into`, in order of insertion, and clears the set.
+    pub(super) fn drain_into(&mut self, into: &mut Vec<Config>) {
         into.clear();
-        into.extend(self.all.drain(..).filter(|config| config.state != GONE));
+        into.extend(
+            self.all
+                .drain(..)
+                .filter(|config| config.state != DOMINATED),
+        );
         self.clear();
     }
 }
 
-/// Whether `a` can do all that `b` can, both in the same state.
+/// Returns whether `a` allows every continuation that `b` does. Both must have the same state.
 #[inline(always)]
-pub(super) fn as_good(a: &Config, b: &Config, observers: &Bits, used: &Used) -> bool {
-    // Most often the first word tells.
-    as_good_in(0, a, b, observers) && as_good_beyond(a, b, observers, used)
+pub(super) fn dominates(a: &Config, b: &Config, observers: &Bits, used: &CountsTable) -> bool {
+    // The first word usually settles it.
+    dominates_in_word(0, a, b, observers) && dominates_in_rest(a, b, observers, used)
 }
 
 #[inline(always)]
-pub(super) fn as_good_in(word: usize, a: &Config, b: &Config, observers: &Bits) -> bool {
+pub(super) fn dominates_in_word(word: usize, a: &Config, b: &Config, observers: &Bits) -> bool {
     let differ = (a.done.word(word) ^ b.done.word(word)) | (a.free.word(word) ^ b.free.word(word));
     differ & !a.free.word(word) & !(observers.word(word) & a.done.word(word)) == 0
 }
 
-pub(super) fn as_good_beyond(a: &Config, b: &Config, observers: &Bits, used: &Used) -> bool {
+pub(super) fn dominates_in_rest(
+    a: &Config,
+    b: &Config,
+    observers: &Bits,
+    used: &CountsTable,
+) -> bool {
     let words = a.done.words().max(b.done.words()).max(b.free.words());
-    used.within(a.used, b.used) && (1..words).all(|word| as_good_in(word, a, b, observers))
+    used.within(a.used, b.used) && (1..words).all(|word| dominates_in_word(word, a, b, observers))
 }

@@ -1,11 +1,11 @@
-//! The state of a search, what calls make of states, and invocations.
+//! The state of the general search, its cache of transitions, and the handling of invocations.
 
 use super::{
-    config::{Best, Config, FIRST, FxMap, NOBODY},
-    foresight::Foresight,
+    config::{CACHED_STATES, Config, ConfigSet, FxMap, NO_INDEX},
+    lookahead::Lookahead,
 };
 use crate::{
-    bits::{Bits, Used, ones},
+    bits::{Bits, CountsTable, ones},
     call::NEVER,
     decision::{Progress, Stuck, Watchdog},
     model::{CallOf, Context, Model, Nature},
@@ -14,90 +14,98 @@ use crate::{
 };
 use std::cell::Cell;
 
-/// How much of what is possible a search looks at.
+/// A search strategy. The two approximate ones can each prove only one of the two verdicts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reach {
-    /// All of it.
+pub(crate) enum Strategy {
+    /// Explores every possible configuration.
     Exact,
-    /// A few configurations at each return, and calls of unknown outcome only where they are needed: an order that it finds is one.
-    ByNeed(usize),
-    /// More than is possible, calls of unknown outcome happen as often as they like: if it finds no order there is none.
-    Endless,
+    /// Keeps about this many configurations at each return, and linearizes indeterminate calls only
+    /// where needed. It can only prove a history linearizable.
+    Beam(usize),
+    /// Lets each indeterminate call take effect any number of times. It can only prove a history
+    /// not linearizable.
+    Relaxed,
 }
 
-/// What ended a search before its end.
+/// The reason why a search ended early.
 pub(crate) enum Halt<S> {
-    Stuck(Stuck<S>),
+    NotLinearizable(Stuck<S>),
     Stopped,
 }
 
-pub(super) fn is_harmless(nature: Nature) -> bool {
-    matches!(nature, Nature::Overwrites | Nature::Adds)
+pub(super) fn is_always_legal(kind: Nature) -> bool {
+    matches!(kind, Nature::Overwrites | Nature::Adds)
 }
 
 pub(super) const ILLEGAL: u32 = u32::MAX;
 
-/// It was not asked yet what a call makes of a state.
-pub(super) const UNASKED: u32 = u32::MAX - 1;
+/// Marks a transition that is not in the cache yet.
+pub(super) const UNCACHED: u32 = u32::MAX - 1;
 
-/// The state of a search, apart from the calls themselves.
+/// The state of a search. Calls are identified by their index, and each open call that will return
+/// also has a *slot*: its bit in a configuration's bit sets.
 pub(crate) struct Engine<M: Model> {
-    pub(super) natures: Vec<Nature>,
+    pub(super) kinds: Vec<Nature>,
     pub(super) states: States<M::State>,
-    /// What the call in a slot, or of a class of unknown outcome, makes of the first few states.
-    pub(super) steps: [Vec<[u32; FIRST]>; 2],
-    pub(super) used: Used,
-    /// The slots of the open calls that will return, and the call in each slot.
+    /// Cached transitions from the first `CACHED_STATES` states. Table 0 has a row for each slot,
+    /// and table 1 for each class of indeterminate calls.
+    pub(super) steps: [Vec<[u32; CACHED_STATES]>; 2],
+    pub(super) used: CountsTable,
+    /// The slots that are in use.
     pub(super) open: Bits,
     pub(super) call_in: Vec<u32>,
     pub(super) slot_of: Vec<u32>,
     pub(super) free_slots: Vec<u32>,
     pub(super) slots: u32,
-    /// Slots of open calls that only observe, and that only overwrite.
+    /// The slots of the read-only calls.
     pub(super) observers: Bits,
+    /// The slots of the calls that overwrite the state.
     pub(super) overwriters: Bits,
-    /// For each of the first slots, the slots of open calls that do the same to every state and return earlier.
-    pub(super) sooner: [u64; 64],
-    /// For each of the first states, of which of the first slots it is known whether their calls are legal in it; and which are.
-    pub(super) asked: [u64; FIRST],
-    pub(super) legal: [u64; FIRST],
-    /// Calls of unknown outcome that were invoked by now, those together that ask the same.
+    /// For each of the first 64 slots, the slots of the equivalent overwriting calls that return
+    /// earlier.
+    pub(super) returns_earlier: [u64; 64],
+    /// For each cached state, the slots below 64 whose legality is known.
+    pub(super) legality_known: [u64; CACHED_STATES],
+    /// For each cached state, the slots below 64 whose calls are known to be legal.
+    pub(super) legal: [u64; CACHED_STATES],
+    /// The indeterminate calls invoked so far, grouped into classes by input.
     pub(super) classes: Vec<Vec<u32>>,
     pub(super) class_of_input: FxMap<M::Input, usize>,
     pub(super) class_of: Vec<u32>,
-    /// What is to come, so that states without hope are dropped.
-    pub(super) foresight: Option<Foresight>,
-    /// The states that one call of unknown outcome that overwrites leads to, from the configuration that is looked at.
-    pub(super) at_once: Vec<u32>,
-    /// The classes of unknown outcome that overwrite.
-    pub(super) lost_overwriters: Vec<usize>,
-    /// Slots of open calls that are not legal in every state.
-    pub(super) delicate: Bits,
-    /// Whether every call that is not legal in every state was invoked by now.
-    pub(super) all_asked: bool,
-    /// Whether the first configuration is past everything that could go wrong.
-    pub(super) sure: bool,
+    /// The lookahead tables, if the model prunes states.
+    pub(super) lookahead: Option<Lookahead>,
+    /// The states that one indeterminate overwrite can reach from the configuration being expanded.
+    pub(super) overwrite_targets: Vec<u32>,
+    /// The classes of indeterminate calls that overwrite the state.
+    pub(super) overwriting_classes: Vec<usize>,
+    /// The slots of the calls that are illegal in some states.
+    pub(super) constrained: Bits,
+    /// Whether all calls that are illegal in some states have been invoked.
+    pub(super) all_constraints_invoked: bool,
+    /// Whether the first configuration is certain to extend to a full linearization.
+    pub(super) will_succeed: bool,
     pub(super) trace: Trace,
-    /// How much of what is possible is looked at.
-    pub(super) reach: Reach,
-    /// The call that returns last of those that made a state without hope.
-    pub(super) ahead: Cell<u32>,
+    pub(super) strategy: Strategy,
+    /// The last call to return among those whose responses pruned a state, or `NO_INDEX`.
+    pub(super) last_pruning_call: Cell<u32>,
     pub(super) event: usize,
     pub(super) visits: u64,
     pub(super) frontier: Vec<Config>,
-    pub(super) after: Best,
-    pub(super) seen: Best,
-    /// Lists that a return fills, kept for their room.
-    pub(super) lists: [Vec<u32>; 4],
+    /// The configurations that have linearized the returning call, which form the next frontier.
+    pub(super) after: ConfigSet,
+    /// The configurations to expand for the current return.
+    pub(super) seen: ConfigSet,
+    /// Scratch vectors for `process_return`, kept to reuse their allocations.
+    pub(super) scratch: [Vec<u32>; 4],
 }
 
 impl<M: Model> Engine<M> {
     pub(crate) fn new(states: &[M::State], order: bool) -> Self {
         let mut engine = Engine {
-            natures: vec![],
+            kinds: vec![],
             states: States::default(),
             steps: [vec![], vec![]],
-            used: Used::default(),
+            used: CountsTable::default(),
             open: Bits::default(),
             call_in: vec![],
             slot_of: vec![],
@@ -105,31 +113,31 @@ impl<M: Model> Engine<M> {
             slots: 0,
             observers: Bits::default(),
             overwriters: Bits::default(),
-            sooner: [0; 64],
-            asked: [0; FIRST],
-            legal: [0; FIRST],
+            returns_earlier: [0; 64],
+            legality_known: [0; CACHED_STATES],
+            legal: [0; CACHED_STATES],
             classes: vec![],
             class_of_input: FxMap::default(),
             class_of: vec![],
-            foresight: None,
-            lost_overwriters: vec![],
-            at_once: vec![],
-            delicate: Bits::default(),
-            all_asked: false,
-            sure: false,
+            lookahead: None,
+            overwriting_classes: vec![],
+            overwrite_targets: vec![],
+            constrained: Bits::default(),
+            all_constraints_invoked: false,
+            will_succeed: false,
             trace: Trace::new(order),
-            reach: Reach::Exact,
-            ahead: Cell::new(NOBODY),
+            strategy: Strategy::Exact,
+            last_pruning_call: Cell::new(NO_INDEX),
             event: 0,
             visits: 0,
             frontier: vec![],
-            after: Best::default(),
-            seen: Best::default(),
-            lists: Default::default(),
+            after: ConfigSet::default(),
+            seen: ConfigSet::default(),
+            scratch: Default::default(),
         };
         let states: Vec<u32> = states
             .iter()
-            .map(|state| engine.states.id(state.clone()))
+            .map(|state| engine.states.intern(state.clone()))
             .collect();
         let first = |state: u32| Config {
             state,
@@ -137,21 +145,21 @@ impl<M: Model> Engine<M> {
             free: Bits::default(),
             used: 0,
             trace: NO_TRACE,
-            before: NOBODY,
+            previous: NO_INDEX,
         };
         engine.frontier = states.into_iter().map(first).collect();
         engine
     }
 
-    /// Room for this many calls.
-    pub(super) fn make_room(&mut self, calls: usize) {
-        self.natures.resize(calls, Nature::Changes);
-        self.slot_of.resize(calls, NOBODY);
-        self.class_of.resize(calls, NOBODY);
-        self.trace.make_room(calls);
+    /// Sizes the per-call tables for `calls` calls.
+    pub(super) fn resize(&mut self, calls: usize) {
+        self.kinds.resize(calls, Nature::Changes);
+        self.slot_of.resize(calls, NO_INDEX);
+        self.class_of.resize(calls, NO_INDEX);
+        self.trace.resize(calls);
     }
 
-    /// Where what a call makes of the first few states is remembered.
+    /// Returns the table and the row in `steps` that cache the transitions of `call`.
     pub(super) fn row(&self, call: u32) -> (usize, usize) {
         match self.slot_of[call as usize] {
             u32::MAX => (1, self.class_of[call as usize] as usize),
@@ -163,37 +171,38 @@ impl<M: Model> Engine<M> {
         self.step_unless(context, state, call, |_, _| false)
     }
 
-    /// The state after a call, unless there is something against it.
+    /// Returns the state after `call`, or `None` if the call is illegal or `reject` rejects the new
+    /// state. A cached transition does not consult `reject`.
     pub(super) fn step_unless(
         &mut self,
         context: Context<'_, M>,
         state: u32,
         call: u32,
-        refuse: impl FnOnce(&Self, &M::State) -> bool,
+        reject: impl FnOnce(&Self, &M::State) -> bool,
     ) -> Option<u32> {
         let (rows, row) = self.row(call);
         let known = self.steps[rows][row]
             .get(state as usize)
             .copied()
-            .unwrap_or(UNASKED);
-        if known != UNASKED {
+            .unwrap_or(UNCACHED);
+        if known != UNCACHED {
             return (known != ILLEGAL).then_some(known);
         }
-        let asked = &context.calls[call as usize];
-        // Of what never returned nobody saw an answer.
-        let output = if asked.returned == NEVER {
+        let entry = &context.calls[call as usize];
+        // An indeterminate call has no observed response.
+        let output = if entry.returned == NEVER {
             None
         } else {
-            asked.output.as_ref()
+            entry.output.as_ref()
         };
         let next = match context
             .model
-            .step(&self.states[state], &asked.input, output)
+            .step(&self.states[state], &entry.input, output)
         {
             None => ILLEGAL,
-            Some(_) if self.natures[call as usize] == Nature::Observes => state,
-            Some(next) if refuse(self, &next) => return None,
-            Some(next) => self.states.id(next),
+            Some(_) if self.kinds[call as usize] == Nature::Observes => state,
+            Some(next) if reject(self, &next) => return None,
+            Some(next) => self.states.intern(next),
         };
         if let Some(step) = self.steps[rows][row].get_mut(state as usize) {
             *step = next;
@@ -205,7 +214,7 @@ impl<M: Model> Engine<M> {
         self.trace.record(before, call, self.event)
     }
 
-    /// A call is invoked. What becomes of it is known already.
+    /// Processes the invocation of `call`. Its outcome must already be in `context`.
     pub(crate) fn invoke(
         &mut self,
         context: Context<'_, M>,
@@ -214,29 +223,33 @@ impl<M: Model> Engine<M> {
     ) -> Result<(), Halt<M::State>> {
         self.tick(watchdog)?;
         let i = call as usize;
-        if self.natures.len() <= i {
-            self.make_room(i + 1);
+        if self.kinds.len() <= i {
+            self.resize(i + 1);
         }
-        let asked = &context.calls[i];
-        let lost = asked.returned == NEVER;
-        let nature = context.model.nature(
-            &asked.input,
-            if lost { None } else { asked.output.as_ref() },
+        let entry = &context.calls[i];
+        let is_indeterminate = entry.returned == NEVER;
+        let kind = context.model.op_kind(
+            &entry.input,
+            if is_indeterminate {
+                None
+            } else {
+                entry.output.as_ref()
+            },
         );
-        self.natures[i] = nature;
+        self.kinds[i] = kind;
         self.trace.invoked(call, self.event);
-        if lost {
-            // What of unknown outcome only observes says nothing.
-            if nature != Nature::Observes {
-                let class = match self.class_of_input.get(&asked.input) {
+        if is_indeterminate {
+            // An indeterminate read constrains nothing.
+            if kind != Nature::Observes {
+                let class = match self.class_of_input.get(&entry.input) {
                     Some(class) => *class,
                     None => {
                         self.class_of_input
-                            .insert(asked.input.clone(), self.classes.len());
+                            .insert(entry.input.clone(), self.classes.len());
                         self.classes.push(vec![]);
-                        self.steps[1].push([UNASKED; FIRST]);
-                        if nature == Nature::Overwrites {
-                            self.lost_overwriters.push(self.classes.len() - 1);
+                        self.steps[1].push([UNCACHED; CACHED_STATES]);
+                        if kind == Nature::Overwrites {
+                            self.overwriting_classes.push(self.classes.len() - 1);
                         }
                         self.classes.len() - 1
                     }
@@ -248,12 +261,12 @@ impl<M: Model> Engine<M> {
         }
         let slot = self.free_slots.pop().unwrap_or_else(|| {
             self.slots += 1;
-            self.steps[0].push([UNASKED; FIRST]);
+            self.steps[0].push([UNCACHED; CACHED_STATES]);
             self.slots - 1
         });
-        self.steps[0][slot as usize] = [UNASKED; FIRST];
+        self.steps[0][slot as usize] = [UNCACHED; CACHED_STATES];
         if slot < 64 {
-            self.asked
+            self.legality_known
                 .iter_mut()
                 .for_each(|slots| *slots &= !(1 << slot));
             self.legal
@@ -261,16 +274,16 @@ impl<M: Model> Engine<M> {
                 .for_each(|slots| *slots &= !(1 << slot));
         }
         self.slot_of[i] = slot;
-        self.call_in.resize(self.slots as usize, NOBODY);
+        self.call_in.resize(self.slots as usize, NO_INDEX);
         self.call_in[slot as usize] = call;
         self.open.insert(slot);
-        if !is_harmless(nature) {
-            self.delicate.insert(slot);
+        if !is_always_legal(kind) {
+            self.constrained.insert(slot);
         }
-        match nature {
+        match kind {
             Nature::Overwrites => {
                 if slot < 64 {
-                    self.rank(context, slot);
+                    self.order_equivalent_calls(context, slot);
                 }
                 self.overwriters.insert(slot);
             }
@@ -290,28 +303,29 @@ impl<M: Model> Engine<M> {
         Ok(())
     }
 
-    /// Which open calls do the same as the one in this slot, which overwrites: of two such calls the one that returns earlier may as well
-    /// happen first. In any order where it does not, the two can change places.
-    pub(super) fn rank(&mut self, context: Context<'_, M>, slot: u32) {
+    /// Updates `returns_earlier` for the overwriting call in `slot`. Of two equivalent overwrites,
+    /// the one that returns earlier can be linearized first, because any other order stays valid if
+    /// they are swapped.
+    pub(super) fn order_equivalent_calls(&mut self, context: Context<'_, M>, slot: u32) {
         let call = |slot: u32| &context.calls[self.call_in[slot as usize] as usize];
         let after = |call: &CallOf<M>| {
             context
                 .model
                 .step(&self.states[0], &call.input, call.output.as_ref())
         };
-        // Of two that return at one place, the one that stands first.
+        // Break ties by call index.
         let end = |slot: u32| (call(slot).returned, self.call_in[slot as usize]);
-        let asked = call(slot);
-        let mut sooner = 0;
+        let entry = call(slot);
+        let mut earlier = 0;
         for other in ones(0, self.overwriters.word(0)) {
-            if call(other).input == asked.input && after(call(other)) == after(asked) {
+            if call(other).input == entry.input && after(call(other)) == after(entry) {
                 match end(other) < end(slot) {
-                    true => sooner |= 1 << other,
-                    false => self.sooner[other as usize] |= 1 << slot,
+                    true => earlier |= 1 << other,
+                    false => self.returns_earlier[other as usize] |= 1 << slot,
                 }
             }
         }
-        self.sooner[slot as usize] = sooner;
+        self.returns_earlier[slot as usize] = earlier;
     }
 
     pub(super) fn tick(&mut self, watchdog: Watchdog<'_>) -> Result<(), Halt<M::State>> {
@@ -336,22 +350,24 @@ impl<M: Model> Engine<M> {
         self.free_slots.push(slot);
         self.observers.remove(slot);
         self.overwriters.remove(slot);
-        self.delicate.remove(slot);
+        self.constrained.remove(slot);
         if slot < 64 {
             ones(0, self.overwriters.word(0))
-                .for_each(|other| self.sooner[other as usize] &= !(1 << slot));
+                .for_each(|other| self.returns_earlier[other as usize] &= !(1 << slot));
         }
     }
 
-    /// Whether nothing can go wrong any more from here: what is open and could has happened, and no more is asked.
-    pub(super) fn is_sure(&self, config: &Config) -> bool {
-        self.all_asked
-            && (0..self.delicate.words()).all(|w| self.delicate.word(w) & !config.done.word(w) == 0)
+    /// Returns whether `config` is certain to extend to a full linearization: all calls that could
+    /// be illegal have been invoked and linearized.
+    pub(super) fn is_certain_to_succeed(&self, config: &Config) -> bool {
+        self.all_constraints_invoked
+            && (0..self.constrained.words())
+                .all(|w| self.constrained.word(w) & !config.done.word(w) == 0)
     }
 
     pub(super) fn bytes(&self) -> usize {
         let states = self.states.len() * (size_of::<M::State>() + 8)
-            + self.steps[1].len() * size_of::<[u32; FIRST]>()
+            + self.steps[1].len() * size_of::<[u32; CACHED_STATES]>()
             + self.used.bytes();
         let used = self
             .seen

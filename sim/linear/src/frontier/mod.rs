@@ -1,84 +1,108 @@
-//! The just-in-time frontier: walk the events in order, keep every configuration that is possible.
+//! The main search: just-in-time linearization (Lowe, "Testing for linearizability", 2017), a
+//! refinement of Wing and Gong's algorithm ("Testing and verifying concurrent objects", 1993).
 //!
-//! ```text
-//!   a configuration: the state, what became of each open call, how many of each class of calls
-//!   of unknown outcome happened
+//! The search processes invocations and returns in order, and maintains the *frontier*: the set of
+//! all configurations that are still possible. A *configuration* is a model state together with the
+//! open calls that have been linearized to reach it. When a call returns, each configuration is
+//! extended with open calls, in every order, until it includes that call. If no configuration is
+//! left, the history is not linearizable.
 //!
-//!   invoke a   invoke b   return a ── in every configuration a must have happened by now: let
-//!                                     open calls happen, in every order, until a is among them
-//! ```
+//! Calls are linearized only when a return forces it, so the size of the frontier depends on the
+//! concurrency and not on the length of the history. These rules keep it small:
 //!
-//! Calls happen only when a return forces it, so memory is bounded by concurrency, not by the history's length. (Wing
-//! and Gong 1993; Lowe 2017 call it just-in-time linearization.) What keeps the frontier small:
+//! * A read-only call is linearized as soon as it is legal, which never rules anything out.
+//! * When a call overwrites the state, any other open overwrite may have taken effect just before
+//!   it, unobserved. Such a call becomes *free*: it counts as linearized or not, whichever is
+//!   needed later.
+//! * Equivalent open overwrites are linearized in order of their returns, indeterminate ones last.
+//!   Any other order stays valid if they are swapped.
+//! * Indeterminate calls (those with an unknown outcome) with equal inputs form a *class*, and only
+//!   their count is tracked. A configuration that has used fewer of them dominates an otherwise
+//!   equal one.
+//! * A state from which a later response is unreachable is pruned ([`Model::is_unreachable`]).
 //!
-//! * A call that only *observes* happens as soon as it is legal: it changes nothing, and being done with it never hurts.
-//! * When a call *overwrites*, every open call that would overwrite too may have happened just before, unseen. Such a call
-//!   is *free*: done already where that is asked for, and still to come where that is better.
-//! * Of two open calls that overwrite alike, the one that returns first happens first, and one of unknown outcome happens last: in any
-//!   other order the two can change places.
-//! * Calls of unknown outcome that ask the same are one class with a count. A configuration that used fewer dominates one
-//!   that used more and is otherwise no better.
-//! * A state from which an answer that is to come can never be had is dropped.
+//! Most histories fit in machine words and go to a faster implementation of the same algorithm, in
+//! the `compact` module.
 //!
-//! Most histories fit machine words, and are decided by `compact`, which does the same with less.
-//!
-//! Nothing is limited silently: sets and counters grow. Where many calls are of unknown outcome that is exponential, and two searches
-//! of which each can tell one of the two verdicts are tried beside it (`Reach`): one *by need* (`by_need`), which finds
-//! orders; and an *endless* one, in which such a call may happen any number of times, so that nobody counts them: what has no order even
-//! so has none.
+//! The search is exact and has no hidden limits, so it takes exponential time if there are many
+//! indeterminate calls. [`judge`](crate::judge()) therefore also runs two approximations, each of
+//! which can prove one verdict. A *beam search* (the `beam` module) finds linearizations. A
+//! *relaxed search* lets indeterminate calls take effect any number of times, so it need not count
+//! them; if it finds no linearization, there is none.
 
 mod config;
 mod engine;
-mod foresight;
-mod happen;
+mod extension;
+mod lookahead;
 mod returns;
 
 pub use crate::decision::{Decision, Progress, Stuck, Watchdog, unlimited};
 use crate::{
-    by_need::by_need,
+    beam::beam_search,
     call::{CallId, NEVER},
     compact,
     model::{CallOf, Context, Model},
 };
-use engine::is_harmless;
-pub(crate) use engine::{Engine, Halt, Reach};
-use foresight::Foresight;
+use engine::is_always_legal;
+pub(crate) use engine::{Engine, Halt, Strategy};
+use lookahead::Lookahead;
 
-/// Decides whether an order exists; with `order`, which one.
+/// Decides whether `calls` are linearizable under `model`. With `order`, the decision includes a
+/// linearization.
 ///
-/// Where a state is without hope ([`Model::hopeless`]), the search ends before the call that cannot be answered: [`where_stuck`]
-/// tells which one that is.
+/// If the model prunes states ([`Model::is_unreachable`]), the search may fail before it reaches
+/// the call with the impossible response. [`where_stuck`] finds that call.
+///
+/// # Examples
+/// ```
+/// use squall_linear::{
+///     Call, CallId, Decision, Register, RegisterOp, RegisterResponse, decide, unlimited,
+/// };
+///
+/// let call = |id, input, output, invoked, returned| {
+///     Call { id: CallId(id), input, output: Some(output), invoked, returned }
+/// };
+/// // The read is invoked first, but it overlaps the write and observes it.
+/// let calls = [
+///     call(1, RegisterOp::Read, RegisterResponse::Holds(7), 0, 3),
+///     call(2, RegisterOp::Write(7), RegisterResponse::Written, 1, 2),
+/// ];
+/// let decision = decide(&Register(0), &calls, true, &mut unlimited);
+/// assert_eq!(decision, Decision::Linearizable(vec![CallId(2), CallId(1)]));
+/// ```
 pub fn decide<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
     order: bool,
     watchdog: Watchdog<'_>,
 ) -> Decision<M::State> {
-    decide_within(model, calls, order, Reach::Exact, watchdog)
+    decide_with(model, calls, order, Strategy::Exact, watchdog)
 }
 
-/// The same, by a search of such a reach: [`Decision::Unknown`], too, when what it finds proves nothing.
-pub(crate) fn decide_within<M: Model>(
+/// Like [`decide`], with the given strategy. An approximate strategy also returns
+/// [`Decision::Unknown`] if its result proves nothing.
+pub(crate) fn decide_with<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
     order: bool,
-    reach: Reach,
+    strategy: Strategy,
     watchdog: Watchdog<'_>,
 ) -> Decision<M::State> {
-    if let Reach::ByNeed(width) = reach {
-        return by_need(model, calls, width, watchdog);
+    if let Strategy::Beam(width) = strategy {
+        return beam_search(model, calls, width, watchdog);
     }
     search(
         model,
         &[model.init()],
         calls,
-        (order, true, reach),
+        (order, true, strategy),
         None,
         watchdog,
     )
 }
 
-/// The same, from whichever of these states: an order exists if one does from any of them.
+/// Like [`decide`], but accepts a linearization that starts in any of `states`, and does not return
+/// it.
 pub fn decide_from<M: Model>(
     model: &M,
     states: &[M::State],
@@ -89,7 +113,7 @@ pub fn decide_from<M: Model>(
         model,
         states,
         calls,
-        (false, true, Reach::Exact),
+        (false, true, Strategy::Exact),
         None,
         watchdog,
     );
@@ -101,7 +125,7 @@ pub fn decide_from<M: Model>(
         model,
         states,
         calls,
-        (false, true, Reach::Endless),
+        (false, true, Strategy::Relaxed),
         None,
         watchdog,
     ) {
@@ -110,17 +134,18 @@ pub fn decide_from<M: Model>(
     }
 }
 
-/// Of a history that has no order, the return that leaves none. `None` when the watchdog ends the search, which does not look
-/// ahead.
+/// Finds the first return that cannot be linearized, by searching without pruning.
+///
+/// Returns `None` if the history is linearizable or the watchdog stops the search.
 pub fn where_stuck<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
     watchdog: Watchdog<'_>,
 ) -> Option<Stuck<M::State>> {
-    where_stuck_from(model, &[model.init()], calls, watchdog)
+    find_first_violation_from(model, &[model.init()], calls, watchdog)
 }
 
-pub(crate) fn where_stuck_from<M: Model>(
+pub(crate) fn find_first_violation_from<M: Model>(
     model: &M,
     states: &[M::State],
     calls: &[CallOf<M>],
@@ -130,7 +155,7 @@ pub(crate) fn where_stuck_from<M: Model>(
         model,
         states,
         calls,
-        (false, false, Reach::Exact),
+        (false, false, Strategy::Exact),
         None,
         watchdog,
     );
@@ -141,36 +166,39 @@ pub(crate) fn where_stuck_from<M: Model>(
     }
 }
 
-/// The returns of a history without an order, as places: what is told, where each is, and the states that were possible there, before
-/// any call happened that could wait. From there on, what came before is nothing but these states, and the calls that were open, or of
-/// unknown outcome, each of which may have happened or not.
-pub(crate) fn places<M: Model>(
+/// Searches the history and calls `on_return` with the position of each return and the states that
+/// are possible there.
+///
+/// Those states summarize the history up to that position, provided that the calls still open are
+/// treated as indeterminate. Returns with a very large frontier are skipped.
+pub(crate) fn visit_returns<M: Model>(
     model: &M,
     states: &[M::State],
     calls: &[CallOf<M>],
-    told: &mut dyn FnMut(usize, Vec<M::State>),
+    on_return: &mut dyn FnMut(usize, Vec<M::State>),
     watchdog: Watchdog<'_>,
 ) {
     search(
         model,
         states,
         calls,
-        (false, false, Reach::Exact),
-        Some(told),
+        (false, false, Strategy::Exact),
+        Some(on_return),
         watchdog,
     );
 }
 
-/// Places with more configurations are not told.
-const PLACE_MAX: usize = 1 << 10;
+/// The largest frontier whose states are passed to `on_return`.
+const REPORTED_FRONTIER_MAX: usize = 1 << 10;
 
-/// `order`, `foresight`: whether an order is wanted, and whether states without hope are dropped.
+/// Runs the search. `order` requests a linearization, and `lookahead` enables the pruning of dead
+/// ends.
 fn search<M: Model>(
     model: &M,
     states: &[M::State],
     calls: &[CallOf<M>],
-    (order, foresight, reach): (bool, bool, Reach),
-    mut told: Option<&mut dyn FnMut(usize, Vec<M::State>)>,
+    (order, lookahead, strategy): (bool, bool, Strategy),
+    mut on_return: Option<&mut dyn FnMut(usize, Vec<M::State>)>,
     watchdog: Watchdog<'_>,
 ) -> Decision<M::State> {
     let mut events: Vec<(usize, bool, u32)> = Vec::with_capacity(calls.len() * 2);
@@ -184,49 +212,54 @@ fn search<M: Model>(
         events.sort_unstable();
     }
     let context = Context { model, calls };
-    let foresight = foresight && model.may_lose_hope();
-    // From here on nothing new is asked that could go wrong: whatever is, is legal in every state.
-    let harmless = |i: u32| {
+    let lookahead = lookahead && model.can_prune();
+    // Find the event after which only calls that are legal in every state are invoked.
+    let always_legal = |i: u32| {
         let call = &calls[i as usize];
-        call.returned == NEVER || is_harmless(model.nature(&call.input, call.output.as_ref()))
+        call.returned == NEVER || is_always_legal(model.op_kind(&call.input, call.output.as_ref()))
     };
-    let all_asked = events
+    let all_constraints_invoked = events
         .iter()
-        .rposition(|&(_, returns, i)| !returns && !harmless(i))
+        .rposition(|&(_, returns, i)| !returns && !always_legal(i))
         .map_or(0, |last| last + 1);
-    if reach == Reach::Exact
-        && !foresight
-        && told.is_none()
-        && let Some(found) =
-            compact::decide(context, states, (&events, all_asked), order, &mut *watchdog)
+    if strategy == Strategy::Exact
+        && !lookahead
+        && on_return.is_none()
+        && let Some(found) = compact::decide(
+            context,
+            states,
+            (&events, all_constraints_invoked),
+            order,
+            &mut *watchdog,
+        )
     {
         return found;
     }
     let mut engine = Engine::new(states, order);
-    engine.make_room(calls.len());
-    engine.reach = reach;
-    engine.foresight = foresight.then(|| Foresight::new(context, &events));
+    engine.resize(calls.len());
+    engine.strategy = strategy;
+    engine.lookahead = lookahead.then(|| Lookahead::new(context, &events));
     for (at, &(_, returns, call)) in events.iter().enumerate() {
-        engine.all_asked = at >= all_asked;
+        engine.all_constraints_invoked = at >= all_constraints_invoked;
         let halt = match returns {
-            true if engine.sure => {
-                engine.returns_anyhow(context, call);
+            true if engine.will_succeed => {
+                engine.process_return_unchecked(context, call);
                 Ok(())
             }
             false => engine.invoke(context, call, watchdog),
-            true => engine.returns(context, call, watchdog),
+            true => engine.process_return(context, call, watchdog),
         };
         match halt {
             Ok(()) if returns => {
-                if let Some(told) = &mut told
-                    && engine.frontier.len() <= PLACE_MAX
-                    && !engine.sure
+                if let Some(on_return) = &mut on_return
+                    && engine.frontier.len() <= REPORTED_FRONTIER_MAX
+                    && !engine.will_succeed
                 {
                     let mut states: Vec<u32> =
                         engine.frontier.iter().map(|config| config.state).collect();
                     states.sort_unstable();
                     states.dedup();
-                    told(
+                    on_return(
                         events[at].0,
                         states
                             .into_iter()
@@ -242,10 +275,10 @@ fn search<M: Model>(
                     events: at,
                 };
             }
-            Err(Halt::Stuck(stuck)) => return Decision::Stuck(stuck),
+            Err(Halt::NotLinearizable(stuck)) => return Decision::Stuck(stuck),
         }
     }
-    if reach == Reach::Endless {
+    if strategy == Strategy::Relaxed {
         let last = calls.last().map_or(CallId(0), |call| call.id);
         return Decision::Unknown {
             at: last,

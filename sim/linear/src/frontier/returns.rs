@@ -1,11 +1,11 @@
-//! A call returns: in every configuration it must have happened by now.
+//! Handles the return of a call, by which time every configuration must have linearized it.
 
 use super::{
-    config::{Config, FIRST, NOBODY},
-    engine::{Engine, Halt, UNASKED},
+    config::{CACHED_STATES, Config, NO_INDEX},
+    engine::{Engine, Halt, UNCACHED},
 };
 use crate::{
-    bits::{NONE, ones},
+    bits::{EMPTY, ones},
     call::{CallId, NEVER},
     decision::{Stuck, Watchdog},
     model::{Context, Model, Nature},
@@ -13,8 +13,9 @@ use crate::{
 use std::collections::BTreeMap;
 
 impl<M: Model> Engine<M> {
-    /// A call returns: it must have happened by now.
-    pub(crate) fn returns(
+    /// Processes the return of `call`, replacing the frontier with the configurations that have
+    /// linearized it.
+    pub(crate) fn process_return(
         &mut self,
         context: Context<'_, M>,
         call: u32,
@@ -23,18 +24,18 @@ impl<M: Model> Engine<M> {
         self.tick(watchdog)?;
         self.trace.returned(call, self.event);
         let slot = self.slot_of[call as usize];
-        let may_count = |c: &Config| c.done.has(slot) || c.free.has(slot);
+        let is_linearized = |c: &Config| c.done.contains(slot) || c.free.contains(slot);
         let without = |mut c: Config| {
             c.done.remove(slot);
             c.free.remove(slot);
             c
         };
-        if self.frontier.iter().all(|c| c.done.has(slot))
-            && !(self.all_asked && self.frontier.len() > 1)
+        if self.frontier.iter().all(|c| c.done.contains(slot))
+            && !(self.all_constraints_invoked && self.frontier.len() > 1)
         {
-            // Most often it happened before: nothing to search.
+            // The common case: every configuration has already linearized the call.
             self.close(call);
-            // Of two in the same state none becomes better than the other by that.
+            // Clearing the same bit in all configurations cannot make one dominate another.
             self.frontier
                 .iter_mut()
                 .for_each(|config| config.done.remove(slot));
@@ -43,28 +44,29 @@ impl<M: Model> Engine<M> {
         self.after.clear();
         self.seen.clear();
         for config in &self.frontier {
-            if may_count(config) {
-                if self.is_sure(config) {
-                    let sure = without(config.clone());
+            if is_linearized(config) {
+                if self.is_certain_to_succeed(config) {
+                    let certain = without(config.clone());
                     self.close(call);
-                    self.frontier = vec![sure];
-                    self.sure = true;
+                    self.frontier = vec![certain];
+                    self.will_succeed = true;
                     return Ok(());
                 }
                 self.after
                     .insert(without(config.clone()), &self.observers, &self.used);
             }
-            // What is free may count as done, and may as well be still to come: last moment.
-            if !config.done.has(slot) {
+            // A free call was accepted above as overwritten, but it may also take effect only now.
+            if !config.done.contains(slot) {
                 self.seen.push(config.clone());
             }
         }
-        let mut turn = 0;
-        let [mut may, mut leads, mut counts, mut reached] = std::mem::take(&mut self.lists);
-        while turn < self.seen.all.len() {
-            let at = turn;
-            turn += 1;
-            if !self.seen.is_best(at) {
+        let mut cursor = 0;
+        let [mut candidates, mut successors, mut counts, mut reached] =
+            std::mem::take(&mut self.scratch);
+        while cursor < self.seen.all.len() {
+            let at = cursor;
+            cursor += 1;
+            if !self.seen.is_undominated(at) {
                 continue;
             }
             self.visits += 1;
@@ -74,72 +76,74 @@ impl<M: Model> Engine<M> {
             let config = self.seen.all[at].clone();
             if !self.classes.is_empty() {
                 self.used
-                    .spread(config.used, self.classes.len(), &mut counts);
+                    .write_dense(config.used, self.classes.len(), &mut counts);
             }
-            may.clear();
+            candidates.clear();
             for at in 0..self.open.words() {
                 for slot in ones(at, self.open.word(at) & !config.done.word(at)) {
                     let is_late = at == 0
-                        && self.overwriters.has(slot)
-                        && self.sooner[slot as usize] & !config.done.word(0) != 0;
+                        && self.overwriters.contains(slot)
+                        && self.returns_earlier[slot as usize] & !config.done.word(0) != 0;
                     if !is_late {
-                        may.push(self.call_in[slot as usize]);
+                        candidates.push(self.call_in[slot as usize]);
                     }
                 }
             }
-            let left = |engine: &Self, class: usize| {
+            let next_unused = |engine: &Self, class: usize| {
                 engine.classes[class].get(counts[class] as usize).copied()
             };
             reached.clear();
-            leads.clear();
+            successors.clear();
             for class in 0..self.classes.len() {
-                let Some(other) = left(self, class)
-                    .filter(|other| self.natures[*other as usize] != Nature::Overwrites)
+                let Some(other) = next_unused(self, class)
+                    .filter(|other| self.kinds[*other as usize] != Nature::Overwrites)
                 else {
                     continue;
                 };
-                leads.push(other);
+                successors.push(other);
                 if let Some(next) = self
                     .step(context, config.state, other)
                     .filter(|next| *next != config.state)
                 {
-                    may.push(other);
-                    if self.natures[other as usize] == Nature::Sets {
+                    candidates.push(other);
+                    if self.kinds[other as usize] == Nature::Sets {
                         reached.push(next);
                     }
                 }
             }
-            // One that overwrites could do all that one that sets the same does: it is kept for later.
-            let hides_some = self.hides_some(&config);
-            self.at_once.clear();
-            for at in 0..self.lost_overwriters.len() {
-                let Some(other) = left(self, self.lost_overwriters[at]) else {
+            // An overwrite can replace a compare-and-swap that reaches the same state, but not the
+            // other way round, so save the overwrite for later.
+            let hides_overwrite = self.would_hide_overwrite(&config);
+            self.overwrite_targets.clear();
+            for at in 0..self.overwriting_classes.len() {
+                let Some(other) = next_unused(self, self.overwriting_classes[at]) else {
                     continue;
                 };
                 let Some(next) = self.step(context, config.state, other) else {
                     continue;
                 };
-                self.at_once.push(next);
-                if (hides_some || !reached.contains(&next))
-                    && !self.is_spared(context, &config, other)
+                self.overwrite_targets.push(next);
+                if (hides_overwrite || !reached.contains(&next))
+                    && !self.has_equivalent_open_call(context, &config, other)
                 {
-                    may.push(other);
+                    candidates.push(other);
                 }
             }
-            for &other in &may {
-                let lost = (other != call).then_some(&leads[..]);
-                let Some(next) = self.happen(context, &config, other, lost) else {
+            for &other in &candidates {
+                let indeterminate = (other != call).then_some(&successors[..]);
+                let Some(next) = self.linearize(context, &config, other, indeterminate) else {
                     continue;
                 };
-                // It happened itself, or was seen, or was overwritten unseen.
-                if may_count(&next) {
-                    if self.is_sure(&next) {
+                // The returning call was linearized directly or as a read, or was overwritten
+                // unobserved.
+                if is_linearized(&next) {
+                    if self.is_certain_to_succeed(&next) {
                         self.close(call);
                         self.frontier = vec![without(next)];
-                        self.sure = true;
+                        self.will_succeed = true;
                         return Ok(());
                     }
-                    if next.done.has(slot) {
+                    if next.done.contains(slot) {
                         self.after
                             .insert(without(next), &self.observers, &self.used);
                         continue;
@@ -151,18 +155,19 @@ impl<M: Model> Engine<M> {
             }
         }
         if self.after.is_empty() {
-            return Err(Halt::Stuck(self.stuck(context, call)));
+            return Err(Halt::NotLinearizable(self.violation(context, call)));
         }
-        self.lists = [may, leads, counts, reached];
+        self.scratch = [candidates, successors, counts, reached];
         self.close(call);
-        self.after.move_best(&mut self.frontier);
-        self.forget();
+        self.after.drain_into(&mut self.frontier);
+        self.collect_states();
         Ok(())
     }
 
-    /// A call returns, and so will only calls that are legal in every state: any configuration will do.
-    pub(super) fn returns_anyhow(&mut self, context: Context<'_, M>, call: u32) {
-        if !self.trace.is_kept() {
+    /// Processes a return once success is certain. All remaining calls are legal in every state, so
+    /// this only extends the linearization.
+    pub(super) fn process_return_unchecked(&mut self, context: Context<'_, M>, call: u32) {
+        if !self.trace.is_enabled() {
             return;
         }
         self.event += 1;
@@ -170,8 +175,8 @@ impl<M: Model> Engine<M> {
         self.frontier.truncate(1);
         let slot = self.slot_of[call as usize];
         let config = self.frontier[0].clone();
-        if !config.done.has(slot)
-            && let Some(next) = self.happen(context, &config, call, None)
+        if !config.done.contains(slot)
+            && let Some(next) = self.linearize(context, &config, call, None)
         {
             self.frontier[0] = next;
         }
@@ -181,8 +186,8 @@ impl<M: Model> Engine<M> {
         self.close(call);
     }
 
-    /// States that no configuration is in any more are forgotten, once there are many.
-    pub(super) fn forget(&mut self) {
+    /// Drops the interned states that the frontier no longer uses, once there are many of them.
+    pub(super) fn collect_states(&mut self) {
         if self.states.len() < 1 << 12 || self.states.len() < 8 * self.frontier.len() {
             return;
         }
@@ -190,35 +195,36 @@ impl<M: Model> Engine<M> {
         let old = std::mem::take(&mut self.states);
         self.steps
             .iter_mut()
-            .for_each(|rows| rows.fill([UNASKED; FIRST]));
-        self.asked = [0; FIRST];
-        self.legal = [0; FIRST];
+            .for_each(|rows| rows.fill([UNCACHED; CACHED_STATES]));
+        self.legality_known = [0; CACHED_STATES];
+        self.legal = [0; CACHED_STATES];
         for config in &mut frontier {
-            config.state = self.states.id(old[config.state].clone());
+            config.state = self.states.intern(old[config.state].clone());
         }
         self.frontier = frontier;
     }
 
-    pub(super) fn stuck(&self, context: Context<'_, M>, call: u32) -> Stuck<M::State> {
-        let mut ways: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
+    pub(super) fn violation(&self, context: Context<'_, M>, call: u32) -> Stuck<M::State> {
+        let mut taken_by_state: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
         for config in &self.frontier {
             let slots = self
                 .open
-                .without(&NONE)
-                .filter(|slot| config.done.has(*slot))
+                .without(&EMPTY)
+                .filter(|slot| config.done.contains(*slot))
                 .map(|slot| self.call_in[slot as usize]);
-            let lost =
+            let indeterminate =
                 self.classes.iter().enumerate().flat_map(|(class, calls)| {
                     &calls[..self.used.get(config.used, class) as usize]
                 });
-            let taken: Vec<u32> = slots.chain(lost.copied()).collect();
-            ways.entry(config.state)
+            let taken: Vec<u32> = slots.chain(indeterminate.copied()).collect();
+            taken_by_state
+                .entry(config.state)
                 .and_modify(|known| known.retain(|call| taken.contains(call)))
                 .or_insert(taken);
         }
         let waiting = self
             .open
-            .without(&NONE)
+            .without(&EMPTY)
             .map(|slot| self.call_in[slot as usize]);
         let mut open: Vec<u32> = waiting
             .chain(self.classes.iter().flatten().copied())
@@ -227,8 +233,11 @@ impl<M: Model> Engine<M> {
         open.sort_unstable();
         Stuck {
             call: context.calls[call as usize].id,
-            states: ways.keys().map(|s| self.states[*s].clone()).collect(),
-            taken: ways
+            states: taken_by_state
+                .keys()
+                .map(|s| self.states[*s].clone())
+                .collect(),
+            taken: taken_by_state
                 .into_values()
                 .map(|taken| {
                     taken
@@ -241,15 +250,15 @@ impl<M: Model> Engine<M> {
                 .into_iter()
                 .map(|c| context.calls[c as usize].id)
                 .collect(),
-            ahead: (self.ahead.get() != NOBODY)
-                .then(|| context.calls[self.ahead.get() as usize].id),
+            ahead: (self.last_pruning_call.get() != NO_INDEX)
+                .then(|| context.calls[self.last_pruning_call.get() as usize].id),
         }
     }
 
-    /// An order that leads to the first configuration.
+    /// Returns a linearization that leads to the first configuration of the frontier.
     pub(super) fn order(&self, context: Context<'_, M>) -> Vec<CallId> {
         let calls = context.calls;
-        let overwrites = |call: u32| self.natures[call as usize] == Nature::Overwrites;
+        let overwrites = |call: u32| self.kinds[call as usize] == Nature::Overwrites;
         let order = self
             .trace
             .order(self.frontier[0].trace, overwrites, |call| {

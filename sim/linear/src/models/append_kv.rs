@@ -1,77 +1,85 @@
-//! Keys that hold text, to which one appends; absent keys read as empty. Each key is decided by itself.
-//!
-//! | call | legal answers | after |
-//! | --- | --- | --- |
-//! | `get k` | all that was appended to k, since it was put | the same |
-//! | `put k v` | - | v |
-//! | `append k v` | - | what it held, then v |
+//! The model `append-kv`: string values that support appending. Each key is checked separately.
 
 use crate::{
     call::NEVER,
+    conversion::{Parsed, Reads, bad_answer, bad_input},
     model::{CallOf, Model, Nature, Outright},
+    old_hints::forward_old_hints,
     persistent::Text,
     raw::{RawCall, RawEnd, Value},
-    reading::{Parsed, Reads, bad_answer, bad_input},
 };
 use rustc_hash::FxHashSet;
 use std::{collections::BTreeSet, sync::Arc};
 
-/// What is asked of one key.
+/// An operation on one key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Ask {
-    /// What do you hold?
+pub enum AppendKvOp {
+    /// Reads the string.
     Get,
-    /// Hold this.
+    /// Replaces the string.
     Put(Arc<str>),
-    /// Hold this behind what you hold.
+    /// Appends to the string.
     Append(Arc<str>),
 }
 
-/// The model. `grows`: nothing is ever put, so that what was appended stays.
+/// The string value of one key, initially empty.
+///
+/// | Call | Response | New state |
+/// | --- | --- | --- |
+/// | `get` | the string | unchanged |
+/// | `put v` | none | `v` |
+/// | `append v` | none | the string followed by `v` |
 pub struct AppendKv {
-    /// Whether no call of the history puts.
+    /// Whether the history has no puts, so that the string only grows. This enables faster checks.
     pub grows: bool,
 }
 
 impl Model for AppendKv {
     type State = Text;
-    type Input = Ask;
-    /// What a get showed; nothing for the others.
+    type Input = AppendKvOp;
+    /// The result of a get, or `None` for the other operations.
     type Output = Option<Arc<str>>;
 
     fn init(&self) -> Text {
         Text::default()
     }
 
-    fn step(&self, state: &Text, input: &Ask, output: Option<&Option<Arc<str>>>) -> Option<Text> {
+    fn step(
+        &self,
+        state: &Text,
+        input: &AppendKvOp,
+        output: Option<&Option<Arc<str>>>,
+    ) -> Option<Text> {
         match (input, output) {
-            (Ask::Get, Some(Some(shown))) => state.is(shown).then(|| state.clone()),
-            (Ask::Get, _) => Some(state.clone()),
-            (Ask::Put(value), _) => Some(Text::of(value)),
-            (Ask::Append(value), _) => Some(state.with(value)),
+            (AppendKvOp::Get, Some(Some(result))) => state.is(result).then(|| state.clone()),
+            (AppendKvOp::Get, _) => Some(state.clone()),
+            (AppendKvOp::Put(value), _) => Some(Text::of(value)),
+            (AppendKvOp::Append(value), _) => Some(state.with(value)),
         }
     }
 
-    fn nature(&self, input: &Ask, _: Option<&Option<Arc<str>>>) -> Nature {
+    fn op_kind(&self, input: &AppendKvOp, _: Option<&Option<Arc<str>>>) -> Nature {
         match input {
-            Ask::Get => Nature::Observes,
-            Ask::Put(_) => Nature::Overwrites,
-            Ask::Append(_) => Nature::Adds,
+            AppendKvOp::Get => Nature::Observes,
+            AppendKvOp::Put(_) => Nature::Overwrites,
+            AppendKvOp::Append(_) => Nature::Adds,
         }
     }
 
-    /// What was appended stays until something is put: a state that does not begin what is to be shown never will be it.
-    fn hopeless(&self, state: &Text, input: &Ask, output: &Option<Arc<str>>) -> bool {
-        *input == Ask::Get && output.as_ref().is_some_and(|shown| !state.begins(shown))
+    /// Appends only extend the string, so without a put the state must be a prefix of the get's
+    /// result.
+    fn is_unreachable(&self, state: &Text, input: &AppendKvOp, output: &Option<Arc<str>>) -> bool {
+        *input == AppendKvOp::Get && output.as_ref().is_some_and(|result| !state.begins(result))
     }
 
-    /// Where nothing is put, what gets show grows: each begins the longer ones, is made of what was appended, and has all that was
-    /// appended before it was asked for.
-    fn outright(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
+    /// Checks three invariants of a history without puts. Each get's result is a prefix of all
+    /// longer ones, consists of appended pieces, and includes everything that was acknowledged or
+    /// read before the get was invoked.
+    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
         if !self.grows {
             return None;
         }
-        let shown = |call: &'_ CallOf<Self>| {
+        let result = |call: &'_ CallOf<Self>| {
             if call.returned == NEVER {
                 None
             } else {
@@ -80,11 +88,11 @@ impl Model for AppendKv {
         };
         let mut gets: Vec<(&CallOf<Self>, Arc<str>)> = calls
             .iter()
-            .filter_map(|call| Some((call, shown(call)?)))
+            .filter_map(|call| Some((call, result(call)?)))
             .collect();
         gets.sort_by_key(|(call, text)| (text.len(), call.returned));
         let (_, longest) = gets.last()?.clone();
-        let two = |a: &CallOf<Self>, b: &CallOf<Self>, possible: &Arc<str>, why: String| {
+        let refute_pair = |a: &CallOf<Self>, b: &CallOf<Self>, possible: &Arc<str>, why: String| {
             let (first, last) = if a.invoked < b.invoked {
                 (a, b)
             } else {
@@ -106,22 +114,22 @@ impl Model for AppendKv {
             if let Some(differ) =
                 std::iter::zip(short.bytes(), long.bytes()).position(|(a, b)| a != b)
             {
-                return two(
+                return refute_pair(
                     a,
                     b,
                     short,
                     format!(
-                        "one shows {}, the other {}",
+                        "one get returned {}, but the other returned {}",
                         around(short, differ),
                         around(long, differ)
                     ),
                 );
             }
         }
-        // Where something that was appended can end, in the longest.
+        // Find the offsets in the longest result at which a sequence of appended pieces can end.
         let mut pieces: FxHashSet<&str> = FxHashSet::default();
         pieces.extend(calls.iter().filter_map(|call| {
-            if let Ask::Append(text) = &call.input {
+            if let AppendKvOp::Append(text) = &call.input {
                 Some(&**text)
             } else {
                 None
@@ -147,10 +155,10 @@ impl Model for AppendKv {
         }
         if let Some((get, text)) = gets.iter().find(|(_, text)| !ends[text.len()]) {
             let why = format!(
-                "what it shows, {}, is not made of what was appended by anybody",
+                "the get returned {}, which is not a concatenation of appended values",
                 around(text, text.len())
             );
-            let possible = "what was appended, piece by piece".to_string();
+            let possible = "a concatenation of appended values".to_string();
             return Some(Outright {
                 calls: vec![get.id],
                 call: get.id,
@@ -159,24 +167,25 @@ impl Model for AppendKv {
                 minimal: true,
             });
         }
-        // What certainly is there when a get is asked for, and who says so.
-        let mut told: Vec<(usize, usize, &CallOf<Self>)> = gets
+        // Each returned call gives a minimum length for later gets: `(return position, length,
+        // call)`.
+        let mut lower_bounds: Vec<(usize, usize, &CallOf<Self>)> = gets
             .iter()
             .map(|(get, text)| (get.returned, text.len(), *get))
             .collect();
         for call in calls.iter().filter(|call| call.returned != NEVER) {
-            let Ask::Append(piece) = &call.input else {
+            let AppendKvOp::Append(piece) = &call.input else {
                 continue;
             };
             let end = memchr::memmem::find(longest.as_bytes(), piece.as_bytes())
                 .map_or(usize::MAX, |at| at + piece.len());
-            told.push((call.returned, end, call));
+            lower_bounds.push((call.returned, end, call));
         }
-        told.sort_by_key(|(returned, ..)| *returned);
+        lower_bounds.sort_by_key(|(returned, ..)| *returned);
         gets.sort_by_key(|(get, _)| get.invoked);
         let (mut next, mut most): (usize, Option<(usize, &CallOf<Self>)>) = (0, None);
         for (get, text) in &gets {
-            while let Some((_, end, call)) = told
+            while let Some((_, end, call)) = lower_bounds
                 .get(next)
                 .filter(|(returned, ..)| *returned < get.invoked)
             {
@@ -187,30 +196,30 @@ impl Model for AppendKv {
                 continue;
             };
             let why = match &call.input {
-                Ask::Append(piece) => format!(
-                    "{} was appended before it was asked for, and is not in it",
+                AppendKvOp::Append(piece) => format!(
+                    "{} was appended before the get was invoked, but is missing from its result",
                     Value::Text(piece.clone())
                 ),
                 _ => format!(
-                    "it ends with {}, less than was shown before",
+                    "the result ends with {} and is shorter than that of an earlier get",
                     around(text, text.len())
                 ),
             };
-            return two(call, get, text, why);
+            return refute_pair(call, get, text, why);
         }
         None
     }
 
-    fn goes_with(
+    fn depends_on(
         &self,
-        gone: (&Ask, Option<&Option<Arc<str>>>),
-        other: (&Ask, Option<&Option<Arc<str>>>),
+        call: (&AppendKvOp, Option<&Option<Arc<str>>>),
+        dependency: (&AppendKvOp, Option<&Option<Arc<str>>>),
     ) -> bool {
-        match (gone.0, other) {
-            (Ask::Append(value), (Ask::Get, Some(Some(shown)))) if self.grows => {
-                shown.contains(&**value)
+        match (dependency.0, call) {
+            (AppendKvOp::Append(value), (AppendKvOp::Get, Some(Some(result)))) if self.grows => {
+                result.contains(&**value)
             }
-            (_, (Ask::Get, _)) => true,
+            (_, (AppendKvOp::Get, _)) => true,
             _ => false,
         }
     }
@@ -219,23 +228,27 @@ impl Model for AppendKv {
         Value::text(&state.to_string()).to_string()
     }
 
-    fn show_call(&self, input: &Ask, output: Option<&Option<Arc<str>>>) -> String {
+    fn show_call(&self, input: &AppendKvOp, output: Option<&Option<Arc<str>>>) -> String {
         match (input, output) {
-            (Ask::Get, Some(Some(shown))) => format!("get: {}", Value::Text(shown.clone())),
-            (Ask::Get, _) => "get".into(),
-            (Ask::Put(value), _) => format!("put {}", Value::Text(value.clone())),
-            (Ask::Append(value), _) => format!("append {}", Value::Text(value.clone())),
+            (AppendKvOp::Get, Some(Some(result))) => {
+                format!("get: {}", Value::Text(result.clone()))
+            }
+            (AppendKvOp::Get, _) => "get".into(),
+            (AppendKvOp::Put(value), _) => format!("put {}", Value::Text(value.clone())),
+            (AppendKvOp::Append(value), _) => format!("append {}", Value::Text(value.clone())),
         }
     }
+
+    forward_old_hints!(nature, hopeless, outright, goes_with);
 }
 
-/// So much of a long text is told.
-const TOLD: usize = 24;
+/// The number of bytes before the point of interest that a message quotes.
+const EXCERPT_BYTES: usize = 24;
 
-/// The text around a place.
+/// Returns an excerpt of `text` around the byte offset `at`.
 fn around(text: &str, at: usize) -> String {
-    let from = text.floor_char_boundary(at.saturating_sub(TOLD));
-    let to = text.ceil_char_boundary((at + TOLD / 2).min(text.len()));
+    let from = text.floor_char_boundary(at.saturating_sub(EXCERPT_BYTES));
+    let to = text.ceil_char_boundary((at + EXCERPT_BYTES / 2).min(text.len()));
     let dots = |more: bool| if more { "…" } else { "" };
     format!(
         "{}{}{}",
@@ -258,21 +271,21 @@ fn text(value: &Value) -> Option<Arc<str>> {
     }
 }
 
-pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, Option<Arc<str>>> {
+pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<AppendKvOp, Option<Arc<str>>> {
     if matches!(call.end, RawEnd::Failed(_)) {
         return Ok(None);
     }
     let (input, output) = match &*call.kind {
         "get" | "read" => match &call.end {
             RawEnd::Ok(Some(value)) => match text(value) {
-                Some(shown) => (Ask::Get, Some(shown)),
+                Some(result) => (AppendKvOp::Get, Some(result)),
                 None => return bad_answer(call, "text"),
             },
-            _ => (Ask::Get, None),
+            _ => (AppendKvOp::Get, None),
         },
         kind => match (kind, text(&call.input)) {
-            ("put" | "write", Some(value)) => (Ask::Put(value), None),
-            ("append", Some(value)) => (Ask::Append(value), None),
+            ("put" | "write", Some(value)) => (AppendKvOp::Put(value), None),
+            ("append", Some(value)) => (AppendKvOp::Append(value), None),
             ("put" | "write" | "append", None) => return bad_input(call, "text"),
             _ => return bad_input(call, "get, put or append"),
         },

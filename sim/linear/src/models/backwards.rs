@@ -1,12 +1,13 @@
-//! Registers read from the end of a history: what must they hold, so that what was seen later can have been?
+//! Refutes a multi-register history by searching it backwards in time.
 //!
-//! ```text
-//!   forwards    what may the registers hold?   with many writes of unknown outcome: anything
-//!   backwards   what must they hold?           read 3 of x: x = 3; before the write of 3 to x: anything; before one of 4: impossible
-//! ```
+//! With many indeterminate writes, a forward search has to consider almost every state. The
+//! backward search tracks instead which values the registers *must* hold for the later reads to be
+//! legal. A read of 3 from `x` requires `x = 3`. A write of 3 to `x` satisfies and removes that
+//! requirement, and a write of 4 contradicts it.
 //!
-//! A write of unknown outcome takes away what it left, and asks for nothing: wherever it can, it is taken to have happened, as often as
-//! that helps. So it adds nothing to what has to be tried, and what has no order even so has none.
+//! An indeterminate write can only remove requirements, so it is applied wherever it fits, any
+//! number of times. That adds no branching. It also allows more than the real history does, so only
+//! a failure of this search is conclusive.
 
 use super::multi_register::{MultiRegister, Step};
 use crate::{
@@ -18,73 +19,79 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// So many of the calls before a return are looked at.
+/// The maximum number of calls before the failing return to search.
 const CALLS_MAX: usize = 512;
 
-type Held = BTreeMap<Value, Value>;
+type Registers = BTreeMap<Value, Value>;
 
-/// A call, seen from the end.
+/// An operation of the reversed history.
 #[derive(Clone, PartialEq, Eq, Hash)]
-enum Ask {
-    /// What it did, the last step first.
+enum ReversedOp {
+    /// The steps of a transaction, last step first.
     Steps(Vec<Step>),
-    /// A write of unknown outcome was not invoked before.
+    /// The invocation of an indeterminate write, which cannot take effect any earlier.
     Expires,
-    /// The beginning of the history.
-    Begins,
+    /// The start of the history, where the requirements must match the initial state.
+    Start,
 }
 
-/// The specification, from the end.
+/// The multi-register model, reversed in time.
 struct Backwards {
-    /// What each write of unknown outcome left, in order of invocation.
-    lost: Vec<Held>,
-    of: MultiRegister,
+    /// The values written by each indeterminate call, in order of invocation.
+    indeterminate: Vec<Registers>,
+    forward: MultiRegister,
 }
 
-/// What must be held, and how many of the writes of unknown outcome were invoked by then.
+/// The values that the registers must hold, and the number of indeterminate writes that have been
+/// invoked at this point.
 #[derive(Clone, PartialEq, Eq, Hash)]
-struct Needs {
-    held: Held,
+struct Requirements {
+    values: Registers,
     invoked: usize,
 }
 
 impl Model for Backwards {
-    type State = Needs;
-    type Input = Ask;
+    type State = Requirements;
+    type Input = ReversedOp;
     type Output = ();
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
-    fn init(&self) -> Needs {
-        Needs {
-            held: Held::new(),
-            invoked: self.lost.len(),
+    fn init(&self) -> Requirements {
+        Requirements {
+            values: Registers::new(),
+            invoked: self.indeterminate.len(),
         }
     }
 
-    fn step(&self, state: &Needs, input: &Ask, _: Option<&()>) -> Option<Needs> {
-        let Needs {
-            mut held,
+    fn step(
+        &self,
+        state: &Requirements,
+        input: &ReversedOp,
+        _: Option<&()>,
+    ) -> Option<Requirements> {
+        let Requirements {
+            mut values,
             mut invoked,
         } = state.clone();
         match input {
-            Ask::Expires => invoked -= 1,
-            Ask::Begins => {
-                return held
+            ReversedOp::Expires => invoked -= 1,
+            ReversedOp::Start => {
+                return values
                     .iter()
-                    .all(|(key, value)| self.of.at_first(key) == value)
+                    .all(|(key, value)| self.forward.initial_value(key) == value)
                     .then(|| state.clone());
             }
-            Ask::Steps(steps) => {
+            ReversedOp::Steps(steps) => {
                 for step in steps {
                     let (value, needed) = match step {
                         Step::Read(_, None) => continue,
                         Step::Read(key, Some(seen)) => {
-                            (seen, held.insert(key.clone(), seen.clone()))
+                            (seen, values.insert(key.clone(), seen.clone()))
                         }
-                        Step::Write(key, value) => (value, held.remove(key)),
+                        Step::Write(key, value) => (value, values.remove(key)),
                     };
                     if needed.is_some_and(|needed| needed != *value) {
                         return None;
@@ -93,32 +100,33 @@ impl Model for Backwards {
             }
         }
         loop {
-            let many = held.len();
-            for left in &self.lost[..invoked] {
-                if left
+            let count = values.len();
+            for written in &self.indeterminate[..invoked] {
+                if written
                     .iter()
-                    .all(|(key, value)| held.get(key).is_none_or(|needed| needed == value))
+                    .all(|(key, value)| values.get(key).is_none_or(|needed| needed == value))
                 {
-                    left.keys().for_each(|key| _ = held.remove(key));
+                    written.keys().for_each(|key| _ = values.remove(key));
                 }
             }
-            if held.len() == many {
-                return Some(Needs { held, invoked });
+            if values.len() == count {
+                return Some(Requirements { values, invoked });
             }
         }
     }
 
-    fn show_state(&self, state: &Needs) -> String {
-        self.of.show_state(&state.held)
+    fn show_state(&self, state: &Requirements) -> String {
+        self.forward.show_state(&state.values)
     }
 
-    fn show_call(&self, _: &Ask, _: Option<&()>) -> String {
-        unreachable!("only what must be held is told")
+    fn show_call(&self, _: &ReversedOp, _: Option<&()>) -> String {
+        unreachable!("explanations of the backward search show only states")
     }
 }
 
-/// The calls up to this return that have no order, whatever became of all others, if the last of them have none.
-pub(super) fn without_order(
+/// Looks for a small set of calls, up to the return of `last`, that is not linearizable whether or
+/// not the other calls took effect.
+pub(super) fn refute_prefix(
     model: &MultiRegister,
     calls: &[CallOf<MultiRegister>],
     last: CallId,
@@ -134,28 +142,28 @@ pub(super) fn without_order(
         .filter(|call| call.returned <= end)
         .collect();
     let mut kept = returned[returned.len().saturating_sub(CALLS_MAX)..].to_vec();
-    let begins = kept.len() == returned.len();
-    let mut why = stuck(model, &before, &kept, begins, watchdog)?;
-    // Half of them go, a quarter of them, and so on, until none can.
-    let (mut some, mut minimal) = (kept.len().div_ceil(2), true);
-    'less: loop {
-        let (many, mut at) = (kept.len(), 0);
+    let from_start = kept.len() == returned.len();
+    let mut why = refute_subset(model, &before, &kept, from_start, watchdog)?;
+    // Remove halves, then quarters, and finally single calls until nothing changes.
+    let (mut chunk, mut minimal) = (kept.len().div_ceil(2), true);
+    'shrink: loop {
+        let (count, mut at) = (kept.len(), 0);
         while at < kept.len() {
-            // Each of these searches may be too short to ask.
+            // Poll here, because each search may be too short to poll the watchdog itself.
             if !watchdog(Progress::default()) {
                 minimal = false;
-                break 'less;
+                break 'shrink;
             }
-            let fewer = [&kept[..at], &kept[(at + some).min(kept.len())..]].concat();
-            match stuck(model, &before, &fewer, begins, watchdog) {
+            let fewer = [&kept[..at], &kept[(at + chunk).min(kept.len())..]].concat();
+            match refute_subset(model, &before, &fewer, from_start, watchdog) {
                 Some(found) => (kept, why) = (fewer, found),
-                None => at += some,
+                None => at += chunk,
             }
         }
-        match some {
-            1 if kept.len() == many => break,
+        match chunk {
+            1 if kept.len() == count => break,
             1 => {}
-            _ => some = some.div_ceil(2),
+            _ => chunk = chunk.div_ceil(2),
         }
     }
     let call = kept.iter().max_by_key(|call| call.returned)?.id;
@@ -168,22 +176,26 @@ pub(super) fn without_order(
     })
 }
 
-/// Whether these calls have no order, whatever became of the others: and why, for people. `begins`: the history begins with the first.
-fn stuck(
+/// Returns an explanation if the `kept` calls are not linearizable when all others are treated as
+/// indeterminate. With `from_start`, the initial state is checked too.
+fn refute_subset(
     model: &MultiRegister,
     all: &[&CallOf<MultiRegister>],
     kept: &[&CallOf<MultiRegister>],
-    begins: bool,
+    from_start: bool,
     watchdog: Watchdog<'_>,
 ) -> Option<String> {
     let (from, end) = (
         kept.first()?.invoked,
         kept.iter().map(|call| call.returned).max()?,
     );
-    let from = if begins { 0 } else { from };
+    let from = if from_start { 0 } else { from };
     let certain: BTreeSet<CallId> = kept.iter().map(|call| call.id).collect();
-    let (mut lost, mut known, mut expire): (Vec<Held>, BTreeSet<Held>, Vec<usize>) =
-        Default::default();
+    let (mut indeterminate, mut known, mut expire): (
+        Vec<Registers>,
+        BTreeSet<Registers>,
+        Vec<usize>,
+    ) = Default::default();
     for call in all
         .iter()
         .filter(|call| call.invoked < end && call.returned > from && !certain.contains(&call.id))
@@ -195,14 +207,14 @@ fn stuck(
                 None
             }
         });
-        let left: Held = writes.collect();
-        // Of several that leave the same, the one that was invoked first can do all that the others can.
-        if !left.is_empty() && known.insert(left.clone()) {
-            lost.push(left);
+        let written: Registers = writes.collect();
+        // Of several calls that write the same values, the earliest can stand in for all.
+        if !written.is_empty() && known.insert(written.clone()) {
+            indeterminate.push(written);
             expire.push(call.invoked);
         }
     }
-    let turned = |id, input, invoked: usize, returned: usize| Call {
+    let reversed_call = |id, input, invoked: usize, returned: usize| Call {
         id,
         input,
         output: Some(()),
@@ -211,34 +223,34 @@ fn stuck(
     };
     let of = |call: &&CallOf<MultiRegister>| {
         let steps = call.input.iter().rev().cloned().collect();
-        turned(
+        reversed_call(
             call.id,
-            Ask::Steps(steps),
+            ReversedOp::Steps(steps),
             2 * (end - call.returned),
             2 * (end - call.invoked),
         )
     };
-    let mut calls: Vec<Call<Ask, ()>> = kept.iter().map(of).collect();
-    calls.extend(expire.iter().map(|place| {
-        turned(
+    let mut calls: Vec<Call<ReversedOp, ()>> = kept.iter().map(of).collect();
+    calls.extend(expire.iter().map(|position| {
+        reversed_call(
             CallId(u64::MAX),
-            Ask::Expires,
-            2 * (end - place),
-            2 * (end - place) + 1,
+            ReversedOp::Expires,
+            2 * (end - position),
+            2 * (end - position) + 1,
         )
     }));
-    if begins {
-        calls.push(turned(
+    if from_start {
+        calls.push(reversed_call(
             CallId(u64::MAX),
-            Ask::Begins,
+            ReversedOp::Start,
             2 * end + 2,
             2 * end + 3,
         ));
     }
     let Decision::Stuck(stuck) = decide(
         &Backwards {
-            lost,
-            of: model.clone(),
+            indeterminate,
+            forward: model.clone(),
         },
         &calls,
         false,
@@ -250,21 +262,23 @@ fn stuck(
         .states
         .iter()
         .take(4)
-        .map(|needs| model.show_state(&needs.held))
+        .map(|needs| model.show_state(&needs.values))
         .collect();
     needs.sort();
     let needs = needs.join(" or ");
     Some(match stuck.call {
-        call if stuck.states.iter().any(|needs| needs.held.is_empty()) => {
+        call if stuck.states.iter().any(|needs| needs.values.is_empty()) => {
             format!("the steps of call {call} contradict each other")
         }
         CallId(u64::MAX) => {
             format!(
-                "later reads need {needs}, which is not the initial state, and no call can have written it"
+                "later reads need {needs}, which is not the initial state, and no call can have \
+                 written it"
             )
         }
         call => format!(
-            "later reads need {needs} after call {call}, but neither that call nor a later one can have written it"
+            "later reads need {needs} after call {call}, but neither that call nor a later one \
+             can have written it"
         ),
     })
 }

@@ -1,52 +1,54 @@
-//! Bank accounts with transfers and reads of all balances.
+//! The model `bank`: accounts with transfers and reads of all balances.
 //!
-//! | call | legal answers | after |
-//! | --- | --- | --- |
-//! | `transfer {:from a, :to b, :amount n}` | - | n less on a, n more on b |
-//! | `read` | what is on every account | the same |
-//!
-//! The model `bank` first checks the invariants of Jepsen's bank test: every read has the same total, and no balance is nil or negative.
-//! Unlike Jepsen, it then checks linearizability. The initial balances are given, or derived from the first read.
+//! It first checks the invariants of Jepsen's bank test: every read has the same total, and no
+//! balance is nil or negative. Unlike Jepsen, it then checks linearizability. The initial balances
+//! are given, or derived from the first read.
 
 use crate::{
     call::{Call, NEVER},
+    check::{Found, Judged, Options, judge},
+    conversion::{Initial, Parsed, Reads, Unreadable, bad_answer, bad_input},
     explain::Counterexample,
-    judge::{Found, Judged, Options, judge},
     model::{CallOf, Model, Nature, Outright},
+    old_hints::forward_old_hints,
     raw::{RawCall, RawEnd, RawHistory, Value},
-    reading::{Initial, Parsed, Reads, Unreadable, bad_answer, bad_input},
 };
 use std::collections::BTreeMap;
 
-/// What is asked.
+/// An operation on the accounts.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Ask {
-    /// Move this much.
+pub enum BankOp {
+    /// Moves money between two accounts.
     Transfer {
-        /// From whom.
+        /// The source account.
         from: Value,
-        /// To whom.
+        /// The destination account.
         to: Value,
-        /// How much.
+        /// The amount to move.
         amount: i64,
     },
-    /// What is on every account?
+    /// Reads all balances.
     Read,
 }
 
-/// What is on each account.
+/// The balance of each account.
 pub type Accounts = BTreeMap<Value, i64>;
 
-/// The model: what is on the accounts at first.
+/// Bank accounts with these initial balances.
+///
+/// | Call | Response | New state |
+/// | --- | --- | --- |
+/// | `transfer {:from a, :to b, :amount n}` | none | `n` moved from `a` to `b` |
+/// | `read` | all balances | unchanged |
 pub struct Bank(pub Accounts);
 
 impl Model for Bank {
     type State = Accounts;
-    type Input = Ask;
-    /// What a read showed.
+    type Input = BankOp;
+    /// The balances that a read returned.
     type Output = Option<Accounts>;
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -57,30 +59,30 @@ impl Model for Bank {
     fn step(
         &self,
         state: &Accounts,
-        input: &Ask,
+        input: &BankOp,
         output: Option<&Option<Accounts>>,
     ) -> Option<Accounts> {
         match (input, output) {
-            (Ask::Transfer { from, to, amount }, _) => {
+            (BankOp::Transfer { from, to, amount }, _) => {
                 let mut next = state.clone();
                 transfer(&mut next, from, to, *amount)?;
                 Some(next)
             }
-            (Ask::Read, Some(Some(seen))) => (seen == state).then(|| state.clone()),
-            (Ask::Read, _) => Some(state.clone()),
+            (BankOp::Read, Some(Some(seen))) => (seen == state).then(|| state.clone()),
+            (BankOp::Read, _) => Some(state.clone()),
         }
     }
 
-    fn nature(&self, input: &Ask, _: Option<&Option<Accounts>>) -> Nature {
-        if *input == Ask::Read {
+    fn op_kind(&self, input: &BankOp, _: Option<&Option<Accounts>>) -> Nature {
+        if *input == BankOp::Read {
             Nature::Observes
         } else {
             Nature::Adds
         }
     }
 
-    /// Money moves, and is neither made nor lost.
-    fn outright(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
+    /// Finds a read whose total differs from the initial total, which transfers preserve.
+    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
         let total = |accounts: &Accounts| accounts.values().map(|n| i128::from(*n)).sum::<i128>();
         let all = total(&self.0);
         let shown = |call: &CallOf<Self>| {
@@ -113,15 +115,17 @@ impl Model for Bank {
         .to_string()
     }
 
-    fn show_call(&self, input: &Ask, output: Option<&Option<Accounts>>) -> String {
+    fn show_call(&self, input: &BankOp, output: Option<&Option<Accounts>>) -> String {
         match (input, output) {
-            (Ask::Transfer { from, to, amount }, _) => {
+            (BankOp::Transfer { from, to, amount }, _) => {
                 format!("transfer {amount} from {from} to {to}")
             }
-            (Ask::Read, Some(Some(seen))) => format!("read: {}", self.show_state(seen)),
-            (Ask::Read, _) => "read".into(),
+            (BankOp::Read, Some(Some(seen))) => format!("read: {}", self.show_state(seen)),
+            (BankOp::Read, _) => "read".into(),
         }
     }
+
+    forward_old_hints!(may_lose_hope, nature, outright);
 }
 
 /// Moves money. Returns `None` if a balance overflows.
@@ -146,7 +150,7 @@ fn accounts(value: &Value) -> Option<Accounts> {
         .collect()
 }
 
-fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, Option<Accounts>> {
+fn parse(call: &RawCall, _: Reads) -> Parsed<BankOp, Option<Accounts>> {
     if matches!(call.end, RawEnd::Failed(_)) {
         return Ok(None);
     }
@@ -166,14 +170,14 @@ fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, Option<Accounts>> {
             else {
                 return bad_input(call, "{:from :to :amount}");
             };
-            (Ask::Transfer { from, to, amount }, Some(None))
+            (BankOp::Transfer { from, to, amount }, Some(None))
         }
         "read" => match &call.end {
             RawEnd::Ok(Some(Value::Nil) | None) | RawEnd::Unknown | RawEnd::Failed(_) => {
-                (Ask::Read, Some(None))
+                (BankOp::Read, Some(None))
             }
             RawEnd::Ok(Some(value)) => match accounts(value) {
-                Some(seen) => (Ask::Read, Some(Some(seen))),
+                Some(seen) => (BankOp::Read, Some(Some(seen))),
                 None => return bad_answer(call, "a map of accounts to whole numbers"),
             },
         },
@@ -182,7 +186,8 @@ fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, Option<Accounts>> {
 }
 
 impl Bank {
-    /// Checks a history like the model `bank`, but allows negative balances, as Jepsen's `:negative-balances? true` does.
+    /// Checks a history like the model `bank`, but allows negative balances, as Jepsen's
+    /// `:negative-balances? true` does.
     ///
     /// # Errors
     /// If a call is not a transfer or a read of balances, or an initial balance is not an integer.
@@ -194,7 +199,7 @@ impl Bank {
     }
 }
 
-pub(super) fn judge_all(
+pub(super) fn check_raw(
     history: &RawHistory,
     options: &mut Options<'_>,
 ) -> Result<Judged, Unreadable> {
@@ -214,7 +219,8 @@ fn check(
     let known = given.as_ref().and_then(accounts);
     if let (Some(given), None, Some(call)) = (&given, &known, history.calls.first()) {
         let what = format!(
-            "the initial state must give each account an integer balance, as in `a=10,b=10`, not {given}"
+            "the initial state must give each account an integer balance, as in `a=10,b=10`, not \
+             {given}"
         );
         return Err(Unreadable {
             kind: call.kind.to_string(),
@@ -262,7 +268,7 @@ fn check(
     )
 }
 
-/// The balances that a successful read returned.
+/// Returns the balances if `call` is a successful read.
 fn balances(call: &RawCall) -> Option<&[(Value, Value)]> {
     match (&*call.kind, &call.end) {
         ("read", RawEnd::Ok(Some(Value::Map(balances)))) if call.returned != NEVER => {
@@ -302,7 +308,11 @@ fn broken_invariant(
                 why,
                 minimal: true,
             };
-            Some(Counterexample::outright(key.cloned(), &spans, &found))
+            Some(Counterexample::from_refutation(
+                key.cloned(),
+                &spans,
+                &found,
+            ))
         };
         let mut total = 0;
         for (account, balance) in balances {
@@ -314,7 +324,8 @@ fn broken_invariant(
                     return violation(
                         None,
                         format!(
-                            "account {account} has the negative balance {n} (--allow-negative-balances permits that)"
+                            "account {account} has the negative balance {n} \
+                             (--allow-negative-balances permits that)"
                         ),
                     );
                 }
@@ -334,7 +345,7 @@ fn broken_invariant(
     None
 }
 
-/// The possible initial balances, or the reason why the search cannot run.
+/// Returns the possible initial balances, or the reason why the search cannot run.
 fn initial_states(
     calls: &[&RawCall],
     known: Option<&Accounts>,
@@ -346,16 +357,16 @@ fn initial_states(
     let (mut seen, mut early, mut moved) = (None, vec![], 0_u128);
     for call in calls {
         match parse(call, Reads::NilIsSeen)? {
-            Some((Ask::Transfer { from, to, amount }, _)) => {
+            Some((BankOp::Transfer { from, to, amount }, _)) => {
                 moved += u128::from(amount.unsigned_abs());
                 if known.is_none() && first.is_some_and(|first| call.invoked < first.returned) {
                     early.push((from, to, amount));
                 }
             }
-            Some((Ask::Read, read)) if first.is_some_and(|first| first.id == call.id) => {
+            Some((BankOp::Read, read)) if first.is_some_and(|first| first.id == call.id) => {
                 seen = read.flatten()
             }
-            Some((Ask::Read, _)) | None => {}
+            Some((BankOp::Read, _)) | None => {}
         }
     }
     let mut states = vec![known.cloned().or(seen).unwrap_or_default()];
@@ -371,7 +382,8 @@ fn initial_states(
     }
     if early.len() > EARLY_TRANSFERS_MAX {
         return Ok(Err(format!(
-            "{} transfers may precede the first read; give the initial balances with --initial a=10,b=10",
+            "{} transfers may precede the first read; give the initial balances with --initial \
+             a=10,b=10",
             early.len()
         )));
     }
@@ -386,5 +398,6 @@ fn initial_states(
     Ok(Ok(states))
 }
 
-/// The number of initial states is exponential in the number of transfers that may precede the first read.
+/// The number of initial states is exponential in the number of transfers that may precede the
+/// first read.
 const EARLY_TRANSFERS_MAX: usize = 10;

@@ -1,37 +1,39 @@
-//! A counter that starts at 0 or at a given value. Sums are exact: they never wrap around.
-//!
-//! | call | legal answers | after |
-//! | --- | --- | --- |
-//! | `add n` (`inc`, `dec`: 1) | - | n more |
-//! | `read` | what it is | the same |
+//! The model `counter`: an integer that starts at 0 or at a given value and never wraps around.
 
 use crate::{
     call::NEVER,
-    judge::{Judged, Options, judge},
+    check::{Judged, Options, judge},
+    conversion::{Parsed, Reads, Unreadable, bad_answer, bad_input},
     model::{CallOf, Model, Nature, Outright},
+    old_hints::forward_old_hints,
     raw::{RawCall, RawEnd, RawHistory, Value},
-    reading::{Parsed, Reads, Unreadable, bad_answer, bad_input},
 };
 
-/// What is asked.
+/// An operation on a counter.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Ask {
-    /// Be so much more.
+pub enum CounterOp {
+    /// Adds this amount, which may be negative.
     Add(i64),
-    /// How much are you?
+    /// Reads the value.
     Read,
 }
 
 /// A 64-bit counter with this initial value. An addition that would overflow is illegal.
+///
+/// | Call | Response | New state |
+/// | --- | --- | --- |
+/// | `add n` | none | increased by `n` |
+/// | `inc`, `dec` | none | increased or decreased by 1 |
+/// | `read` | the value | unchanged |
 pub struct Counter(pub i64);
 
 impl Model for Counter {
     type State = i64;
-    type Input = Ask;
+    type Input = CounterOp;
     /// The value that a read returned.
     type Output = Option<i64>;
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -39,32 +41,34 @@ impl Model for Counter {
         self.0
     }
 
-    fn step(&self, state: &i64, input: &Ask, output: Option<&Option<i64>>) -> Option<i64> {
+    fn step(&self, state: &i64, input: &CounterOp, output: Option<&Option<i64>>) -> Option<i64> {
         Unbounded(self.0)
             .step(&i128::from(*state), input, output)?
             .try_into()
             .ok()
     }
 
-    fn nature(&self, input: &Ask, _: Option<&Option<i64>>) -> Nature {
-        if *input == Ask::Read {
+    fn op_kind(&self, input: &CounterOp, _: Option<&Option<i64>>) -> Nature {
+        if *input == CounterOp::Read {
             Nature::Observes
         } else {
             Nature::Changes
         }
     }
 
-    fn outright(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
-        Unbounded(self.0).outright(calls)
+    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
+        Unbounded(self.0).refute(calls)
     }
 
     fn show_state(&self, state: &i64) -> String {
         state.to_string()
     }
 
-    fn show_call(&self, input: &Ask, output: Option<&Option<i64>>) -> String {
+    fn show_call(&self, input: &CounterOp, output: Option<&Option<i64>>) -> String {
         Unbounded(self.0).show_call(input, output)
     }
+
+    forward_old_hints!(may_lose_hope, nature, outright);
 }
 
 /// The model `counter`: its sum may leave the 64-bit range and return to it.
@@ -72,11 +76,11 @@ struct Unbounded(i64);
 
 impl Model for Unbounded {
     type State = i128;
-    type Input = Ask;
-    /// What a read showed.
+    type Input = CounterOp;
+    /// The value that a read returned.
     type Output = Option<i64>;
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -84,26 +88,34 @@ impl Model for Unbounded {
         self.0.into()
     }
 
-    fn step(&self, state: &i128, input: &Ask, output: Option<&Option<i64>>) -> Option<i128> {
+    fn step(&self, state: &i128, input: &CounterOp, output: Option<&Option<i64>>) -> Option<i128> {
         match (input, output) {
-            (Ask::Add(n), _) => Some(state + i128::from(*n)),
-            (Ask::Read, Some(Some(seen))) => (i128::from(*seen) == *state).then_some(*state),
-            (Ask::Read, _) => Some(*state),
+            (CounterOp::Add(n), _) => Some(state + i128::from(*n)),
+            (CounterOp::Read, Some(Some(seen))) => (i128::from(*seen) == *state).then_some(*state),
+            (CounterOp::Read, _) => Some(*state),
         }
     }
 
-    fn nature(&self, input: &Ask, _: Option<&Option<i64>>) -> Nature {
-        if *input == Ask::Read {
+    fn op_kind(&self, input: &CounterOp, _: Option<&Option<i64>>) -> Nature {
+        if *input == CounterOp::Read {
             Nature::Observes
         } else {
             Nature::Adds
         }
     }
 
-    /// At each read, it is at the least what must have been added by then, and at the most what may have been.
-    fn outright(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
-        let added = |call: &CallOf<Self>| if let Ask::Add(n) = call.input { n } else { 0 };
-        // Places at which the bounds move: what more may be there from an invocation on, what less from a return on.
+    /// Finds a read outside the bounds given by the additions that must have, and may have, taken
+    /// effect by then.
+    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
+        let added = |call: &CallOf<Self>| {
+            if let CounterOp::Add(n) = call.input {
+                n
+            } else {
+                0
+            }
+        };
+        // The changes to the bounds, as `(position, lower, upper)`. An invocation widens the range,
+        // and a return narrows it.
         let mut moves: Vec<(usize, i128, i128)> = vec![];
         for call in calls.iter().filter(|call| added(call) != 0) {
             let n = i128::from(added(call));
@@ -118,15 +130,15 @@ impl Model for Unbounded {
             let last = bounds[bounds.len() - 1];
             bounds.push((last.0 + least, last.1 + most));
         }
-        let until = |place: usize| bounds[moves.partition_point(|(at, ..)| *at < place)];
+        let until = |position: usize| bounds[moves.partition_point(|(at, ..)| *at < position)];
         for read in calls
             .iter()
-            .filter(|call| call.input == Ask::Read && call.returned != NEVER)
+            .filter(|call| call.input == CounterOp::Read && call.returned != NEVER)
         {
             let Some(Some(seen)) = read.output else {
                 continue;
             };
-            // What was open when it was asked may happen before or after; so may what was asked while it was open.
+            // Additions that overlap the read may take effect before or after it.
             let (mut least, mut most) = until(read.invoked);
             let (from, to) = (
                 moves.partition_point(|(at, ..)| *at < read.invoked),
@@ -136,21 +148,23 @@ impl Model for Unbounded {
                 (least, most) = (least + (*less).min(0), most + (*more).max(0));
             }
             if i128::from(seen) < least || i128::from(seen) > most {
-                // It can be as far from there as all go that may; those that go back for certain are needed until that is too little.
+                // Build a minimal counterexample. Start from the most extreme value in the read's
+                // direction, then include completed additions of the opposite sign, largest first,
+                // until the read's value is out of reach.
                 let above = i128::from(seen) > most;
-                let back = |n: i64| if above { n < 0 } else { n > 0 };
-                let may = |call: &&CallOf<Self>| {
-                    call.invoked < read.returned && added(call) != 0 && !back(added(call))
+                let is_opposite = |n: i64| if above { n < 0 } else { n > 0 };
+                let may_contribute = |call: &&CallOf<Self>| {
+                    call.invoked < read.returned && added(call) != 0 && !is_opposite(added(call))
                 };
-                let mut far = i128::from(self.0)
+                let mut extreme = i128::from(self.0)
                     + calls
                         .iter()
-                        .filter(may)
+                        .filter(may_contribute)
                         .map(|call| i128::from(added(call)))
                         .sum::<i128>();
                 let mut certain: Vec<&CallOf<Self>> = calls
                     .iter()
-                    .filter(|call| call.returned < read.invoked && back(added(call)))
+                    .filter(|call| call.returned < read.invoked && is_opposite(added(call)))
                     .collect();
                 certain.sort_by_key(|call| {
                     (std::cmp::Reverse(added(call).unsigned_abs()), call.invoked)
@@ -158,13 +172,13 @@ impl Model for Unbounded {
                 let mut needed: Vec<&CallOf<Self>> = vec![read];
                 for call in certain {
                     if if above {
-                        far < i128::from(seen)
+                        extreme < i128::from(seen)
                     } else {
-                        far > i128::from(seen)
+                        extreme > i128::from(seen)
                     } {
                         break;
                     }
-                    far += i128::from(added(call));
+                    extreme += i128::from(added(call));
                     needed.push(call);
                 }
                 needed.sort_by_key(|call| call.invoked);
@@ -195,16 +209,16 @@ impl Model for Unbounded {
         state.to_string()
     }
 
-    fn show_call(&self, input: &Ask, output: Option<&Option<i64>>) -> String {
+    fn show_call(&self, input: &CounterOp, output: Option<&Option<i64>>) -> String {
         match (input, output) {
-            (Ask::Add(n), _) => format!("add {n}"),
-            (Ask::Read, Some(Some(seen))) => format!("read: {seen}"),
-            (Ask::Read, _) => "read".into(),
+            (CounterOp::Add(n), _) => format!("add {n}"),
+            (CounterOp::Read, Some(Some(seen))) => format!("read: {seen}"),
+            (CounterOp::Read, _) => "read".into(),
         }
     }
 }
 
-pub(super) fn judge_all(
+pub(super) fn check_raw(
     history: &RawHistory,
     options: &mut Options<'_>,
 ) -> Result<Judged, Unreadable> {
@@ -238,25 +252,25 @@ pub(super) fn judge_all(
     )
 }
 
-fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask, Option<i64>> {
+fn parse(call: &RawCall, reads: Reads) -> Parsed<CounterOp, Option<i64>> {
     if matches!(call.end, RawEnd::Failed(_)) {
         return Ok(None);
     }
     Ok(Some(match (&*call.kind, &call.input) {
-        ("add" | "inc" | "increment", Value::Int(n)) => (Ask::Add(*n), Some(None)),
-        ("inc" | "increment", Value::Nil) => (Ask::Add(1), Some(None)),
-        ("dec" | "decrement", Value::Nil) => (Ask::Add(-1), Some(None)),
+        ("add" | "inc" | "increment", Value::Int(n)) => (CounterOp::Add(*n), Some(None)),
+        ("inc" | "increment", Value::Nil) => (CounterOp::Add(1), Some(None)),
+        ("dec" | "decrement", Value::Nil) => (CounterOp::Add(-1), Some(None)),
         ("dec" | "decrement", Value::Int(n)) => match n.checked_neg() {
-            Some(n) => (Ask::Add(n), Some(None)),
+            Some(n) => (CounterOp::Add(n), Some(None)),
             None => return bad_input(call, "a decrement whose negation fits in 64 bits"),
         },
         ("read" | "get", _) => match &call.end {
-            RawEnd::Ok(Some(Value::Int(n))) => (Ask::Read, Some(Some(*n))),
+            RawEnd::Ok(Some(Value::Int(n))) => (CounterOp::Read, Some(Some(*n))),
             RawEnd::Ok(Some(Value::Nil)) if reads == Reads::NilIsSeen => {
                 return bad_answer(call, "a number");
             }
             RawEnd::Ok(Some(Value::Nil) | None) | RawEnd::Unknown | RawEnd::Failed(_) => {
-                (Ask::Read, Some(None))
+                (CounterOp::Read, Some(None))
             }
             RawEnd::Ok(Some(_)) => return bad_answer(call, "a number"),
         },

@@ -1,31 +1,31 @@
-//! A mutex that gives each holder a fencing token: a number above all that were given before. Not re-entrant, free at first. Owners are
-//! processes.
-//!
-//! | call | legal answers | after |
-//! | --- | --- | --- |
-//! | `acquire`, it is free | a number above all before | held by who asked |
-//! | `release`, it is held by who asked | - | free |
-//!
-//! An acquire that came back without a number is a mutex's: it says nothing of tokens.
+//! The model `fenced-mutex`.
 
-use super::mutex::{self, Ask};
+use super::mutex::{self, MutexOp};
 use crate::{
+    conversion::{Parsed, Reads, bad_answer},
     model::Model,
+    old_hints::forward_old_hints,
     raw::{RawCall, RawEnd, Value},
-    reading::{Parsed, Reads, bad_answer},
 };
 
-/// The model.
+/// A non-reentrant lock that gives each holder a fencing token. It starts free.
+///
+/// | Call | Legal if | Response | New state |
+/// | --- | --- | --- | --- |
+/// | `acquire` | free | a token above all earlier ones | held by the caller |
+/// | `release` | held by the caller | none | free |
+///
+/// An acquire that returns no token is checked like that of a plain mutex.
 pub struct FencedMutex;
 
 impl Model for FencedMutex {
-    /// Who holds it, and the highest token that was seen.
+    /// The holder, and the highest token observed so far.
     type State = (Option<Value>, Option<i64>);
-    type Input = Ask;
-    /// The token that was given, if one was.
+    type Input = MutexOp;
+    /// The token that an acquire returned, if any.
     type Output = Option<i64>;
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -36,26 +36,28 @@ impl Model for FencedMutex {
     fn step(
         &self,
         (holder, highest): &Self::State,
-        input: &Ask,
+        input: &MutexOp,
         output: Option<&Option<i64>>,
     ) -> Option<Self::State> {
         match (input, holder) {
-            (Ask::Acquire(who), None) => match output.copied().flatten() {
+            (MutexOp::Acquire(process), None) => match output.copied().flatten() {
                 Some(token) if highest.is_some_and(|highest| highest >= token) => None,
-                token => Some((Some(who.clone()), token.or(*highest))),
+                token => Some((Some(process.clone()), token.or(*highest))),
             },
-            (Ask::Release(who), Some(holder)) if who == holder => Some((None, *highest)),
+            (MutexOp::Release(process), Some(holder)) if process == holder => {
+                Some((None, *highest))
+            }
             _ => None,
         }
     }
 
-    fn goes_with(
+    fn depends_on(
         &self,
-        gone: (&Ask, Option<&Option<i64>>),
-        other: (&Ask, Option<&Option<i64>>),
+        call: (&MutexOp, Option<&Option<i64>>),
+        dependency: (&MutexOp, Option<&Option<i64>>),
     ) -> bool {
-        let (Ask::Acquire(a) | Ask::Release(a), Ask::Acquire(b) | Ask::Release(b)) =
-            (gone.0, other.0);
+        let (MutexOp::Acquire(a) | MutexOp::Release(a), MutexOp::Acquire(b) | MutexOp::Release(b)) =
+            (dependency.0, call.0);
         a == b
     }
 
@@ -66,22 +68,24 @@ impl Model for FencedMutex {
         format!("{}{token}", super::Mutex.show_state(holder))
     }
 
-    fn show_call(&self, input: &Ask, output: Option<&Option<i64>>) -> String {
+    fn show_call(&self, input: &MutexOp, output: Option<&Option<i64>>) -> String {
         let token = output
             .copied()
             .flatten()
             .map_or(String::new(), |token| format!(": {token}"));
         format!("{}{token}", super::Mutex.show_call(input, None))
     }
+
+    forward_old_hints!(may_lose_hope, goes_with);
 }
 
-pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask, Option<i64>> {
+pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<MutexOp, Option<i64>> {
     let Some((input, _)) = mutex::parse(call, reads)? else {
         return Ok(None);
     };
     let token = match (&input, &call.end) {
-        (Ask::Acquire(_), RawEnd::Ok(Some(Value::Int(token)))) => Some(*token),
-        (Ask::Acquire(_), RawEnd::Ok(Some(other))) if *other != Value::Nil => {
+        (MutexOp::Acquire(_), RawEnd::Ok(Some(Value::Int(token)))) => Some(*token),
+        (MutexOp::Acquire(_), RawEnd::Ok(Some(other))) if *other != Value::Nil => {
             return bad_answer(call, "a whole number, the token");
         }
         _ => None,

@@ -1,5 +1,4 @@
-//! The sequential specifications that come with the checker. Each file is one, with its table of legal answers; the tests
-//! have tables of legal and illegal histories.
+//! The built-in models. `tests/models.rs` has examples of valid and invalid histories for each.
 
 pub(crate) mod append_kv;
 mod backwards;
@@ -27,49 +26,68 @@ pub use mutex::Mutex;
 pub use priority_queue::PriorityQueue;
 pub use queue::Queue;
 pub use reentrant_mutex::ReentrantMutex;
-pub use register::{Answer as RegisterAnswer, Ask as RegisterAsk, Register};
+pub use register::{Register, RegisterOp, RegisterResponse};
 pub use semaphore::Semaphore;
 pub use set::Set;
 pub use stack::Stack;
 pub use unordered_queue::UnorderedQueue;
 
 use crate::{
-    judge::{Judged, Options, judge},
+    check::{Judged, Options, judge},
+    conversion::Unreadable,
     raw::RawHistory,
-    reading::Unreadable,
     txn::{self, Workload},
 };
 
-/// A model that can be named.
+/// A built-in model that can be selected by name.
 pub struct Named {
-    /// Its name.
+    /// The model's name, such as `register`.
     pub name: &'static str,
-    /// One sentence.
+    /// A short description for help texts.
     pub about: &'static str,
-    /// Whether it can begin with something else than nothing.
+    /// Whether the model supports [`Options::initial`].
     pub initial: bool,
-    /// Judges a history.
+    /// Checks a history against the model.
     pub judge: fn(&RawHistory, &mut Options<'_>) -> Result<Judged, Unreadable>,
 }
 
-/// Every model of this crate.
-// As a `const`, its closures would be compiled in the crate that uses it, which may not be optimised (ADR 22).
+/// All built-in models.
+///
+/// # Examples
+/// ```
+/// use squall_linear::{Found, MODELS, Options, formats};
+///
+/// let file = "
+///     0 :invoke :enqueue 1
+///     0 :ok :enqueue 1
+///     1 :invoke :dequeue nil
+///     1 :ok :dequeue 1";
+/// let (_, history) = formats::read(file, Default::default())?;
+/// let queue = MODELS.iter().find(|model| model.name == "queue").unwrap();
+/// let result = (queue.judge)(&history, &mut Options::default())?;
+/// assert!(matches!(result.verdict, Found::Linearizable(_)));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+// As a `const`, its closures would be compiled in the crate that uses it, which may not be
+// optimised (ADR 22).
 pub static MODELS: &[Named] = &[
     Named {
         name: "register",
-        about: "A single value with read, write and cas. Starts as nil (--initial). Keys are checked separately",
+        about: "A single value with read, write and cas. Starts as nil (--initial). Keys are \
+                checked separately",
         initial: true,
-        judge: register::judge_all,
+        judge: register::check_raw,
     },
     Named {
         name: "cas-register",
         about: "Another name for register, as in porcupine and Knossos",
         initial: true,
-        judge: register::judge_all,
+        judge: register::check_raw,
     },
     Named {
         name: "multi-register",
-        about: "Several registers with atomic transactions of reads and writes. All start as nil (--initial)",
+        about: "Several registers with atomic transactions of reads and writes. All start as nil \
+                (--initial)",
         initial: true,
         judge: |history, options| {
             let initial = options.initial.clone();
@@ -84,7 +102,8 @@ pub static MODELS: &[Named] = &[
     },
     Named {
         name: "append-kv",
-        about: "String values with get, put and append. They start empty. Keys are checked separately",
+        about: "String values with get, put and append. They start empty. Keys are checked \
+                separately",
         initial: false,
         judge: |history, options| {
             let grows = !history
@@ -102,23 +121,26 @@ pub static MODELS: &[Named] = &[
     },
     Named {
         name: "set",
-        about: "A linearizable set with add, remove, contains and read. Starts empty. Keys are checked separately",
+        about: "A linearizable set with add, remove, contains and read. Starts empty. Keys are \
+                checked separately",
         initial: false,
         judge: |history, options| judge(|_, _| vec![Set], set::parse, true, history, options),
     },
     Named {
         name: "set-full",
-        about: "A set with add and read whose reads may lag, as Jepsen's set-full without :linearizable?. Invalid if the final read \
-                lacks an element that was acknowledged or read before, or if a read has duplicates. Unknown if it confirms no element",
+        about: "A set with add and read whose reads may lag, as Jepsen's set-full without \
+                :linearizable?. Invalid if the final read lacks an element that was acknowledged \
+                or read before, or if a read has duplicates. Unknown if it confirms no element",
         initial: false,
-        judge: set_full::judge_all,
+        judge: set_full::check_raw,
     },
     Named {
         name: "queue",
-        about: "A FIFO queue with enqueue, dequeue and drain. Starts empty. Keys are checked separately",
+        about: "A FIFO queue with enqueue, dequeue and drain. Starts empty. Keys are checked \
+                separately",
         initial: false,
         judge: |history, options| {
-            queue::drained(history, |history| {
+            queue::expand_drains(history, |history| {
                 judge(|_, _| vec![Queue], queue::parse, true, history, options)
             })
         },
@@ -128,7 +150,7 @@ pub static MODELS: &[Named] = &[
         about: "Like queue, but a dequeue may return any element",
         initial: false,
         judge: |history, options| {
-            queue::drained(history, |history| {
+            queue::expand_drains(history, |history| {
                 judge(
                     |_, _| vec![UnorderedQueue],
                     unordered_queue::parse,
@@ -144,7 +166,7 @@ pub static MODELS: &[Named] = &[
         about: "Like queue, but a dequeue returns the smallest element",
         initial: false,
         judge: |history, options| {
-            queue::drained(history, |history| {
+            queue::expand_drains(history, |history| {
                 judge(
                     |_, _| vec![PriorityQueue],
                     priority_queue::parse,
@@ -163,21 +185,25 @@ pub static MODELS: &[Named] = &[
     },
     Named {
         name: "counter",
-        about: "An integer with add and read that never wraps around. Starts at 0 (--initial). Keys are checked separately",
+        about: "An integer with add and read that never wraps around. Starts at 0 (--initial). \
+                Keys are checked separately",
         initial: true,
-        judge: counter::judge_all,
+        judge: counter::check_raw,
     },
     Named {
         name: "bank",
-        about: "Accounts with transfer {:from :to :amount} and a read of all balances. As in Jepsen, reads must have a constant total \
-                and no nil or negative balance (--allow-negative-balances). Unlike in Jepsen, the history must also be linearizable, \
-                so a stale read is invalid; a read of nil is skipped; and the accounts and total come from --initial or the first read",
+        about: "Accounts with transfer {:from :to :amount} and a read of all balances. As in \
+                Jepsen, reads must have a constant total and no nil or negative balance \
+                (--allow-negative-balances). Unlike in Jepsen, the history must also be \
+                linearizable, so a stale read is invalid; a read of nil is skipped; and the \
+                accounts and total come from --initial or the first read",
         initial: true,
-        judge: bank::judge_all,
+        judge: bank::check_raw,
     },
     Named {
         name: "mutex",
-        about: "A non-reentrant lock with acquire and release. Only the process that holds it may release it. Starts free",
+        about: "A non-reentrant lock with acquire and release. Only the process that holds it may \
+                release it. Starts free",
         initial: false,
         judge: |history, options| judge(|_, _| vec![Mutex], mutex::parse, true, history, options),
     },
@@ -225,14 +251,15 @@ pub static MODELS: &[Named] = &[
     },
     Named {
         name: "semaphore",
-        about: "Permits with acquire and release by any process. --initial gives their number. All start free",
+        about: "Permits with acquire and release by any process. --initial gives their number. \
+                All start free",
         initial: true,
-        judge: semaphore::judge_all,
+        judge: semaphore::check_raw,
     },
     Named {
         name: "list-append",
-        about: "Elle's transactions of [append k v] and [r k [v ...]], checked at an --isolation level. Lists start empty, and the \
-                values of a key must be unique",
+        about: "Elle's transactions of [append k v] and [r k [v ...]], checked at an --isolation \
+                level. Lists start empty, and the values of a key must be unique",
         initial: false,
         judge: |history, options| {
             txn::check(
@@ -245,8 +272,8 @@ pub static MODELS: &[Named] = &[
     },
     Named {
         name: "rw-register",
-        about: "Elle's transactions of [w k v] and [r k v], checked at an --isolation level. Registers start as nil, and the values of \
-                a key must be unique",
+        about: "Elle's transactions of [w k v] and [r k v], checked at an --isolation level. \
+                Registers start as nil, and the values of a key must be unique",
         initial: false,
         judge: |history, options| {
             txn::check(

@@ -1,38 +1,42 @@
-//! Several registers, read and written in transactions; all hold nil at first.
-//!
-//! A call is a list of steps `[read k v]` and `[write k v]`, done at once and in order; a step that reads what an earlier step
-//! of the same call wrote sees that. `read` and `write` alone are transactions of one step. A read of nil is
-//! always legal, as in Knossos, if the file says so.
+//! The model `multi-register`.
 
 use crate::{
     call::CallId,
+    conversion::{Initial, Parsed, Reads, bad_answer, bad_input},
     decision::Watchdog,
     model::{CallOf, Model, Nature, Outright},
+    old_hints::forward_old_hints,
     raw::{RawCall, RawEnd, Value},
-    reading::{Initial, Parsed, Reads, bad_answer, bad_input},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A step of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Step {
-    /// What does this register hold? What was seen; `None`: nobody knows.
+    /// Reads a register. Holds the key and the observed value, or `None` if that is unknown.
     Read(Value, Option<Value>),
-    /// Hold this.
+    /// Writes a register. Holds the key and the value.
     Write(Value, Value),
 }
 
-/// The model: what the registers hold at first.
+/// Several registers that are read and written in atomic transactions. They start as nil by
+/// default.
+///
+/// A call is a list of `[read k v]` and `[write k v]` steps that are applied in order, so a read
+/// observes the earlier writes of its own transaction. A plain `read` or `write` is a transaction
+/// of one step. Under [`Reads::NilIsUnknown`], a read of nil is always legal.
 #[derive(Clone, Default)]
 pub struct MultiRegister {
-    /// Nothing, one value for all, or each its own.
+    /// The initial values of the registers.
     pub initial: Initial,
-    /// Where only some of the registers are looked at: these. A call that writes them all overwrites the state.
+    /// The registers that the history is restricted to, if any. A call that writes all of them
+    /// overwrites the state.
     only: Option<BTreeSet<Value>>,
 }
 
-/// Registers that start empty. `MultiRegister` was a unit struct in release 1657bdb, and this keeps such expressions compiling. It is not
-/// marked deprecated because the warning would also hit every import of the type.
+/// Registers that start empty. `MultiRegister` was a unit struct in release 1657bdb, and this keeps
+/// such expressions compiling. It is not marked deprecated because the warning would also hit every
+/// import of the type.
 #[doc(hidden)]
 #[allow(non_upper_case_globals, reason = "it stands in for a unit struct")]
 pub const MultiRegister: MultiRegister = MultiRegister {
@@ -41,7 +45,7 @@ pub const MultiRegister: MultiRegister = MultiRegister {
 };
 
 impl MultiRegister {
-    /// Registers that hold this at first.
+    /// Creates registers with these initial values.
     pub fn new(initial: Initial) -> Self {
         MultiRegister {
             initial,
@@ -49,23 +53,23 @@ impl MultiRegister {
         }
     }
 
-    fn held<'s>(&'s self, state: &'s BTreeMap<Value, Value>, key: &Value) -> &'s Value {
-        state.get(key).unwrap_or_else(|| self.at_first(key))
+    fn value<'s>(&'s self, state: &'s BTreeMap<Value, Value>, key: &Value) -> &'s Value {
+        state.get(key).unwrap_or_else(|| self.initial_value(key))
     }
 
-    /// What a register holds at first.
-    pub(super) fn at_first(&self, key: &Value) -> &Value {
+    /// Returns the initial value of a register.
+    pub(super) fn initial_value(&self, key: &Value) -> &Value {
         self.initial.of(Some(key)).unwrap_or(&Value::Nil)
     }
 }
 
 impl Model for MultiRegister {
     type State = BTreeMap<Value, Value>;
-    /// Steps, with what they saw if the call returned.
+    /// The steps of a transaction, including the values that its reads observed.
     type Input = Vec<Step>;
     type Output = ();
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -83,7 +87,7 @@ impl Model for MultiRegister {
         for step in input {
             match step {
                 Step::Read(key, Some(seen))
-                    if output.is_some() && self.held(&next, key) != seen =>
+                    if output.is_some() && self.value(&next, key) != seen =>
                 {
                     return None;
                 }
@@ -94,8 +98,8 @@ impl Model for MultiRegister {
         Some(next)
     }
 
-    fn nature(&self, input: &Vec<Step>, output: Option<&()>) -> Nature {
-        // What nobody saw answered read nothing.
+    fn op_kind(&self, input: &Vec<Step>, output: Option<&()>) -> Nature {
+        // Without a response, the reads observed nothing and are ignored.
         let seen = |step: &Step| output.is_some() || matches!(step, Step::Write(..));
         let input: Vec<&Step> = input.iter().filter(|step| seen(step)).collect();
         let reads = |step: &&Step| matches!(step, Step::Read(..));
@@ -114,23 +118,27 @@ impl Model for MultiRegister {
         }
     }
 
-    fn of_parts(&self, kept: &BTreeSet<Value>) -> Option<Self> {
+    fn for_parts(&self, kept: &BTreeSet<Value>) -> Option<Self> {
         Some(MultiRegister {
             initial: self.initial.clone(),
             only: Some(kept.clone()),
         })
     }
 
-    fn goes_with(&self, gone: (&Vec<Step>, Option<&()>), other: (&Vec<Step>, Option<&()>)) -> bool {
-        let left = |key: &Value, seen: &Value| {
-            gone.0
+    fn depends_on(
+        &self,
+        call: (&Vec<Step>, Option<&()>),
+        dependency: (&Vec<Step>, Option<&()>),
+    ) -> bool {
+        let wrote = |key: &Value, seen: &Value| {
+            dependency
+                .0
                 .iter()
                 .any(|s| matches!(s, Step::Write(k, v) if k == key && v == seen))
         };
-        other
-            .0
+        call.0
             .iter()
-            .any(|step| matches!(step, Step::Read(key, Some(seen)) if left(key, seen)))
+            .any(|step| matches!(step, Step::Read(key, Some(seen)) if wrote(key, seen)))
     }
 
     fn parts(&self, input: &Vec<Step>, _: Option<&()>) -> Option<Vec<Value>> {
@@ -148,21 +156,21 @@ impl Model for MultiRegister {
         output: Option<&()>,
         kept: &BTreeSet<Value>,
     ) -> Option<(Vec<Step>, Option<()>)> {
-        let left = |step: &&Step| match step {
+        let retained = |step: &&Step| match step {
             Step::Read(key, _) => output.is_some() && kept.contains(key),
             Step::Write(key, _) => kept.contains(key),
         };
-        let left: Vec<Step> = input.iter().filter(left).cloned().collect();
-        (!left.is_empty()).then(|| (left, output.copied()))
+        let retained: Vec<Step> = input.iter().filter(retained).cloned().collect();
+        (!retained.is_empty()).then(|| (retained, output.copied()))
     }
 
-    fn without_order(
+    fn refute_prefix(
         &self,
         calls: &[CallOf<Self>],
         last: CallId,
         watchdog: Watchdog<'_>,
     ) -> Option<Outright> {
-        super::backwards::without_order(self, calls, last, watchdog)
+        super::backwards::refute_prefix(self, calls, last, watchdog)
     }
 
     fn show_state(&self, state: &BTreeMap<Value, Value>) -> String {
@@ -184,6 +192,8 @@ impl Model for MultiRegister {
         };
         input.iter().map(show).collect::<Vec<_>>().join(", ")
     }
+
+    forward_old_hints!(may_lose_hope, nature, of_parts, goes_with, without_order);
 }
 
 fn steps(value: &Value, reads: Reads) -> Option<Vec<Step>> {
@@ -215,7 +225,7 @@ pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Vec<Step>, ()> {
     if matches!(call.end, RawEnd::Failed(_)) {
         return Ok(None);
     }
-    let asked = match (&*call.kind, &call.key) {
+    let request = match (&*call.kind, &call.key) {
         ("read" | "get", Some(key)) => {
             let seen = if let RawEnd::Ok(Some(value)) = &call.end {
                 Some(value.clone())
@@ -242,9 +252,9 @@ pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Vec<Step>, ()> {
     let seen = if let RawEnd::Ok(Some(value)) = &call.end {
         value
     } else {
-        asked
+        request
     };
-    match (steps(seen, reads), steps(asked, reads)) {
+    match (steps(seen, reads), steps(request, reads)) {
         (Some(steps), Some(_)) => Ok(Some((steps, Some(())))),
         (None, Some(_)) => bad_answer(call, "a list of `[read k v]` and `[write k v]`"),
         _ => bad_input(call, "a list of `[read k v]` and `[write k v]`"),
@@ -256,12 +266,12 @@ mod tests {
     use super::*;
     use crate::{
         Call, CallId,
-        refute::{by_pairs, by_parts},
+        refute::{refute_by_pairs, refute_by_parts},
         unlimited,
     };
 
     #[test]
-    fn many_writes_at_once_of_the_same_registers_hide_no_wrong_read() {
+    fn finds_a_stale_read_among_many_concurrent_writes() {
         let write = |value: i64| {
             vec![
                 Step::Write(Value::Int(0), Value::Int(value)),
@@ -274,30 +284,30 @@ mod tests {
             all.extend((2..26).map(|value| (write(value), 2, 3)));
             all.extend([(read(2), 4, 5), (read(last), 6, 7)]);
             let call = |(at, (input, invoked, returned)): (usize, (Vec<Step>, usize, usize))| {
-                let place = 100 * invoked + at;
+                let position = 100 * invoked + at;
                 Call {
                     id: CallId(at as u64),
                     input,
                     output: Some(()),
-                    invoked: place,
+                    invoked: position,
                     returned: 100 * returned + at,
                 }
             };
             all.into_iter().enumerate().map(call).collect::<Vec<_>>()
         };
         let model = MultiRegister::default();
-        assert!(by_parts(&model, &history(2), &mut unlimited).is_none());
+        assert!(refute_by_parts(&model, &history(2), &mut unlimited).is_none());
         let found =
-            by_parts(&model, &history(1), &mut unlimited).expect("1 is overwritten by then");
-        assert_eq!(found.kept, [Value::Int(0)]);
+            refute_by_parts(&model, &history(1), &mut unlimited).expect("the read of 1 is stale");
+        assert_eq!(found.parts, [Value::Int(0)]);
     }
 
     #[test]
-    fn what_two_registers_say_together_is_found_where_each_says_nothing() {
+    fn finds_a_violation_that_needs_two_registers() {
         let [x, y, z] = [0, 1, 2].map(Value::Int);
         let write = |key: &Value, value| Step::Write(key.clone(), Value::Int(value));
         let read = |key: &Value, value| Step::Read(key.clone(), Some(Value::Int(value)));
-        // One writes both while another reads first the one, then the other.
+        // One transaction writes both x and y, while a reader reads y and then x.
         let history = |of_x| {
             [
                 (vec![write(&x, 0), write(&y, 0), write(&z, 0)], 0, 1),
@@ -318,13 +328,13 @@ mod tests {
             (0..).zip(history(of_x)).map(call).collect::<Vec<_>>()
         };
         assert!(
-            by_parts(&model, &calls(0), &mut unlimited).is_none(),
-            "each register by itself has an order"
+            refute_by_parts(&model, &calls(0), &mut unlimited).is_none(),
+            "each register alone is linearizable"
         );
         assert_eq!(
-            by_pairs(&model, &calls(0), u64::MAX, &mut unlimited).map(|found| found.kept),
+            refute_by_pairs(&model, &calls(0), u64::MAX, &mut unlimited).map(|found| found.parts),
             Some(vec![x.clone(), y.clone()])
         );
-        assert!(by_pairs(&model, &calls(1), u64::MAX, &mut unlimited).is_none());
+        assert!(refute_by_pairs(&model, &calls(1), u64::MAX, &mut unlimited).is_none());
     }
 }

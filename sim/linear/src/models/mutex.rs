@@ -1,38 +1,39 @@
-//! A mutex that is not re-entrant, free at first. Owners are processes.
-//!
-//! | call | legal answers | after |
-//! | --- | --- | --- |
-//! | `acquire`, it is free | - | held by who asked |
-//! | `release`, it is held by who asked | - | free |
-//!
-//! An acquire that came back refused did not happen; it says nothing of who held it.
+//! The model `mutex`.
 
 use crate::{
+    conversion::{Parsed, Reads, bad_input},
     model::{CallOf, Model},
+    old_hints::forward_old_hints,
     raw::{RawCall, RawEnd, Value},
-    reading::{Parsed, Reads, bad_input},
 };
 use std::collections::BTreeMap;
 
-/// What is asked, and by whom.
+/// An operation on a lock, with the process that performs it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Ask {
-    /// Let me hold it.
+pub enum MutexOp {
+    /// Acquires the lock.
     Acquire(Value),
-    /// I hold it no more.
+    /// Releases the lock.
     Release(Value),
 }
 
-/// The model.
+/// A non-reentrant lock that starts free.
+///
+/// | Call | Legal if | New state |
+/// | --- | --- | --- |
+/// | `acquire` | free | held by the caller |
+/// | `release` | held by the caller | free |
+///
+/// A failed acquire has no effect and does not imply that the lock was held.
 pub struct Mutex;
 
 impl Model for Mutex {
-    /// Who holds it.
+    /// The process that holds the lock.
     type State = Option<Value>;
-    type Input = Ask;
+    type Input = MutexOp;
     type Output = ();
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -40,48 +41,57 @@ impl Model for Mutex {
         None
     }
 
-    fn step(&self, state: &Option<Value>, input: &Ask, _: Option<&()>) -> Option<Option<Value>> {
+    fn step(
+        &self,
+        state: &Option<Value>,
+        input: &MutexOp,
+        _: Option<&()>,
+    ) -> Option<Option<Value>> {
         match (input, state) {
-            (Ask::Acquire(who), None) => Some(Some(who.clone())),
-            (Ask::Release(who), Some(holder)) if who == holder => Some(None),
+            (MutexOp::Acquire(process), None) => Some(Some(process.clone())),
+            (MutexOp::Release(process), Some(holder)) if process == holder => Some(None),
             _ => None,
         }
     }
 
-    /// Taking one owner out, whole, leaves the others' turns as they are.
-    fn goes_with(&self, gone: (&Ask, Option<&()>), other: (&Ask, Option<&()>)) -> bool {
-        let (Ask::Acquire(a) | Ask::Release(a), Ask::Acquire(b) | Ask::Release(b)) =
-            (gone.0, other.0);
+    /// Removing all calls of one process leaves the calls of the others legal.
+    fn depends_on(
+        &self,
+        call: (&MutexOp, Option<&()>),
+        dependency: (&MutexOp, Option<&()>),
+    ) -> bool {
+        let (MutexOp::Acquire(a) | MutexOp::Release(a), MutexOp::Acquire(b) | MutexOp::Release(b)) =
+            (dependency.0, call.0);
         a == b
     }
 
-    /// An acquire and the release after it by the same owner: without this turn the others' are as they were. There are turns only where each
-    /// owner waits for one call before the next.
+    /// Groups each acquire with the next release by the same process, since removing both leaves
+    /// the other calls legal. Returns `None` if a process has overlapping calls.
     fn groups(&self, calls: &[CallOf<Mutex>]) -> Option<Vec<usize>> {
         let mut order: Vec<usize> = (0..calls.len()).collect();
         order.sort_by_key(|i| calls[*i].invoked);
-        let mut turns: BTreeMap<&Value, usize> = BTreeMap::new();
+        let mut open_groups: BTreeMap<&Value, usize> = BTreeMap::new();
         let (mut groups, mut next) = (vec![0; calls.len()], 0);
         let mut busy: BTreeMap<&Value, usize> = BTreeMap::new();
         for i in order {
-            let (Ask::Acquire(who) | Ask::Release(who)) = &calls[i].input;
+            let (MutexOp::Acquire(process) | MutexOp::Release(process)) = &calls[i].input;
             if busy
-                .insert(who, calls[i].returned)
+                .insert(process, calls[i].returned)
                 .is_some_and(|until| until > calls[i].invoked)
             {
                 return None;
             }
-            let open = turns.remove(who);
+            let open = open_groups.remove(process);
             groups[i] = match (&calls[i].input, open) {
-                (Ask::Release(_), Some(turn)) => turn,
+                (MutexOp::Release(_), Some(group)) => group,
                 _ => {
                     next += 1;
                     next
                 }
             };
-            // A second acquire in a row, and a release of nothing, are turns of their own.
-            if matches!(calls[i].input, Ask::Acquire(_)) {
-                turns.insert(who, groups[i]);
+            // A repeated acquire starts a new group, and an unmatched release forms its own.
+            if matches!(calls[i].input, MutexOp::Acquire(_)) {
+                open_groups.insert(process, groups[i]);
             }
         }
         Some(groups)
@@ -90,24 +100,26 @@ impl Model for Mutex {
     fn show_state(&self, state: &Option<Value>) -> String {
         state
             .as_ref()
-            .map_or("free".into(), |who| format!("held by {who}"))
+            .map_or("free".into(), |process| format!("held by {process}"))
     }
 
-    fn show_call(&self, input: &Ask, _: Option<&()>) -> String {
+    fn show_call(&self, input: &MutexOp, _: Option<&()>) -> String {
         match input {
-            Ask::Acquire(who) => format!("acquire by {who}"),
-            Ask::Release(who) => format!("release by {who}"),
+            MutexOp::Acquire(process) => format!("acquire by {process}"),
+            MutexOp::Release(process) => format!("release by {process}"),
         }
     }
+
+    forward_old_hints!(may_lose_hope, goes_with);
 }
 
-pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, ()> {
+pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<MutexOp, ()> {
     if matches!(call.end, RawEnd::Failed(_)) {
         return Ok(None);
     }
     Ok(Some(match &*call.kind {
-        "acquire" | "lock" => (Ask::Acquire(call.process.clone()), Some(())),
-        "release" | "unlock" => (Ask::Release(call.process.clone()), Some(())),
+        "acquire" | "lock" => (MutexOp::Acquire(call.process.clone()), Some(())),
+        "release" | "unlock" => (MutexOp::Release(call.process.clone()), Some(())),
         _ => return bad_input(call, "acquire or release"),
     }))
 }

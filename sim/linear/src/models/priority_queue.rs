@@ -1,30 +1,31 @@
-//! A queue that hands out the smallest first; empty at first. Numbers by size, text by its bytes.
-//!
-//! | call | legal answers | after |
-//! | --- | --- | --- |
-//! | `enqueue v` | - | with one v more |
-//! | `dequeue`, something is in it | the smallest | with one of it less |
-//! | `dequeue`, it is empty | nil | the same |
+//! The model `priority-queue`.
 
-use super::queue::{self, Ask};
+use super::queue::{self, QueueOp};
 use crate::{
+    conversion::{Parsed, Reads},
     model::{Model, Nature},
+    old_hints::forward_old_hints,
     raw::{RawCall, Value},
-    reading::{Parsed, Reads},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The model.
+/// A queue that returns its smallest value first, and starts empty. Numbers are compared by value,
+/// and text by its bytes.
+///
+/// | Call | Response | New state |
+/// | --- | --- | --- |
+/// | `enqueue v` | none | one more copy of `v` |
+/// | `dequeue` | the smallest value, or nil if empty | one copy of that value removed |
 pub struct PriorityQueue;
 
 impl Model for PriorityQueue {
-    /// How often each value is in it.
+    /// The number of copies of each value.
     type State = BTreeMap<Value, u64>;
-    type Input = Ask;
-    /// What a dequeue handed out; `Nil` for nothing.
+    type Input = QueueOp;
+    /// The value that a dequeue returned, or `Nil` if the queue was empty.
     type Output = Value;
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -35,16 +36,16 @@ impl Model for PriorityQueue {
     fn step(
         &self,
         state: &Self::State,
-        input: &Ask,
+        input: &QueueOp,
         output: Option<&Value>,
     ) -> Option<Self::State> {
         let mut next = state.clone();
         match (input, output) {
-            (Ask::Enqueue(value) | Ask::EnqueueBehind(value, _), _) => {
+            (QueueOp::Enqueue(value) | QueueOp::EnqueueBehind(value, _), _) => {
                 *next.entry(value.clone()).or_default() += 1
             }
-            (Ask::Dequeue, Some(Value::Nil)) => return state.is_empty().then_some(next),
-            (Ask::Dequeue | Ask::Lose(_), seen) => {
+            (QueueOp::Dequeue, Some(Value::Nil)) => return state.is_empty().then_some(next),
+            (QueueOp::Dequeue | QueueOp::Lose(_), seen) => {
                 let Some(mut least) = next.first_entry() else {
                     return seen.is_none().then_some(next);
                 };
@@ -60,25 +61,29 @@ impl Model for PriorityQueue {
         Some(next)
     }
 
-    fn nature(&self, input: &Ask, output: Option<&Value>) -> Nature {
-        super::Queue.nature(input, output)
+    fn op_kind(&self, input: &QueueOp, output: Option<&Value>) -> Nature {
+        super::Queue.op_kind(input, output)
     }
 
-    fn goes_with(&self, gone: (&Ask, Option<&Value>), other: (&Ask, Option<&Value>)) -> bool {
-        super::Queue.goes_with(gone, other)
+    fn depends_on(
+        &self,
+        call: (&QueueOp, Option<&Value>),
+        dependency: (&QueueOp, Option<&Value>),
+    ) -> bool {
+        super::Queue.depends_on(call, dependency)
     }
 
-    fn parts(&self, input: &Ask, output: Option<&Value>) -> Option<Vec<Value>> {
+    fn parts(&self, input: &QueueOp, output: Option<&Value>) -> Option<Vec<Value>> {
         super::Queue.parts(input, output)
     }
 
-    /// Of such a queue, some of the values are one.
+    /// Any subset of the values behaves as a priority queue too.
     fn restrict(
         &self,
-        input: &Ask,
+        input: &QueueOp,
         output: Option<&Value>,
         kept: &BTreeSet<Value>,
-    ) -> Option<(Ask, Option<Value>)> {
+    ) -> Option<(QueueOp, Option<Value>)> {
         super::Queue.restrict(input, output, kept)
     }
 
@@ -90,11 +95,13 @@ impl Model for PriorityQueue {
         format!("{{{}}}", all.join(" "))
     }
 
-    fn show_call(&self, input: &Ask, output: Option<&Value>) -> String {
+    fn show_call(&self, input: &QueueOp, output: Option<&Value>) -> String {
         super::Queue.show_call(input, output)
     }
+
+    forward_old_hints!(may_lose_hope, nature, goes_with);
 }
 
-pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask, Value> {
+pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<QueueOp, Value> {
     queue::parse(call, reads)
 }

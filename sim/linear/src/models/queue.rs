@@ -1,50 +1,51 @@
-//! A FIFO queue, empty at first.
-//!
-//! | call | legal answers | after |
-//! | --- | --- | --- |
-//! | `enqueue v` | - | with v at its end |
-//! | `dequeue`, something is in it | what is at its front | without that |
-//! | `dequeue`, it is empty | nil | the same |
+//! The model `queue`, and the operations that all queue models share.
 
 use crate::{
     call::{Call, CallId, NEVER},
-    judge::Judged,
+    check::Judged,
+    conversion::{Parsed, Reads, Unreadable, bad_answer, bad_input},
     model::{CallOf, Model, Nature, SettledOf, Suspects},
+    old_hints::forward_old_hints,
     persistent::Fifo,
     raw::{RawCall, RawEnd, RawHistory, Value},
-    reading::{Parsed, Reads, Unreadable, bad_answer, bad_input},
-    refute::{SUSPECTS_MAX, Stay, stays},
-    settle::{Does, Goes, Going, in_line, settled},
+    refute::{Lifetime, SUSPECTS_MAX, lifetimes},
+    simplify::{CollectionEffect, RemovalOrder, RemovalTimes, construct_queue_order, simplify},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
 
-/// What is asked.
+/// An operation on a queue.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Ask {
-    /// Take this in.
+pub enum QueueOp {
+    /// Adds a value at the back.
     Enqueue(Value),
-    /// Take this in, where it can stand by when values go.
-    EnqueueBehind(Value, Going),
-    /// Hand the oldest out.
+    /// An enqueue in a simplified history. It is legal only if the value ahead of it can be removed
+    /// first.
+    EnqueueBehind(Value, RemovalTimes),
+    /// Removes the value at the front.
     Dequeue,
-    /// Hand the oldest out, which is one of these: a dequeue of unknown outcome, if it happened at all.
+    /// An indeterminate dequeue in a simplified history. It may remove only one of these values.
     Lose(Arc<BTreeSet<Value>>),
 }
 
-/// The model.
+/// A FIFO queue that starts empty.
+///
+/// | Call | Response | New state |
+/// | --- | --- | --- |
+/// | `enqueue v` | none | `v` added at the back |
+/// | `dequeue` | the front value, or nil if empty | the front value removed |
 pub struct Queue;
 
 impl Model for Queue {
-    /// The oldest first.
+    /// The values, oldest first.
     type State = Fifo;
-    type Input = Ask;
-    /// What a dequeue handed out; `Nil` for nothing.
+    type Input = QueueOp;
+    /// The value that a dequeue returned, or `Nil` if the queue was empty.
     type Output = Value;
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -52,97 +53,106 @@ impl Model for Queue {
         Fifo::default()
     }
 
-    fn step(&self, state: &Fifo, input: &Ask, output: Option<&Value>) -> Option<Fifo> {
+    fn step(&self, state: &Fifo, input: &QueueOp, output: Option<&Value>) -> Option<Fifo> {
         match (input, output) {
-            (Ask::Enqueue(value), _) => Some(state.with(value)),
-            (Ask::EnqueueBehind(value, going), _) => state
+            (QueueOp::Enqueue(value), _) => Some(state.with(value)),
+            (QueueOp::EnqueueBehind(value, removals), _) => state
                 .last()
-                .is_none_or(|last| going.may_go_before(last, value))
+                .is_none_or(|last| removals.may_remove_before(last, value))
                 .then(|| state.with(value)),
-            (Ask::Dequeue, Some(Value::Nil)) => state.is_empty().then(Fifo::default),
-            (Ask::Dequeue, Some(value)) => (state.first() == Some(value)).then(|| state.rest()),
-            (Ask::Dequeue, None) => Some(state.rest()),
-            (Ask::Lose(of), _) => state
+            (QueueOp::Dequeue, Some(Value::Nil)) => state.is_empty().then(Fifo::default),
+            (QueueOp::Dequeue, Some(value)) => (state.first() == Some(value)).then(|| state.rest()),
+            (QueueOp::Dequeue, None) => Some(state.rest()),
+            (QueueOp::Lose(of), _) => state
                 .first()
                 .is_some_and(|first| of.contains(first))
                 .then(|| state.rest()),
         }
     }
 
-    fn nature(&self, input: &Ask, output: Option<&Value>) -> Nature {
+    fn op_kind(&self, input: &QueueOp, output: Option<&Value>) -> Nature {
         match (input, output) {
-            (Ask::Dequeue, Some(Value::Nil)) => Nature::Observes,
-            (Ask::Dequeue, Some(_)) | (Ask::Lose(_) | Ask::EnqueueBehind(..), _) => Nature::Changes,
-            (Ask::Enqueue(_), _) | (Ask::Dequeue, None) => Nature::Adds,
+            (QueueOp::Dequeue, Some(Value::Nil)) => Nature::Observes,
+            (QueueOp::Dequeue, Some(_)) | (QueueOp::Lose(_) | QueueOp::EnqueueBehind(..), _) => {
+                Nature::Changes
+            }
+            (QueueOp::Enqueue(_), _) | (QueueOp::Dequeue, None) => Nature::Adds,
         }
     }
 
-    fn goes_with(&self, gone: (&Ask, Option<&Value>), other: (&Ask, Option<&Value>)) -> bool {
-        match (gone, other) {
-            ((Ask::Enqueue(a), _), (Ask::Dequeue, Some(b)))
-            | ((Ask::Dequeue, Some(a)), (Ask::Enqueue(b), _)) => a == b,
-            // Never asked of what is taken apart: whatever is right.
-            ((Ask::EnqueueBehind(..), _), _) | (_, (Ask::EnqueueBehind(..), _)) => true,
-            // Of equal values nobody knows which was handed out; and nobody knows what an unanswered one took.
-            ((Ask::Dequeue, Some(a)), (Ask::Dequeue, Some(b)))
-            | ((Ask::Enqueue(a), _), (Ask::Enqueue(b), _)) => a == b,
-            (_, (Ask::Dequeue, None) | (Ask::Lose(_), _))
-            | ((Ask::Dequeue, None) | (Ask::Lose(_), _), _) => true,
+    fn depends_on(
+        &self,
+        call: (&QueueOp, Option<&Value>),
+        dependency: (&QueueOp, Option<&Value>),
+    ) -> bool {
+        match (dependency, call) {
+            ((QueueOp::Enqueue(a), _), (QueueOp::Dequeue, Some(b)))
+            | ((QueueOp::Dequeue, Some(a)), (QueueOp::Enqueue(b), _)) => a == b,
+            // Simplified histories are not minimized, so the safe default is enough.
+            ((QueueOp::EnqueueBehind(..), _), _) | (_, (QueueOp::EnqueueBehind(..), _)) => true,
+            // Equal values are indistinguishable, and a dequeue without a response may have taken
+            // any value.
+            ((QueueOp::Dequeue, Some(a)), (QueueOp::Dequeue, Some(b)))
+            | ((QueueOp::Enqueue(a), _), (QueueOp::Enqueue(b), _)) => a == b,
+            (_, (QueueOp::Dequeue, None) | (QueueOp::Lose(_), _))
+            | ((QueueOp::Dequeue, None) | (QueueOp::Lose(_), _), _) => true,
         }
     }
 
-    fn parts(&self, input: &Ask, output: Option<&Value>) -> Option<Vec<Value>> {
+    fn parts(&self, input: &QueueOp, output: Option<&Value>) -> Option<Vec<Value>> {
         Some(match (input, output) {
-            (Ask::Enqueue(value) | Ask::EnqueueBehind(value, _), _) => vec![value.clone()],
-            (Ask::Dequeue, Some(Value::Nil) | None) | (Ask::Lose(_), _) => vec![],
-            (Ask::Dequeue, Some(value)) => vec![value.clone()],
+            (QueueOp::Enqueue(value) | QueueOp::EnqueueBehind(value, _), _) => vec![value.clone()],
+            (QueueOp::Dequeue, Some(Value::Nil) | None) | (QueueOp::Lose(_), _) => vec![],
+            (QueueOp::Dequeue, Some(value)) => vec![value.clone()],
         })
     }
 
-    /// Of a queue, some of the values are a queue. What an unanswered dequeue took may be among them or not: it may have happened or
-    /// not, as before; and one that returned without telling what it took may take none of them, which only a lost one may.
+    /// Any subset of the values behaves as a queue too. A dequeue without a response is kept,
+    /// because it may have taken one of them. The caller makes it indeterminate, since it may have
+    /// taken another value instead.
     fn restrict(
         &self,
-        input: &Ask,
+        input: &QueueOp,
         output: Option<&Value>,
         kept: &BTreeSet<Value>,
-    ) -> Option<(Ask, Option<Value>)> {
+    ) -> Option<(QueueOp, Option<Value>)> {
         match (input, output) {
-            (Ask::Enqueue(value) | Ask::EnqueueBehind(value, _), _) => kept
+            (QueueOp::Enqueue(value) | QueueOp::EnqueueBehind(value, _), _) => kept
                 .contains(value)
                 .then(|| (input.clone(), output.cloned())),
-            (Ask::Dequeue, Some(Value::Nil) | None) | (Ask::Lose(_), _) => {
+            (QueueOp::Dequeue, Some(Value::Nil) | None) | (QueueOp::Lose(_), _) => {
                 Some((input.clone(), output.cloned()))
             }
-            (Ask::Dequeue, Some(value)) => kept
+            (QueueOp::Dequeue, Some(value)) => kept
                 .contains(value)
-                .then(|| (Ask::Dequeue, output.cloned())),
+                .then(|| (QueueOp::Dequeue, output.cloned())),
         }
     }
 
-    fn built(&self, calls: &[CallOf<Self>]) -> Option<Vec<CallId>> {
-        in_line(calls, does)
+    fn construct_order(&self, calls: &[CallOf<Self>]) -> Option<Vec<CallId>> {
+        construct_queue_order(calls, effect)
     }
 
-    fn settled(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
-        let mut settled = settled::<Self>(calls, Goes::Oldest, does, |of| {
-            Ask::Lose(Arc::new(of.clone()))
+    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
+        let mut simplified = simplify::<Self>(calls, RemovalOrder::Oldest, effect, |of| {
+            QueueOp::Lose(Arc::new(of.clone()))
         })?;
-        let going = Going::of(&settled, does);
-        for call in &mut settled.calls {
-            if let Ask::Enqueue(value) = &call.input {
-                call.input = Ask::EnqueueBehind(value.clone(), going.clone());
+        let removals = RemovalTimes::new(&simplified, effect);
+        for call in &mut simplified.calls {
+            if let QueueOp::Enqueue(value) = &call.input {
+                call.input = QueueOp::EnqueueBehind(value.clone(), removals.clone());
             }
         }
-        Some(settled)
+        Some(simplified)
     }
 
-    /// Two values, of which the one that came first goes last, or not at all.
+    /// Finds pairs of values that violate FIFO order: the one enqueued first is dequeued later, or
+    /// never.
     fn suspects(&self, calls: &[CallOf<Self>]) -> Suspects {
-        let stays = stays::<Self>(
+        let values = lifetimes::<Self>(
             calls,
             |call| {
-                if let Ask::Enqueue(value) = &call.input {
+                if let QueueOp::Enqueue(value) = &call.input {
                     Some(value)
                 } else {
                     None
@@ -150,28 +160,35 @@ impl Model for Queue {
             },
             |call| {
                 call.output.as_ref().filter(|value| {
-                    call.input == Ask::Dequeue && call.returned != NEVER && **value != Value::Nil
+                    call.input == QueueOp::Dequeue
+                        && call.returned != NEVER
+                        && **value != Value::Nil
                 })
             },
         );
-        let mut by_return: Vec<&Stay<'_>> =
-            stays.iter().filter(|stay| stay.comes.1 != NEVER).collect();
-        by_return.sort_by_key(|stay| stay.comes.1);
-        // Of those that had certainly come before: the one that goes last.
-        let (mut last, mut next, mut found): (Option<&Stay<'_>>, _, Vec<(usize, Vec<Value>)>) =
+        let mut by_return: Vec<&Lifetime<'_>> = values
+            .iter()
+            .filter(|lifetime| lifetime.inserted.1 != NEVER)
+            .collect();
+        by_return.sort_by_key(|lifetime| lifetime.inserted.1);
+        // `last` is the value dequeued last among those that were definitely enqueued earlier.
+        let (mut last, mut next, mut found): (Option<&Lifetime<'_>>, _, Vec<(usize, Vec<Value>)>) =
             (None, 0, vec![]);
-        for stay in stays.iter().filter(|stay| stay.goes.1 != NEVER) {
+        for lifetime in values.iter().filter(|lifetime| lifetime.removed.1 != NEVER) {
             while let Some(before) = by_return
                 .get(next)
-                .filter(|before| before.comes.1 < stay.comes.0)
+                .filter(|before| before.inserted.1 < lifetime.inserted.0)
             {
                 last = last
-                    .filter(|last| last.goes.0 >= before.goes.0)
+                    .filter(|last| last.removed.0 >= before.removed.0)
                     .or(Some(before));
                 next += 1;
             }
-            if let Some(last) = last.filter(|last| last.goes.0 > stay.goes.1) {
-                found.push((stay.goes.1, vec![last.value.clone(), stay.value.clone()]));
+            if let Some(last) = last.filter(|last| last.removed.0 > lifetime.removed.1) {
+                found.push((
+                    lifetime.removed.1,
+                    vec![last.value.clone(), lifetime.value.clone()],
+                ));
             }
         }
         found.sort();
@@ -189,32 +206,38 @@ impl Model for Queue {
         state.list().to_string()
     }
 
-    fn show_call(&self, input: &Ask, output: Option<&Value>) -> String {
+    fn show_call(&self, input: &QueueOp, output: Option<&Value>) -> String {
         match (input, output) {
-            (Ask::Enqueue(value) | Ask::EnqueueBehind(value, _), _) => format!("enqueue {value}"),
-            (Ask::Dequeue, Some(value)) => format!("dequeue: {value}"),
-            (Ask::Dequeue | Ask::Lose(_), _) => "dequeue".into(),
+            (QueueOp::Enqueue(value) | QueueOp::EnqueueBehind(value, _), _) => {
+                format!("enqueue {value}")
+            }
+            (QueueOp::Dequeue, Some(value)) => format!("dequeue: {value}"),
+            (QueueOp::Dequeue | QueueOp::Lose(_), _) => "dequeue".into(),
         }
     }
+
+    forward_old_hints!(may_lose_hope, nature, goes_with, built, settled);
 }
 
-pub(super) fn does(call: &Call<Ask, Value>) -> Does<'_> {
+pub(super) fn effect(call: &Call<QueueOp, Value>) -> CollectionEffect<'_> {
     let seen = call.output.as_ref().filter(|_| call.returned != NEVER);
     match (&call.input, seen) {
-        (Ask::Enqueue(value) | Ask::EnqueueBehind(value, _), _) => Does::Brings(value),
-        (Ask::Dequeue, Some(value)) => Does::Takes(value),
-        (Ask::Dequeue | Ask::Lose(_), _) => Does::TakesUnseen,
+        (QueueOp::Enqueue(value) | QueueOp::EnqueueBehind(value, _), _) => {
+            CollectionEffect::Inserts(value)
+        }
+        (QueueOp::Dequeue, Some(value)) => CollectionEffect::Removes(value),
+        (QueueOp::Dequeue | QueueOp::Lose(_), _) => CollectionEffect::RemovesUnknown,
     }
 }
 
-/// A drain takes one after the other: it is judged as a number of dequeues, each somewhere between its beginning and its end, in whichever
-/// order.
-pub(super) fn drained(
+/// Runs `check` on the history with each drain replaced by one dequeue per value. These dequeues
+/// span the drain's interval and may take effect in any order.
+pub(super) fn expand_drains(
     history: &RawHistory,
-    judge: impl FnOnce(&RawHistory) -> Result<Judged, Unreadable>,
+    check: impl FnOnce(&RawHistory) -> Result<Judged, Unreadable>,
 ) -> Result<Judged, Unreadable> {
     if !history.calls.iter().any(|call| &*call.kind == "drain") {
-        return judge(history);
+        return check(history);
     }
     let mut next = history
         .calls
@@ -240,7 +263,7 @@ pub(super) fn drained(
         let taken = match &call.end {
             RawEnd::Ok(Some(Value::List(taken))) => &taken[..],
             RawEnd::Ok(Some(Value::Nil)) | RawEnd::Failed(_) => &[],
-            // It may have taken all that ever came.
+            // An indeterminate drain may have taken every value that was ever enqueued.
             RawEnd::Unknown => {
                 for _ in history.calls.iter().filter(|call| &*call.kind == "enqueue") {
                     push(RawCall {
@@ -250,7 +273,7 @@ pub(super) fn drained(
                 }
                 continue;
             }
-            RawEnd::Ok(_) => return bad_answer(call, "a list of what it took"),
+            RawEnd::Ok(_) => return bad_answer(call, "a list of the dequeued values"),
         };
         for value in taken {
             push(RawCall {
@@ -260,24 +283,24 @@ pub(super) fn drained(
             });
         }
     }
-    let judged = judge(&RawHistory {
+    let judged = check(&RawHistory {
         calls,
         remarks: history.remarks.clone(),
     })?;
-    Ok(judged.named(|id| drains.get(&id).copied().unwrap_or(id)))
+    Ok(judged.map_ids(|id| drains.get(&id).copied().unwrap_or(id)))
 }
 
-pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, Value> {
-    let refused = matches!(call.end, RawEnd::Failed(_));
+pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<QueueOp, Value> {
+    let failed = matches!(call.end, RawEnd::Failed(_));
     Ok(Some(match &*call.kind {
-        "enqueue" if refused => return Ok(None),
-        "enqueue" => (Ask::Enqueue(call.input.clone()), Some(Value::Nil)),
+        "enqueue" if failed => return Ok(None),
+        "enqueue" => (QueueOp::Enqueue(call.input.clone()), Some(Value::Nil)),
         "dequeue" => match &call.end {
-            RawEnd::Ok(Some(value)) => (Ask::Dequeue, Some(value.clone())),
-            RawEnd::Ok(None) | RawEnd::Unknown => (Ask::Dequeue, None),
-            // "Empty" is an observation where it is told as one.
+            RawEnd::Ok(Some(value)) => (QueueOp::Dequeue, Some(value.clone())),
+            RawEnd::Ok(None) | RawEnd::Unknown => (QueueOp::Dequeue, None),
+            // A failure with the reason `empty` observed an empty queue.
             RawEnd::Failed(Some(Value::Text(why))) if &**why == "empty" => {
-                (Ask::Dequeue, Some(Value::Nil))
+                (QueueOp::Dequeue, Some(Value::Nil))
             }
             RawEnd::Failed(_) => return Ok(None),
         },

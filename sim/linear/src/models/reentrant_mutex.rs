@@ -1,29 +1,30 @@
-//! A lock that its holder may acquire again, free at first. Owners are processes.
-//!
-//! | call | legal answers | after |
-//! | --- | --- | --- |
-//! | `acquire`, it is free or held by who asked | - | held by who asked, once more |
-//! | `release`, it is held by who asked | - | once less; free after the last |
-//!
-//! An acquire that came back refused did not happen; it says nothing of who held it.
+//! The model `reentrant-mutex`.
 
-use super::mutex::{self, Ask};
+use super::mutex::{self, MutexOp};
 use crate::{
+    conversion::{Parsed, Reads},
     model::Model,
+    old_hints::forward_old_hints,
     raw::{RawCall, Value},
-    reading::{Parsed, Reads},
 };
 
-/// The model.
+/// A lock that its holder may acquire again. It starts free.
+///
+/// | Call | Legal if | New state |
+/// | --- | --- | --- |
+/// | `acquire` | free, or held by the caller | held once more by the caller |
+/// | `release` | held by the caller | held once less; free at zero |
+///
+/// A failed acquire has no effect and does not imply that the lock was held.
 pub struct ReentrantMutex;
 
 impl Model for ReentrantMutex {
-    /// Who holds it, and how often.
+    /// The holder, and the number of times that it holds the lock.
     type State = Option<(Value, u64)>;
-    type Input = Ask;
+    type Input = MutexOp;
     type Output = ();
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -31,40 +32,46 @@ impl Model for ReentrantMutex {
         None
     }
 
-    fn step(&self, state: &Self::State, input: &Ask, _: Option<&()>) -> Option<Self::State> {
+    fn step(&self, state: &Self::State, input: &MutexOp, _: Option<&()>) -> Option<Self::State> {
         match (input, state) {
-            (Ask::Acquire(who), None) => Some(Some((who.clone(), 1))),
-            (Ask::Acquire(who), Some((holder, times))) if who == holder => {
-                Some(Some((who.clone(), times + 1)))
+            (MutexOp::Acquire(process), None) => Some(Some((process.clone(), 1))),
+            (MutexOp::Acquire(process), Some((holder, times))) if process == holder => {
+                Some(Some((process.clone(), times + 1)))
             }
-            (Ask::Release(who), Some((holder, 1))) if who == holder => Some(None),
-            (Ask::Release(who), Some((holder, times))) if who == holder => {
-                Some(Some((who.clone(), times - 1)))
+            (MutexOp::Release(process), Some((holder, 1))) if process == holder => Some(None),
+            (MutexOp::Release(process), Some((holder, times))) if process == holder => {
+                Some(Some((process.clone(), times - 1)))
             }
             _ => None,
         }
     }
 
-    /// Taking one owner out, whole, leaves the others' turns as they are.
-    fn goes_with(&self, gone: (&Ask, Option<&()>), other: (&Ask, Option<&()>)) -> bool {
-        let (Ask::Acquire(a) | Ask::Release(a), Ask::Acquire(b) | Ask::Release(b)) =
-            (gone.0, other.0);
+    /// Removing all calls of one process leaves the calls of the others legal.
+    fn depends_on(
+        &self,
+        call: (&MutexOp, Option<&()>),
+        dependency: (&MutexOp, Option<&()>),
+    ) -> bool {
+        let (MutexOp::Acquire(a) | MutexOp::Release(a), MutexOp::Acquire(b) | MutexOp::Release(b)) =
+            (dependency.0, call.0);
         a == b
     }
 
     fn show_state(&self, state: &Self::State) -> String {
         match state {
             None => "free".into(),
-            Some((who, 1)) => format!("held by {who}"),
-            Some((who, times)) => format!("held by {who}, {times} times"),
+            Some((process, 1)) => format!("held by {process}"),
+            Some((process, times)) => format!("held by {process}, {times} times"),
         }
     }
 
-    fn show_call(&self, input: &Ask, output: Option<&()>) -> String {
+    fn show_call(&self, input: &MutexOp, output: Option<&()>) -> String {
         super::Mutex.show_call(input, output)
     }
+
+    forward_old_hints!(may_lose_hope, goes_with);
 }
 
-pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask, ()> {
+pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<MutexOp, ()> {
     mutex::parse(call, reads)
 }

@@ -1,58 +1,59 @@
-//! A register with compare-and-swap, empty at first. `register` and `cas-register` are this one model.
-//!
-//! | call | legal answers | after |
-//! | --- | --- | --- |
-//! | `read` | what it holds | the same |
-//! | `write v` | - | v |
-//! | `cas [e v]`, it holds e | ok | v |
-//! | `cas [e v]`, it does not | refused | the same |
+//! The model `register`, also called `cas-register`.
 
 use crate::{
     call::NEVER,
-    erased::{Erased, OpaqueCall, Recent, typed},
-    judge::{Judged, Options, judge_erased},
+    check::{Judged, Options, check_erased},
+    conversion::{Initial, Parsed, Reads, Unreadable, bad_answer, bad_input},
+    erased::{Erased, OpaqueCall, RecentValues, typed},
     model::{CallOf, Model, Nature},
+    old_hints::forward_old_hints,
     raw::{RawCall, RawEnd, RawHistory, Value},
-    reading::{Initial, Parsed, Reads, Unreadable, bad_answer, bad_input},
 };
 use std::{fmt, hash::Hash};
 
-/// What is asked. `V` is what it holds, with an emptiness of its own.
+/// An operation on a [`Register`] that holds a `V`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Ask<V> {
-    /// What do you hold?
+pub enum RegisterOp<V> {
+    /// Reads the value.
     Read,
-    /// Hold this.
+    /// Writes this value.
     Write(V),
-    /// Hold `to` if you hold `from`.
+    /// Compare-and-swap: writes `to` if the register holds `from`.
     Cas {
-        /// What it must hold.
+        /// The expected value.
         from: V,
-        /// What it holds then.
+        /// The new value.
         to: V,
     },
 }
 
-/// What is answered.
+/// The response of a [`Register`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Answer<V> {
-    /// It holds that.
+pub enum RegisterResponse<V> {
+    /// A read returned this value.
     Holds(V),
-    /// Written.
+    /// A write succeeded.
     Written,
-    /// Swapped, or not.
+    /// A compare-and-swap succeeded (`true`) or found another value (`false`).
     Swapped(bool),
 }
 
-/// The model: what it holds at first.
+/// A register with compare-and-swap that starts with this value.
+///
+/// | Call | Response | New state |
+/// | --- | --- | --- |
+/// | `read` | the value | unchanged |
+/// | `write v` | none | `v` |
+/// | `cas [e v]`, if the value is `e` | success | `v` |
+/// | `cas [e v]`, otherwise | failure | unchanged |
 pub struct Register<V>(pub V);
 
 impl<V: Clone + Eq + Hash + fmt::Display> Model for Register<V> {
     type State = V;
-    type Input = Ask<V>;
-    type Output = Answer<V>;
+    type Input = RegisterOp<V>;
+    type Output = RegisterResponse<V>;
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -60,57 +61,77 @@ impl<V: Clone + Eq + Hash + fmt::Display> Model for Register<V> {
         self.0.clone()
     }
 
-    fn step(&self, state: &V, input: &Ask<V>, output: Option<&Answer<V>>) -> Option<V> {
+    fn step(
+        &self,
+        state: &V,
+        input: &RegisterOp<V>,
+        output: Option<&RegisterResponse<V>>,
+    ) -> Option<V> {
         match (input, output) {
-            (Ask::Read, Some(Answer::Holds(value))) => (value == state).then(|| state.clone()),
-            (Ask::Read, None) => Some(state.clone()),
-            (Ask::Write(value), Some(Answer::Written) | None) => Some(value.clone()),
-            (Ask::Cas { from, to }, Some(Answer::Swapped(true))) => {
+            (RegisterOp::Read, Some(RegisterResponse::Holds(value))) => {
+                (value == state).then(|| state.clone())
+            }
+            (RegisterOp::Read, None) => Some(state.clone()),
+            (RegisterOp::Write(value), Some(RegisterResponse::Written) | None) => {
+                Some(value.clone())
+            }
+            (RegisterOp::Cas { from, to }, Some(RegisterResponse::Swapped(true))) => {
                 (from == state).then(|| to.clone())
             }
-            (Ask::Cas { from, .. }, Some(Answer::Swapped(false))) => {
+            (RegisterOp::Cas { from, .. }, Some(RegisterResponse::Swapped(false))) => {
                 (from != state).then(|| state.clone())
             }
-            (Ask::Cas { from, to }, None) => Some(if from == state {
+            (RegisterOp::Cas { from, to }, None) => Some(if from == state {
                 to.clone()
             } else {
                 state.clone()
             }),
-            // An answer of another kind than the question is never right.
+            // The response does not match the kind of operation.
             _ => None,
         }
     }
 
-    fn nature(&self, input: &Ask<V>, output: Option<&Answer<V>>) -> Nature {
+    fn op_kind(&self, input: &RegisterOp<V>, output: Option<&RegisterResponse<V>>) -> Nature {
         match (input, output) {
-            (Ask::Read, _) | (Ask::Cas { .. }, Some(Answer::Swapped(false))) => Nature::Observes,
-            (Ask::Cas { from, to }, Some(Answer::Swapped(true)) | None) if from == to => {
+            (RegisterOp::Read, _)
+            | (RegisterOp::Cas { .. }, Some(RegisterResponse::Swapped(false))) => Nature::Observes,
+            (RegisterOp::Cas { from, to }, Some(RegisterResponse::Swapped(true)) | None)
+                if from == to =>
+            {
                 Nature::Observes
             }
-            (Ask::Write(_), Some(Answer::Written) | None) => Nature::Overwrites,
-            (Ask::Cas { .. }, Some(Answer::Swapped(true)) | None) => Nature::Sets,
+            (RegisterOp::Write(_), Some(RegisterResponse::Written) | None) => Nature::Overwrites,
+            (RegisterOp::Cas { .. }, Some(RegisterResponse::Swapped(true)) | None) => Nature::Sets,
             _ => Nature::Changes,
         }
     }
 
-    fn alike(&self, one: Option<&Answer<V>>, other: Option<&Answer<V>>) -> bool {
+    fn same_output(
+        &self,
+        one: Option<&RegisterResponse<V>>,
+        other: Option<&RegisterResponse<V>>,
+    ) -> bool {
         one == other
     }
 
-    fn goes_with(
+    fn depends_on(
         &self,
-        gone: (&Ask<V>, Option<&Answer<V>>),
-        other: (&Ask<V>, Option<&Answer<V>>),
+        call: (&RegisterOp<V>, Option<&RegisterResponse<V>>),
+        dependency: (&RegisterOp<V>, Option<&RegisterResponse<V>>),
     ) -> bool {
-        let (Ask::Write(left) | Ask::Cas { to: left, .. }, _) = gone else {
+        let (RegisterOp::Write(written) | RegisterOp::Cas { to: written, .. }, _) = dependency
+        else {
             return false;
         };
-        match other {
-            (Ask::Read, Some(Answer::Holds(seen))) => seen == left,
-            // One that nobody saw an answer of may have found it, too, and others what it left.
-            (Ask::Cas { from, .. }, Some(Answer::Swapped(true)) | None) => from == left,
-            // It saw that something was *not* there.
-            (Ask::Cas { .. }, Some(Answer::Swapped(false))) => true,
+        match call {
+            (RegisterOp::Read, Some(RegisterResponse::Holds(seen))) => seen == written,
+            // An indeterminate compare-and-swap may have succeeded, and other calls may depend on
+            // that.
+            (RegisterOp::Cas { from, .. }, Some(RegisterResponse::Swapped(true)) | None) => {
+                from == written
+            }
+            // A failed compare-and-swap may have observed any other value.
+            (RegisterOp::Cas { .. }, Some(RegisterResponse::Swapped(false))) => true,
             _ => false,
         }
     }
@@ -119,32 +140,45 @@ impl<V: Clone + Eq + Hash + fmt::Display> Model for Register<V> {
         state.to_string()
     }
 
-    fn show_call(&self, input: &Ask<V>, output: Option<&Answer<V>>) -> String {
+    fn show_call(&self, input: &RegisterOp<V>, output: Option<&RegisterResponse<V>>) -> String {
         match (input, output) {
-            (Ask::Read, Some(Answer::Holds(value))) => format!("read: {value}"),
-            (Ask::Read, _) => "read".into(),
-            (Ask::Write(value), _) => format!("write {value}"),
-            (Ask::Cas { from, to }, Some(Answer::Swapped(false))) => {
+            (RegisterOp::Read, Some(RegisterResponse::Holds(value))) => format!("read: {value}"),
+            (RegisterOp::Read, _) => "read".into(),
+            (RegisterOp::Write(value), _) => format!("write {value}"),
+            (RegisterOp::Cas { from, to }, Some(RegisterResponse::Swapped(false))) => {
                 format!("cas {from} to {to}: failed")
             }
-            (Ask::Cas { from, to }, _) => format!("cas {from} to {to}"),
+            (RegisterOp::Cas { from, to }, _) => format!("cas {from} to {to}"),
         }
     }
+
+    forward_old_hints!(may_lose_hope, nature, alike, goes_with);
 }
 
-pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask<Value>, Answer<Value>> {
+pub(super) fn parse(
+    call: &RawCall,
+    reads: Reads,
+) -> Parsed<RegisterOp<Value>, RegisterResponse<Value>> {
     let failed = matches!(call.end, RawEnd::Failed(_));
     let (input, output) = match &*call.kind {
         "read" | "get" => match &call.end {
             RawEnd::Failed(_) => return Ok(None),
-            RawEnd::Ok(None) => (Ask::Read, None),
-            // In Knossos' models nil says that nobody knows what was read.
-            RawEnd::Ok(Some(Value::Nil)) if reads == Reads::NilIsUnknown => (Ask::Read, None),
-            RawEnd::Ok(Some(value)) => (Ask::Read, Some(Answer::Holds(value.clone()))),
-            RawEnd::Unknown => (Ask::Read, None),
+            RawEnd::Ok(None) => (RegisterOp::Read, None),
+            // In Knossos's convention, nil means that the result is unknown.
+            RawEnd::Ok(Some(Value::Nil)) if reads == Reads::NilIsUnknown => {
+                (RegisterOp::Read, None)
+            }
+            RawEnd::Ok(Some(value)) => (
+                RegisterOp::Read,
+                Some(RegisterResponse::Holds(value.clone())),
+            ),
+            RawEnd::Unknown => (RegisterOp::Read, None),
         },
         "write" | "put" if failed => return Ok(None),
-        "write" | "put" => (Ask::Write(call.input.clone()), Some(Answer::Written)),
+        "write" | "put" => (
+            RegisterOp::Write(call.input.clone()),
+            Some(RegisterResponse::Written),
+        ),
         "cas" => {
             let Value::List(pair) = &call.input else {
                 return bad_input(call, "`[from to]`");
@@ -153,17 +187,18 @@ pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask<Value>, Answer<V
                 return bad_input(call, "`[from to]`");
             };
             let output = match &call.end {
-                RawEnd::Ok(None) => Answer::Swapped(true),
-                RawEnd::Ok(Some(Value::Bool(yes))) => Answer::Swapped(*yes),
-                RawEnd::Ok(Some(value)) if *value == call.input => Answer::Swapped(true),
+                RawEnd::Ok(None) => RegisterResponse::Swapped(true),
+                RawEnd::Ok(Some(Value::Bool(yes))) => RegisterResponse::Swapped(*yes),
+                RawEnd::Ok(Some(value)) if *value == call.input => RegisterResponse::Swapped(true),
                 RawEnd::Ok(Some(_)) => return bad_answer(call, "true or false"),
-                // Jepsen: what failed did not happen. With a mismatch told, it was seen that it could not.
-                RawEnd::Failed(Some(Value::Bool(false))) => Answer::Swapped(false),
+                // As in Jepsen, a failed call had no effect. The reason `false` also says that it
+                // observed another value.
+                RawEnd::Failed(Some(Value::Bool(false))) => RegisterResponse::Swapped(false),
                 RawEnd::Failed(_) => return Ok(None),
-                RawEnd::Unknown => Answer::Swapped(true),
+                RawEnd::Unknown => RegisterResponse::Swapped(true),
             };
             (
-                Ask::Cas {
+                RegisterOp::Cas {
                     from: from.clone(),
                     to: to.clone(),
                 },
@@ -175,14 +210,15 @@ pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask<Value>, Answer<V
     Ok(Some((input, output)))
 }
 
-/// Judges a history: the object begins with nil, with what is said, or with whatever some read may have seen first.
-pub(super) fn judge_all(
+/// Checks a register history. Each key starts with nil, with the given initial value or, if that is
+/// unknown, with any of `possible_initial_values`.
+pub(super) fn check_raw(
     history: &RawHistory,
     options: &mut Options<'_>,
 ) -> Result<Judged, Unreadable> {
     let initial = options.initial.clone();
     let models = move |key: Option<&Value>, calls: &[OpaqueCall]| match &initial {
-        Initial::Unknown => beginnings(&typed(calls))
+        Initial::Unknown => possible_initial_values(&typed(calls))
             .into_iter()
             .map(|value| Erased::plain(Register(value)))
             .collect(),
@@ -190,30 +226,35 @@ pub(super) fn judge_all(
             initial.of(key).cloned().unwrap_or(Value::Nil),
         ))],
     };
-    // Register histories are the longest, so they avoid the copies and allocations of the generic `judge`.
-    let (mut inputs, mut outputs) = (Recent::new(), Recent::new());
+    // Register histories are the longest, so they avoid the copies and allocations of the generic
+    // `judge`.
+    let (mut inputs, mut outputs) = (RecentValues::new(), RecentValues::new());
     let mut parse = |call: &RawCall, reads| {
         Ok(parse(call, reads)?.map(|(input, output)| {
             (
                 inputs.input(input),
-                output.map(|output| outputs.answer(output)),
+                output.map(|output| outputs.output(output)),
             )
         }))
     };
-    judge_erased(&models, &mut parse, true, history, options)
+    check_erased(&models, &mut parse, true, history, options)
 }
 
-/// What it may have held before: something that nobody names, or what was read, or swapped from, before any write had certainly happened.
-fn beginnings(calls: &[CallOf<Register<Value>>]) -> Vec<Value> {
-    let writes = calls
-        .iter()
-        .filter(|c| matches!(c.output, Some(Answer::Written | Answer::Swapped(true))));
+/// Returns the candidates for an unknown initial value: each value that was read or compared before
+/// the first write returned, and a placeholder for all other values.
+fn possible_initial_values(calls: &[CallOf<Register<Value>>]) -> Vec<Value> {
+    let writes = calls.iter().filter(|c| {
+        matches!(
+            c.output,
+            Some(RegisterResponse::Written | RegisterResponse::Swapped(true))
+        )
+    });
     let first = writes.map(|c| c.returned).min().unwrap_or(NEVER);
     let mut all = vec![Value::text("something else")];
     for call in calls.iter().filter(|c| c.invoked < first) {
         let value = match (&call.input, &call.output) {
-            (Ask::Read, Some(Answer::Holds(value))) => value,
-            (Ask::Cas { from, .. }, _) => from,
+            (RegisterOp::Read, Some(RegisterResponse::Holds(value))) => value,
+            (RegisterOp::Cas { from, .. }, _) => from,
             _ => continue,
         };
         if !all.contains(value) {

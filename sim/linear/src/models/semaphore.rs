@@ -1,39 +1,41 @@
-//! Permits without owners: whoever holds none may give one back, as in Knossos' `mutex`. All are free at first.
-//!
-//! | call | legal answers | after |
-//! | --- | --- | --- |
-//! | `acquire`, one is free | - | one less is free |
-//! | `release`, one is taken | - | one more is free |
+//! The models `semaphore` and `mutex-without-owners`.
 
 use crate::{
-    judge::{Judged, Options, judge},
+    check::{Judged, Options, judge},
+    conversion::{Initial, Parsed, Reads, Unreadable, bad_input},
     model::Model,
+    old_hints::forward_old_hints,
     raw::{RawCall, RawEnd, RawHistory, Value},
-    reading::{Initial, Parsed, Reads, Unreadable, bad_input},
 };
 
-/// What is asked.
+/// An operation on a semaphore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Ask {
-    /// Let me have one.
+pub enum SemaphoreOp {
+    /// Takes a permit.
     Acquire,
-    /// Take one back.
+    /// Returns a permit.
     Release,
 }
 
-/// The model: how many there are.
+/// A semaphore whose permits all start free. Any process may release a permit, as in Knossos's
+/// `mutex`.
+///
+/// | Call | Legal if | New state |
+/// | --- | --- | --- |
+/// | `acquire` | a permit is free | one more permit taken |
+/// | `release` | a permit is taken | one permit fewer taken |
 pub struct Semaphore {
-    /// How many may be taken at once.
+    /// The total number of permits.
     pub permits: u64,
 }
 
 impl Model for Semaphore {
-    /// How many are taken.
+    /// The number of permits that are taken.
     type State = u64;
-    type Input = Ask;
+    type Input = SemaphoreOp;
     type Output = ();
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -41,10 +43,10 @@ impl Model for Semaphore {
         0
     }
 
-    fn step(&self, taken: &u64, input: &Ask, _: Option<&()>) -> Option<u64> {
+    fn step(&self, taken: &u64, input: &SemaphoreOp, _: Option<&()>) -> Option<u64> {
         match input {
-            Ask::Acquire => (*taken < self.permits).then(|| taken + 1),
-            Ask::Release => taken.checked_sub(1),
+            SemaphoreOp::Acquire => (*taken < self.permits).then(|| taken + 1),
+            SemaphoreOp::Release => taken.checked_sub(1),
         }
     }
 
@@ -56,27 +58,30 @@ impl Model for Semaphore {
         }
     }
 
-    fn show_call(&self, input: &Ask, _: Option<&()>) -> String {
+    fn show_call(&self, input: &SemaphoreOp, _: Option<&()>) -> String {
         match input {
-            Ask::Acquire => "acquire".into(),
-            Ask::Release => "release".into(),
+            SemaphoreOp::Acquire => "acquire".into(),
+            SemaphoreOp::Release => "release".into(),
         }
     }
+
+    forward_old_hints!(may_lose_hope);
 }
 
-pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, ()> {
+pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<SemaphoreOp, ()> {
     if matches!(call.end, RawEnd::Failed(_)) {
         return Ok(None);
     }
     Ok(Some(match &*call.kind {
-        "acquire" | "lock" => (Ask::Acquire, Some(())),
-        "release" | "unlock" => (Ask::Release, Some(())),
+        "acquire" | "lock" => (SemaphoreOp::Acquire, Some(())),
+        "release" | "unlock" => (SemaphoreOp::Release, Some(())),
         _ => return bad_input(call, "acquire or release"),
     }))
 }
 
-/// How many permits there are, `--initial` says: nothing in a history does.
-pub(super) fn judge_all(
+/// Checks a semaphore history. The number of permits comes from [`Options::initial`], because a
+/// history does not record it.
+pub(super) fn check_raw(
     history: &RawHistory,
     options: &mut Options<'_>,
 ) -> Result<Judged, Unreadable> {

@@ -1,56 +1,57 @@
-//! A set, empty at first.
-//!
-//! | call | legal answers | after |
-//! | --- | --- | --- |
-//! | `add v` | - | with v |
-//! | `remove v` | - | without v |
-//! | `contains v` | whether v is in it | the same |
-//! | `read` | every member, in any order | the same |
+//! The model `set`.
 
 use crate::{
     call::NEVER,
+    conversion::{Parsed, Reads, bad_answer, bad_input},
     model::{CallOf, Model, Nature, Suspects},
+    old_hints::forward_old_hints,
     persistent::Members,
     raw::{RawCall, RawEnd, Value},
-    reading::{Parsed, Reads, bad_answer, bad_input},
     refute::SUSPECTS_MAX,
 };
 use rustc_hash::FxHashMap;
 use std::{collections::BTreeSet, sync::Arc};
 
-/// What is asked.
+/// An operation on a set.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Ask {
-    /// Have this.
+pub enum SetOp {
+    /// Adds a member.
     Add(Value),
-    /// Do not have this.
+    /// Removes a member.
     Remove(Value),
-    /// Do you have this?
+    /// Tests whether a value is a member.
     Contains(Value),
-    /// What do you have?
+    /// Reads all members.
     Read,
 }
 
-/// What is answered.
+/// The response of a set.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Answer {
-    /// Done.
+pub enum SetResponse {
+    /// An add or a remove succeeded.
     Done,
-    /// It has it, or not.
+    /// The result of a membership test.
     Has(bool),
-    /// All that it has, in order, each once.
+    /// All members, sorted and without duplicates.
     Members(Arc<[Value]>),
 }
 
-/// The model.
+/// A set that starts empty.
+///
+/// | Call | Response | New state |
+/// | --- | --- | --- |
+/// | `add v` | none | with `v` |
+/// | `remove v` | none | without `v` |
+/// | `contains v` | whether `v` is a member | unchanged |
+/// | `read` | all members, in any order | unchanged |
 pub struct Set;
 
 impl Model for Set {
     type State = Members;
-    type Input = Ask;
-    type Output = Answer;
+    type Input = SetOp;
+    type Output = SetResponse;
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -58,84 +59,98 @@ impl Model for Set {
         Members::default()
     }
 
-    fn step(&self, state: &Members, input: &Ask, output: Option<&Answer>) -> Option<Members> {
+    fn step(
+        &self,
+        state: &Members,
+        input: &SetOp,
+        output: Option<&SetResponse>,
+    ) -> Option<Members> {
         match (input, output) {
-            (Ask::Add(value), Some(Answer::Done) | None) => Some(state.with(value)),
-            (Ask::Remove(value), Some(Answer::Done) | None) => Some(state.without(value)),
-            (Ask::Contains(value), Some(Answer::Has(yes))) => {
+            (SetOp::Add(value), Some(SetResponse::Done) | None) => Some(state.with(value)),
+            (SetOp::Remove(value), Some(SetResponse::Done) | None) => Some(state.without(value)),
+            (SetOp::Contains(value), Some(SetResponse::Has(yes))) => {
                 (state.has(value) == *yes).then(|| state.clone())
             }
-            (Ask::Read, Some(Answer::Members(members))) => (members.len() == state.len()
+            (SetOp::Read, Some(SetResponse::Members(members))) => (members.len() == state.len()
                 && members.iter().all(|member| state.has(member)))
             .then(|| state.clone()),
-            (Ask::Contains(_) | Ask::Read, None) => Some(state.clone()),
+            (SetOp::Contains(_) | SetOp::Read, None) => Some(state.clone()),
             _ => None,
         }
     }
 
-    fn nature(&self, input: &Ask, output: Option<&Answer>) -> Nature {
+    fn op_kind(&self, input: &SetOp, output: Option<&SetResponse>) -> Nature {
         match (input, output) {
-            (Ask::Contains(_) | Ask::Read, _) => Nature::Observes,
-            (_, Some(Answer::Done) | None) => Nature::Adds,
+            (SetOp::Contains(_) | SetOp::Read, _) => Nature::Observes,
+            (_, Some(SetResponse::Done) | None) => Nature::Adds,
             _ => Nature::Changes,
         }
     }
 
-    fn goes_with(&self, gone: (&Ask, Option<&Answer>), other: (&Ask, Option<&Answer>)) -> bool {
-        let (Ask::Add(value) | Ask::Remove(value)) = gone.0 else {
+    fn depends_on(
+        &self,
+        call: (&SetOp, Option<&SetResponse>),
+        dependency: (&SetOp, Option<&SetResponse>),
+    ) -> bool {
+        let (SetOp::Add(value) | SetOp::Remove(value)) = dependency.0 else {
             return false;
         };
-        match other {
-            // Whoever changed or looked at that member.
-            (Ask::Add(v) | Ask::Remove(v) | Ask::Contains(v), _) => v == value,
-            (Ask::Read, _) => true,
+        match call {
+            // The calls that change or test the same member.
+            (SetOp::Add(v) | SetOp::Remove(v) | SetOp::Contains(v), _) => v == value,
+            (SetOp::Read, _) => true,
         }
     }
 
-    fn parts(&self, input: &Ask, output: Option<&Answer>) -> Option<Vec<Value>> {
+    fn parts(&self, input: &SetOp, output: Option<&SetResponse>) -> Option<Vec<Value>> {
         Some(match (input, output) {
-            (Ask::Add(value) | Ask::Remove(value) | Ask::Contains(value), _) => vec![value.clone()],
-            (Ask::Read, Some(Answer::Members(members))) => members.to_vec(),
-            (Ask::Read, _) => vec![],
+            (SetOp::Add(value) | SetOp::Remove(value) | SetOp::Contains(value), _) => {
+                vec![value.clone()]
+            }
+            (SetOp::Read, Some(SetResponse::Members(members))) => members.to_vec(),
+            (SetOp::Read, _) => vec![],
         })
     }
 
     fn restrict(
         &self,
-        input: &Ask,
-        output: Option<&Answer>,
+        input: &SetOp,
+        output: Option<&SetResponse>,
         kept: &BTreeSet<Value>,
-    ) -> Option<(Ask, Option<Answer>)> {
+    ) -> Option<(SetOp, Option<SetResponse>)> {
         match (input, output) {
-            (Ask::Add(value) | Ask::Remove(value) | Ask::Contains(value), _) => kept
+            (SetOp::Add(value) | SetOp::Remove(value) | SetOp::Contains(value), _) => kept
                 .contains(value)
                 .then(|| (input.clone(), output.cloned())),
-            (Ask::Read, Some(Answer::Members(members))) => Some((
-                Ask::Read,
-                Some(Answer::Members(
+            (SetOp::Read, Some(SetResponse::Members(members))) => Some((
+                SetOp::Read,
+                Some(SetResponse::Members(
                     kept.iter()
                         .filter(|member| members.binary_search(member).is_ok())
                         .cloned()
                         .collect(),
                 )),
             )),
-            (Ask::Read, _) => None,
+            (SetOp::Read, _) => None,
         }
     }
 
-    /// Members by which there is no order. Where nothing is ever removed that can be told of all of them at once: a member comes once, after
-    /// it was first added, and before it is in for certain, which is when that add returned, or a read that shows it.
+    /// Finds members that are lost or are observed too early, if the history has no removes.
+    ///
+    /// Each member then appears exactly once: after its first add is invoked, and before any call
+    /// that adds or observes it returns.
     fn suspects(&self, calls: &[CallOf<Self>]) -> Suspects {
         if calls
             .iter()
-            .any(|call| matches!(call.input, Ask::Remove(_)))
+            .any(|call| matches!(call.input, SetOp::Remove(_)))
         {
             return Suspects {
                 parts: vec![],
                 others: true,
             };
         }
-        // Of each member: when it was first added, and from when on it is in for certain.
+        // For each member: the invocation of its first add, and the position from which it must be
+        // present.
         let mut known: FxHashMap<&Value, (usize, usize)> = FxHashMap::default();
         for call in calls {
             let mut is_in = |member, added: usize| {
@@ -143,9 +158,9 @@ impl Model for Set {
                 (*first, *certain) = ((*first).min(added), (*certain).min(call.returned));
             };
             match (&call.input, &call.output) {
-                (Ask::Add(member), _) => is_in(member, call.invoked),
-                (Ask::Contains(member), Some(Answer::Has(true))) => is_in(member, NEVER),
-                (Ask::Read, Some(Answer::Members(members))) => {
+                (SetOp::Add(member), _) => is_in(member, call.invoked),
+                (SetOp::Contains(member), Some(SetResponse::Has(true))) => is_in(member, NEVER),
+                (SetOp::Read, Some(SetResponse::Members(members))) => {
                     members.iter().for_each(|member| is_in(member, NEVER))
                 }
                 _ => {}
@@ -162,12 +177,14 @@ impl Model for Set {
                     .is_some_and(|(first, _)| *first > call.returned)
             };
             let wrong = match (&call.input, &call.output) {
-                (Ask::Contains(member), Some(Answer::Has(true))) => Some(member).filter(too_early),
-                (Ask::Contains(member), Some(Answer::Has(false))) => known
+                (SetOp::Contains(member), Some(SetResponse::Has(true))) => {
+                    Some(member).filter(too_early)
+                }
+                (SetOp::Contains(member), Some(SetResponse::Has(false))) => known
                     .get(member)
                     .filter(|times| is_certain(times))
                     .map(|_| member),
-                (Ask::Read, Some(Answer::Members(members))) => {
+                (SetOp::Read, Some(SetResponse::Members(members))) => {
                     let shown = members
                         .iter()
                         .filter(|member| known.get(*member).is_some_and(is_certain))
@@ -177,7 +194,8 @@ impl Model for Set {
                             is_certain(times) && members.binary_search(member).is_err()
                         })
                     };
-                    // The one that was added first, wherever the map has it.
+                    // Choose the missing member that was added first, so that hash order does not
+                    // matter.
                     let lost = (shown < times.partition_point(|certain| *certain < call.invoked))
                         .then(|| {
                             missing()
@@ -204,25 +222,27 @@ impl Model for Set {
     }
 
     fn show_state(&self, state: &Members) -> String {
-        shown(state.sorted())
+        format_members(state.sorted())
     }
 
-    fn show_call(&self, input: &Ask, output: Option<&Answer>) -> String {
-        let answer = match output {
-            Some(Answer::Has(yes)) => format!(": {yes}"),
-            Some(Answer::Members(members)) => format!(": {}", shown(members.iter())),
-            Some(Answer::Done) | None => String::new(),
+    fn show_call(&self, input: &SetOp, output: Option<&SetResponse>) -> String {
+        let response = match output {
+            Some(SetResponse::Has(yes)) => format!(": {yes}"),
+            Some(SetResponse::Members(members)) => format!(": {}", format_members(members.iter())),
+            Some(SetResponse::Done) | None => String::new(),
         };
         match input {
-            Ask::Add(value) => format!("add {value}"),
-            Ask::Remove(value) => format!("remove {value}"),
-            Ask::Contains(value) => format!("contains {value}{answer}"),
-            Ask::Read => format!("read{answer}"),
+            SetOp::Add(value) => format!("add {value}"),
+            SetOp::Remove(value) => format!("remove {value}"),
+            SetOp::Contains(value) => format!("contains {value}{response}"),
+            SetOp::Read => format!("read{response}"),
         }
     }
+
+    forward_old_hints!(may_lose_hope, nature, goes_with);
 }
 
-/// Members in order, each once.
+/// Returns the members sorted and without duplicates.
 fn sorted(members: &Arc<[Value]>) -> Arc<[Value]> {
     if members.is_sorted_by(|a, b| a < b) {
         return members.clone();
@@ -233,8 +253,8 @@ fn sorted(members: &Arc<[Value]>) -> Arc<[Value]> {
     all.into()
 }
 
-/// Members, the first few of many.
-fn shown<'v>(members: impl IntoIterator<Item = &'v Value>) -> String {
+/// Formats a set, listing at most `SHOWN_MAX` members.
+fn format_members<'v>(members: impl IntoIterator<Item = &'v Value>) -> String {
     let all: Vec<String> = members.into_iter().map(Value::to_string).collect();
     match all.len().checked_sub(SHOWN_MAX) {
         None | Some(0) => format!("{{{}}}", all.join(" ")),
@@ -242,27 +262,31 @@ fn shown<'v>(members: impl IntoIterator<Item = &'v Value>) -> String {
     }
 }
 
-/// No more members are told.
+/// The maximum number of members that a message lists.
 const SHOWN_MAX: usize = 100;
 
-pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, Answer> {
+pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<SetOp, SetResponse> {
     if matches!(call.end, RawEnd::Failed(_)) {
         return Ok(None);
     }
-    let answer = if let RawEnd::Ok(Some(value)) = &call.end {
+    let response = if let RawEnd::Ok(Some(value)) = &call.end {
         Some(value)
     } else {
         None
     };
     let value = call.input.clone();
-    Ok(Some(match (&*call.kind, answer) {
-        ("add", _) => (Ask::Add(value), Some(Answer::Done)),
-        ("remove", _) => (Ask::Remove(value), Some(Answer::Done)),
-        ("contains", Some(Value::Bool(yes))) => (Ask::Contains(value), Some(Answer::Has(*yes))),
-        ("contains", None) => (Ask::Contains(value), None),
+    Ok(Some(match (&*call.kind, response) {
+        ("add", _) => (SetOp::Add(value), Some(SetResponse::Done)),
+        ("remove", _) => (SetOp::Remove(value), Some(SetResponse::Done)),
+        ("contains", Some(Value::Bool(yes))) => {
+            (SetOp::Contains(value), Some(SetResponse::Has(*yes)))
+        }
+        ("contains", None) => (SetOp::Contains(value), None),
         ("contains", _) => return bad_answer(call, "true or false"),
-        ("read", Some(Value::List(members))) => (Ask::Read, Some(Answer::Members(sorted(members)))),
-        ("read", Some(Value::Nil) | None) => (Ask::Read, None),
+        ("read", Some(Value::List(members))) => {
+            (SetOp::Read, Some(SetResponse::Members(sorted(members))))
+        }
+        ("read", Some(Value::Nil) | None) => (SetOp::Read, None),
         ("read", _) => return bad_answer(call, "a list"),
         _ => return bad_input(call, "add, remove, contains or read"),
     }))
@@ -273,11 +297,11 @@ mod tests {
     use super::*;
     use crate::call::{Call, CallId};
 
-    /// A call, and from when to when it lasted.
-    type Lasting = (Ask, Option<Answer>, usize, usize);
+    /// A call's input, output, invocation position and return position.
+    type TimedCall = (SetOp, Option<SetResponse>, usize, usize);
 
-    fn suspects(calls: &[Lasting]) -> (Vec<Vec<Value>>, bool) {
-        let call = |(id, (input, output, invoked, returned)): (u64, &Lasting)| Call {
+    fn suspects(calls: &[TimedCall]) -> (Vec<Vec<Value>>, bool) {
+        let call = |(id, (input, output, invoked, returned)): (u64, &TimedCall)| Call {
             id: CallId(id),
             input: input.clone(),
             output: output.clone(),
@@ -290,12 +314,12 @@ mod tests {
     }
 
     #[test]
-    fn members_that_are_lost_or_seen_too_early_are_found_at_a_glance() {
-        let add = |n, from, to| (Ask::Add(Value::Int(n)), Some(Answer::Done), from, to);
+    fn suspects_members_that_are_lost_or_read_too_early() {
+        let add = |n, from, to| (SetOp::Add(Value::Int(n)), Some(SetResponse::Done), from, to);
         let read = |all: &[i64], from, to| {
             (
-                Ask::Read,
-                Some(Answer::Members(
+                SetOp::Read,
+                Some(SetResponse::Members(
                     all.iter().map(|n| Value::Int(*n)).collect(),
                 )),
                 from,
@@ -304,8 +328,8 @@ mod tests {
         };
         let has = |n, yes, from, to| {
             (
-                Ask::Contains(Value::Int(n)),
-                Some(Answer::Has(yes)),
+                SetOp::Contains(Value::Int(n)),
+                Some(SetResponse::Has(yes)),
                 from,
                 to,
             )
@@ -324,12 +348,12 @@ mod tests {
                 read(&[1, 2], 3, 7)
             ]),
             none,
-            "it may have come late"
+            "the add may take effect after the read"
         );
         assert_eq!(
             suspects(&[add(1, 0, NEVER), read(&[1], 1, 2), read(&[], 3, 4)]),
             one(1),
-            "it was seen"
+            "the member was read and then lost"
         );
         assert_eq!(
             suspects(&[add(1, 0, NEVER), read(&[], 1, 2), read(&[1], 3, 4)]),
@@ -338,16 +362,20 @@ mod tests {
         assert_eq!(
             suspects(&[read(&[1], 0, 1), add(1, 2, 3)]),
             one(1),
-            "before it was added"
+            "the member was read before it was added"
         );
-        assert_eq!(suspects(&[read(&[7], 0, 1)]), one(7), "nobody added it");
+        assert_eq!(
+            suspects(&[read(&[7], 0, 1)]),
+            one(7),
+            "the member was never added"
+        );
         assert_eq!(suspects(&[add(1, 0, 1), has(1, false, 2, 3)]), one(1));
         assert_eq!(suspects(&[has(1, true, 0, 1), add(1, 2, 3)]), one(1));
-        let removed = (Ask::Remove(Value::Int(1)), Some(Answer::Done), 2, 3);
+        let removed = (SetOp::Remove(Value::Int(1)), Some(SetResponse::Done), 2, 3);
         assert_eq!(
             suspects(&[add(1, 0, 1), removed, read(&[], 4, 5)]),
             (vec![], true),
-            "nothing is said of these"
+            "a history with removes is not analysed"
         );
     }
 }

@@ -1,31 +1,33 @@
 //! A grow-only set whose reads may lag, with the verdicts of Jepsen's `set-full`.
 //!
-//! An element is tracked from the invocation of its add, and it is *known* once the add or a read that contains it completes. Of the reads
-//! that complete while it is tracked, the last one to be invoked decides. If that read contains the element, it is *stable*. If not, and
-//! the element was known before that read was invoked, it is *lost*.
+//! An element is tracked from the invocation of its add, and it is *known* once the add or a read
+//! that contains it completes. Of the reads that complete while it is tracked, the last one to be
+//! invoked decides. If that read contains the element, it is *stable*. If not, and the element was
+//! known before that read was invoked, it is *lost*.
 //!
-//! A lost or duplicated element makes the history invalid. Without a stable element, the verdict is unknown.
+//! A lost or duplicated element makes the history invalid. Without a stable element, the verdict is
+//! unknown.
 
 use crate::{
     call::{Call, NEVER},
+    check::{Found, Judged, Options},
+    conversion::{Unreadable, bad_answer, bad_input},
     explain::Counterexample,
-    judge::{Found, Judged, Options},
     model::Outright,
     raw::{RawCall, RawEnd, RawHistory, Remark, Value},
-    reading::{Unreadable, bad_answer, bad_input},
 };
 use rustc_hash::FxHashMap;
 use squall_collections::LookupSet;
 use std::collections::BTreeMap;
 
 struct Element<'h> {
-    /// Its latest add. Adding an element again restarts its tracking.
+    /// The element's latest add. Adding an element again restarts its tracking.
     add: &'h RawCall,
-    /// The first call whose completion made it known.
+    /// The first call whose completion made the element known.
     known: Option<&'h RawCall>,
-    /// The invocation of the latest read that contains it.
+    /// The invocation position of the latest read that contains the element.
     present: Option<usize>,
-    /// Whether every add of it failed.
+    /// Whether every add of the element failed.
     failed: bool,
 }
 
@@ -49,7 +51,7 @@ struct Summary {
     violation: Option<Counterexample>,
 }
 
-pub(super) fn judge_all(history: &RawHistory, _: &mut Options<'_>) -> Result<Judged, Unreadable> {
+pub(super) fn check_raw(history: &RawHistory, _: &mut Options<'_>) -> Result<Judged, Unreadable> {
     let mut keys: BTreeMap<Option<&Value>, Vec<&RawCall>> = BTreeMap::new();
     history
         .calls
@@ -82,14 +84,15 @@ pub(super) fn judge_all(history: &RawHistory, _: &mut Options<'_>) -> Result<Jud
         }
     }
     if unexpected > 0 {
-        let what = "elements were read although no add can have inserted them; like Jepsen, set-full allows that (the model `set` does not)";
+        let what = "elements were read although no add can have inserted them; like Jepsen, \
+                    set-full allows that (the model `set` does not)";
         judged.remarks.push(Remark {
             what: what.to_string(),
             count: unexpected,
             line: None,
         });
     }
-    Ok(crate::judge::require_success(history, judged))
+    Ok(crate::check::require_success(history, judged))
 }
 
 fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unreadable> {
@@ -183,14 +186,15 @@ fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unreada
             "read"
         };
         let why = format!(
-            "{value} was {how} before the final read was invoked, but that read does not contain it{more}"
+            "{value} was {how} before the final read was invoked, but that read does not contain \
+             it{more}"
         );
         summary.violation = Some(violation(key, &[known, last], why));
     }
     Ok(summary)
 }
 
-/// A counterexample of these calls, of which the last is the offending read.
+/// Builds a counterexample from these calls, of which the last is the offending read.
 fn violation(key: Option<&Value>, calls: &[&RawCall], why: String) -> Counterexample {
     let span = |call: &&RawCall| Call {
         id: call.id,
@@ -207,7 +211,7 @@ fn violation(key: Option<&Value>, calls: &[&RawCall], why: String) -> Counterexa
         why,
         minimal: true,
     };
-    Counterexample::outright(
+    Counterexample::from_refutation(
         key.cloned(),
         &calls.iter().map(span).collect::<Vec<_>>(),
         &found,

@@ -1,46 +1,47 @@
-//! A stack, empty at first.
-//!
-//! | call | legal answers | after |
-//! | --- | --- | --- |
-//! | `push v` | - | with v on top |
-//! | `pop`, something is in it | what is on top | without that |
-//! | `pop`, it is empty | nil | the same |
+//! The model `stack`.
 
 use crate::{
     call::{Call, NEVER},
+    conversion::{Parsed, Reads, bad_input},
     model::{CallOf, Model, Nature, SettledOf, Suspects},
+    old_hints::forward_old_hints,
     persistent::Lifo,
     raw::{RawCall, RawEnd, Value},
-    reading::{Parsed, Reads, bad_input},
-    refute::{SUSPECTS_MAX, Stay, stays},
-    settle::{Does, Goes, Going, settled},
+    refute::{Lifetime, SUSPECTS_MAX, lifetimes},
+    simplify::{CollectionEffect, RemovalOrder, RemovalTimes, simplify},
 };
 use std::{collections::BTreeSet, sync::Arc};
 
-/// What is asked.
+/// An operation on a stack.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Ask {
-    /// Take this in.
+pub enum StackOp {
+    /// Adds a value on top.
     Push(Value),
-    /// Take this in, where it can lie by when values go.
-    PushOver(Value, Going),
-    /// Hand the newest out.
+    /// A push in a simplified history. It is legal only if its value can be popped before the one
+    /// below.
+    PushOver(Value, RemovalTimes),
+    /// Removes the top value.
     Pop,
-    /// Hand the newest out, which is one of these: a pop of unknown outcome, if it happened at all.
+    /// An indeterminate pop in a simplified history. It may remove only one of these values.
     Lose(Arc<BTreeSet<Value>>),
 }
 
-/// The model.
+/// A stack that starts empty.
+///
+/// | Call | Response | New state |
+/// | --- | --- | --- |
+/// | `push v` | none | `v` added on top |
+/// | `pop` | the top value, or nil if empty | the top value removed |
 pub struct Stack;
 
 impl Model for Stack {
-    /// The newest last.
+    /// The values on the stack.
     type State = Lifo;
-    type Input = Ask;
-    /// What a pop handed out; `Nil` for nothing.
+    type Input = StackOp;
+    /// The value that a pop returned, or `Nil` if the stack was empty.
     type Output = Value;
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -48,76 +49,81 @@ impl Model for Stack {
         Lifo::default()
     }
 
-    fn step(&self, state: &Lifo, input: &Ask, output: Option<&Value>) -> Option<Lifo> {
+    fn step(&self, state: &Lifo, input: &StackOp, output: Option<&Value>) -> Option<Lifo> {
         match (input, output) {
-            (Ask::Push(value), _) => Some(state.with(value)),
-            (Ask::PushOver(value, going), _) => state
+            (StackOp::Push(value), _) => Some(state.with(value)),
+            (StackOp::PushOver(value, removals), _) => state
                 .top()
-                .is_none_or(|top| going.may_go_before(value, top))
+                .is_none_or(|top| removals.may_remove_before(value, top))
                 .then(|| state.with(value)),
-            (Ask::Pop, Some(Value::Nil)) => state.is_empty().then(Lifo::default),
-            (Ask::Pop, Some(value)) => (state.top() == Some(value)).then(|| state.rest()),
-            (Ask::Pop, None) => Some(state.rest()),
-            (Ask::Lose(of), _) => state
+            (StackOp::Pop, Some(Value::Nil)) => state.is_empty().then(Lifo::default),
+            (StackOp::Pop, Some(value)) => (state.top() == Some(value)).then(|| state.rest()),
+            (StackOp::Pop, None) => Some(state.rest()),
+            (StackOp::Lose(of), _) => state
                 .top()
                 .is_some_and(|top| of.contains(top))
                 .then(|| state.rest()),
         }
     }
 
-    fn nature(&self, input: &Ask, output: Option<&Value>) -> Nature {
+    fn op_kind(&self, input: &StackOp, output: Option<&Value>) -> Nature {
         match (input, output) {
-            (Ask::Pop, Some(Value::Nil)) => Nature::Observes,
-            (Ask::Pop, Some(_)) | (Ask::Lose(_) | Ask::PushOver(..), _) => Nature::Changes,
-            (Ask::Push(_), _) | (Ask::Pop, None) => Nature::Adds,
+            (StackOp::Pop, Some(Value::Nil)) => Nature::Observes,
+            (StackOp::Pop, Some(_)) | (StackOp::Lose(_) | StackOp::PushOver(..), _) => {
+                Nature::Changes
+            }
+            (StackOp::Push(_), _) | (StackOp::Pop, None) => Nature::Adds,
         }
     }
 
-    fn parts(&self, input: &Ask, output: Option<&Value>) -> Option<Vec<Value>> {
+    fn parts(&self, input: &StackOp, output: Option<&Value>) -> Option<Vec<Value>> {
         Some(match (input, output) {
-            (Ask::Push(value) | Ask::PushOver(value, _), _) => vec![value.clone()],
-            (Ask::Pop, Some(Value::Nil) | None) | (Ask::Lose(_), _) => vec![],
-            (Ask::Pop, Some(value)) => vec![value.clone()],
+            (StackOp::Push(value) | StackOp::PushOver(value, _), _) => vec![value.clone()],
+            (StackOp::Pop, Some(Value::Nil) | None) | (StackOp::Lose(_), _) => vec![],
+            (StackOp::Pop, Some(value)) => vec![value.clone()],
         })
     }
 
-    /// Of a stack, some of the values are a stack.
+    /// Any subset of the values behaves as a stack too.
     fn restrict(
         &self,
-        input: &Ask,
+        input: &StackOp,
         output: Option<&Value>,
         kept: &BTreeSet<Value>,
-    ) -> Option<(Ask, Option<Value>)> {
+    ) -> Option<(StackOp, Option<Value>)> {
         match (input, output) {
-            (Ask::Push(value) | Ask::PushOver(value, _), _) => kept
+            (StackOp::Push(value) | StackOp::PushOver(value, _), _) => kept
                 .contains(value)
                 .then(|| (input.clone(), output.cloned())),
-            (Ask::Pop, Some(Value::Nil) | None) | (Ask::Lose(_), _) => {
+            (StackOp::Pop, Some(Value::Nil) | None) | (StackOp::Lose(_), _) => {
                 Some((input.clone(), output.cloned()))
             }
-            (Ask::Pop, Some(value)) => kept.contains(value).then(|| (Ask::Pop, output.cloned())),
+            (StackOp::Pop, Some(value)) => kept
+                .contains(value)
+                .then(|| (StackOp::Pop, output.cloned())),
         }
     }
 
-    fn settled(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
-        let mut settled = settled::<Self>(calls, Goes::Newest, does, |of| {
-            Ask::Lose(Arc::new(of.clone()))
+    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
+        let mut simplified = simplify::<Self>(calls, RemovalOrder::Newest, effect, |of| {
+            StackOp::Lose(Arc::new(of.clone()))
         })?;
-        let going = Going::of(&settled, does);
-        for call in &mut settled.calls {
-            if let Ask::Push(value) = &call.input {
-                call.input = Ask::PushOver(value.clone(), going.clone());
+        let removals = RemovalTimes::new(&simplified, effect);
+        for call in &mut simplified.calls {
+            if let StackOp::Push(value) = &call.input {
+                call.input = StackOp::PushOver(value.clone(), removals.clone());
             }
         }
-        Some(settled)
+        Some(simplified)
     }
 
-    /// Two values, of which one came and goes, or stays, over the other's end.
+    /// Finds pairs of values that violate LIFO order: one is pushed on top of the other and is
+    /// still there when the lower one is popped.
     fn suspects(&self, calls: &[CallOf<Self>]) -> Suspects {
-        let stays = stays::<Self>(
+        let values = lifetimes::<Self>(
             calls,
             |call| {
-                if let Ask::Push(value) = &call.input {
+                if let StackOp::Push(value) = &call.input {
                     Some(value)
                 } else {
                     None
@@ -125,28 +131,29 @@ impl Model for Stack {
             },
             |call| {
                 call.output.as_ref().filter(|value| {
-                    call.input == Ask::Pop && call.returned != NEVER && **value != Value::Nil
+                    call.input == StackOp::Pop && call.returned != NEVER && **value != Value::Nil
                 })
             },
         );
-        // In order of their coming: of the values that came certainly between one's coming and its going, one that goes after that.
-        let leaf = stays.len().next_power_of_two();
+        // `last` is a segment tree over the values in push order. Among the values pushed during
+        // another's lifetime, it finds the one that is popped last.
+        let leaf = values.len().next_power_of_two();
         let mut last: Vec<usize> = vec![0; 2 * leaf];
-        let goes = |at: usize| stays.get(at).map_or(0, |stay| stay.goes.0);
-        let pick = |a: usize, b: usize| if goes(a) >= goes(b) { a } else { b };
+        let popped_at = |at: usize| values.get(at).map_or(0, |lifetime| lifetime.removed.0);
+        let pick = |a: usize, b: usize| if popped_at(a) >= popped_at(b) { a } else { b };
         (0..leaf).for_each(|at| last[leaf + at] = at);
         (1..leaf)
             .rev()
             .for_each(|at| last[at] = pick(last[2 * at], last[2 * at + 1]));
         let mut found: Vec<(usize, Vec<Value>)> = vec![];
-        for (at, stay) in stays
+        for (at, lifetime) in values
             .iter()
             .enumerate()
-            .filter(|(_, stay)| stay.goes.1 != NEVER)
+            .filter(|(_, lifetime)| lifetime.removed.1 != NEVER)
         {
             let (mut from, mut to) = (
                 leaf + at + 1,
-                leaf + stays.partition_point(|other| other.comes.0 < stay.goes.0),
+                leaf + values.partition_point(|other| other.inserted.0 < lifetime.removed.0),
             );
             let mut best = None;
             while from < to {
@@ -160,14 +167,17 @@ impl Model for Stack {
                 }
                 (from, to) = (from / 2, to / 2);
             }
-            let above = best.and_then(|best| stays.get(best));
-            let wrong = |other: &&Stay<'_>| {
-                other.comes.0 > stay.comes.1
-                    && other.comes.1 < stay.goes.0
-                    && other.goes.0 > stay.goes.1
+            let above = best.and_then(|best| values.get(best));
+            let wrong = |other: &&Lifetime<'_>| {
+                other.inserted.0 > lifetime.inserted.1
+                    && other.inserted.1 < lifetime.removed.0
+                    && other.removed.0 > lifetime.removed.1
             };
             if let Some(above) = above.filter(wrong) {
-                found.push((stay.goes.1, vec![stay.value.clone(), above.value.clone()]));
+                found.push((
+                    lifetime.removed.1,
+                    vec![lifetime.value.clone(), above.value.clone()],
+                ));
             }
         }
         found.sort();
@@ -185,32 +195,34 @@ impl Model for Stack {
         state.list().to_string()
     }
 
-    fn show_call(&self, input: &Ask, output: Option<&Value>) -> String {
+    fn show_call(&self, input: &StackOp, output: Option<&Value>) -> String {
         match (input, output) {
-            (Ask::Push(value) | Ask::PushOver(value, _), _) => format!("push {value}"),
-            (Ask::Pop, Some(value)) => format!("pop: {value}"),
-            (Ask::Pop | Ask::Lose(_), _) => "pop".into(),
+            (StackOp::Push(value) | StackOp::PushOver(value, _), _) => format!("push {value}"),
+            (StackOp::Pop, Some(value)) => format!("pop: {value}"),
+            (StackOp::Pop | StackOp::Lose(_), _) => "pop".into(),
         }
     }
+
+    forward_old_hints!(may_lose_hope, nature, settled);
 }
 
-fn does(call: &Call<Ask, Value>) -> Does<'_> {
+fn effect(call: &Call<StackOp, Value>) -> CollectionEffect<'_> {
     let seen = call.output.as_ref().filter(|_| call.returned != NEVER);
     match (&call.input, seen) {
-        (Ask::Push(value) | Ask::PushOver(value, _), _) => Does::Brings(value),
-        (Ask::Pop, Some(value)) => Does::Takes(value),
-        (Ask::Pop | Ask::Lose(_), _) => Does::TakesUnseen,
+        (StackOp::Push(value) | StackOp::PushOver(value, _), _) => CollectionEffect::Inserts(value),
+        (StackOp::Pop, Some(value)) => CollectionEffect::Removes(value),
+        (StackOp::Pop | StackOp::Lose(_), _) => CollectionEffect::RemovesUnknown,
     }
 }
 
-pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<Ask, Value> {
-    let refused = matches!(call.end, RawEnd::Failed(_));
+pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<StackOp, Value> {
+    let failed = matches!(call.end, RawEnd::Failed(_));
     Ok(Some(match &*call.kind {
-        "push" | "pop" if refused => return Ok(None),
-        "push" => (Ask::Push(call.input.clone()), Some(Value::Nil)),
+        "push" | "pop" if failed => return Ok(None),
+        "push" => (StackOp::Push(call.input.clone()), Some(Value::Nil)),
         "pop" => match &call.end {
-            RawEnd::Ok(Some(value)) => (Ask::Pop, Some(value.clone())),
-            RawEnd::Ok(None) | RawEnd::Unknown | RawEnd::Failed(_) => (Ask::Pop, None),
+            RawEnd::Ok(Some(value)) => (StackOp::Pop, Some(value.clone())),
+            RawEnd::Ok(None) | RawEnd::Unknown | RawEnd::Failed(_) => (StackOp::Pop, None),
         },
         _ => return bad_input(call, "push or pop"),
     }))

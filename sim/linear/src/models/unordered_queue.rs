@@ -1,31 +1,32 @@
-//! A queue that hands out in any order, as Knossos' `unordered-queue`; empty at first.
-//!
-//! | call | legal answers | after |
-//! | --- | --- | --- |
-//! | `enqueue v` | - | with one v more |
-//! | `dequeue`, v is in it | v | with one v less |
-//! | `dequeue`, it is empty | nil | the same |
+//! The model `unordered-queue`.
 
-use super::queue::{self, Ask};
+use super::queue::{self, QueueOp};
 use crate::{
+    conversion::{Parsed, Reads},
     model::{CallOf, Model, Nature, SettledOf},
+    old_hints::forward_old_hints,
     raw::{RawCall, Value},
-    reading::{Parsed, Reads},
-    settle::{Goes, settled},
+    simplify::{RemovalOrder, simplify},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The model.
+/// A queue that returns its values in any order, like Knossos's `unordered-queue`. It starts empty.
+///
+/// | Call | Response | New state |
+/// | --- | --- | --- |
+/// | `enqueue v` | none | one more copy of `v` |
+/// | `dequeue` | any value in the queue, or nil if empty | one copy of that value removed |
 pub struct UnorderedQueue;
 
 impl Model for UnorderedQueue {
-    /// How often each value is in it; and how many unanswered dequeues took nobody knows what.
+    /// The number of copies of each value, and the number of unidentified values among them that
+    /// dequeues without a response have removed.
     type State = (BTreeMap<Value, u64>, u64);
-    type Input = Ask;
-    /// What a dequeue handed out; `Nil` for nothing.
+    type Input = QueueOp;
+    /// The value that a dequeue returned, or `Nil` if the queue was empty.
     type Output = Value;
 
-    fn may_lose_hope(&self) -> bool {
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -36,18 +37,18 @@ impl Model for UnorderedQueue {
     fn step(
         &self,
         (state, taken): &Self::State,
-        input: &Ask,
+        input: &QueueOp,
         output: Option<&Value>,
     ) -> Option<Self::State> {
         let mut next = state.clone();
         let in_all = || state.values().sum::<u64>();
         match (input, output) {
-            (Ask::Enqueue(value), _) => *next.entry(value.clone()).or_default() += 1,
-            // Those that took nobody knows what may have taken all that is left.
-            (Ask::Dequeue, Some(Value::Nil)) => {
+            (QueueOp::Enqueue(value), _) => *next.entry(value.clone()).or_default() += 1,
+            // Dequeues without a response may have removed all remaining values.
+            (QueueOp::Dequeue, Some(Value::Nil)) => {
                 return (in_all() <= *taken).then(|| (BTreeMap::new(), 0));
             }
-            (Ask::Dequeue, Some(value)) => {
+            (QueueOp::Dequeue, Some(value)) => {
                 let left = next.get_mut(value)?;
                 *left -= 1;
                 if *left == 0 {
@@ -57,39 +58,42 @@ impl Model for UnorderedQueue {
                     return None;
                 }
             }
-            (Ask::Dequeue, None) if in_all() > *taken => return Some((next, taken + 1)),
-            (Ask::Dequeue, None) => {}
-            // Neither is asked of this model: where a value stands does not matter, and what it takes is left open until it shows.
-            (Ask::EnqueueBehind(value, _), _) => *next.entry(value.clone()).or_default() += 1,
-            (Ask::Lose(_), _) => return self.step(&(next, *taken), &Ask::Dequeue, None),
+            (QueueOp::Dequeue, None) if in_all() > *taken => return Some((next, taken + 1)),
+            (QueueOp::Dequeue, None) => {}
+            // This model's simplification produces neither variant. Treat them as a plain enqueue
+            // and dequeue.
+            (QueueOp::EnqueueBehind(value, _), _) => *next.entry(value.clone()).or_default() += 1,
+            (QueueOp::Lose(_), _) => return self.step(&(next, *taken), &QueueOp::Dequeue, None),
         }
         Some((next, *taken))
     }
 
-    fn nature(&self, input: &Ask, output: Option<&Value>) -> Nature {
+    fn op_kind(&self, input: &QueueOp, output: Option<&Value>) -> Nature {
         match (input, output) {
-            (Ask::Enqueue(_), _)
-            | (Ask::Dequeue, None)
-            | (Ask::EnqueueBehind(..) | Ask::Lose(_), _) => Nature::Adds,
-            (Ask::Dequeue, Some(_)) => Nature::Changes,
+            (QueueOp::Enqueue(_), _)
+            | (QueueOp::Dequeue, None)
+            | (QueueOp::EnqueueBehind(..) | QueueOp::Lose(_), _) => Nature::Adds,
+            (QueueOp::Dequeue, Some(_)) => Nature::Changes,
         }
     }
 
-    fn parts(&self, input: &Ask, output: Option<&Value>) -> Option<Vec<Value>> {
+    fn parts(&self, input: &QueueOp, output: Option<&Value>) -> Option<Vec<Value>> {
         super::Queue.parts(input, output)
     }
 
     fn restrict(
         &self,
-        input: &Ask,
+        input: &QueueOp,
         output: Option<&Value>,
         kept: &BTreeSet<Value>,
-    ) -> Option<(Ask, Option<Value>)> {
+    ) -> Option<(QueueOp, Option<Value>)> {
         super::Queue.restrict(input, output, kept)
     }
 
-    fn settled(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
-        settled::<Self>(calls, Goes::Any, queue::does, |_| Ask::Dequeue)
+    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
+        simplify::<Self>(calls, RemovalOrder::Any, queue::effect, |_| {
+            QueueOp::Dequeue
+        })
     }
 
     fn show_state(&self, (state, taken): &Self::State) -> String {
@@ -98,18 +102,20 @@ impl Model for UnorderedQueue {
             .flat_map(|(value, n)| (0..*n).map(move |_| value.to_string()))
             .collect();
         let but = if *taken > 0 {
-            format!(", but for {taken} that somebody took")
+            format!(", minus {taken} taken by dequeues with unknown results")
         } else {
             String::new()
         };
         format!("{{{}}}{but}", all.join(" "))
     }
 
-    fn show_call(&self, input: &Ask, output: Option<&Value>) -> String {
+    fn show_call(&self, input: &QueueOp, output: Option<&Value>) -> String {
         super::Queue.show_call(input, output)
     }
+
+    forward_old_hints!(may_lose_hope, nature, settled);
 }
 
-pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Ask, Value> {
+pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<QueueOp, Value> {
     queue::parse(call, reads)
 }

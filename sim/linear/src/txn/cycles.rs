@@ -2,7 +2,7 @@
 
 use super::{
     dependencies,
-    graph::{Builder, Cycle, Kind, Mask, Sink, Wanted, Why},
+    graph::{Builder, Cycle, CycleShape, EdgeCause, Kind, Mask, Sink},
     level::{Precedence, Rules, Strength},
     parse::{Txns, Workload},
     solver::Inference,
@@ -14,7 +14,8 @@ use crate::{
 };
 use squall_collections::LookupSet;
 
-/// The nodes that the search for one class may visit, in addition to a few traversals of the graph.
+/// The number of nodes that the search for one class may visit, in addition to a few traversals of
+/// the graph.
 const VISITS_MAX: u64 = 4_000_000;
 
 /// The maximum number of calls that a message lists.
@@ -22,10 +23,10 @@ const CALLS_MAX: usize = 24;
 
 /// A class of cycles.
 struct Class {
-    /// Its name with data dependencies only, with process order, and with real-time order.
+    /// The class's name with data dependencies only, with process order, and with real-time order.
     names: [&'static str; 3],
     forbidden_from: Strength,
-    wanted: Wanted,
+    wanted: CycleShape,
     /// The least number of rw edges.
     anti_dependencies: usize,
 }
@@ -38,7 +39,7 @@ const CLASSES: [Class; 5] = [
     Class {
         names: ["G0", "G0-process", "G0-realtime"],
         forbidden_from: Strength::Uncommitted,
-        wanted: Wanted {
+        wanted: CycleShape {
             first: Kind::Ww,
             rest: WW,
             apart: false,
@@ -48,7 +49,7 @@ const CLASSES: [Class; 5] = [
     Class {
         names: ["G1c", "G1c-process", "G1c-realtime"],
         forbidden_from: Strength::Committed,
-        wanted: Wanted {
+        wanted: CycleShape {
             first: Kind::Wr,
             rest: WW | WR,
             apart: false,
@@ -58,7 +59,7 @@ const CLASSES: [Class; 5] = [
     Class {
         names: ["G-single", "G-single-process", "G-single-realtime"],
         forbidden_from: Strength::Snapshot,
-        wanted: Wanted {
+        wanted: CycleShape {
             first: Kind::Rw,
             rest: WW | WR,
             apart: false,
@@ -72,7 +73,7 @@ const CLASSES: [Class; 5] = [
             "G-nonadjacent-realtime",
         ],
         forbidden_from: Strength::Snapshot,
-        wanted: Wanted {
+        wanted: CycleShape {
             first: Kind::Rw,
             rest: WW | WR | RW,
             apart: true,
@@ -82,7 +83,7 @@ const CLASSES: [Class; 5] = [
     Class {
         names: ["G2-item", "G2-item-process", "G2-item-realtime"],
         forbidden_from: Strength::Serial,
-        wanted: Wanted {
+        wanted: CycleShape {
             first: Kind::Rw,
             rest: WW | WR | RW,
             apart: false,
@@ -91,7 +92,8 @@ const CLASSES: [Class; 5] = [
     },
 ];
 
-/// Finds at most one cycle of each class that `rules` forbids. The search is bounded, so it may miss cycles.
+/// Finds at most one cycle of each class that `rules` forbids. The search is bounded, so it may
+/// miss cycles.
 pub(super) fn classify(
     txns: &Txns<'_>,
     versions: &Versions,
@@ -108,9 +110,9 @@ pub(super) fn classify(
     let direct: Vec<Inference> = conflicting
         .filter_map(|head| first_overwrite(txns, versions, rules.precedence, head))
         .collect();
-    let mut inferred: Vec<(Why, &[u32])> = vec![];
+    let mut inferred: Vec<(EdgeCause, &[u32])> = vec![];
     for found in direct.iter().chain(inferences) {
-        let why = Why {
+        let why = EdgeCause {
             before: versions.tail(found.before),
             after: found.after,
         };
@@ -142,7 +144,8 @@ pub(super) fn classify(
         .filter(|class| class.forbidden_from <= rules.strength)
     {
         let accept = |cycle: &Cycle| {
-            // A walk that passes a transaction twice is only a detour from a cycle that has been reported.
+            // A walk that passes a transaction twice is only a detour from a cycle that has been
+            // reported.
             let mut visited = LookupSet::default();
             cycle
                 .iter()
@@ -155,7 +158,7 @@ pub(super) fn classify(
             .into_iter()
             .chain(with_precedence)
             .find_map(|(name, extra)| {
-                let wanted = Wanted {
+                let wanted = CycleShape {
                     rest: class.wanted.rest | extra,
                     ..class.wanted
                 };
@@ -177,8 +180,9 @@ pub(super) fn classify(
     anomalies
 }
 
-/// The first chain that follows the one at `head` by process or real-time order alone. It gives a stale read its shortest explanation,
-/// whereas the solver may have reached the conflict through many other writes.
+/// Finds the first version chain that follows the one at `head` by process or real-time order
+/// alone. That gives a stale read its shortest explanation, whereas the solver may have reached the
+/// conflict through many other writes.
 fn first_overwrite(
     txns: &Txns<'_>,
     versions: &Versions,
@@ -262,9 +266,9 @@ fn describe(
     versions: &Versions,
     kind: &'static str,
     cycle: &Cycle,
-    inferred: &[(Why, &[u32])],
+    inferred: &[(EdgeCause, &[u32])],
 ) -> Anomaly {
-    let parts = |why: &Why| {
+    let parts = |why: &EdgeCause| {
         (
             txns.keys[versions.key(why.after) as usize],
             versions.value(txns, why.before),
@@ -307,7 +311,10 @@ fn describe(
         .filter(|(why, _)| cycle.iter().any(|(_, _, used)| used == why))
     {
         let ((key, before, after), members) = (parts(why), list(txns, evidence));
-        steps.push(format!("{before} precedes {after} in key {key}: the opposite order leads to a cycle involving calls {members}"));
+        steps.push(format!(
+            "{before} precedes {after} in key {key}: the opposite order leads to a cycle \
+             involving calls {members}"
+        ));
         for id in evidence.iter().map(|txn| txns.id(*txn)) {
             if !calls.contains(&id) {
                 calls.push(id);

@@ -1,7 +1,8 @@
 //! A directed acyclic graph that keeps a topological order while edges are added and removed.
 //!
-//! An insertion that contradicts the order moves the descendants of its target behind its source and leaves all other nodes in their
-//! relative order (Marchetti-Spaccamela, Nanni and Rohnert 1996).
+//! An insertion that contradicts the order moves the descendants of its target behind its source
+//! and leaves all other nodes in their relative order (Marchetti-Spaccamela, Nanni and Rohnert
+//! 1996).
 
 use super::parse::NONE;
 use std::{
@@ -41,8 +42,8 @@ pub(super) struct Dag {
 impl Dag {
     /// Builds the graph, or returns the nodes of a cycle.
     ///
-    /// The initial order places `eager` nodes as early as possible. The others follow the earliest deadline of themselves and their
-    /// descendants.
+    /// The initial order places `eager` nodes as early as possible. The others follow the earliest
+    /// deadline of themselves and their descendants.
     pub(super) fn new(
         edges: Vec<(u32, u32)>,
         mut deadlines: Vec<u32>,
@@ -130,7 +131,8 @@ impl Dag {
         })
     }
 
-    /// Adds an edge. If that would close a cycle, returns the path from `to` to `from` that has the fewest added edges, last hop first.
+    /// Adds an edge. If that would close a cycle, returns the path from `to` to `from` that has the
+    /// fewest added edges, last hop first.
     pub(super) fn insert(&mut self, from: u32, to: u32, label: u32) -> Result<(), Vec<Hop>> {
         let (low, high) = (self.position[to as usize], self.position[from as usize]);
         if low <= high {
@@ -162,7 +164,8 @@ impl Dag {
         }
     }
 
-    /// Marks the descendants of `root` that are ordered before `goal`. Fails with a path if `goal` is a descendant.
+    /// Marks the descendants of `root` that are ordered before `goal`. Fails with a path if `goal`
+    /// is a descendant.
     fn mark_descendants(&mut self, root: u32, goal: u32) -> Result<(), Vec<Hop>> {
         self.search += 1;
         let limit = self.position[goal as usize];

@@ -9,7 +9,7 @@
 //! | realtime | the first completed before the second was invoked |
 
 use super::{
-    graph::{Kind, Sink, Why},
+    graph::{EdgeCause, Kind, Sink},
     level::{Precedence, Rules, Strength},
     parse::{NONE, Txns},
     versions::Versions,
@@ -34,7 +34,7 @@ fn within_chains(versions: &Versions, strength: Strength, sink: &mut dyn Sink) {
                 write.txn,
                 versions.writes[after as usize].txn,
                 Kind::Ww,
-                Why { before, after },
+                EdgeCause { before, after },
             );
         }
     }
@@ -49,7 +49,7 @@ fn within_chains(versions: &Versions, strength: Strength, sink: &mut dyn Sink) {
                     writer,
                     read.txn,
                     Kind::Wr,
-                    Why {
+                    EdgeCause {
                         before,
                         after: before,
                     },
@@ -61,7 +61,7 @@ fn within_chains(versions: &Versions, strength: Strength, sink: &mut dyn Sink) {
                     writer,
                     read.txn,
                     Kind::Ww,
-                    Why {
+                    EdgeCause {
                         before,
                         after: read.update,
                     },
@@ -74,13 +74,14 @@ fn within_chains(versions: &Versions, strength: Strength, sink: &mut dyn Sink) {
                 read.txn,
                 versions.writes[after as usize].txn,
                 Kind::Rw,
-                Why { before, after },
+                EdgeCause { before, after },
             );
         }
     }
 }
 
-/// The chain that starts with a key's initial version precedes all its other chains.
+/// Emits the edges that put the chain of a key's initial version before all other chains of that
+/// key.
 fn after_initial_chains(
     txns: &Txns<'_>,
     versions: &Versions,
@@ -90,7 +91,8 @@ fn after_initial_chains(
     let tails: Vec<u32> = (0..txns.keys.len() as u32)
         .map(|key| versions.tail(versions.initial(key)))
         .collect();
-    // For each key, a hub that follows the writer of that chain's last version, and one that follows its readers.
+    // For each key, a hub that follows the writer of that chain's last version, and one that
+    // follows its readers.
     let mut hubs = vec![[NONE; 2]; tails.len()];
     for (hubs, &before) in hubs.iter_mut().zip(&tails) {
         if let Some(writer) = versions.writer(before) {
@@ -99,7 +101,7 @@ fn after_initial_chains(
                 writer,
                 hubs[0],
                 Kind::Ww,
-                Why {
+                EdgeCause {
                     before,
                     after: NONE,
                 },
@@ -120,7 +122,7 @@ fn after_initial_chains(
                 read.txn,
                 hubs[key][1],
                 Kind::Rw,
-                Why {
+                EdgeCause {
                     before: read.version,
                     after: NONE,
                 },
@@ -137,7 +139,7 @@ fn after_initial_chains(
                 hub,
                 write.txn,
                 Kind::Pass,
-                Why {
+                EdgeCause {
                     before: NONE,
                     after,
                 },
@@ -146,13 +148,14 @@ fn after_initial_chains(
     }
 }
 
-/// A transaction with an unknown outcome may commit at any later time, so it precedes nothing, even if its process is reused.
+/// Emits the edges between consecutive transactions of each process. A transaction with an unknown
+/// outcome may commit at any later time, so it precedes nothing, even if its process is reused.
 pub(super) fn process_order(txns: &Txns<'_>, committed: &[bool], sink: &mut dyn Sink) {
     let mut latest = Lookup::default();
     for txn in (0..txns.len()).filter(|txn| committed[*txn as usize]) {
         let process = &txns.call(txn).process;
         if let Some(previous) = latest.get(process) {
-            sink.edge(*previous, txn, Kind::Process, Why::NONE);
+            sink.edge(*previous, txn, Kind::Process, EdgeCause::NONE);
         }
         if txns.is_ok(txn) {
             latest.insert(process, txn);
@@ -177,14 +180,14 @@ pub(super) fn realtime_order(txns: &Txns<'_>, includes: &dyn Fn(u32) -> bool, si
         if completed.peek().is_some_and(is_earlier) {
             let hub = sink.hub(Kind::Realtime);
             if let Some(previous) = now.replace(hub) {
-                sink.edge(previous, hub, Kind::Pass, Why::NONE);
+                sink.edge(previous, hub, Kind::Pass, EdgeCause::NONE);
             }
             while let Some((_, earlier)) = completed.next_if(is_earlier) {
-                sink.edge(earlier, hub, Kind::Realtime, Why::NONE);
+                sink.edge(earlier, hub, Kind::Realtime, EdgeCause::NONE);
             }
         }
         if let Some(now) = now {
-            sink.edge(now, txn, Kind::Pass, Why::NONE);
+            sink.edge(now, txn, Kind::Pass, EdgeCause::NONE);
         }
     }
 }

@@ -1,7 +1,8 @@
 //! A dependency graph with labelled edges, and the search for short cycles in it.
 //!
-//! Some nodes are hubs, not transactions. When each of many transactions precedes each of many others, their edges pass through a hub,
-//! which keeps the graph small. Such an edge has the kind of its first half.
+//! Some nodes are hubs, not transactions. When each of many transactions precedes each of many
+//! others, their edges pass through a hub, which keeps the graph small. Such an edge has the kind
+//! of its first half.
 
 use super::parse::NONE;
 use std::collections::VecDeque;
@@ -24,13 +25,13 @@ pub(super) type Mask = u8;
 
 /// The versions that cause an edge, or `NONE`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Why {
+pub(super) struct EdgeCause {
     pub(super) before: u32,
     pub(super) after: u32,
 }
 
-impl Why {
-    pub(super) const NONE: Why = Why {
+impl EdgeCause {
+    pub(super) const NONE: EdgeCause = EdgeCause {
         before: NONE,
         after: NONE,
     };
@@ -42,14 +43,14 @@ pub(super) trait Sink {
     fn hub(&mut self, kind: Kind) -> u32;
 
     /// Adds an edge, unless it leads from a transaction to itself.
-    fn edge(&mut self, from: u32, to: u32, kind: Kind, why: Why);
+    fn edge(&mut self, from: u32, to: u32, kind: Kind, why: EdgeCause);
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Edge {
     to: u32,
     kind: Kind,
-    why: Why,
+    why: EdgeCause,
 }
 
 /// Collects the edges of a [`Graph`].
@@ -65,7 +66,7 @@ impl Sink for Builder {
         self.nodes - 1
     }
 
-    fn edge(&mut self, from: u32, to: u32, kind: Kind, why: Why) {
+    fn edge(&mut self, from: u32, to: u32, kind: Kind, why: EdgeCause) {
         if from != to {
             self.edges.push((from, Edge { to, kind, why }));
         }
@@ -94,7 +95,7 @@ impl Builder {
             Edge {
                 to: 0,
                 kind: Kind::Pass,
-                why: Why::NONE
+                why: EdgeCause::NONE
             };
             self.edges.len()
         ];
@@ -118,21 +119,21 @@ pub(super) struct Graph {
 }
 
 /// The transactions of a cycle, each with its edge to the next.
-pub(super) type Cycle = Vec<(u32, Kind, Why)>;
+pub(super) type Cycle = Vec<(u32, Kind, EdgeCause)>;
 
 /// The shape of a cycle to search for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Wanted {
-    /// The kind of its first edge.
+pub(super) struct CycleShape {
+    /// The kind of the cycle's first edge.
     pub(super) first: Kind,
-    /// The kinds of its other edges.
+    /// The kinds allowed for the other edges.
     pub(super) rest: Mask,
     /// Whether adjacent `Rw` edges are excluded.
     pub(super) apart: bool,
 }
 
 impl Graph {
-    fn of(&self, node: u32) -> &[Edge] {
+    fn edges_from(&self, node: u32) -> &[Edge] {
         &self.edges[self.starts[node as usize] as usize..self.starts[node as usize + 1] as usize]
     }
 
@@ -140,7 +141,8 @@ impl Graph {
         self.starts.len() - 1
     }
 
-    /// Numbers the strongly connected components of the edges in `mask` (Tarjan 1972, without recursion).
+    /// Numbers the strongly connected components of the edges in `mask` (Tarjan 1972, without
+    /// recursion).
     fn components(&self, mask: Mask) -> Vec<u32> {
         const UNSEEN: u32 = u32::MAX;
         let n = self.len();
@@ -190,14 +192,15 @@ impl Graph {
         component
     }
 
-    /// The edges of one kind that lie on a cycle. Those that point furthest back in the history come first: they are the likely culprits.
+    /// Returns the edges of one kind that lie on a cycle. Those that point furthest back in the
+    /// history come first, because they are the likely culprits.
     fn candidates(&self, kind: Kind, component: &[u32]) -> Vec<(u32, &Edge)> {
         let on_cycle =
             |from: u32, edge: &Edge| component[edge.to as usize] == component[from as usize];
         let mut candidates = vec![];
         for from in 0..self.transactions {
             candidates.extend(
-                self.of(from)
+                self.edges_from(from)
                     .iter()
                     .filter(|edge| edge.kind == kind && on_cycle(from, edge))
                     .map(|edge| (from, edge)),
@@ -207,17 +210,18 @@ impl Graph {
             let to = if edge.to < self.transactions {
                 edge.to
             } else {
-                self.of(edge.to)[0].to
+                self.edges_from(edge.to)[0].to
             };
             i64::from(to) - i64::from(*from)
         });
         candidates
     }
 
-    /// The shortest cycle of this shape that `accept` allows, among those found within `budget` visits.
+    /// Returns the shortest cycle of this shape that `accept` allows, among those found within
+    /// `budget` visits.
     pub(super) fn cycle(
         &self,
-        wanted: Wanted,
+        wanted: CycleShape,
         accept: impl Fn(&Cycle) -> bool,
         mut budget: u64,
     ) -> Option<Cycle> {
@@ -250,7 +254,7 @@ impl Graph {
                     continue;
                 }
                 let by_rw = at % 2 == 1;
-                for edge in self.of((at / 2) as u32) {
+                for edge in self.edges_from((at / 2) as u32) {
                     let allowed = edge.kind as Mask & (wanted.rest | Kind::Pass as Mask) != 0
                         && !(by_rw && edge.kind == Kind::Rw);
                     if !allowed || component[edge.to as usize] != component[origin as usize] {
@@ -261,7 +265,8 @@ impl Graph {
                     } else {
                         state(edge.to, edge.kind)
                     };
-                    // A hub does not order a transaction before itself, and the last edge is adjacent to the first.
+                    // A hub does not order a transaction before itself, and the last edge is
+                    // adjacent to the first.
                     if seen[to] == walk
                         || (edge.to == origin
                             && (others == 0 || (first.kind == Kind::Rw && to % 2 == 1)))

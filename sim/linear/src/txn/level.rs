@@ -9,17 +9,22 @@ use std::fmt;
 pub enum Level {
     /// Forbids write cycles (G0) and reads that no execution can produce.
     ReadUncommitted,
-    /// Also forbids aborted reads, intermediate reads and circular information flow (G1a, G1b, G1c).
+    /// Also forbids aborted reads, intermediate reads and circular information flow (G1a, G1b,
+    /// G1c).
     ReadCommitted,
-    /// Adya's PL-2.99. It differs from serializability only in predicate reads, which these workloads do not have.
+    /// Adya's PL-2.99. It differs from serializability only in predicate reads, which these
+    /// workloads do not have.
     RepeatableRead,
-    /// Each transaction reads from one snapshot, and concurrent transactions do not write the same key.
+    /// Each transaction reads from one snapshot, and concurrent transactions do not write the same
+    /// key.
     SnapshotIsolation,
-    /// Snapshot isolation in which a snapshot includes the earlier transactions of the same process.
+    /// Snapshot isolation in which a snapshot includes the earlier transactions of the same
+    /// process.
     StrongSessionSnapshotIsolation,
     /// Some serial order of the transactions produces every read.
     Serializable,
-    /// The serial order respects the order of each process. For single reads and writes, this is sequential consistency.
+    /// The serial order respects the order of each process. For single reads and writes, this is
+    /// sequential consistency.
     StrongSessionSerializable,
     /// The serial order respects real time.
     #[default]
@@ -93,15 +98,17 @@ impl Level {
         }
     }
 
-    /// The anomalies that a valid verdict does not rule out, for the levels below serializability.
+    /// Returns the anomalies that a valid verdict does not rule out, for the levels below
+    /// serializability.
     pub(super) fn unchecked(self) -> Option<&'static str> {
         match self {
             Level::ReadUncommitted => Some(
-                "aborted, intermediate and circular reads (G1), consistency within a transaction, lost updates, read and write skew, \
-                 process order, real-time order",
+                "aborted, intermediate and circular reads (G1), consistency within a transaction, \
+                 lost updates, read and write skew, process order, real-time order",
             ),
             Level::ReadCommitted => Some(
-                "consistency within a transaction, lost updates, read and write skew, process order, real-time order",
+                "consistency within a transaction, lost updates, read and write skew, process \
+                 order, real-time order",
             ),
             Level::RepeatableRead => {
                 Some("predicate reads (phantoms), process order, real-time order")

@@ -1,28 +1,47 @@
-//! Checks transactional histories against an isolation level (Adya 1999; Kingsbury and Alvaro, Elle, VLDB 2020).
+//! Checks transactional histories against an isolation level. The entry point is [`check`].
 //!
+//! The anomalies are those of Adya ("Weak Consistency", 1999). Dependencies are inferred from the
+//! history as in Elle (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental
+//! Observations", VLDB 2020).
+//!
+//! Each value is written to a key only once, so a read identifies its write. The check has four
+//! stages:
+//!
+//! 1. Resolve the reads, which finds aborted reads, lost updates and other anomalies that need no
+//!    graph.
+//! 2. Build the graph of the dependencies that hold in every version order. A cycle in it is an
+//!    anomaly.
+//! 3. Infer or search for the rest of the version order. The search is bounded, and reaching the
+//!    bound gives an unknown verdict.
+//! 4. Replay the resulting execution against the history.
+//!
+//! Read uncommitted and read committed need only the first two. A transaction with an unknown
+//! outcome counts as committed if one of its writes was observed.
+//!
+//! # Examples
 //! ```
-//! use squall_linear::{Found, Options, formats, txn::{Level, Workload, check}};
+//! use squall_linear::txn::{Level, Workload, check};
+//! use squall_linear::{Found, Options, formats};
 //!
 //! // A process reads a value that it has already overwritten.
 //! let file = "
-//!     {:process 0, :type :invoke, :f :txn, :value [[:w :x 1]]}   {:process 0, :type :ok, :f :txn, :value [[:w :x 1]]}
-//!     {:process 0, :type :invoke, :f :txn, :value [[:w :x 2]]}   {:process 0, :type :ok, :f :txn, :value [[:w :x 2]]}
-//!     {:process 0, :type :invoke, :f :txn, :value [[:r :x nil]]} {:process 0, :type :ok, :f :txn, :value [[:r :x 1]]}";
+//!     {:process 0, :type :invoke, :f :txn, :value [[:w :x 1]]}
+//!     {:process 0, :type :ok,     :f :txn, :value [[:w :x 1]]}
+//!     {:process 0, :type :invoke, :f :txn, :value [[:w :x 2]]}
+//!     {:process 0, :type :ok,     :f :txn, :value [[:w :x 2]]}
+//!     {:process 0, :type :invoke, :f :txn, :value [[:r :x nil]]}
+//!     {:process 0, :type :ok,     :f :txn, :value [[:r :x 1]]}";
 //! let (_, history) = formats::read(file, Default::default()).unwrap();
-//! let verdict = |level| check(&history, Workload::RwRegister, level, &mut Options::default()).unwrap().verdict;
+//! let verdict = |level| {
+//!     check(&history, Workload::RwRegister, level, &mut Options::default()).unwrap().verdict
+//! };
 //! assert!(matches!(verdict(Level::Serializable), Found::Linearizable(_)));
-//! assert!(matches!(verdict(Level::StrongSessionSerializable), Found::Anomalies(found) if found[0].kind == "G-single-process"));
+//!
+//! let Found::Anomalies(anomalies) = verdict(Level::StrongSessionSerializable) else {
+//!     panic!("the read violates process order");
+//! };
+//! assert_eq!(anomalies[0].kind, "G-single-process");
 //! ```
-//!
-//! Each value is written to a key only once, so a read identifies its write. The check has four stages:
-//!
-//! 1. Resolve the reads, which finds aborted reads, lost updates and other anomalies that need no graph.
-//! 2. Build the graph of the dependencies that hold in every version order. A cycle in it is an anomaly.
-//! 3. Infer or search for the rest of the version order. The search is bounded, and reaching the bound gives an unknown verdict.
-//! 4. Replay the resulting execution against the history.
-//!
-//! Read uncommitted and read committed need only the first two. A transaction with an unknown outcome counts as committed if one of its
-//! writes was observed.
 
 mod cycles;
 mod dag;
@@ -42,18 +61,20 @@ pub use level::Level;
 pub use parse::Workload;
 
 use crate::{
-    judge::{Found, Judged, Options, require_success},
+    check::{Found, Judged, Options, require_success},
+    conversion::Unreadable,
     raw::{RawHistory, Remark},
-    reading::Unreadable,
 };
 use level::{Rules, Strength};
 use parse::Txns;
 use schedule::Event;
 use solver::{Budget, Failure};
 
-/// Checks a history at `level`, which takes the place of [`Options::isolation`].
+/// Checks a history at `level`, which overrides [`Options::isolation`]. See the [module
+/// documentation](self) for an example.
 ///
-/// Below serializability, a valid verdict has a remark that lists what the level does not check, and its order is the commit order.
+/// Below serializability, a valid verdict has a remark that lists what the level does not check,
+/// and its order is the commit order.
 ///
 /// # Errors
 /// If a call is not a transaction of this workload, or a value is written to the same key twice.
@@ -112,8 +133,9 @@ fn check_within(
             )));
         }
         Some(Err(Failure::Exhausted)) => {
-            let why = "no anomaly was found, but the search for an order of the writes reached its bound; \
-                       shorter histories, or reading each key before writing it, make the search easier";
+            let why = "no anomaly was found, but the search for an order of the writes reached \
+                       its bound; shorter histories, or reading each key before writing it, make \
+                       the search easier";
             return Ok(judged(Found::Unknown(why.to_string())));
         }
         Some(Ok(events)) => {

@@ -2,8 +2,8 @@
 
 use crate::{
     call::{CallId, NEVER},
+    conversion::{Unreadable, bad_answer, bad_input},
     raw::{RawCall, RawEnd, RawHistory, Value},
-    reading::{Unreadable, bad_answer, bad_input},
 };
 use squall_collections::Lookup;
 
@@ -44,7 +44,7 @@ impl Workload {
         }
     }
 
-    /// The past tense of a write, for messages.
+    /// Returns the verb that messages use for a write, in the past tense.
     pub(super) fn wrote(self) -> &'static str {
         match self {
             Workload::ListAppend => "appended",
@@ -159,7 +159,7 @@ impl<'h> Txns<'h> {
         self.calls.len() as u32
     }
 
-    /// The indexes into `steps` of one transaction.
+    /// Returns the range of `steps` that belongs to a transaction.
     pub(super) fn range(&self, txn: u32) -> std::ops::Range<usize> {
         self.starts[txn as usize] as usize..self.starts[txn as usize + 1] as usize
     }
@@ -180,7 +180,7 @@ impl<'h> Txns<'h> {
         self.call(txn).id
     }
 
-    /// Whether the client learned that the transaction committed.
+    /// Returns whether the client learned that the transaction committed.
     pub(super) fn is_ok(&self, txn: u32) -> bool {
         matches!(self.call(txn).end, RawEnd::Ok(_)) && self.call(txn).returned != NEVER
     }
@@ -198,7 +198,7 @@ pub(super) fn error(call: &RawCall, what: String) -> Unreadable {
     }
 }
 
-/// The elements of a list that was read. Nil is the empty list.
+/// Returns the elements of a list that was read. Nil is the empty list.
 pub(super) fn elements(value: &Value) -> Option<&[Value]> {
     match value {
         Value::Nil => Some(&[]),
@@ -207,7 +207,7 @@ pub(super) fn elements(value: &Value) -> Option<&[Value]> {
     }
 }
 
-/// Whether a response repeats the steps of its request, apart from the values read.
+/// Returns whether a response repeats the steps of its request, apart from the values read.
 fn matches_request(workload: Workload, request: &Value, response: &[Value]) -> bool {
     let Value::List(request) = request else {
         return true;

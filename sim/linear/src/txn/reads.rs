@@ -5,7 +5,7 @@ use super::{
     parse::{NONE, Step, Txns, Workload, elements, error},
     versions::{Read, Versions, Write, WriteIndex},
 };
-use crate::{isolation::Anomaly, raw::Value, reading::Unreadable};
+use crate::{conversion::Unreadable, isolation::Anomaly, raw::Value};
 
 /// The maximum number of anomalies reported for one kind.
 const EXAMPLES_MAX: usize = 8;
@@ -25,10 +25,10 @@ pub(super) struct Findings {
 #[derive(Clone, Copy)]
 struct Local<'h> {
     txn: u32,
-    /// Its latest and its final write, or `NONE`.
+    /// The transaction's latest and final writes to the key, or `NONE`.
     latest: u32,
     last: u32,
-    /// The result of its previous read, and its latest write at that time.
+    /// The result of the transaction's previous read of the key, and its latest write at that time.
     read: Option<(&'h Value, u32)>,
 }
 
@@ -68,7 +68,8 @@ struct Resolver<'t, 'h> {
     list: Vec<u32>,
 }
 
-/// Resolves all reads. A read that is itself an anomaly is reported and contributes no dependencies.
+/// Resolves all reads. A read that is itself an anomaly is reported and contributes no
+/// dependencies.
 pub(super) fn resolve(
     txns: &Txns<'_>,
     strength: Strength,
@@ -186,7 +187,8 @@ impl<'h> Resolver<'_, 'h> {
         self.findings.anomalies.push(Anomaly { kind, steps, calls });
     }
 
-    /// Reports a read of the current transaction. `other` is the other transaction involved, if there is one.
+    /// Reports a read of the current transaction. `other` is the other transaction involved, if
+    /// there is one.
     fn reject<T>(
         &mut self,
         kind: &'static str,
@@ -273,7 +275,7 @@ impl<'h> Resolver<'_, 'h> {
             });
         }
         let version = self.unless_intermediate(read, version)?;
-        // A read of an own or uncommitted write orders nothing.
+        // A read of the transaction's own write, or of an uncommitted one, creates no dependency.
         let orders = |write: &Write| {
             write.txn != self.txn
                 && write.last == version
@@ -350,7 +352,8 @@ impl<'h> Resolver<'_, 'h> {
         Some(version)
     }
 
-    /// Whether a list consists of the transaction's previous read, if any, followed by its appends since then.
+    /// Returns whether a list consists of the transaction's previous read, if any, followed by its
+    /// appends since then.
     fn is_consistent(&self, mut list: &[Value], local: &Local<'h>) -> bool {
         let mut own = local.latest;
         while own != local.read.map_or(NONE, |(_, latest)| latest) {
@@ -373,7 +376,8 @@ impl<'h> Resolver<'_, 'h> {
                 self.versions.link(version, write);
                 version = write;
             }
-            // If the list ends in the middle of a transaction, the rest of that transaction comes next.
+            // If the list ends in the middle of a transaction, the rest of that transaction comes
+            // next.
             if let Some(last) = self
                 .versions
                 .writes
@@ -386,7 +390,8 @@ impl<'h> Resolver<'_, 'h> {
         }
     }
 
-    /// A transaction that reads a version and then writes the key must create the next version. Two of them are a lost update.
+    /// Links each version to the write of the transaction that read it and then wrote the key. Two
+    /// such transactions for one version are a lost update.
     fn link_updates(&mut self) {
         let reads = std::mem::take(&mut self.versions.reads);
         let updates = || reads.iter().filter(|read| read.update != NONE);
@@ -406,12 +411,19 @@ impl<'h> Resolver<'_, 'h> {
                 self.report("lost-update", &[other, read.txn], |this| {
                     let (txns, value) = (this.txns, this.versions.value(this.txns, read.version));
                     let version = match txns.workload {
-                        Workload::ListAppend if *value == Value::Nil => "the empty list".to_string(),
+                        Workload::ListAppend if *value == Value::Nil => {
+                            "the empty list".to_string()
+                        }
                         Workload::ListAppend => format!("the list ending in {value}"),
                         Workload::RwRegister => value.to_string(),
                     };
-                    let (first, second, key) = (txns.id(other), txns.id(read.txn), txns.keys[key as usize]);
-                    format!("calls {first} and {second} both read {version} from key {key}, and both {} to it", txns.workload.wrote())
+                    let (first, second, key) =
+                        (txns.id(other), txns.id(read.txn), txns.keys[key as usize]);
+                    format!(
+                        "calls {first} and {second} both read {version} from key {key}, and both \
+                         {} to it",
+                        txns.workload.wrote()
+                    )
                 });
             }
         }

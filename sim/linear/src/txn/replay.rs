@@ -1,4 +1,5 @@
-//! Replays an execution against the history. It uses none of the inferred dependencies, so a valid verdict does not rest on them.
+//! Replays an execution against the history. It uses none of the inferred dependencies, so a valid
+//! verdict does not rest on them.
 
 use super::{
     level::{Precedence, Rules, Strength},
@@ -13,11 +14,12 @@ use squall_collections::Lookup;
 struct Stored<'h> {
     /// The elements of a list, or the one value of a register.
     values: Vec<&'h Value>,
-    /// The time of the last commit that wrote it.
+    /// The time of the last commit that wrote the key.
     written: u32,
 }
 
-/// Checks that the execution satisfies `rules` and produces every recorded read. Returns the first transaction for which it does not.
+/// Checks that the execution satisfies `rules` and produces every recorded read. Returns the first
+/// transaction for which it does not.
 pub(super) fn replay(txns: &Txns<'_>, events: &[Event], rules: Rules) -> Result<(), u32> {
     let mut store = vec![Stored::default(); txns.keys.len()];
     // The start and commit time of each transaction. Times count events from 1.

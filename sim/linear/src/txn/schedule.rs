@@ -1,13 +1,14 @@
 //! Finds an execution of the committed transactions that respects their dependencies.
 //!
-//! Under snapshot isolation a transaction is two nodes, its start and its commit. An rw edge leads from a start to a commit, and every
-//! other edge from a commit to a start. That graph is acyclic exactly if every dependency cycle has two adjacent rw edges (Cerone and
-//! Gotsman 2016). At the other levels a transaction is one node.
+//! Under snapshot isolation a transaction is two nodes, its start and its commit. An rw edge leads
+//! from a start to a commit, and every other edge from a commit to a start. That graph is acyclic
+//! exactly if every dependency cycle has two adjacent rw edges (Cerone and Gotsman 2016). At the
+//! other levels a transaction is one node.
 
 use super::{
     dag::Dag,
     dependencies,
-    graph::{Kind, Sink, Why},
+    graph::{EdgeCause, Kind, Sink},
     level::{Precedence, Rules, Strength},
     parse::{NONE, Txns, Workload},
     solver::{Budget, Chain, Failure, solve},
@@ -24,7 +25,8 @@ pub(super) enum Event {
     Commit(u32),
 }
 
-/// An order that the level does not require, but that most databases keep. Assuming it leaves the search far fewer choices.
+/// An order that the level does not require, but that most databases keep. Assuming it leaves the
+/// search far fewer choices.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Assumption {
     /// Writers commit in real-time order, although snapshots may be stale.
@@ -42,7 +44,7 @@ struct Edges {
 }
 
 impl Edges {
-    /// The start or commit node of a transaction, or the node of a hub.
+    /// Returns the start or commit node of a transaction, or the node of a hub.
     fn node(&self, id: u32, commit: bool) -> u32 {
         if id >= self.txns {
             id + self.txns * (self.stride - 1)
@@ -58,14 +60,15 @@ impl Sink for Edges {
         self.txns + self.hubs.len() as u32 - 1
     }
 
-    fn edge(&mut self, from: u32, to: u32, kind: Kind, _: Why) {
+    fn edge(&mut self, from: u32, to: u32, kind: Kind, _: EdgeCause) {
         let kind = if kind == Kind::Pass {
             self.hubs[(from - self.txns) as usize]
         } else {
             kind
         };
         if from != to {
-            // No snapshot level requires real-time order, so there it only stands for the assumed order of commits.
+            // No snapshot level requires real-time order, so there it only stands for the assumed
+            // order of commits.
             self.edges.push((
                 self.node(from, kind != Kind::Rw),
                 self.node(to, matches!(kind, Kind::Rw | Kind::Realtime)),
@@ -74,7 +77,7 @@ impl Sink for Edges {
     }
 }
 
-/// The default bounds: a fixed allowance for hard histories, plus a share for each step.
+/// Returns the default bounds: a fixed allowance for hard histories, plus a share for each step.
 pub(super) fn budget(txns: &Txns<'_>) -> Budget {
     Budget {
         work: 200_000_000 + 1_000 * txns.steps.len() as u64,
@@ -82,7 +85,8 @@ pub(super) fn budget(txns: &Txns<'_>) -> Budget {
     }
 }
 
-/// Returns the events of an execution. In a [`Failure::Cycle`], nodes have been converted to transactions.
+/// Returns the events of an execution. In a [`Failure::Cycle`], nodes have been converted to
+/// transactions.
 pub(super) fn find(
     txns: &Txns<'_>,
     versions: &Versions,

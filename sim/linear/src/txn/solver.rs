@@ -1,10 +1,12 @@
 //! Searches for the part of the version order that reads do not reveal.
 //!
-//! The versions of a key form chains, and two chains of one key must not overlap: one of them, with all its readers, precedes the other.
-//! Choosing these orders without creating a cycle is NP-complete (Papadimitriou 1979). The solver starts from a topological order that
-//! follows completion times, and decides only the pairs that overlap in it. A choice whose alternative would close a cycle is an
-//! inference; the others are guesses. A conflict retracts the latest guess that caused it and keeps all unrelated choices (dynamic
-//! backtracking, Ginsberg 1993). A conflict that depends on no guess proves that no order exists.
+//! The versions of a key form chains, and two chains of one key must not overlap: one of them, with
+//! all its readers, precedes the other. Choosing these orders without creating a cycle is
+//! NP-complete (Papadimitriou 1979). The solver starts from a topological order that follows
+//! completion times, and decides only the pairs that overlap in it. A choice whose alternative
+//! would close a cycle is an inference; the others are guesses. A conflict retracts the latest
+//! guess that caused it and keeps all unrelated choices (dynamic backtracking, Ginsberg 1993). A
+//! conflict that depends on no guess proves that no order exists.
 
 use super::{dag::Dag, parse::NONE};
 use crate::decision::{Progress, Watchdog};
@@ -21,7 +23,8 @@ pub(super) struct Chain {
     pub(super) key: u32,
     /// The first version.
     pub(super) head: u32,
-    /// The start and the commit of the first writer. They are the same node at the serializable levels.
+    /// The start and the commit of the first writer. They are the same node at the serializable
+    /// levels.
     pub(super) start: u32,
     pub(super) commit: u32,
     /// The commit of the last writer.
@@ -62,7 +65,7 @@ pub(super) enum Failure {
 /// A refutation of one order of two chains.
 #[derive(Clone, Default)]
 struct Proof {
-    /// The guesses that it depends on, ascending.
+    /// The guesses that the refutation depends on, in ascending order.
     guesses: Vec<u32>,
     evidence: Vec<u32>,
 }
@@ -86,7 +89,7 @@ impl Proof {
 struct Conflict {
     proof: Proof,
     path: Vec<(u32, u32)>,
-    /// Whether the order of the writers alone closes it.
+    /// Whether the edge between the writers closes the cycle without the readers' edge.
     between_writers: bool,
 }
 
@@ -142,7 +145,8 @@ pub(super) fn solve<'s>(
 }
 
 impl Solver<'_> {
-    /// The edges that put one chain before another: from its last writer, and from its last readers.
+    /// Returns the edges that put one chain before another: from its last writer, and from its last
+    /// readers.
     fn edges(&self, (before, after): (u32, u32)) -> [(u32, u32); 2] {
         let (before, after) = (&self.chains[before as usize], &self.chains[after as usize]);
         [(before.last, after.start), (before.readers, after.commit)]
@@ -154,7 +158,8 @@ impl Solver<'_> {
             .all(|(from, to)| self.dag.position[*from as usize] < self.dag.position[*to as usize])
     }
 
-    /// Twice the middle of the positions that a chain spans. Ordering two chains by it moves nodes the least.
+    /// Returns twice the midpoint of the positions that a chain spans. Ordering two chains by their
+    /// midpoints moves nodes the least.
     fn middle(&self, chain: u32) -> u64 {
         let (chain, position) = (&self.chains[chain as usize], |node: u32| {
             u64::from(self.dag.position[node as usize])
@@ -203,7 +208,8 @@ impl Solver<'_> {
         Ok(())
     }
 
-    /// Orders two chains, preferably as given. If neither order is possible, reverses an earlier guess instead.
+    /// Orders two chains, preferably as given. If neither order is possible, reverses an earlier
+    /// guess instead.
     fn separate(&mut self, preferred: (u32, u32)) -> Result<(), Failure> {
         let Err(first) = self.choose(preferred, None) else {
             return Ok(());
@@ -218,7 +224,8 @@ impl Solver<'_> {
             let first = first.take();
             if proof.guesses.is_empty() && conflict.proof.guesses.is_empty() {
                 return Err(match first {
-                    // A stale read is easier to understand than the write cycle that would avoid it.
+                    // A stale read is easier to understand than the write cycle that would avoid
+                    // it.
                     Some(first) if conflict.between_writers && !first.between_writers => {
                         self.refutation(preferred, conflict.proof, &first)
                     }

@@ -3,8 +3,9 @@
 use super::*;
 use crate::{CallId, NEVER, RawCall, RawEnd, Value};
 
-/// Parses a script of events. `1 append x 1, r x` is an invocation by process 1. It completes with `1 fail`, `1 info`, or `1 ok` and the
-/// results of its reads: `_` is nil, `.` the empty list, and `1.2` the list of 1 and 2.
+/// Parses a script of events. `1 append x 1, r x` is an invocation by process 1. It completes with
+/// `1 fail`, `1 info`, or `1 ok` and the results of its reads: `_` is nil, `.` the empty list, and
+/// `1.2` the list of 1 and 2.
 fn history(script: &str, lists: bool) -> RawHistory {
     let seen = |word: &str| match (word, lists) {
         ("_", _) => Value::Nil,
@@ -17,7 +18,7 @@ fn history(script: &str, lists: bool) -> RawHistory {
         (one, false) => Value::Int(one.parse().unwrap()),
     };
     let mut calls: Vec<RawCall> = vec![];
-    for (place, line) in script.split("; ").enumerate() {
+    for (position, line) in script.split("; ").enumerate() {
         let (process, rest) = line.trim().split_once(' ').unwrap();
         let process = Value::Int(process.parse().unwrap());
         let open = calls
@@ -27,7 +28,7 @@ fn history(script: &str, lists: bool) -> RawHistory {
         let words: Vec<&str> = rest.split(' ').collect();
         match (words[0], open) {
             ("ok", Some(call)) => {
-                let mut answers = words[1..].iter();
+                let mut results = words[1..].iter();
                 let Value::List(steps) = &call.input else {
                     panic!()
                 };
@@ -37,16 +38,16 @@ fn history(script: &str, lists: bool) -> RawHistory {
                         Value::Text(kind) if &**kind == "r" => Value::list(vec![
                             words[0].clone(),
                             words[1].clone(),
-                            seen(answers.next().unwrap()),
+                            seen(results.next().unwrap()),
                         ]),
                         _ => step.clone(),
                     }
                 });
                 call.end = RawEnd::Ok(Some(Value::List(steps.collect())));
-                call.returned = place;
+                call.returned = position;
             }
-            ("fail", Some(call)) => (call.end, call.returned) = (RawEnd::Failed(None), place),
-            ("info", Some(call)) => call.times.1 = place as u64,
+            ("fail", Some(call)) => (call.end, call.returned) = (RawEnd::Failed(None), position),
+            ("info", Some(call)) => call.times.1 = position as u64,
             _ => {
                 let step = |step: &str| {
                     let words: Vec<&str> = step.split(' ').collect();
@@ -68,7 +69,7 @@ fn history(script: &str, lists: bool) -> RawHistory {
                     key: None,
                     input,
                     end,
-                    invoked: place,
+                    invoked: position,
                     returned: NEVER,
                     times,
                 });
@@ -81,7 +82,7 @@ fn history(script: &str, lists: bool) -> RawHistory {
     }
 }
 
-fn judged(
+fn verdict_of(
     history: &RawHistory,
     lists: bool,
     level: Level,
@@ -105,7 +106,7 @@ fn judged(
 }
 
 fn kinds(script: &str, lists: bool, isolation: Level) -> String {
-    match judged(&history(script, lists), lists, isolation, false).unwrap() {
+    match verdict_of(&history(script, lists), lists, isolation, false).unwrap() {
         Found::Anomalies(all) => all
             .iter()
             .map(|found| found.kind)
@@ -118,7 +119,7 @@ fn kinds(script: &str, lists: bool, isolation: Level) -> String {
 
 use Level::*;
 
-/// Each script, under which isolation, and which anomalies it shows.
+/// Checks rows of `(script, isolation level, expected anomalies)`.
 fn table(lists: bool, rows: &[(&str, Level, &str)]) {
     for (script, isolation, expect) in rows {
         assert_eq!(
@@ -130,14 +131,14 @@ fn table(lists: bool, rows: &[(&str, Level, &str)]) {
 }
 
 #[test]
-fn lists() {
+fn classifies_list_append_anomalies() {
     let rows = [
         (
             "1 append x 1; 1 ok; 2 r x; 2 ok 1",
             StrictSerializable,
             "valid",
         ),
-        // An acknowledged append is not there.
+        // A read misses an acknowledged append.
         (
             "1 append x 1; 1 ok; 2 r x; 2 ok .",
             StrictSerializable,
@@ -159,13 +160,14 @@ fn lists() {
             StrictSerializable,
             "valid",
         ),
-        // Two writes in two orders.
+        // Two transactions append to two keys in opposite orders.
         (
-            "1 append x 1, append y 1; 2 append x 2, append y 2; 1 ok; 2 ok; 3 r x, r y; 3 ok 1.2 2.1",
+            "1 append x 1, append y 1; 2 append x 2, append y 2; 1 ok; 2 ok; 3 r x, r y; 3 ok 1.2 \
+             2.1",
             ReadUncommitted,
             "G0",
         ),
-        // Aborted, intermediate, circular.
+        // Aborted reads, intermediate reads and circular information flow.
         ("1 append x 1; 1 fail; 2 r x; 2 ok 1", ReadCommitted, "G1a"),
         (
             "1 append x 1; 1 fail; 2 r x; 2 ok 1",
@@ -182,7 +184,7 @@ fn lists() {
             ReadCommitted,
             "G1c",
         ),
-        // One read of the past in a cycle: skewed reads.
+        // Read skew: a cycle with one anti-dependency.
         (
             "1 append x 1, append y 1; 2 r x, r y; 1 ok; 2 ok 1 .; 3 r y; 3 ok 1",
             SnapshotIsolation,
@@ -193,7 +195,7 @@ fn lists() {
             ReadCommitted,
             "valid",
         ),
-        // Write skew: of two reads of the past each misses the other's write.
+        // Write skew: each transaction misses the other's write.
         (
             "1 r x, append y 1; 2 r y, append x 1; 1 ok .; 2 ok .; 3 r x, r y; 3 ok 1 1",
             Serializable,
@@ -210,7 +212,7 @@ fn lists() {
             SnapshotIsolation,
             "G-nonadjacent",
         ),
-        // Two saw the same, and both appended.
+        // Lost update: two transactions read the same version, and both append to it.
         (
             "1 r x, append x 1; 2 r x, append x 2; 1 ok .; 2 ok .; 3 r x; 3 ok 1.2",
             SnapshotIsolation,
@@ -299,7 +301,8 @@ fn lists() {
             ReadUncommitted,
             "valid",
         ),
-        // An unknown append may commit after the next transaction of its process, but not before the previous one.
+        // An unknown append may commit after the next transaction of its process, but not before
+        // the previous one.
         (
             "1 append x 1; 1 info; 1 r x; 1 ok .; 2 r x; 2 ok 1",
             StrongSessionSerializable,
@@ -346,7 +349,7 @@ fn lists() {
 }
 
 #[test]
-fn registers() {
+fn classifies_register_anomalies() {
     let rows = [
         ("1 w x 1; 1 ok; 2 r x; 2 ok 1", StrictSerializable, "valid"),
         (
@@ -397,7 +400,8 @@ fn registers() {
             Serializable,
             "valid",
         ),
-        // Sequential consistency: later than it was, but in each process's own order.
+        // Sequential consistency allows stale reads, but not reads that go back in time within a
+        // process.
         (
             "1 w x 1; 1 ok; 2 r x; 2 ok _; 2 r x; 2 ok 1",
             StrongSessionSerializable,
@@ -452,19 +456,20 @@ fn registers() {
 #[test]
 fn malformed_histories_are_rejected() {
     let twice = "1 append x 1; 1 ok; 2 append x 1; 2 ok";
-    let text = judged(&history(twice, true), true, StrictSerializable, false)
+    let text = verdict_of(&history(twice, true), true, StrictSerializable, false)
         .unwrap_err()
         .to_string();
     assert_eq!(
         text,
-        "`txn` by process 2: writes 1 to key x, as call 1 does; the values written to a key must be unique"
+        "`txn` by process 2: writes 1 to key x, as call 1 does; the values written to a key must \
+         be unique"
     );
     let nil = RawHistory {
         calls: history("1 w x 1; 1 ok", false).calls,
         remarks: vec![],
     };
     assert!(
-        judged(&nil, true, StrictSerializable, false)
+        verdict_of(&nil, true, StrictSerializable, false)
             .unwrap_err()
             .to_string()
             .contains("`[append k v]`")
@@ -475,7 +480,7 @@ fn malformed_histories_are_rejected() {
 fn a_cycle_is_explained_edge_by_edge() {
     let script = "1 append x 1, append y 1; 2 r x, r y; 1 ok; 2 ok 1 .; 3 r y; 3 ok 1";
     let Found::Anomalies(all) =
-        judged(&history(script, true), true, SnapshotIsolation, false).unwrap()
+        verdict_of(&history(script, true), true, SnapshotIsolation, false).unwrap()
     else {
         panic!()
     };
@@ -492,7 +497,7 @@ fn a_cycle_is_explained_edge_by_edge() {
 #[test]
 fn an_inferred_version_order_is_explained() {
     let script = "1 w x 5; 1 ok; 1 w x 6; 1 ok; 1 r x; 1 ok 5";
-    let Found::Anomalies(all) = judged(
+    let Found::Anomalies(all) = verdict_of(
         &history(script, false),
         false,
         StrongSessionSerializable,
@@ -521,13 +526,17 @@ fn a_search_that_reaches_its_bound_is_unknown() {
             .unwrap()
             .verdict
     };
-    assert!(
-        matches!(verdict(Budget { work: 0, choices: 0 }, Options::default()), Found::Unknown(why) if why.contains("bound"))
+    let exhausted = verdict(
+        Budget {
+            work: 0,
+            choices: 0,
+        },
+        Options::default(),
     );
+    assert!(matches!(exhausted, Found::Unknown(why) if why.contains("bound")));
     let stopped = Options::with(|_| false, |_| false, |_| {});
-    assert!(
-        matches!(verdict(schedule::budget(&txns), stopped), Found::Unknown(why) if why.contains("stopped"))
-    );
+    let stopped = verdict(schedule::budget(&txns), stopped);
+    assert!(matches!(stopped, Found::Unknown(why) if why.contains("stopped")));
     let order = vec![(None, [2, 1, 3].map(CallId).to_vec())];
     assert_eq!(
         verdict(

@@ -1,9 +1,10 @@
 //! The versions of each key, their readers, and the part of their order that reads reveal.
 //!
-//! A version is identified by the index of the write that created it. The initial versions of the keys are numbered after all writes.
+//! A version is identified by the index of the write that created it. The initial versions of the
+//! keys are numbered after all writes.
 
 use super::parse::{NONE, Txns, error};
-use crate::{raw::Value, reading::Unreadable};
+use crate::{conversion::Unreadable, raw::Value};
 use squall_collections::Lookup;
 
 /// A write. Writes are numbered in the order of their transactions and steps.
@@ -37,7 +38,8 @@ pub(super) struct Versions {
     pub(super) next: Vec<u32>,
     /// Whether each write is the successor of some version.
     linked: Vec<bool>,
-    /// Whether each transaction was acknowledged or observed. The others can be assumed to have aborted.
+    /// Whether each transaction was acknowledged or observed. The others can be assumed to have
+    /// aborted.
     pub(super) committed: Vec<bool>,
 }
 
@@ -66,7 +68,8 @@ impl Versions {
                 if let Some(other) = index.insert((key, value), id) {
                     let other = txns.id(writes[other as usize].txn);
                     let what = format!(
-                        "writes {value} to key {name}, as call {other} does; the values written to a key must be unique"
+                        "writes {value} to key {name}, as call {other} does; the values written \
+                         to a key must be unique"
                     );
                     return Err(error(txns.call(txn), what));
                 }
@@ -109,7 +112,7 @@ impl Versions {
         self.writes.len() as u32 + key
     }
 
-    /// The transaction that wrote a version, or `None` for an initial version.
+    /// Returns the transaction that wrote a version, or `None` for an initial version.
     pub(super) fn writer(&self, version: u32) -> Option<u32> {
         self.writes.get(version as usize).map(|write| write.txn)
     }
@@ -120,14 +123,15 @@ impl Versions {
             .map_or_else(|| version - self.writes.len() as u32, |write| write.key)
     }
 
-    /// The value that was written or appended, or nil for an initial version.
+    /// Returns the value that was written or appended, or nil for an initial version.
     pub(super) fn value<'h>(&self, txns: &Txns<'h>, version: u32) -> &'h Value {
         self.writes
             .get(version as usize)
             .map_or(&Value::Nil, |write| txns.steps[write.step as usize].value)
     }
 
-    /// Records that `write` immediately follows `version`, unless either already has such a neighbour.
+    /// Records that `write` immediately follows `version`, unless either already has such a
+    /// neighbour.
     pub(super) fn link(&mut self, version: u32, write: u32) {
         if self.next[version as usize] == NONE && !self.linked[write as usize] {
             self.next[version as usize] = write;
@@ -135,7 +139,7 @@ impl Versions {
         }
     }
 
-    /// The first version of every chain that does not start with an initial version.
+    /// Returns the first version of every chain that does not start with an initial version.
     pub(super) fn heads(&self) -> impl Iterator<Item = u32> {
         (0..self.writes.len() as u32).filter(|id| {
             let write = &self.writes[*id as usize];
@@ -143,7 +147,8 @@ impl Versions {
         })
     }
 
-    /// The last version of the chain that starts with `head`, which must have no predecessor.
+    /// Returns the last version of the chain that starts with `head`, which must have no
+    /// predecessor.
     pub(super) fn tail(&self, head: u32) -> u32 {
         let mut version = head;
         while self.next[version as usize] != NONE {

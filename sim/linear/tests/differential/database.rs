@@ -42,9 +42,10 @@ impl Txn {
 pub enum Engine {
     /// Each transaction runs at one instant.
     Strict,
-    /// Transactions read from a snapshot that may be stale but includes their session. Writers validate their reads at commit.
+    /// Transactions read from a snapshot that may be stale but includes their session. Writers
+    /// validate their reads at commit.
     Serializable,
-    /// The same snapshots, but only write conflicts abort.
+    /// Transactions read from snapshots as in `Serializable`, but only write conflicts abort.
     Snapshot,
 }
 
@@ -78,7 +79,8 @@ impl History {
         };
         let (mut active, mut written): (Vec<usize>, _) =
             ((0..config.keys).collect(), vec![0; config.keys]);
-        // For each client: its open transaction, that transaction's snapshot and whether it has run; and the latest commit it has seen.
+        // For each client: its open transaction, that transaction's snapshot and whether it has
+        // run; and the latest commit it has seen.
         let (mut open, mut sessions) = (vec![None; config.clients], vec![0; config.clients]);
         let (mut late, mut commits, mut now): (Vec<(usize, usize)>, _, _) = (vec![], 0, 0);
         while history.txns.len() < config.txns || open.iter().any(Option::is_some) {
@@ -214,7 +216,7 @@ impl History {
         };
         reads.retain(|read| read.2 == key);
         let (other_txn, other_index, _, other) =
-            rng.pick(&reads).expect("it contains the chosen read");
+            rng.pick(&reads).expect("the chosen read has this key");
         let log: Vec<usize> = self.log[key].iter().map(|(_, value)| *value).collect();
         let seen = log
             .iter()

@@ -1,8 +1,10 @@
-//! Brute-force definitions of the isolation levels. They try every commit order and build no dependency graph.
+//! Brute-force definitions of the isolation levels. They try every commit order and build no
+//! dependency graph.
 
 use super::database::{History, Outcome, Step, Txn};
 
-/// Whether some commit order, with any subset of the unknown transactions, satisfies the level.
+/// Returns whether some commit order, with any subset of the unknown transactions, satisfies the
+/// level.
 pub fn is_valid(history: &History, level: &str) -> bool {
     let txns: Vec<&Txn> = history
         .txns
@@ -12,7 +14,7 @@ pub fn is_valid(history: &History, level: &str) -> bool {
     extend(history, level, &mut vec![], &txns)
 }
 
-/// Whether this commit order satisfies the level.
+/// Returns whether this commit order satisfies the level.
 pub fn allows(history: &History, level: &str, order: &[&Txn]) -> bool {
     let left = |placed: usize| {
         history
@@ -51,7 +53,8 @@ fn extend<'h>(history: &History, level: &str, order: &mut Vec<&'h Txn>, left: &[
     })
 }
 
-/// The rules from snapshot isolation upwards: `txn` reads from a prefix of the commit order.
+/// Checks the rules from snapshot isolation upwards: `txn` must read from a prefix of the commit
+/// order.
 fn may_commit(history: &History, level: &str, order: &[&Txn], txn: &Txn, left: &[&Txn]) -> bool {
     if level.starts_with("read-") {
         return true;
@@ -92,7 +95,8 @@ fn may_commit(history: &History, level: &str, order: &[&Txn], txn: &Txn, left: &
         })
 }
 
-/// The reads of an acknowledged transaction: the key, the result, and the transaction's earlier writes to that key.
+/// Returns the reads of an acknowledged transaction: the key, the result, and the transaction's
+/// earlier writes to that key.
 fn reads(txn: &Txn) -> impl Iterator<Item = (usize, &Vec<usize>, Vec<usize>)> {
     txn.steps
         .iter()
@@ -110,7 +114,8 @@ fn reads(txn: &Txn) -> impl Iterator<Item = (usize, &Vec<usize>, Vec<usize>)> {
         })
 }
 
-/// The rules of read uncommitted and read committed, under which a read may return any version of the complete order.
+/// Checks the rules of read uncommitted and read committed, under which a read may return any
+/// version of the complete order.
 fn is_complete(history: &History, level: &str, order: &[&Txn]) -> bool {
     let legal = |at: usize, key: usize, result: &[usize], own: &[usize]| {
         let writer = |value: &usize| {

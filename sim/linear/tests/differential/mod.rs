@@ -1,4 +1,5 @@
-//! Compares every model and isolation level with brute-force oracles, on histories with corrupted reads.
+//! Compares every model and isolation level with brute-force oracles, on histories with corrupted
+//! reads.
 //!
 //! `SQUALL_DIFFERENTIAL=200000` sets the number of corrupted histories of the full test.
 
@@ -130,7 +131,8 @@ fn check(history: &History, level: Level) -> Found {
     .verdict
 }
 
-/// Returns the verdicts before and after the corruption. Few corrupted lists are valid, so the original is compared too.
+/// Returns the verdicts before and after the corruption. Few corrupted lists are valid, so the
+/// original is compared too.
 fn compare_transactions(workload: Workload, level: Level, rng: &mut Rng) -> Vec<Option<bool>> {
     let name = level.to_string();
     let (history, original) = loop {

@@ -1,4 +1,5 @@
-//! Histories and brute-force oracles for the non-transactional models. The specifications here share no code with the checker's.
+//! Histories and brute-force oracles for the non-transactional models. The specifications here
+//! share no code with the checker's.
 
 use super::random::{Corruption, Rng};
 use std::collections::BTreeMap;
@@ -26,7 +27,7 @@ pub struct History {
     states: Vec<Numbers>,
 }
 
-/// The argument of `--initial` that matches [`initial_state`].
+/// Returns the argument of `--initial` that matches [`initial_state`].
 pub fn initial_argument(model: &str) -> Option<&'static str> {
     match model {
         "bank" => Some("0=4,1=4"),
@@ -61,7 +62,8 @@ fn operations(model: &str) -> &'static [&'static str] {
     }
 }
 
-/// Every next state and response that the specification allows. There is none if the operation must fail.
+/// Returns every next state and response that the specification allows. There is none if the
+/// operation must fail.
 fn outcomes(model: &str, state: &[i128], op: &Op) -> Vec<(Numbers, Numbers)> {
     let ([a, b], process) = (op.args, op.process as i128);
     let with = |value: i128| [state, &[value]].concat();
@@ -187,7 +189,8 @@ impl History {
         ))
     }
 
-    /// Tries to change one response. For a lock, that grants or denies a request wrongly. Returns whether the history changed.
+    /// Tries to change one response. For a lock, that grants or denies a request wrongly. Returns
+    /// whether the history changed.
     pub fn corrupt(&mut self, corruption: Corruption, rng: &mut Rng) -> bool {
         let (at, other) = (rng.below(self.ops.len()), rng.below(self.ops.len()));
         let (before, op) = (self.ops.clone(), self.ops[at].clone());
@@ -228,7 +231,7 @@ impl History {
         self.ops != before
     }
 
-    /// The expected verdict: valid, invalid, or `None` for unknown.
+    /// Returns the expected verdict: valid, invalid, or `None` for unknown.
     pub fn verdict(&self) -> Option<bool> {
         let succeeded = || {
             self.ops
@@ -278,7 +281,8 @@ impl History {
 
     /// Follows each element through the events, as Jepsen's documentation describes.
     fn set_full(&self) -> Option<bool> {
-        // When each element became known, and the latest invocations of reads with and without it. Times start at 1.
+        // For each element: the time it became known, and the latest invocations of reads with and
+        // without it. Times start at 1.
         let mut elements: BTreeMap<i128, (Option<usize>, usize, usize)> = BTreeMap::new();
         for (time, op) in self.events() {
             match (op.name, &op.response) {
@@ -327,7 +331,7 @@ impl History {
         events
     }
 
-    /// The `:value` of an event. `response` is `None` for an invocation.
+    /// Formats the `:value` of an event. `response` is `None` for an invocation.
     fn value(&self, op: &Op, response: Option<&Numbers>) -> String {
         let [a, b] = op.args;
         let register = |at: usize| {

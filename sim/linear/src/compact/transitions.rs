@@ -1,4 +1,4 @@
-//! What calls do to an object, told by number: the object itself stays with its model.
+//! The interface through which the compact search uses a model, with states and calls as indexes.
 
 use crate::{
     bits::ones,
@@ -7,59 +7,61 @@ use crate::{
 use rustc_hash::FxBuildHasher;
 use std::hash::BuildHasher;
 
-/// How many slots there are, and how many states.
+/// The maximum number of open calls, and of live states.
 pub(super) const WORD: usize = 64;
 
-/// Why a search ended early.
+/// The reason why a search ended early.
 pub(super) enum Halt {
-    /// No order is left: the states that were possible, the calls that were open, and for each state those that have happened in it.
-    Stuck(u64, Vec<u32>, Vec<Vec<u32>>),
-    /// The watchdog.
+    /// The history is not linearizable. Holds the mask of possible states, the open calls, and the
+    /// linearized open calls for each state.
+    NotLinearizable(u64, Vec<u32>, Vec<Vec<u32>>),
+    /// The watchdog stopped the search.
     Stopped,
-    /// It does not fit.
+    /// There are too many open calls or live states.
     Full,
 }
 
-/// What the calls do, without what they are.
-pub(super) trait Object {
-    fn nature(&self, call: u32) -> Nature;
+/// The effects of a history's calls on the model, without the model's types.
+pub(super) trait Transitions {
+    fn op_kind(&self, call: u32) -> Nature;
     fn is_legal(&self, state: u8, call: u32) -> bool;
-    /// The state after it, if it is legal. There may be no room for one.
+    /// Returns the state after `call`, or `None` if the call is illegal. Fails with [`Halt::Full`]
+    /// if there is no index left for a new state.
     fn step(&mut self, state: u8, call: u32) -> Result<Option<u8>, Halt>;
-    /// Forgets all states but these.
-    fn keep(&mut self, states: u64);
-    /// Whether two calls ask the same, and are answered the same.
-    fn alike(&self, one: u32, other: u32) -> bool;
-    /// Where a call returns.
+    /// Frees every state that is not in the mask `states`.
+    fn retain(&mut self, states: u64);
+    /// Returns whether two calls have the same input and output.
+    fn are_equivalent(&self, one: u32, other: u32) -> bool;
+    /// Returns the position at which `call` returns.
     fn returned(&self, call: u32) -> usize;
 }
 
-pub(super) struct Asked<'c, M: Model> {
+pub(super) struct ModelTransitions<'c, M: Model> {
     context: Context<'c, M>,
     pub(super) states: Vec<M::State>,
     hashes: Vec<u64>,
-    /// Which of them are of use.
-    kept: u64,
+    /// The mask of the indexes in `states` that are in use.
+    live: u64,
 }
 
-impl<'c, M: Model> Asked<'c, M> {
+impl<'c, M: Model> ModelTransitions<'c, M> {
     pub(super) fn new(context: Context<'c, M>) -> Self {
-        Asked {
+        ModelTransitions {
             context,
             states: vec![],
             hashes: vec![],
-            kept: 0,
+            live: 0,
         }
     }
 
     pub(super) fn intern(&mut self, state: M::State) -> Result<u8, Halt> {
         let hash = FxBuildHasher.hash_one(&state);
-        if let Some(known) = ones(0, self.kept)
+        if let Some(known) = ones(0, self.live)
             .find(|at| self.hashes[*at as usize] == hash && self.states[*at as usize] == state)
         {
             return Ok(known as u8);
         }
-        let at = (!self.kept).trailing_zeros() as usize;
+        let at = (!self.live).trailing_zeros() as usize;
         match at {
             WORD => return Err(Halt::Full),
             at if at == self.states.len() => {
@@ -68,11 +70,11 @@ impl<'c, M: Model> Asked<'c, M> {
             }
             at => (self.states[at], self.hashes[at]) = (state, hash),
         }
-        self.kept |= 1 << at;
+        self.live |= 1 << at;
         Ok(at as u8)
     }
 
-    fn answer(&self, state: u8, call: u32) -> Option<M::State> {
+    fn next_state(&self, state: u8, call: u32) -> Option<M::State> {
         let call = &self.context.calls[call as usize];
         self.context.model.step(
             &self.states[state as usize],
@@ -82,27 +84,29 @@ impl<'c, M: Model> Asked<'c, M> {
     }
 }
 
-impl<M: Model> Object for Asked<'_, M> {
-    fn nature(&self, call: u32) -> Nature {
+impl<M: Model> Transitions for ModelTransitions<'_, M> {
+    fn op_kind(&self, call: u32) -> Nature {
         let call = &self.context.calls[call as usize];
-        self.context.model.nature(&call.input, call.output.as_ref())
+        self.context
+            .model
+            .op_kind(&call.input, call.output.as_ref())
     }
 
     fn is_legal(&self, state: u8, call: u32) -> bool {
-        self.answer(state, call).is_some()
+        self.next_state(state, call).is_some()
     }
 
     fn step(&mut self, state: u8, call: u32) -> Result<Option<u8>, Halt> {
-        self.answer(state, call)
+        self.next_state(state, call)
             .map(|next| self.intern(next))
             .transpose()
     }
 
-    fn keep(&mut self, states: u64) {
-        self.kept &= states;
+    fn retain(&mut self, states: u64) {
+        self.live &= states;
     }
 
-    fn alike(&self, one: u32, other: u32) -> bool {
+    fn are_equivalent(&self, one: u32, other: u32) -> bool {
         let (one, other) = (
             &self.context.calls[one as usize],
             &self.context.calls[other as usize],
@@ -111,7 +115,7 @@ impl<M: Model> Object for Asked<'_, M> {
             && self
                 .context
                 .model
-                .alike(one.output.as_ref(), other.output.as_ref())
+                .same_output(one.output.as_ref(), other.output.as_ref())
     }
 
     fn returned(&self, call: u32) -> usize {

@@ -1,28 +1,28 @@
-//! What is to come, so that states without hope are dropped.
+//! Lookahead at future calls, used to prune states from which a response is unreachable.
 
 use crate::{
     call::NEVER,
     model::{Context, Model, Nature},
 };
 
-/// What is to come.
-pub(super) struct Foresight {
-    /// For each event, the next call to be invoked that only observes: what must still be possible.
-    pub(super) ahead: Vec<Option<u32>>,
-    /// For each event, how many calls that overwrite are invoked before it.
+/// Precomputed facts about the rest of the history at each event.
+pub(super) struct Lookahead {
+    /// For each event, the next read-only call with a known response to be invoked after it.
+    pub(super) next_read: Vec<Option<u32>>,
+    /// For each event, the number of overwriting calls invoked before it.
     pub(super) overwriters: Vec<u32>,
     /// For each call, the event at which it returns.
     pub(super) returns: Vec<u32>,
 }
 
-impl Foresight {
+impl Lookahead {
     pub(super) fn new<M: Model>(
         context: Context<'_, M>,
         events: &[(usize, bool, u32)],
-    ) -> Foresight {
-        let nature = |i: u32| {
+    ) -> Lookahead {
+        let kind = |i: u32| {
             let call = &context.calls[i as usize];
-            context.model.nature(
+            context.model.op_kind(
                 &call.input,
                 if call.returned == NEVER {
                     None
@@ -32,11 +32,11 @@ impl Foresight {
             )
         };
         let (mut ahead, mut next) = (vec![None; events.len()], None);
-        let (mut overwriters, mut number) = (Vec::with_capacity(events.len() + 1), 0);
+        let (mut overwriters, mut count) = (Vec::with_capacity(events.len() + 1), 0);
         let mut returned = vec![u32::MAX; context.calls.len()];
         for (at, &(_, returns, i)) in events.iter().enumerate() {
-            overwriters.push(number);
-            number += u32::from(!returns && nature(i) == Nature::Overwrites);
+            overwriters.push(count);
+            count += u32::from(!returns && kind(i) == Nature::Overwrites);
             if returns {
                 returned[i as usize] = at as u32;
             }
@@ -47,13 +47,13 @@ impl Foresight {
             if !returns
                 && call.returned != NEVER
                 && call.output.is_some()
-                && nature(i) == Nature::Observes
+                && kind(i) == Nature::Observes
             {
                 next = Some(i);
             }
         }
-        Foresight {
-            ahead,
+        Lookahead {
+            next_read: ahead,
             overwriters,
             returns: returned,
         }

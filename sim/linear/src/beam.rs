@@ -1,19 +1,21 @@
-//! Finds orders of histories in which many calls are of unknown outcome: such a call happens only where it is needed.
+//! A beam search that finds linearizations of histories with many indeterminate calls.
 //!
-//! Each of them may have happened at any time, or never, and to try all of that is exponential. Most of them explain nothing. So at first
-//! none happens, and a few configurations are followed from return to return. Where a return leaves none of them, the calls of unknown
-//! outcome by which an answer about there could have come are allowed, from some returns before on, and the search goes on from there:
-//! from twice as far back, and with more of them, each time that it fails at the same place.
+//! Each indeterminate call may take effect at any time or never. Trying every combination is
+//! exponential, and most of these calls explain no response. This search therefore starts by using
+//! none of them, and keeps only a limited number of configurations at each return. When a return
+//! leaves no configuration, the search backtracks a little and allows the indeterminate calls that
+//! could explain the response. Each time it fails at the same point, it backtracks twice as far and
+//! allows more calls.
 //!
 //! ```text
-//!   ....r....r.....r......✗        no order has a read of 3: who could have written it, and nobody knows whether it did?
-//!              └─ call 17 may happen from here on ─┘
+//! ....r....r.....r......✗    a read of 3 fails, and the indeterminate call 17 writes 3
+//!          └────────────┘    so retry this range with call 17 allowed
 //! ```
 //!
-//! An order that it finds is one. That it finds none says nothing.
+//! Any linearization that it finds is valid, but finding none proves nothing.
 
 use crate::{
-    bits::{Bits, Used},
+    bits::{Bits, CountsTable},
     call::{CallId, NEVER},
     decision::{Decision, Progress, Watchdog},
     model::{CallOf, Context, Model, Nature},
@@ -22,45 +24,48 @@ use crate::{
 use rustc_hash::FxHashMap;
 use std::collections::{BTreeSet, VecDeque};
 
-/// How many events the search goes back at first where it fails, and at the most.
-const FIRST_STEP_BACK: usize = 16;
-const LAST_STEP_BACK: usize = 1 << 12;
+/// The initial and the maximum distance to backtrack after a failure, in events.
+const BACKTRACK_MIN: usize = 16;
+const BACKTRACK_MAX: usize = 1 << 12;
 
-/// How many configurations are kept at the least of those that used equally many calls of unknown outcome.
-const LEAST_ROOM: usize = 4;
+/// The minimum beam width among configurations that have used the same number of indeterminate
+/// calls.
+const WIDTH_MIN: usize = 4;
 
-/// How many configurations are looked at for each one that is kept, before the search gives up a return that leaves none.
-const PATIENCE: u64 = 1 << 10;
+/// The number of visits, per unit of beam width, after which the search gives up on a failing
+/// return.
+const VISITS_PER_WIDTH: u64 = 1 << 10;
 
-/// Every checkpoint so near is kept; of those before, fewer and fewer.
-const NEAR: usize = 64;
+/// The age in events below which every checkpoint is kept. Older ones are thinned out.
+const RECENT_EVENTS: usize = 64;
 
-/// Nobody is in most of the states that are kept when there are this many more than needed.
-const STATES_SPARE: usize = 1 << 12;
+/// The number of unused states to tolerate before collecting them.
+const UNUSED_STATES_MAX: usize = 1 << 12;
 
-/// A call that is illegal in a state leads to this one.
+/// The cached result of an illegal transition.
 const ILLEGAL: u32 = u32::MAX;
 
-/// One way in which things may have gone.
+/// The result of one way to linearize the history so far.
 #[derive(Clone)]
 struct Config {
     state: u32,
-    /// The slots of the open calls that happened.
+    /// The slots of the open calls that have been linearized.
     done: Bits,
-    /// How many calls of each class of unknown outcome happened.
+    /// The number of linearized calls in each class of indeterminate calls, as an ID in
+    /// `CountsTable`.
     used: u32,
-    /// The last step of the order.
+    /// The last step of the linearization, as an index into `Search::steps`.
     last: u32,
 }
 
-/// Before a return: what was possible, and which calls were open.
+/// The configurations and open calls just before a return, saved for backtracking.
 struct Checkpoint {
     event: usize,
     configs: Vec<Config>,
     open: Vec<u32>,
 }
 
-/// From an event to another, calls of these classes may happen.
+/// The classes of indeterminate calls that may take effect in a range of events.
 struct Allowed {
     from: usize,
     until: usize,
@@ -70,25 +75,26 @@ struct Allowed {
 struct Search<'c, M: Model> {
     context: Context<'c, M>,
     states: States<M::State>,
-    /// What calls make of states, as far as it was asked.
-    known: FxHashMap<(u32, u32), u32>,
-    /// Which calls only observe.
+    /// The cached next state for each `(state, call)`.
+    transitions: FxHashMap<(u32, u32), u32>,
+    /// Whether each call is read-only.
     observes: Vec<bool>,
     slot_of: Vec<u32>,
-    /// Calls of unknown outcome that ask the same, in order of invocation.
+    /// The indeterminate calls, grouped by input. Each class is in order of invocation.
     classes: Vec<Vec<u32>>,
-    used: Used,
+    used: CountsTable,
     allowed: Vec<Allowed>,
-    /// The steps of every order: which call, and the step before it.
+    /// The steps of all partial linearizations, as `(call, previous step)`.
     steps: Vec<(u32, u32)>,
     visits: u64,
     width: usize,
-    /// How many states there may be before those that nobody needs are forgotten.
-    room_for_states: usize,
+    /// The number of interned states that triggers the next collection.
+    collect_at: usize,
 }
 
-/// Looks for an order with this many configurations at each return.
-pub(crate) fn by_need<M: Model>(
+/// Searches for a linearization, keeping about `width` configurations at each return. Returns
+/// [`Decision::Unknown`] if it finds none.
+pub(crate) fn beam_search<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
     width: usize,
@@ -107,15 +113,15 @@ pub(crate) fn by_need<M: Model>(
     }
     events.sort();
     let mut search = Search::new(Context { model, calls }, &events, width);
-    let beginning = Config {
-        state: search.states.id(model.init()),
+    let initial = Config {
+        state: search.states.intern(model.init()),
         done: Bits::default(),
         used: 0,
         last: u32::MAX,
     };
-    let (mut configs, mut open, mut checkpoints) = (vec![beginning], vec![], vec![]);
-    let (mut event, mut farthest, mut back, mut enough) = (0, 0, FIRST_STEP_BACK, u64::MAX);
-    while let Some(&(place, returns, call)) = events.get(event) {
+    let (mut configs, mut open, mut checkpoints) = (vec![initial], vec![], vec![]);
+    let (mut event, mut farthest, mut back, mut visit_limit) = (0, 0, BACKTRACK_MIN, u64::MAX);
+    while let Some(&(position, returns, call)) = events.get(event) {
         if !returns {
             open.push(call);
             search.invoked(&mut configs, call);
@@ -128,13 +134,13 @@ pub(crate) fn by_need<M: Model>(
             open: open.clone(),
         });
         thin_out(&mut checkpoints, event);
-        search.forget(
+        search.collect_states(
             checkpoints
                 .iter_mut()
                 .flat_map(|checkpoint| &mut checkpoint.configs)
                 .chain(&mut configs),
         );
-        let Some(after) = search.returned(configs, &open, (event, place, call), watchdog) else {
+        let Some(after) = search.returned(configs, &open, (event, position, call), watchdog) else {
             return Decision::Unknown {
                 at: calls[call as usize].id,
                 events: farthest,
@@ -145,26 +151,22 @@ pub(crate) fn by_need<M: Model>(
             open.retain(|other| *other != call);
             event += 1;
             if event > farthest {
-                (farthest, back, enough) = (
+                (farthest, back, visit_limit) = (
                     event,
-                    FIRST_STEP_BACK,
-                    search.visits + PATIENCE * width as u64,
+                    BACKTRACK_MIN,
+                    search.visits + VISITS_PER_WIDTH * width as u64,
                 );
             }
             continue;
         }
-        // Whose answer could not be had; the longer it takes, the more of them.
-        let before = &events[event.saturating_sub(if back > 2 * FIRST_STEP_BACK {
+        // Collect the calls whose responses may need explaining. Repeated failures widen the set.
+        let before = &events[event.saturating_sub(if back > 2 * BACKTRACK_MIN {
             back / 8
         } else {
             0
         })..event];
-        let also = if back > FIRST_STEP_BACK {
-            &open[..]
-        } else {
-            &[]
-        };
-        let asking: BTreeSet<u32> = before
+        let also = if back > BACKTRACK_MIN { &open[..] } else { &[] };
+        let unexplained: BTreeSet<u32> = before
             .iter()
             .map(|event| event.2)
             .chain(also.iter().copied())
@@ -173,18 +175,18 @@ pub(crate) fn by_need<M: Model>(
         let classes = if back > 512 {
             (0..search.classes.len()).collect()
         } else {
-            search.classes_that_help(&asking, place)
+            search.relevant_classes(&unexplained, position)
         };
         let from = event.saturating_sub(back);
         search
             .allowed
-            .retain(|allowed| allowed.until + 2 * LAST_STEP_BACK > event);
+            .retain(|allowed| allowed.until + 2 * BACKTRACK_MAX > event);
         search.allowed.push(Allowed {
             from,
             until: event,
             classes,
         });
-        if back > LAST_STEP_BACK || search.visits > enough {
+        if back > BACKTRACK_MAX || search.visits > visit_limit {
             return Decision::Unknown {
                 at: calls[call as usize].id,
                 events: farthest,
@@ -202,14 +204,14 @@ pub(crate) fn by_need<M: Model>(
             open,
         } = checkpoints
             .pop()
-            .expect("there is one: this return's, or one before it");
+            .expect("this return has just added a checkpoint");
     }
     Decision::Linearizable(search.order(configs[0].last))
 }
 
-/// Of checkpoints farther back, only some are kept.
+/// Drops old checkpoints, so that the gaps between the remaining ones grow with their age.
 fn thin_out(checkpoints: &mut Vec<Checkpoint>, now: usize) {
-    if !checkpoints.len().is_multiple_of(NEAR) {
+    if !checkpoints.len().is_multiple_of(RECENT_EVENTS) {
         return;
     }
     let mut next = now;
@@ -217,7 +219,7 @@ fn thin_out(checkpoints: &mut Vec<Checkpoint>, now: usize) {
         .iter()
         .rev()
         .map(|checkpoint| {
-            let is_kept = now - checkpoint.event < NEAR
+            let is_kept = now - checkpoint.event < RECENT_EVENTS
                 || 8 * (next - checkpoint.event) > now - checkpoint.event
                 || checkpoint.event == 0;
             next = if is_kept { checkpoint.event } else { next };
@@ -241,19 +243,19 @@ impl<'c, M: Model> Search<'c, M> {
                 });
             }
         }
-        let mut lost: Vec<u32> = (0..context.calls.len() as u32)
+        let mut indeterminate: Vec<u32> = (0..context.calls.len() as u32)
             .filter(|call| context.calls[*call as usize].returned == NEVER)
             .collect();
-        lost.retain(|call| {
+        indeterminate.retain(|call| {
             context
                 .model
-                .nature(&context.calls[*call as usize].input, None)
+                .op_kind(&context.calls[*call as usize].input, None)
                 != Nature::Observes
         });
-        lost.sort_by_key(|call| context.calls[*call as usize].invoked);
+        indeterminate.sort_by_key(|call| context.calls[*call as usize].invoked);
         let mut classes: Vec<Vec<u32>> = vec![];
         let mut class_of: FxHashMap<&M::Input, usize> = FxHashMap::default();
-        for call in lost {
+        for call in indeterminate {
             let class = *class_of
                 .entry(&context.calls[call as usize].input)
                 .or_insert(classes.len());
@@ -262,8 +264,8 @@ impl<'c, M: Model> Search<'c, M> {
             }
             classes[class].push(call);
         }
-        let nature = |call: &CallOf<M>| {
-            context.model.nature(
+        let kind = |call: &CallOf<M>| {
+            context.model.op_kind(
                 &call.input,
                 if call.returned == NEVER {
                     None
@@ -275,95 +277,96 @@ impl<'c, M: Model> Search<'c, M> {
         let observes = context
             .calls
             .iter()
-            .map(|call| nature(call) == Nature::Observes)
+            .map(|call| kind(call) == Nature::Observes)
             .collect();
         let (states, known) = (States::default(), FxHashMap::default());
         Search {
             context,
             states,
-            known,
+            transitions: known,
             observes,
             slot_of,
             classes,
-            used: Used::default(),
+            used: CountsTable::default(),
             allowed: vec![],
             steps: vec![],
             visits: 0,
             width,
-            room_for_states: STATES_SPARE,
+            collect_at: UNUSED_STATES_MAX,
         }
     }
 
-    /// The state after a call, if it is legal in this one.
+    /// Returns the state after `call`, or `None` if the call is illegal.
     fn step(&mut self, state: u32, call: u32) -> Option<u32> {
-        let next = match self.known.get(&(state, call)) {
+        let next = match self.transitions.get(&(state, call)) {
             Some(next) => *next,
             None => {
-                let asked = &self.context.calls[call as usize];
-                let output = if asked.returned == NEVER {
+                let entry = &self.context.calls[call as usize];
+                let output = if entry.returned == NEVER {
                     None
                 } else {
-                    asked.output.as_ref()
+                    entry.output.as_ref()
                 };
                 let next = self
                     .context
                     .model
-                    .step(&self.states[state], &asked.input, output);
+                    .step(&self.states[state], &entry.input, output);
                 let next = next.map_or(ILLEGAL, |next| {
                     if self.observes[call as usize] {
                         state
                     } else {
-                        self.states.id(next)
+                        self.states.intern(next)
                     }
                 });
-                self.known.insert((state, call), next);
+                self.transitions.insert((state, call), next);
                 next
             }
         };
         (next != ILLEGAL).then_some(next)
     }
 
-    /// States in which none of these configurations is are forgotten, once there are many.
-    fn forget<'s>(&mut self, configs: impl Iterator<Item = &'s mut Config>) {
-        if self.states.len() < self.room_for_states {
+    /// Drops the interned states that none of `configs` uses, once there are many of them.
+    fn collect_states<'s>(&mut self, configs: impl Iterator<Item = &'s mut Config>) {
+        if self.states.len() < self.collect_at {
             return;
         }
         let old = std::mem::take(&mut self.states);
-        self.known.clear();
+        self.transitions.clear();
         for config in configs {
-            config.state = self.states.id(old[config.state].clone());
+            config.state = self.states.intern(old[config.state].clone());
         }
-        self.room_for_states = 4 * self.states.len() + STATES_SPARE;
+        self.collect_at = 4 * self.states.len() + UNUSED_STATES_MAX;
     }
 
-    /// A call happens, without a change of the state.
-    fn happens(&mut self, config: &mut Config, call: u32) {
+    /// Marks `call` as linearized in `config`. The caller updates the state.
+    fn mark_linearized(&mut self, config: &mut Config, call: u32) {
         config.done.insert(self.slot_of[call as usize]);
         self.steps.push((call, config.last));
         config.last = self.steps.len() as u32 - 1;
     }
 
-    /// What only observes happens as soon as it can.
+    /// Processes an invocation: a read-only call is linearized at once wherever it is legal.
     fn invoked(&mut self, configs: &mut [Config], call: u32) {
         if self.observes[call as usize] {
             for config in configs {
                 if self.step(config.state, call).is_some() {
-                    self.happens(config, call);
+                    self.mark_linearized(config, call);
                 }
             }
         }
     }
 
-    /// What is possible after a return; `None` when the watchdog ends it.
+    /// Returns the configurations that are possible after a return, or `None` if the watchdog stops
+    /// the search.
     fn returned(
         &mut self,
         configs: Vec<Config>,
         open: &[u32],
-        (event, place, call): (usize, usize, u32),
+        (event, position, call): (usize, usize, u32),
         watchdog: Watchdog<'_>,
     ) -> Option<Vec<Config>> {
         let slot = self.slot_of[call as usize];
-        if configs.iter().all(|config| config.done.has(slot)) {
+        if configs.iter().all(|config| config.done.contains(slot)) {
             let without = |mut config: Config| {
                 config.done.remove(slot);
                 config
@@ -377,131 +380,136 @@ impl<'c, M: Model> Search<'c, M> {
         let classes: BTreeSet<usize> = allowed
             .flat_map(|allowed| allowed.classes.iter().copied())
             .collect();
-        // By state and by who is done: the fewest calls of unknown outcome. Those that used fewest are looked at first.
+        // Maps each state and set of linearized calls to the fewest indeterminate calls that reach
+        // it. Configurations that have used fewer are expanded first.
         let mut seen: FxHashMap<(u32, Bits), u32> = FxHashMap::default();
-        let mut turns: Vec<VecDeque<Config>> = vec![];
+        let mut queues: Vec<VecDeque<Config>> = vec![];
         let least = configs
             .iter()
             .map(|config| self.used.sum(config.used))
             .min()
             .unwrap_or(0) as usize;
-        // Most of the room is for those that used few; but some of it is for those that used more, who may be right.
+        // Give most of the beam to configurations that have used few indeterminate calls, but keep
+        // a few of the others in case they are right.
         let width = self.width;
-        let room = |used: usize| (width >> (used.saturating_sub(least)).min(31)).max(LEAST_ROOM);
+        let capacity = |used: usize| (width >> (used.saturating_sub(least)).min(31)).max(WIDTH_MIN);
         let mut after: Vec<Vec<Config>> = vec![];
         let mut next: Vec<Config> = configs;
-        let (mut turn, mut looked_at) = (0, 0);
+        let (mut level, mut expanded) = (0, 0);
         loop {
             for mut config in next.drain(..) {
-                let many = self.used.sum(config.used);
-                let is_done = config.done.has(slot);
+                let used_count = self.used.sum(config.used);
+                let is_done = config.done.contains(slot);
                 if is_done {
                     config.done.remove(slot);
                 }
-                // One that is past the return is another thing than one that is not, though they look alike.
+                // Keep the slot in the key, to distinguish configurations that have linearized the
+                // returning call from those that have not.
                 let key = (
                     config.state,
                     if is_done {
-                        marked(&config.done, slot)
+                        with_slot(&config.done, slot)
                     } else {
                         config.done.clone()
                     },
                 );
                 let best = seen.entry(key).or_insert(u32::MAX);
-                if *best <= many {
+                if *best <= used_count {
                     continue;
                 }
-                *best = many;
-                if turns.len() <= many as usize {
-                    turns.resize_with(many as usize + 1, VecDeque::new);
-                    after.resize_with(many as usize + 1, Vec::new);
+                *best = used_count;
+                if queues.len() <= used_count as usize {
+                    queues.resize_with(used_count as usize + 1, VecDeque::new);
+                    after.resize_with(used_count as usize + 1, Vec::new);
                 }
                 match is_done {
-                    true if after[many as usize].len() < room(many as usize) => {
-                        after[many as usize].push(config)
+                    true if after[used_count as usize].len() < capacity(used_count as usize) => {
+                        after[used_count as usize].push(config)
                     }
                     true => {}
-                    false => turns[many as usize].push_back(config),
+                    false => queues[used_count as usize].push_back(config),
                 }
             }
-            while turn < turns.len() && (turns[turn].is_empty() || after[turn].len() >= room(turn))
+            while level < queues.len()
+                && (queues[level].is_empty() || after[level].len() >= capacity(level))
             {
-                turn += 1;
+                level += 1;
             }
-            let Some(config) = turns.get_mut(turn).and_then(VecDeque::pop_front) else {
+            let Some(config) = queues.get_mut(level).and_then(VecDeque::pop_front) else {
                 break;
             };
-            // Where many calls may happen, so much more is tried.
-            (self.visits, looked_at) = (self.visits + 1 + classes.len() as u64 / 8, looked_at + 1);
-            if looked_at % 256 == 0 && !watchdog(self.progress(event)) {
+            // Count a visit as more work if many classes have to be tried.
+            (self.visits, expanded) = (self.visits + 1 + classes.len() as u64 / 8, expanded + 1);
+            if expanded % 256 == 0 && !watchdog(self.progress(event)) {
                 return None;
             }
             for &other in open {
-                if !config.done.has(self.slot_of[other as usize])
+                if !config.done.contains(self.slot_of[other as usize])
                     && let Some(state) = self.step(config.state, other)
                 {
-                    let mut then = config.clone();
-                    self.happens(&mut then, other);
-                    next.push(self.at(then, state, open));
+                    let mut extended = config.clone();
+                    self.mark_linearized(&mut extended, other);
+                    next.push(self.enter_state(extended, state, open));
                 }
             }
             for &class in &classes {
-                let Some(&lost) =
+                let Some(&indeterminate) =
                     self.classes[class].get(self.used.get(config.used, class) as usize)
                 else {
                     continue;
                 };
-                if self.context.calls[lost as usize].invoked < place
-                    && let Some(state) = self.step(config.state, lost)
+                if self.context.calls[indeterminate as usize].invoked < position
+                    && let Some(state) = self.step(config.state, indeterminate)
                     && state != config.state
                 {
-                    self.steps.push((lost, config.last));
+                    self.steps.push((indeterminate, config.last));
                     let last = self.steps.len() as u32 - 1;
-                    let then = Config {
+                    let extended = Config {
                         used: self.used.add(config.used, class),
                         last,
                         ..config.clone()
                     };
-                    next.push(self.at(then, state, open));
+                    next.push(self.enter_state(extended, state, open));
                 }
             }
         }
         Some(after.into_iter().flatten().collect())
     }
 
-    /// In this state, where whatever only observes happens at once if it can.
-    fn at(&mut self, mut config: Config, state: u32, open: &[u32]) -> Config {
+    /// Moves `config` to `state` and linearizes every open read that is legal there.
+    fn enter_state(&mut self, mut config: Config, state: u32, open: &[u32]) -> Config {
         config.state = state;
         for &other in open {
-            if !config.done.has(self.slot_of[other as usize])
+            if !config.done.contains(self.slot_of[other as usize])
                 && self.observes[other as usize]
                 && self.step(config.state, other).is_some()
             {
-                self.happens(&mut config, other);
+                self.mark_linearized(&mut config, other);
             }
         }
         config
     }
 
-    /// The classes of unknown outcome by which one of these answers may have come, of calls invoked before a place.
-    fn classes_that_help(&self, asking: &BTreeSet<u32>, place: usize) -> BTreeSet<usize> {
+    /// Returns the classes of indeterminate calls that were invoked before `position` and that one
+    /// of the `unexplained` calls may depend on.
+    fn relevant_classes(&self, unexplained: &BTreeSet<u32>, position: usize) -> BTreeSet<usize> {
         let calls = self.context.calls;
-        let helps = |class: &usize| {
-            let lost = &calls[self.classes[*class][0] as usize];
-            let of = |asking: &u32| {
+        let is_relevant = |class: &usize| {
+            let indeterminate = &calls[self.classes[*class][0] as usize];
+            let of = |unexplained: &u32| {
                 (
-                    &calls[*asking as usize].input,
-                    calls[*asking as usize].output.as_ref(),
+                    &calls[*unexplained as usize].input,
+                    calls[*unexplained as usize].output.as_ref(),
                 )
             };
-            lost.invoked < place
-                && asking.iter().any(|asking| {
+            indeterminate.invoked < position
+                && unexplained.iter().any(|unexplained| {
                     self.context
                         .model
-                        .goes_with((&lost.input, None), of(asking))
+                        .depends_on(of(unexplained), (&indeterminate.input, None))
                 })
         };
-        (0..self.classes.len()).filter(helps).collect()
+        (0..self.classes.len()).filter(is_relevant).collect()
     }
 
     fn progress(&self, events: usize) -> Progress {
@@ -524,8 +532,8 @@ impl<'c, M: Model> Search<'c, M> {
     }
 }
 
-/// With a slot that is free.
-fn marked(done: &Bits, slot: u32) -> Bits {
+/// Returns a copy of `done` that includes `slot`.
+fn with_slot(done: &Bits, slot: u32) -> Bits {
     let mut done = done.clone();
     done.insert(slot);
     done

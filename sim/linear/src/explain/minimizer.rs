@@ -1,57 +1,60 @@
-//! A history is made less, in ways only that leave an order where there was one.
+//! Shrinks an invalid history, using only reductions that would keep a valid history valid.
 
-use super::surviving::STATES_MAX;
+use super::partial_linearization::STATES_MAX;
 use crate::{
     call::{Call, CallId, NEVER},
     decision::{Decision, Progress, Watchdog},
-    frontier::{decide_from, places},
+    frontier::{decide_from, visit_returns},
     model::{CallOf, Model, Nature},
     raw::Value,
 };
 use std::collections::{BTreeSet, VecDeque};
 
-/// No more parts of the state are tried one by one.
+/// The maximum number of parts of the state to try individually.
 const PARTS_MAX: usize = 256;
 
-/// No more calls are pulled in for the sake of the violating one.
+/// The maximum number of earlier calls to add to a window as dependencies of the failing call.
 const NEEDED_MAX: usize = 64;
 
-/// How many of the last places are tried.
-const PLACES_MAX: usize = 12;
+/// The maximum number of recent returns to try as the start of a suffix.
+const SUFFIXES_MAX: usize = 12;
 
-/// Calls that count as they were, and calls that may have happened or not. Both in order of invocation.
+/// A subset of a history, as call indexes in order of invocation. The `kept` calls are unchanged,
+/// and the `relaxed` ones are treated as indeterminate.
 #[derive(Clone)]
-pub(super) struct Part {
+pub(super) struct Subset {
     pub(super) kept: Vec<usize>,
     pub(super) relaxed: Vec<usize>,
 }
 
-impl Part {
-    pub(super) fn of<I, O>(calls: &[Call<I, O>], all: Vec<usize>) -> Part {
+impl Subset {
+    pub(super) fn new<I, O>(calls: &[Call<I, O>], all: Vec<usize>) -> Subset {
         let (kept, relaxed) = all.into_iter().partition(|i| calls[*i].returned != NEVER);
-        Part { kept, relaxed }
+        Subset { kept, relaxed }
     }
 }
 
-pub(super) struct Search<'m, 'w, M: Model> {
+pub(super) struct Minimizer<'m, 'w, M: Model> {
     pub(super) model: &'m M,
-    /// The states that are possible at the beginning.
+    /// The possible initial states.
     pub(super) states: Vec<M::State>,
-    /// In order of invocation.
+    /// The calls in order of invocation.
     pub(super) calls: Vec<CallOf<M>>,
-    /// Each call's group, where calls go by groups.
+    /// The group of each call, if the model defines groups.
     pub(super) groups: Option<Vec<usize>>,
-    /// How many visits one try may take, and how many are left for all; 0 when the watchdog has said no.
+    /// The total visit budget.
     pub(super) visits: u64,
+    /// The remaining visit budget. It is set to 0 if the watchdog stops the minimization.
     pub(super) visits_left: u64,
     pub(super) watchdog: Watchdog<'w>,
 }
 
-impl<M: Model> Search<'_, '_, M> {
-    /// The calls of a part, as they count in it, in order of invocation.
-    pub(super) fn calls_of(&self, part: &Part) -> Vec<CallOf<M>> {
-        let kept = part.kept.iter().map(|i| self.calls[*i].clone());
-        let relaxed = part.relaxed.iter().map(|i| Call {
+impl<M: Model> Minimizer<'_, '_, M> {
+    /// Returns the calls of a subset in order of invocation, with the relaxed ones made
+    /// indeterminate.
+    pub(super) fn calls_of(&self, subset: &Subset) -> Vec<CallOf<M>> {
+        let kept = subset.kept.iter().map(|i| self.calls[*i].clone());
+        let relaxed = subset.relaxed.iter().map(|i| Call {
             output: None,
             returned: NEVER,
             ..self.calls[*i].clone()
@@ -61,18 +64,18 @@ impl<M: Model> Search<'_, '_, M> {
         some
     }
 
-    pub(super) fn has_no_order(&mut self, part: &Part) -> bool {
-        let some = self.calls_of(part);
-        self.is_stuck(&some)
+    pub(super) fn has_no_order(&mut self, subset: &Subset) -> bool {
+        let some = self.calls_of(subset);
+        self.is_invalid(&some)
     }
 
-    pub(super) fn is_stuck(&mut self, calls: &[CallOf<M>]) -> bool {
+    pub(super) fn is_invalid(&mut self, calls: &[CallOf<M>]) -> bool {
         let allowed = self.visits_left.min(self.visits / 20);
-        let (mut spent, mut over) = (0, false);
+        let (mut spent, mut stopped) = (0, false);
         let mut watchdog = |progress: Progress| {
             spent = progress.visits;
-            over |= !(self.watchdog)(progress);
-            !over && progress.visits <= allowed
+            stopped |= !(self.watchdog)(progress);
+            !stopped && progress.visits <= allowed
         };
         if self.visits_left == 0
             || !watchdog(Progress {
@@ -85,7 +88,7 @@ impl<M: Model> Search<'_, '_, M> {
             return false;
         }
         let decision = decide_from(self.model, &self.states, calls, &mut watchdog);
-        self.visits_left = if over {
+        self.visits_left = if stopped {
             0
         } else {
             self.visits_left.saturating_sub(spent.max(1))
@@ -94,11 +97,11 @@ impl<M: Model> Search<'_, '_, M> {
     }
 
     pub(super) fn observes(&self, i: usize) -> bool {
-        self.model.nature(&self.calls[i].input, self.seen(i)) == Nature::Observes
+        self.model.op_kind(&self.calls[i].input, self.output(i)) == Nature::Observes
     }
 
-    /// What was seen of a call.
-    pub(super) fn seen(&self, i: usize) -> Option<&M::Output> {
+    /// Returns the observed response of call `i`.
+    pub(super) fn output(&self, i: usize) -> Option<&M::Output> {
         if self.calls[i].returned == NEVER {
             None
         } else {
@@ -106,16 +109,20 @@ impl<M: Model> Search<'_, '_, M> {
         }
     }
 
-    /// Looks at as few parts of the state as will do: those that the violating call is about one by one, then fewer and fewer of all.
-    pub(super) fn restricted(&mut self, last: CallId) -> Vec<Value> {
-        let of = |i: usize| self.model.parts(&self.calls[i].input, self.seen(i));
+    /// Restricts the history to as few parts of the state as possible, and returns them. Returns an
+    /// empty list if it cannot be restricted.
+    ///
+    /// Single parts are tried first, starting with those of the failing call. After that, parts are
+    /// removed in ever smaller chunks.
+    pub(super) fn restrict_to_few_parts(&mut self, last: CallId) -> Vec<Value> {
+        let of = |i: usize| self.model.parts(&self.calls[i].input, self.output(i));
         let Some(parts) = (0..self.calls.len()).map(of).collect::<Option<Vec<_>>>() else {
             return vec![];
         };
         let at = self.calls.iter().position(|c| c.id == last);
         let mut all: Vec<Value> = at.map_or(vec![], |at| parts[at].clone());
         let mut known: BTreeSet<Value> = all.iter().cloned().collect();
-        // What the others are about, from the end.
+        // Add the parts of the other calls, latest first.
         all.extend(
             parts
                 .into_iter()
@@ -142,7 +149,7 @@ impl<M: Model> Search<'_, '_, M> {
                     .filter(|(i, _)| !(at..at + chunk).contains(i))
                     .map(|(_, part)| part.clone())
                     .collect();
-                if !fewer.is_empty() && self.stuck_by(&fewer) {
+                if !fewer.is_empty() && self.is_invalid_for_parts(&fewer) {
                     kept.drain(at..(at + chunk).min(kept.len()));
                 } else {
                     at += chunk;
@@ -161,11 +168,12 @@ impl<M: Model> Search<'_, '_, M> {
         }
     }
 
-    pub(super) fn by_parts(&self, kept: &BTreeSet<Value>) -> Vec<CallOf<M>> {
+    pub(super) fn restricted_calls(&self, kept: &BTreeSet<Value>) -> Vec<CallOf<M>> {
         let left = |i: usize| {
             let call = &self.calls[i];
-            let (input, output) = self.model.restrict(&call.input, self.seen(i), kept)?;
-            // What returned without telling what it did may have done it to other parts.
+            let (input, output) = self.model.restrict(&call.input, self.output(i), kept)?;
+            // A call without a response may have affected another part instead, so it becomes
+            // indeterminate.
             let returned = if call.output.is_none() {
                 NEVER
             } else {
@@ -182,23 +190,25 @@ impl<M: Model> Search<'_, '_, M> {
         (0..self.calls.len()).filter_map(left).collect()
     }
 
-    pub(super) fn stuck_by(&mut self, kept: &BTreeSet<Value>) -> bool {
-        let calls = self.by_parts(kept);
-        !calls.is_empty() && self.is_stuck(&calls)
+    pub(super) fn is_invalid_for_parts(&mut self, kept: &BTreeSet<Value>) -> bool {
+        let calls = self.restricted_calls(kept);
+        !calls.is_empty() && self.is_invalid(&calls)
     }
 
     pub(super) fn try_parts(&mut self, kept: &BTreeSet<Value>) -> bool {
-        let calls = self.by_parts(kept);
-        let stuck = !calls.is_empty() && self.is_stuck(&calls);
+        let calls = self.restricted_calls(kept);
+        let stuck = !calls.is_empty() && self.is_invalid(&calls);
         if stuck {
             self.calls = calls;
         }
         stuck
     }
 
-    /// Begins at a return before the violating call, as late as it can: with the states that were possible there, if they are few. What
-    /// was open there, or of unknown outcome, may have happened or not.
-    pub(super) fn begun_later(&mut self, last: CallId) -> Vec<M::State> {
+    /// Replaces the history with a short suffix that is still invalid, and returns the states that
+    /// are possible at its start. Returns an empty list if there is no such suffix.
+    ///
+    /// The suffix starts at a return with few possible states, before the failing call is invoked.
+    pub(super) fn start_later(&mut self, last: CallId) -> Vec<M::State> {
         let Some(before) = self
             .calls
             .iter()
@@ -207,39 +217,40 @@ impl<M: Model> Search<'_, '_, M> {
         else {
             return vec![];
         };
-        // Places before the last write come first, so that the counterexample of a stale read can show that write.
+        // Positions before the last write come first, so that the counterexample of a stale read
+        // can show that write.
         let write = self
             .last_write_before(last)
             .map_or(0, |write| self.calls[write].invoked);
         let mut latest: [VecDeque<(usize, Vec<M::State>)>; 2] = Default::default();
         let (visits, watchdog) = (self.visits_left.min(self.visits / 2), &mut self.watchdog);
-        let mut told = |place: usize, states: Vec<M::State>| {
-            if states.len() <= STATES_MAX && place < before {
-                let (latest, most) = if place < write {
-                    (&mut latest[0], PLACES_MAX / 2)
+        let mut observed = |position: usize, states: Vec<M::State>| {
+            if states.len() <= STATES_MAX && position < before {
+                let (latest, most) = if position < write {
+                    (&mut latest[0], SUFFIXES_MAX / 2)
                 } else {
-                    (&mut latest[1], PLACES_MAX)
+                    (&mut latest[1], SUFFIXES_MAX)
                 };
-                latest.push_back((place, states));
+                latest.push_back((position, states));
                 if latest.len() > most {
                     latest.pop_front();
                 }
             }
         };
-        places(
+        visit_returns(
             self.model,
             &self.states,
             &self.calls,
-            &mut told,
+            &mut observed,
             &mut |progress| progress.visits <= visits && watchdog(progress),
         );
-        for (place, states) in latest
+        for (position, states) in latest
             .into_iter()
             .flat_map(|places| places.into_iter().rev())
         {
-            let rest = rest::<M>(&self.calls, place);
+            let rest = suffix::<M>(&self.calls, position);
             let whole = std::mem::replace(&mut self.states, states);
-            if self.is_stuck(&rest) {
+            if self.is_invalid(&rest) {
                 self.calls = rest;
                 return self.states.clone();
             }
@@ -248,7 +259,8 @@ impl<M: Model> Search<'_, '_, M> {
         vec![]
     }
 
-    /// If `read` only observes, returns the index of the last call that changed the state and returned before `read` was invoked.
+    /// If `read` only observes, returns the index of the last call that changed the state and
+    /// returned before `read` was invoked.
     fn last_write_before(&self, read: CallId) -> Option<usize> {
         let read = self
             .calls
@@ -260,12 +272,13 @@ impl<M: Model> Search<'_, '_, M> {
         writes.max_by_key(|i| self.calls[*i].returned)
     }
 
-    /// Returns the write that a stale read missed, if `part` does not list it although it still has no order with it.
+    /// Returns the write that a stale read missed, if `subset` lacks it and stays invalid with it.
     ///
-    /// That is the relaxed write that an earlier read observed or, if the read is alone after a later beginning, the last write before it.
+    /// That is the relaxed write that an earlier read observed or, if the read is alone in a
+    /// suffix, the last write before it.
     pub(super) fn missed_write(
         &mut self,
-        part: &Part,
+        subset: &Subset,
         read: CallId,
         begins_later: bool,
     ) -> Option<usize> {
@@ -275,7 +288,7 @@ impl<M: Model> Search<'_, '_, M> {
             .position(|call| call.id == read)
             .filter(|read| self.observes(*read))?;
         let is_earlier = |i: &usize| self.calls[*i].returned < self.calls[index].invoked;
-        let Some(previous) = part
+        let Some(previous) = subset
             .kept
             .iter()
             .copied()
@@ -283,39 +296,41 @@ impl<M: Model> Search<'_, '_, M> {
             .max_by_key(|i| self.calls[*i].returned)
         else {
             let write = self.last_write_before(read).filter(|_| begins_later)?;
-            let mut with_write = part.clone();
+            let mut with_write = subset.clone();
             with_write.relaxed.retain(|i| *i != write);
             with_write.kept.push(write);
             return self.has_no_order(&with_write).then_some(write);
         };
-        let observation = (&self.calls[previous].input, self.seen(previous));
+        let observation = (&self.calls[previous].input, self.output(previous));
         let is_observed = |i: &usize| {
             self.calls[*i].invoked < self.calls[previous].returned
                 && self
                     .model
-                    .goes_with((&self.calls[*i].input, self.seen(*i)), observation)
+                    .depends_on(observation, (&self.calls[*i].input, self.output(*i)))
         };
-        part.relaxed
+        subset
+            .relaxed
             .iter()
             .copied()
             .filter(|i| self.observes(previous) && is_observed(i))
             .max()
     }
 
-    /// A part that is 1-minimal, as far as the effort goes.
-    pub(super) fn small(&mut self, last: CallId) -> Part {
+    /// Returns an invalid subset that is 1-minimal, unless the budget runs out first.
+    pub(super) fn minimize(&mut self, last: CallId) -> Subset {
         self.groups = self.model.groups(&self.calls);
-        let mut part = self.backwards(last);
-        // Half of them, a quarter, ... and one by one until nothing more goes.
-        let mut chunk = part.kept.len().div_ceil(2);
+        let mut subset = self.shortest_window(last);
+        // Remove halves, then quarters, and finally single calls until nothing changes.
+        let mut chunk = subset.kept.len().div_ceil(2);
         loop {
-            let before = part.kept.len() + part.relaxed.len();
-            self.thin(&mut part, chunk.max(1));
+            let before = subset.kept.len() + subset.relaxed.len();
+            self.remove_chunks(&mut subset, chunk.max(1));
             match chunk {
                 0 | 1
-                    if part.kept.len() + part.relaxed.len() == before || self.visits_left == 0 =>
+                    if subset.kept.len() + subset.relaxed.len() == before
+                        || self.visits_left == 0 =>
                 {
-                    return part;
+                    return subset;
                 }
                 0 | 1 => {}
                 _ => chunk /= 2,
@@ -323,23 +338,25 @@ impl<M: Model> Search<'_, '_, M> {
         }
     }
 
-    /// The last few calls before the violation that have no order, twice as many each time; or all.
-    pub(super) fn backwards(&mut self, last: CallId) -> Part {
+    /// Returns an invalid window of calls at the end of the history, doubling its size until one is
+    /// found. Falls back to all calls.
+    pub(super) fn shortest_window(&mut self, last: CallId) -> Subset {
         let all = self.calls.len();
         let mut width = 8;
         while width < all && self.visits_left > 0 {
             if let Some(kept) = self.window(all - width, last) {
-                let part = Part::of(&self.calls, kept);
-                if !part.kept.is_empty() && self.has_no_order(&part) {
-                    return part;
+                let subset = Subset::new(&self.calls, kept);
+                if !subset.kept.is_empty() && self.has_no_order(&subset) {
+                    return subset;
                 }
             }
             width *= 2;
         }
-        Part::of(&self.calls, (0..all).collect())
+        Subset::new(&self.calls, (0..all).collect())
     }
 
-    /// The calls from there on that can do without those before, and what the violating one needs of those.
+    /// Returns the calls from index `from` on that do not depend on earlier ones, plus the
+    /// dependencies of the failing call. Returns `None` if there are too many dependencies.
     pub(super) fn window(&self, from: usize, last: CallId) -> Option<Vec<usize>> {
         if let Some(groups) = &self.groups {
             let wanted: BTreeSet<usize> = groups[from..].iter().copied().collect();
@@ -351,12 +368,13 @@ impl<M: Model> Search<'_, '_, M> {
         }
         let last = self.calls.iter().position(|c| c.id == last);
         let depends = |j: usize, i: usize| {
-            self.model.goes_with(
-                (&self.calls[i].input, self.seen(i)),
-                (&self.calls[j].input, self.seen(j)),
+            self.model.depends_on(
+                (&self.calls[j].input, self.output(j)),
+                (&self.calls[i].input, self.output(i)),
             )
         };
-        // The dependencies must be complete before anything is dropped: without its own, a needed call could fail for no real reason.
+        // The dependencies must be complete before anything is dropped: without its own, a needed
+        // call could fail for no real reason.
         let mut needed: BTreeSet<usize> = last.into_iter().collect();
         let mut others: Vec<usize> = (0..self.calls.len())
             .filter(|i| !self.observes(*i) && Some(*i) != last)
@@ -375,35 +393,35 @@ impl<M: Model> Search<'_, '_, M> {
         let mut kept: Vec<usize> = (from..self.calls.len())
             .filter(|i| !needed.contains(i))
             .collect();
-        let mut gone: Vec<usize> = others.into_iter().filter(|i| *i < from).collect();
-        while let Some(i) = gone.pop() {
+        let mut removed: Vec<usize> = others.into_iter().filter(|i| *i < from).collect();
+        while let Some(i) = removed.pop() {
             let (out, rest): (Vec<usize>, Vec<usize>) =
                 kept.into_iter().partition(|j| depends(*j, i));
             kept = rest;
-            gone.extend(out.into_iter().filter(|j| !self.observes(*j)));
+            removed.extend(out.into_iter().filter(|j| !self.observes(*j)));
         }
         kept.extend(needed);
         kept.sort();
         Some(kept)
     }
 
-    /// `part` without these, and without all that must go with them.
-    pub(super) fn dropped(&self, part: &Part, gone: &[usize]) -> Part {
+    /// Returns `subset` without the calls in `removed` and without all calls that depend on them.
+    pub(super) fn without(&self, subset: &Subset, removed: &[usize]) -> Subset {
         if let Some(groups) = &self.groups {
-            let out: BTreeSet<usize> = gone.iter().map(|i| groups[*i]).collect();
+            let out: BTreeSet<usize> = removed.iter().map(|i| groups[*i]).collect();
             let rest = |all: &[usize]| {
                 all.iter()
                     .copied()
                     .filter(|i| !out.contains(&groups[*i]))
                     .collect()
             };
-            return Part {
-                kept: rest(&part.kept),
-                relaxed: rest(&part.relaxed),
+            return Subset {
+                kept: rest(&subset.kept),
+                relaxed: rest(&subset.relaxed),
             };
         }
-        let mut gone: Vec<usize> = gone.to_vec();
-        let out: BTreeSet<usize> = gone.iter().copied().collect();
+        let mut removed: Vec<usize> = removed.to_vec();
+        let out: BTreeSet<usize> = removed.iter().copied().collect();
         let rest = |all: &[usize], relaxed| {
             all.iter()
                 .filter(|i| !out.contains(i))
@@ -411,24 +429,24 @@ impl<M: Model> Search<'_, '_, M> {
                 .collect::<Vec<_>>()
         };
         let mut left: Vec<(usize, bool)> =
-            [rest(&part.kept, false), rest(&part.relaxed, true)].concat();
-        // As it is in this part: of what is relaxed nobody saw an answer.
-        let relaxed: BTreeSet<usize> = part.relaxed.iter().copied().collect();
+            [rest(&subset.kept, false), rest(&subset.relaxed, true)].concat();
+        // A relaxed call has no observed response.
+        let relaxed: BTreeSet<usize> = subset.relaxed.iter().copied().collect();
         let seen = |i: usize, relaxed: bool| {
             (
                 &self.calls[i].input,
-                if relaxed { None } else { self.seen(i) },
+                if relaxed { None } else { self.output(i) },
             )
         };
-        while let Some(i) = gone.pop().filter(|_| !left.is_empty()) {
+        while let Some(i) = removed.pop().filter(|_| !left.is_empty()) {
             if self.observes(i) {
                 continue;
             }
-            let why = seen(i, relaxed.contains(&i));
+            let dependency = seen(i, relaxed.contains(&i));
             left.retain(|&(j, relaxed)| {
-                let goes = self.model.goes_with(why, seen(j, relaxed));
-                gone.extend(goes.then_some(j));
-                !goes
+                let is_dependent = self.model.depends_on(seen(j, relaxed), dependency);
+                removed.extend(is_dependent.then_some(j));
+                !is_dependent
             });
         }
         let some = |which: bool| {
@@ -437,42 +455,42 @@ impl<M: Model> Search<'_, '_, M> {
                 .map(|(i, _)| *i)
                 .collect()
         };
-        Part {
+        Subset {
             kept: some(false),
             relaxed: some(true),
         }
     }
 
-    /// Tries to do without each chunk: dropped, or else relaxed.
-    pub(super) fn thin(&mut self, part: &mut Part, chunk: usize) {
+    /// Tries to drop each run of `chunk` calls from `subset` or, failing that, to relax it.
+    pub(super) fn remove_chunks(&mut self, subset: &mut Subset, chunk: usize) {
         let mut at = 0;
-        while at < part.kept.len() && self.visits_left > 0 {
-            let some: Vec<usize> = part.kept[at..(at + chunk).min(part.kept.len())].to_vec();
-            let dropped = self.dropped(part, &some);
-            // Nothing at all has an order.
+        while at < subset.kept.len() && self.visits_left > 0 {
+            let some: Vec<usize> = subset.kept[at..(at + chunk).min(subset.kept.len())].to_vec();
+            let dropped = self.without(subset, &some);
+            // The empty history is valid, so it needs no search.
             if !dropped.kept.is_empty() && self.has_no_order(&dropped) {
-                *part = dropped;
+                *subset = dropped;
                 continue;
             }
             let observers: Vec<usize> =
                 some.iter().copied().filter(|i| self.observes(*i)).collect();
-            let mut relaxed = part.clone();
+            let mut relaxed = subset.clone();
             relaxed.kept.retain(|i| !some.contains(i));
             relaxed
                 .relaxed
                 .extend(some.iter().filter(|i| !observers.contains(i)));
             if !relaxed.kept.is_empty() && self.has_no_order(&relaxed) {
-                *part = relaxed;
+                *subset = relaxed;
                 continue;
             }
             at += chunk;
         }
-        // What may have happened or not is better gone for good.
+        // Drop relaxed calls entirely where possible.
         let mut at = 0;
-        while at < part.relaxed.len() && self.visits_left > 0 && chunk == 1 {
-            let dropped = self.dropped(part, &part.relaxed[at..=at]);
+        while at < subset.relaxed.len() && self.visits_left > 0 && chunk == 1 {
+            let dropped = self.without(subset, &subset.relaxed[at..=at]);
             if !dropped.kept.is_empty() && self.has_no_order(&dropped) {
-                *part = dropped;
+                *subset = dropped;
             } else {
                 at += 1;
             }
@@ -480,16 +498,17 @@ impl<M: Model> Search<'_, '_, M> {
     }
 }
 
-/// What is left of a history from a place on: what was open there may have happened or not.
-pub(crate) fn rest<M: Model>(calls: &[CallOf<M>], place: usize) -> Vec<CallOf<M>> {
+/// Returns the suffix of a history after `position`. Calls that are open there become
+/// indeterminate.
+pub(crate) fn suffix<M: Model>(calls: &[CallOf<M>], position: usize) -> Vec<CallOf<M>> {
     let open = |call: &CallOf<M>| Call {
         output: None,
         returned: NEVER,
         ..call.clone()
     };
-    let rest = calls.iter().filter(|call| call.returned > place);
+    let rest = calls.iter().filter(|call| call.returned > position);
     rest.map(|call| {
-        if call.invoked < place {
+        if call.invoked < position {
             open(call)
         } else {
             call.clone()

@@ -1,4 +1,4 @@
-//! The orders that are left just before the answer that none of them goes on with.
+//! Finds the partial linearizations that are still possible just before a violation.
 
 use crate::{
     call::{CallId, NEVER},
@@ -7,34 +7,37 @@ use crate::{
 use rustc_hash::FxHashSet;
 use std::collections::VecDeque;
 
-/// An order that explains every answer but the last one.
+/// A partial linearization that explains every response before the violation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Surviving {
-    /// The calls that must have happened by then, and those that may as well have.
+    /// The calls in linearization order. It may include calls that have not returned yet.
     pub order: Vec<CallId>,
-    /// The state that it leaves.
+    /// The resulting state, formatted by the model.
     pub leaves: String,
 }
 
-/// No more states are told of.
+/// The maximum number of states that a counterexample lists.
 pub(super) const STATES_MAX: usize = 10;
 
-/// No more calls are ordered.
+/// The maximum number of calls, which is the width of `Candidate::done`.
 const CALLS_MAX: usize = 128;
 
 #[derive(Clone)]
-struct Way<S> {
+struct Candidate<S> {
     state: S,
-    /// A bit for each call that has happened.
+    /// A bit for each call that has been linearized.
     done: u128,
     order: Vec<usize>,
 }
 
-/// One order for each state that may be left when the search gets stuck, the shortest ones, within so many visits. None, where calls have an
-/// order after all, or where there are too many ways.
+/// Returns a shortest partial linearization for each state that is possible just before the
+/// violation.
+///
+/// Returns an empty list if the history is linearizable, has too many calls or needs more than
+/// `visits_max` visits.
 pub(super) fn surviving<M: Model>(
     model: &M,
-    beginnings: &[M::State],
+    initial_states: &[M::State],
     calls: &[CallOf<M>],
     visits_max: u64,
 ) -> Vec<Surviving> {
@@ -42,9 +45,9 @@ pub(super) fn surviving<M: Model>(
         .filter(|i| calls[*i].returned != NEVER)
         .collect();
     returns.sort_by_key(|i| calls[*i].returned);
-    let mut ways: Vec<Way<M::State>> = beginnings
+    let mut candidates: Vec<Candidate<M::State>> = initial_states
         .iter()
-        .map(|state| Way {
+        .map(|state| Candidate {
             state: state.clone(),
             done: 0,
             order: vec![],
@@ -56,51 +59,54 @@ pub(super) fn surviving<M: Model>(
     }
     for last in returns {
         let (mut next, mut known) = (Vec::new(), FxHashSet::default());
-        let mut queue: VecDeque<Way<M::State>> = ways.iter().cloned().collect();
-        while let Some(way) = queue.pop_front() {
-            if way.done >> last & 1 == 1 {
-                next.push(way);
+        let mut queue: VecDeque<Candidate<M::State>> = candidates.iter().cloned().collect();
+        while let Some(candidate) = queue.pop_front() {
+            if candidate.done >> last & 1 == 1 {
+                next.push(candidate);
                 continue;
             }
             visits += 1;
             if visits > visits_max {
                 return vec![];
             }
-            let open = (0..calls.len())
-                .filter(|i| way.done >> i & 1 == 0 && calls[*i].invoked < calls[last].returned);
+            let open = (0..calls.len()).filter(|i| {
+                candidate.done >> i & 1 == 0 && calls[*i].invoked < calls[last].returned
+            });
             for i in open {
                 let output = calls[i]
                     .output
                     .as_ref()
                     .filter(|_| calls[i].returned != NEVER);
-                let Some(state) = model.step(&way.state, &calls[i].input, output) else {
+                let Some(state) = model.step(&candidate.state, &calls[i].input, output) else {
                     continue;
                 };
-                let done = way.done | 1 << i;
+                let done = candidate.done | 1 << i;
                 if known.insert((done, state.clone())) {
-                    queue.push_back(Way {
+                    queue.push_back(Candidate {
                         state,
                         done,
-                        order: [&way.order[..], &[i]].concat(),
+                        order: [&candidate.order[..], &[i]].concat(),
                     });
                 }
             }
         }
         if next.is_empty() {
-            let mut left: Vec<Way<M::State>> = Vec::new();
-            ways.sort_by_key(|way| way.order.len());
-            for way in ways {
-                if left.len() < STATES_MAX && left.iter().all(|known| known.state != way.state) {
-                    left.push(way);
+            let mut left: Vec<Candidate<M::State>> = Vec::new();
+            candidates.sort_by_key(|candidate| candidate.order.len());
+            for candidate in candidates {
+                if left.len() < STATES_MAX
+                    && left.iter().all(|known| known.state != candidate.state)
+                {
+                    left.push(candidate);
                 }
             }
-            let told = |way: Way<M::State>| Surviving {
-                order: way.order.iter().map(|i| calls[*i].id).collect(),
-                leaves: model.show_state(&way.state),
+            let observed = |candidate: Candidate<M::State>| Surviving {
+                order: candidate.order.iter().map(|i| calls[*i].id).collect(),
+                leaves: model.show_state(&candidate.state),
             };
-            return left.into_iter().map(told).collect();
+            return left.into_iter().map(observed).collect();
         }
-        ways = next;
+        candidates = next;
     }
     vec![]
 }
@@ -108,12 +114,10 @@ pub(super) fn surviving<M: Model>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
-        Effort, RegisterAnswer as Answer, RegisterAsk as Ask, Value, decide, explain, unlimited,
-    };
+    use crate::{Effort, RegisterOp, RegisterResponse, Value, decide, explain, unlimited};
 
     #[test]
-    fn there_is_an_order_for_each_state_that_may_be_left() {
+    fn returns_one_order_for_each_possible_state() {
         let register = crate::Register(Value::Nil);
         let call = |id, input, output, invoked, returned| crate::Call {
             id: CallId(id),
@@ -125,20 +129,26 @@ mod tests {
         let write = |id: u64, invoked, returned| {
             call(
                 id,
-                Ask::Write(Value::Int(id as i64)),
-                Some(Answer::Written),
+                RegisterOp::Write(Value::Int(id as i64)),
+                Some(RegisterResponse::Written),
                 invoked,
                 returned,
             )
         };
-        // Two writes at once, and then somebody reads what was there before both.
-        let read = call(9, Ask::Read, Some(Answer::Holds(Value::Nil)), 4, 5);
+        // Two concurrent writes, followed by a read of the initial value.
+        let read = call(
+            9,
+            RegisterOp::Read,
+            Some(RegisterResponse::Holds(Value::Nil)),
+            4,
+            5,
+        );
         let calls = vec![write(1, 0, 2), write(2, 1, 3), read];
         let crate::Decision::Stuck(stuck) = decide(&register, &calls, false, &mut unlimited) else {
-            panic!("it has no order")
+            panic!("the read is stale")
         };
         let both = surviving(&register, &[Value::Nil], &calls, 1000);
-        let told: Vec<(Vec<u64>, &str)> = both
+        let observed: Vec<(Vec<u64>, &str)> = both
             .iter()
             .map(|left| {
                 (
@@ -147,19 +157,19 @@ mod tests {
                 )
             })
             .collect();
-        assert_eq!(told, [(vec![2, 1], "1"), (vec![1, 2], "2")]);
+        assert_eq!(observed, [(vec![2, 1], "1"), (vec![1, 2], "2")]);
         assert_eq!(
             surviving(&register, &[Value::Nil], &calls[..2], 1000),
             [],
-            "these have an order"
+            "the writes alone are linearizable"
         );
         assert_eq!(
             surviving(&register, &[Value::Nil], &calls, 1),
             [],
-            "there are too many ways"
+            "the budget is too small"
         );
-        // One write is enough, with the other one it makes no difference.
-        let small = explain(
+        // One of the writes is enough for a counterexample.
+        let core = explain(
             &register,
             None,
             &calls,
@@ -168,13 +178,12 @@ mod tests {
             &mut unlimited,
         );
         assert_eq!(
-            small
-                .surviving
+            core.surviving
                 .iter()
                 .map(|left| left.order.len())
                 .collect::<Vec<_>>(),
             [1],
-            "{small:#?}"
+            "{core:#?}"
         );
     }
 }

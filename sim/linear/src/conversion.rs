@@ -1,33 +1,34 @@
-//! How a model reads the calls of a file.
+//! Options and errors for converting raw calls to a model's inputs and outputs.
 
 use crate::raw::{RawCall, RawEnd, Value};
 use squall_input::excerpt;
 
-/// What a read of nil says.
+/// The meaning of a read that returned nil.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reads {
-    /// There was nothing.
+    /// The read observed that there was no value.
     NilIsSeen,
-    /// Nobody knows what there was: always legal (Knossos' models).
+    /// The result is unknown, so the read is always legal. Knossos's models use this convention.
     NilIsUnknown,
 }
 
-/// What an object holds at first.
+/// The initial state of the objects in a history.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Initial {
-    /// What its model says: nothing.
+    /// The model's own default, such as nil or an empty collection.
     #[default]
     Default,
-    /// This, every key.
+    /// One value that every key starts with.
     Value(Value),
-    /// This, by key; the others what their model says.
+    /// A value for each listed key. Other keys have the model's default.
     Keys(Vec<(Value, Value)>),
-    /// Nobody knows: the history is a part of one.
+    /// Any state, as when the history is an excerpt from a longer one.
     Unknown,
 }
 
 impl Initial {
-    /// What a key holds at first, if that is known and not what the model says.
+    /// Returns the initial value given for `key`, or `None` if it is unknown or the model's
+    /// default.
     pub fn of(&self, key: Option<&Value>) -> Option<&Value> {
         match self {
             Initial::Default | Initial::Unknown => None,
@@ -40,22 +41,24 @@ impl Initial {
     }
 }
 
-/// A call as a model reads it: what is asked, and what was answered; `None` when it did not happen.
+/// The result of converting a raw call: the model's input and, if observed, its output. `Ok(None)`
+/// drops a call that had no effect.
 pub type Parsed<I, O> = Result<Option<(I, Option<O>)>, Unreadable>;
 
-/// A call that a model cannot read.
+/// The error for a call that a model cannot interpret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`{}` by process {process}: {what}", excerpt(.kind))]
 pub struct Unreadable {
-    /// What it does.
+    /// The name of the call's operation.
     pub kind: String,
-    /// Who asked.
+    /// The process that made the call.
     pub process: Value,
-    /// What is wrong.
+    /// A description of the problem.
     pub what: String,
 }
 
-/// Rejects a call whose kind or input the model does not support. `expects` describes what it does support.
+/// Rejects a call whose kind or input the model does not support. `expects` describes what it does
+/// support.
 pub fn bad_input<T>(call: &RawCall, expects: &str) -> Result<T, Unreadable> {
     let what = format!(
         "with `{}`; this model takes {expects}",
@@ -68,16 +71,17 @@ pub fn bad_input<T>(call: &RawCall, expects: &str) -> Result<T, Unreadable> {
     })
 }
 
-/// Rejects a call whose result the model does not support. `expects` describes what it does support.
+/// Rejects a call whose result the model does not support. `expects` describes what it does
+/// support.
 pub fn bad_answer<T>(call: &RawCall, expects: &str) -> Result<T, Unreadable> {
-    let answer = match &call.end {
+    let outcome = match &call.end {
         RawEnd::Ok(Some(value)) => format!("answered with `{}`", excerpt(&value.to_string())),
         RawEnd::Ok(None) => "returned no value".to_string(),
         RawEnd::Failed(Some(why)) => format!("failed with `{}`", excerpt(&why.to_string())),
         RawEnd::Failed(None) => "failed".to_string(),
         RawEnd::Unknown => "did not return".to_string(),
     };
-    let what = format!("{answer}; this model takes {expects}");
+    let what = format!("{outcome}; this model takes {expects}");
     Err(Unreadable {
         kind: call.kind.to_string(),
         process: call.process.clone(),

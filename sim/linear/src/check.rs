@@ -1,0 +1,566 @@
+//! Checks a whole history against a model. It splits the history by key and schedules the different
+//! searches.
+
+pub(crate) use crate::verdict::require_success;
+pub use crate::verdict::{Found, Judged, StreamingVerdict};
+use crate::{
+    brute_force::replay,
+    call::{Call, CallId, NEVER, Settled},
+    conversion::{Initial, Parsed, Reads},
+    decision::{Decision, Progress, unlimited},
+    erased::{Erased, Opaque, OpaqueCall, OpaqueOutput, erase_output, typed},
+    explain::{Counterexample, Effort, explain, explain_from},
+    frontier::{Strategy, decide_with},
+    isolation::Isolation,
+    model::{CallOf, Model},
+    raw::{RawCall, RawHistory, Remark, Value},
+    refute::{Refuted, refute_by_pairs, refute_long_history},
+    simplify::with_pairs,
+};
+use rustc_hash::FxHashMap;
+
+/// Options for checking a history. The default sets no limits and has no callbacks.
+pub struct Options<'w> {
+    /// The meaning of a read that returned nil.
+    pub reads: Reads,
+    /// The initial state, for the built-in models that support one.
+    pub initial: Initial,
+    /// Whether to return a linearization for a valid history.
+    pub order: bool,
+    /// The isolation level that the transactional models check.
+    pub isolation: Isolation,
+    /// The effort to spend on minimizing a counterexample.
+    pub explain: Effort,
+    /// Polled during the search. Returning `false` stops it with an unknown verdict.
+    pub watchdog: Box<dyn FnMut(Progress) -> bool + 'w>,
+    /// Polled while a counterexample is minimized. Returning `false` stops that, but does not
+    /// change the verdict.
+    pub may_explain: Box<dyn FnMut(Progress) -> bool + 'w>,
+    /// Called with a violation as soon as it is found. Minimization comes afterwards and may take
+    /// longer than the search.
+    pub found: Box<dyn FnMut(&Judged) + 'w>,
+}
+
+impl<'w> Options<'w> {
+    /// Creates options with these callbacks. The rest are the defaults, including
+    /// [`Reads::NilIsSeen`] and [`Effort::Bounded`].
+    pub fn with(
+        watchdog: impl FnMut(Progress) -> bool + 'w,
+        may_explain: impl FnMut(Progress) -> bool + 'w,
+        found: impl FnMut(&Judged) + 'w,
+    ) -> Self {
+        Options {
+            reads: Reads::NilIsSeen,
+            initial: Initial::Default,
+            order: false,
+            isolation: Isolation::default(),
+            explain: Effort::Bounded,
+            watchdog: Box::new(watchdog),
+            may_explain: Box::new(may_explain),
+            found: Box::new(found),
+        }
+    }
+}
+
+impl Default for Options<'_> {
+    fn default() -> Self {
+        Options::with(unlimited, unlimited, |_| {})
+    }
+}
+
+/// The search for one key: its calls, their simplified form, and one model for each possible
+/// initial state.
+struct KeySearch<'m> {
+    key: Option<Value>,
+    calls: Vec<OpaqueCall>,
+    simplified: Option<Settled<Opaque, OpaqueOutput>>,
+    models: Vec<Erased<'m>>,
+    /// Whether the beam search got further than the exact one, and so runs first in the next round.
+    beam_first: bool,
+}
+
+/// The number of visits that each key gets in the first round. Each later round allows eight times
+/// as many.
+const FIRST_BUDGET: u64 = 1 << 12;
+/// The number of visits in the first round if the history has only one key.
+const SINGLE_KEY_BUDGET: u64 = 1 << 15;
+
+/// The width of the beam search in the first round. Each later round quadruples it.
+const FIRST_WIDTH: usize = 256;
+
+/// The exact search gets `width / WIDTH_PER_VISIT` extra visits for each event that it processes.
+/// Without that allowance, a history would be restarted and handed to the slower searches only
+/// because it is long.
+const WIDTH_PER_VISIT: usize = 32;
+
+/// Checks whether a raw history is linearizable under a model.
+///
+/// * `models` returns the model for a key, given the key's calls. If the initial state is unknown,
+///   it returns one model for each possible initial state, and a linearization under any of them is
+///   enough.
+/// * `parse` converts a raw call to the model's input and output.
+/// * With `keyed`, each key is checked separately. That is sound because linearizability is local
+///   (Herlihy and Wing 1990, theorem 1).
+///
+/// Keys are searched in rounds with growing budgets, shortest history first, so that a hard key
+/// does not delay the others. The history is invalid if any key is. Otherwise the verdict is
+/// unknown if a key was left undecided or no call succeeded.
+///
+/// To use a built-in model, look it up in [`MODELS`](crate::MODELS) instead.
+///
+/// # Errors
+/// If `parse` rejects a call.
+///
+/// # Examples
+/// ```
+/// use squall_linear::{
+///     Found, Options, RawCall, RawEnd, Register, RegisterOp, RegisterResponse, Value, bad_input,
+///     formats, judge,
+/// };
+///
+/// let file = "
+///     0 :invoke :set 3
+///     0 :ok :set 3
+///     1 :invoke :look nil
+///     1 :ok :look 2";
+/// let (_, history) = formats::read(file, Default::default())?;
+///
+/// let models = |_: Option<&Value>, _: &[_]| vec![Register(Value::Nil)];
+/// let parse = |call: &RawCall, _| match (&*call.kind, &call.end) {
+///     (_, RawEnd::Failed(_)) => Ok(None),
+///     ("set", _) => {
+///         Ok(Some((RegisterOp::Write(call.input.clone()), Some(RegisterResponse::Written))))
+///     }
+///     ("look", RawEnd::Ok(value)) => {
+///         Ok(Some((RegisterOp::Read, value.clone().map(RegisterResponse::Holds))))
+///     }
+///     ("look", RawEnd::Unknown) => Ok(None),
+///     _ => bad_input(call, "set or look"),
+/// };
+/// let result = judge(models, parse, true, &history, &mut Options::default())?;
+/// assert!(matches!(result.verdict, Found::Not(_)));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+pub fn judge<M>(
+    models: impl Fn(Option<&Value>, &[CallOf<M>]) -> Vec<M>,
+    parse: impl Fn(&RawCall, Reads) -> Parsed<M::Input, M::Output>,
+    keyed: bool,
+    history: &RawHistory,
+    options: &mut Options<'_>,
+) -> Result<Judged, crate::Unreadable>
+where
+    M: Model<State: 'static, Input: 'static, Output: 'static>,
+{
+    let models = |key: Option<&Value>, calls: &[OpaqueCall]| {
+        models(key, &typed(calls))
+            .into_iter()
+            .map(Erased::owned)
+            .collect()
+    };
+    let mut parse = |call: &RawCall, reads: Reads| {
+        let erase = |(input, output): (M::Input, Option<M::Output>)| {
+            (Opaque::new(input), output.map(erase_output))
+        };
+        Ok(parse(call, reads)?.map(erase))
+    };
+    check_erased(&models, &mut parse, keyed, history, options)
+}
+
+/// A function that returns the models for a key, given the key's calls.
+type ModelsOf<'f, 'm> = &'f (dyn Fn(Option<&Value>, &[OpaqueCall]) -> Vec<Erased<'m>> + 'f);
+
+/// Like [`judge`], for models whose types are erased. It is compiled only once.
+pub(crate) fn check_erased(
+    models: ModelsOf<'_, '_>,
+    parse: &mut dyn FnMut(&RawCall, Reads) -> Parsed<Opaque, OpaqueOutput>,
+    keyed: bool,
+    history: &RawHistory,
+    options: &mut Options<'_>,
+) -> Result<Judged, crate::Unreadable> {
+    let mut result = require_success(history, check_keys(models, parse, keyed, history, options)?);
+    let mut successes = history
+        .calls
+        .iter()
+        .filter(|call| matches!(call.end, crate::RawEnd::Ok(_)));
+    if matches!(result.verdict, Found::Linearizable(_))
+        && options.reads == Reads::NilIsUnknown
+        && successes.all(RawCall::is_read_of_nil)
+    {
+        result.verdict =
+            Found::Unknown("only reads of nil succeeded, and those are not checked".to_string());
+    }
+    Ok(result)
+}
+
+fn check_keys<'m>(
+    models: ModelsOf<'_, 'm>,
+    parse: &mut dyn FnMut(&RawCall, Reads) -> Parsed<Opaque, OpaqueOutput>,
+    keyed: bool,
+    history: &RawHistory,
+    options: &mut Options<'_>,
+) -> Result<Judged, crate::Unreadable> {
+    // The calls of each key in order of the keys' first calls, and each key's index in that list.
+    let mut keys: Vec<(Option<&Value>, Vec<OpaqueCall>)> = Vec::new();
+    let mut index_of_key: FxHashMap<&Value, usize> = FxHashMap::default();
+    let (mut calls, mut nil_reads) = (0, 0);
+    for raw in &history.calls {
+        let Some((input, output)) = parse(raw, options.reads)? else {
+            continue;
+        };
+        nil_reads += u64::from(options.reads == Reads::NilIsUnknown && raw.is_read_of_nil());
+        let returned = raw.returned;
+        let output = if returned == NEVER { None } else { output };
+        let call = Call {
+            id: raw.id,
+            input,
+            output,
+            invoked: raw.invoked,
+            returned,
+        };
+        calls += 1;
+        let key = raw.key.as_ref().filter(|_| keyed);
+        let index = match key {
+            Some(key) => *index_of_key.entry(key).or_insert(keys.len()),
+            None => keys
+                .iter()
+                .position(|(key, _)| key.is_none())
+                .unwrap_or(keys.len()),
+        };
+        if index == keys.len() {
+            keys.push((key, vec![]));
+        }
+        keys[index].1.push(call);
+    }
+    keys.sort_by_key(|(key, _)| *key);
+    let what = "reads of nil were not checked, as in Knossos; with --nil-is-seen they count as \
+                reads of an empty value"
+        .to_string();
+    let remarks = if nil_reads > 0 {
+        vec![Remark {
+            what,
+            count: nil_reads,
+            line: None,
+        }]
+    } else {
+        vec![]
+    };
+    let key_count = keys.len().max(1);
+    let result = |verdict| Judged {
+        calls,
+        keys: key_count,
+        verdict,
+        remarks: remarks.clone(),
+    };
+    let of = |(key, calls): (Option<&Value>, Vec<OpaqueCall>)| {
+        let models = models(key, &calls);
+        let simplified = models.first().and_then(|model| model.simplify(&calls));
+        KeySearch {
+            key: key.cloned(),
+            calls,
+            simplified,
+            models,
+            beam_first: false,
+        }
+    };
+    let mut undecided: Vec<KeySearch<'m>> = keys.into_iter().map(of).collect();
+    undecided.sort_by_key(|key| key.calls.len());
+    let (mut orders, mut decided, mut budget) = (
+        Vec::new(),
+        0,
+        if undecided.len() > 1 {
+            FIRST_BUDGET
+        } else {
+            SINGLE_KEY_BUDGET
+        },
+    );
+    let (mut width, mut pairs_were_tried) = (FIRST_WIDTH, false);
+    let mut unknown = None;
+    // Try the cheap checks on every key before any full search: the model's own refutation, then
+    // searches restricted to a few parts of the state.
+    let mut stopped = false;
+    for KeySearch {
+        key, calls, models, ..
+    } in &undecided
+    {
+        let refutations = || {
+            models
+                .iter()
+                .map(|model| model.refute(calls))
+                .collect::<Option<Vec<_>>>()
+        };
+        if let Some([found, ..]) = refutations().as_deref() {
+            return Ok(result(Found::Not(Box::new(
+                Counterexample::from_refutation(key.clone(), calls, found),
+            ))));
+        }
+        let [model] = &models[..] else { continue };
+        let watchdog = &mut options.watchdog;
+        let found = refute_long_history(model, calls, &mut |progress| {
+            stopped |= !watchdog(progress);
+            !stopped
+        });
+        if let Some(refuted) = found {
+            return Ok(report_refuted(
+                model,
+                key.clone(),
+                calls,
+                refuted,
+                options,
+                &result,
+            ));
+        }
+    }
+    undecided.retain(
+        |KeySearch {
+             key, calls, models, ..
+         }| {
+            let constructed = models.iter().find_map(|model| {
+                model
+                    .construct_order(calls)
+                    .filter(|order| replay(model, calls, order).is_ok())
+            });
+            let found = constructed.is_some();
+            decided += usize::from(found);
+            orders.extend(constructed.map(|order| (key.clone(), order)));
+            !found
+        },
+    );
+    while !undecided.is_empty() {
+        let (mut again, mut stopped) = (Vec::new(), false);
+        for KeySearch {
+            key,
+            calls,
+            simplified,
+            models,
+            mut beam_first,
+        } in undecided
+        {
+            if stopped {
+                continue;
+            }
+            let watchdog = &mut options.watchdog;
+            let searched = simplified
+                .as_ref()
+                .map_or(&calls, |simplified| &simplified.calls);
+            let has_indeterminate = searched.iter().any(|call| call.returned == NEVER);
+            let (mut model_index, mut decision) = (
+                0,
+                Decision::Unknown {
+                    at: CallId(0),
+                    events: 0,
+                },
+            );
+            // With many indeterminate calls the exact search is exponential, but one of the two
+            // approximate searches may still reach a verdict.
+            let mut strategies = [
+                (Strategy::Exact, budget),
+                (Strategy::Beam(width), budget.saturating_mul(8)),
+                (Strategy::Relaxed, budget),
+            ];
+            if beam_first {
+                strategies.swap(0, 1);
+            }
+            let strategies = strategies.iter().filter(|(strategy, _)| {
+                has_indeterminate
+                    || (*strategy != Strategy::Relaxed
+                        && (budget > SINGLE_KEY_BUDGET || *strategy == Strategy::Exact))
+            });
+            for (strategy, visits) in strategies {
+                let (of, found) = decide_any(
+                    &models,
+                    searched,
+                    options.order,
+                    *strategy,
+                    &mut |progress| {
+                        stopped |= !watchdog(progress);
+                        // A search that keeps advancing through the history may continue.
+                        let allowance = progress.events.saturating_mul(match strategy {
+                            Strategy::Beam(width) => *width,
+                            Strategy::Exact => width / WIDTH_PER_VISIT,
+                            Strategy::Relaxed => 0,
+                        });
+                        !stopped && progress.visits < visits.saturating_add(allowance as u64)
+                    },
+                );
+                match (&decision, found) {
+                    (
+                        Decision::Unknown { events: before, .. },
+                        Decision::Unknown { at, events },
+                    ) => {
+                        if matches!(strategy, Strategy::Beam(_)) {
+                            beam_first = events > *before;
+                        }
+                        if *strategy == Strategy::Exact
+                            || (matches!(strategy, Strategy::Beam(_)) && events > *before)
+                        {
+                            decision = Decision::Unknown { at, events };
+                        }
+                        if let (Strategy::Beam(_), [model]) = (strategy, &models[..])
+                            && let Some(found) = model.refute_prefix(&calls, at, &mut |progress| {
+                                stopped |= !watchdog(progress);
+                                !stopped && progress.visits < budget
+                            })
+                        {
+                            return Ok(result(Found::Not(Box::new(
+                                Counterexample::from_refutation(key, &calls, &found),
+                            ))));
+                        }
+                    }
+                    (_, found) => (model_index, decision) = (of, found),
+                }
+                if stopped || !matches!(decision, Decision::Unknown { .. }) {
+                    break;
+                }
+            }
+            // Still undecided. Restricting the history to two parts of the state may expose a
+            // violation that the full searches did not reach.
+            if let (Decision::Unknown { .. }, [model], false) =
+                (&decision, &models[..], stopped || pairs_were_tried)
+            {
+                let watchdog = &mut options.watchdog;
+                let found = refute_by_pairs(model, &calls, budget / 2, &mut |progress| {
+                    stopped |= !watchdog(progress);
+                    !stopped
+                });
+                if let Some(refuted) = found {
+                    return Ok(report_refuted(
+                        model, key, &calls, refuted, options, &result,
+                    ));
+                }
+            }
+            match decision {
+                Decision::Linearizable(order) => {
+                    decided += 1;
+                    let pairs = simplified.as_ref().filter(|_| options.order);
+                    orders.push((
+                        key,
+                        pairs.map_or(order.clone(), |simplified| {
+                            with_pairs(order, &simplified.calls, &simplified.pairs)
+                        }),
+                    ));
+                }
+                Decision::Stuck(stuck) => {
+                    let model = &models[model_index];
+                    let stuck = simplified.as_ref().map_or(stuck.clone(), |simplified| {
+                        simplified.map_to_original(stuck, &calls)
+                    });
+                    let unminimized = Found::Not(Box::new(Counterexample::of(
+                        model,
+                        key.clone(),
+                        &calls,
+                        &stuck,
+                    )));
+                    (options.found)(&result(unminimized));
+                    // The models differ only in their initial states.
+                    let initial_states: Vec<Opaque> = models.iter().map(Model::init).collect();
+                    let counterexample = explain_from(
+                        model,
+                        &initial_states,
+                        key,
+                        &calls,
+                        &stuck,
+                        options.explain,
+                        &mut *options.may_explain,
+                    );
+                    return Ok(result(Found::Not(Box::new(counterexample))));
+                }
+                Decision::Unknown { at, events } => {
+                    if stopped {
+                        let of = key
+                            .as_ref()
+                            .map_or(String::new(), |key| format!(" of key {key}"));
+                        unknown = Some(format!(
+                            "the history{of} is linearizable up to the response of call {at} \
+                             ({events} of {} events)",
+                            2 * searched.len()
+                        ));
+                    }
+                    again.push(KeySearch {
+                        key,
+                        calls,
+                        simplified,
+                        models,
+                        beam_first,
+                    });
+                }
+            }
+        }
+        undecided = if stopped { vec![] } else { again };
+        pairs_were_tried = true;
+        budget = budget.saturating_mul(8);
+        width = width.saturating_mul(4);
+    }
+    orders.sort_by(|(a, _), (b, _)| a.cmp(b));
+    Ok(result(match unknown {
+        None => Found::Linearizable(orders),
+        Some(so_far) => Found::Unknown(format!(
+            "{decided} of {key_count} keys were checked; {so_far}"
+        )),
+    }))
+}
+
+/// Reports a violation that was found in a few parts of the state, then minimizes it.
+fn report_refuted<'m>(
+    model: &Erased<'m>,
+    key: Option<Value>,
+    calls: &[OpaqueCall],
+    refuted: Refuted<Erased<'m>>,
+    options: &mut Options<'_>,
+    result: &dyn Fn(Found) -> Judged,
+) -> Judged {
+    let Refuted {
+        parts,
+        model: restricted_model,
+        calls: restricted_calls,
+        stuck,
+    } = refuted;
+    let specific = restricted_model.as_ref().unwrap_or(model);
+    let with_parts = |found: Counterexample| Counterexample {
+        looked_at: parts.clone(),
+        ..found
+    };
+    let unminimized = with_parts(Counterexample::of(
+        specific,
+        key.clone(),
+        &restricted_calls,
+        &stuck,
+    ));
+    (options.found)(&result(Found::Not(Box::new(unminimized))));
+    if let Some(found) = model.refute_prefix(calls, stuck.call, &mut *options.may_explain) {
+        return result(Found::Not(Box::new(Counterexample::from_refutation(
+            key, calls, &found,
+        ))));
+    }
+    let mut counterexample = with_parts(explain(
+        specific,
+        key,
+        &restricted_calls,
+        &stuck,
+        options.explain,
+        &mut *options.may_explain,
+    ));
+    if counterexample.about.is_empty() && !counterexample.minimal.is_empty() {
+        counterexample.about = parts;
+    }
+    result(Found::Not(Box::new(counterexample)))
+}
+
+/// Searches under each model in turn, and returns a model's index with its decision. That is the
+/// first model under which the history is not refuted or, failing that, model 0.
+fn decide_any(
+    models: &[Erased<'_>],
+    calls: &[OpaqueCall],
+    order: bool,
+    strategy: Strategy,
+    watchdog: &mut dyn FnMut(Progress) -> bool,
+) -> (usize, Decision<Opaque>) {
+    let mut first = None;
+    for (model_index, model) in models.iter().enumerate() {
+        let decision = decide_with(model, calls, order, strategy, watchdog);
+        if !matches!(decision, Decision::Stuck(_)) {
+            return (model_index, decision);
+        }
+        first.get_or_insert((model_index, decision));
+    }
+    first.unwrap_or((0, Decision::Linearizable(vec![])))
+}
