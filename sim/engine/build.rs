@@ -12,8 +12,8 @@ use walkdir::{DirEntry, WalkDir};
 /// The extensions of the files that affect the binary.
 const SOURCE_EXTENSIONS: [&str; 4] = ["rs", "proto", "toml", "yaml"];
 
-/// The directories of `sim/` that hold example services, which are separate workspaces.
-const EXAMPLE_DIRS: [&str; 3] = ["examples", "worked", "stranger"];
+/// The directory of `sim/` that holds the example services, which are separate workspaces.
+const EXAMPLES_DIR: &str = "examples";
 
 fn main() -> io::Result<()> {
     let package = squall_build::manifest_dir();
@@ -74,7 +74,7 @@ fn inputs(root: &Path) -> io::Result<Vec<PathBuf>> {
     let mut inputs = vec![root.join("Cargo.toml"), root.join("cluster-under-test")];
     for entry in fs::read_dir(root.join("sim"))? {
         let path = entry?.path();
-        if path.is_dir() && !EXAMPLE_DIRS.iter().any(|name| path.ends_with(name)) {
+        if path.is_dir() && !path.ends_with(EXAMPLES_DIR) {
             inputs.push(path);
         }
     }

@@ -399,9 +399,8 @@ fn nobody_but_its_pack_names_a_service() {
     let mut idle: BTreeSet<&str> = NAMES_A_SERVICE.iter().map(|(name, _)| *name).collect();
     for path in sources() {
         let name = path.strip_prefix(root()).unwrap().display().to_string();
-        let is_of_a_service = name.starts_with("sim/packs/etcd/")
-            || name.starts_with("sim/worked/")
-            || name.starts_with("sim/stranger/");
+        let is_of_a_service =
+            name.starts_with("sim/packs/etcd/") || name.starts_with("sim/examples/");
         let is_generic = name.starts_with("sim/") && name.contains("/src/") && !is_of_a_service;
         if !is_generic || name.ends_with("tests.rs") {
             continue;

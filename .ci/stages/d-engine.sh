@@ -3,6 +3,6 @@
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
-sim/stranger/fetch
-(cd sim/stranger && cargo run --locked -p stranger-harness -- run scenarios/quiet.yaml)
-.ci/stranger "$work"
+sim/examples/d-engine/fetch
+(cd sim/examples/d-engine && cargo run --locked -p d-engine-harness -- run scenarios/quiet.yaml)
+.ci/d-engine "$work"
