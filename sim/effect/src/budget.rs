@@ -1,79 +1,85 @@
-//! The damage budget: how much may be destroyed so that what is committed is not, and the cluster can go on.
+//! The damage budget: limits destructive faults so that committed data survives and the cluster
+//! can still make progress.
 //!
 //! ```text
-//!   a change of members:   [[1..6]]  ──►  [[1..6], [1..7]]  ──►  [[1..7]]
-//!                          4 of 6         4 of 6 AND 4 of 7       4 of 7
+//!   a membership change:   [[1..6]]  ──►  [[1..6], [1..7]]  ──►  [[1..7]]
+//!   its quorum:            4 of 6         4 of 6 AND 4 of 7       4 of 7
 //! ```
 //!
-//! While a configuration is a joint one, a decision needs a quorum of *each* of its sets (Ongaro's thesis, 4.3). So
-//! whatever is counted is counted in every set of every configuration that is in force, or may come to be: the one that was
-//! applied last, and those that stand behind it in somebody's log. What was asked for and is in nobody's log yet counts against
-//! the cluster: who is to leave and is sound is taken to be gone, who is to leave and is damaged to stay.
+//! In a joint configuration, a decision needs a quorum of *each* voter set (Ongaro's thesis,
+//! section 4.3). The budget therefore applies to every set of every configuration that is or may
+//! become active: the last applied one, and any later one in a node's log.
 //!
-//! **Architecture Invariant:** pure. It sees what nodes tell and what was done to them, and draws nothing.
+//! A removal that has been requested but is not yet in any log is counted pessimistically: a
+//! healthy node is assumed to leave, and a damaged one to stay.
+//!
+//! This module is pure. It uses only the nodes' observations and the damage done so far.
 
 use squall_history::{BootData, NodeId, Observation};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A set of voters. Ids are those of the system: a member that is no node of the run counts, too.
+/// A set of voters, by the system's member ids. It may include members that are not nodes of the
+/// run.
 pub type Voters = BTreeSet<u64>;
 
-/// One configuration: every one of its sets must have a quorum.
+/// A Raft configuration. A decision needs a quorum in each of its voter sets.
 pub type Configuration = Vec<Voters>;
 
-/// The configurations that nodes tell of, in each group of replicas: every one of them must be able to go on.
+/// Tracks the configurations that nodes report, for each replica group.
 #[derive(Default)]
-pub struct Configurations(BTreeMap<u64, OfGroup>);
+pub struct Configurations(BTreeMap<u64, GroupState>);
 
 #[derive(Default)]
-struct OfGroup {
-    /// The index of the membership that was applied last, and who votes in any of its sets.
+struct GroupState {
+    /// The log index of the last applied membership, and the union of its voter sets.
     applied: Option<(u64, Voters)>,
-    /// What stands in each node's log, by index.
+    /// The configurations in each node's log, by index.
     logs: BTreeMap<NodeId, BTreeMap<u64, Configuration>>,
 }
 
 impl Configurations {
-    /// A node tells something.
-    pub fn observe(&mut self, node: NodeId, saw: &Observation) {
-        match saw {
-            Observation::Group { group, saw } => {
-                self.0.entry(*group).or_default().observe(node, saw)
-            }
-            // That befalls every group of it.
+    /// Updates the state with an observation from `node`.
+    pub fn observe(&mut self, node: NodeId, observation: &Observation) {
+        match observation {
+            Observation::Group {
+                group,
+                saw: observation,
+            } => self.0.entry(*group).or_default().observe(node, observation),
+            // A boot affects all replica groups of the node.
             Observation::Booted { .. } => {
                 self.0.entry(0).or_default();
                 self.0
                     .values_mut()
-                    .for_each(|group| group.observe(node, saw));
+                    .for_each(|group| group.observe(node, observation));
             }
-            // Most of a history.
+            // Skip the most frequent observations, which never change the membership.
             Observation::Append { .. }
             | Observation::Synced { .. }
             | Observation::Commit { .. }
             | Observation::Apply { .. } => {}
-            _ => self.0.entry(0).or_default().observe(node, saw),
+            _ => self.0.entry(0).or_default().observe(node, observation),
         }
     }
 
-    /// Those that are in force, or may come to be. Without any: the founders alone.
-    pub fn now(&self, founders: &Voters) -> BTreeSet<Configuration> {
+    /// Returns the configurations that are or may become active in any group. If none has been
+    /// reported, returns `initial_voters` as the only one.
+    pub fn now(&self, initial_voters: &Voters) -> BTreeSet<Configuration> {
         let all: BTreeSet<Configuration> = self
             .0
             .values()
-            .flat_map(|group| group.now(founders))
+            .flat_map(|group| group.possible(initial_voters))
             .collect();
         if all.is_empty() {
-            [vec![founders.clone()]].into()
+            [vec![initial_voters.clone()]].into()
         } else {
             all
         }
     }
 }
 
-impl OfGroup {
-    fn observe(&mut self, node: NodeId, saw: &Observation) {
-        match saw {
+impl GroupState {
+    fn observe(&mut self, node: NodeId, observation: &Observation) {
+        match observation {
             Observation::Membership { index, voters, .. } => {
                 let sets = voters
                     .iter()
@@ -82,13 +88,14 @@ impl OfGroup {
                 self.logs.entry(node).or_default().insert(*index, sets);
             }
             Observation::Truncate { after } => {
-                let gone = |index: &u64| after.is_none_or(|after| *index > after);
+                let is_truncated = |index: &u64| after.is_none_or(|after| *index > after);
                 self.logs
                     .entry(node)
                     .or_default()
-                    .retain(|index, _| !gone(index));
+                    .retain(|index, _| !is_truncated(index));
             }
-            // What it recovers it tells anew; what was applied it cannot have lost.
+            // After a boot, a node reports the entries that it recovers again. With its disk
+            // intact, it cannot have lost applied ones.
             Observation::Booted {
                 data: BootData::Empty,
                 ..
@@ -115,11 +122,11 @@ impl OfGroup {
         }
     }
 
-    fn now(&self, founders: &Voters) -> BTreeSet<Configuration> {
+    fn possible(&self, initial_voters: &Voters) -> BTreeSet<Configuration> {
         let mut all: BTreeSet<Configuration> = BTreeSet::new();
         let from = match &self.applied {
             None => {
-                all.insert(vec![founders.clone()]);
+                all.insert(vec![initial_voters.clone()]);
                 0
             }
             Some((index, voters)) => {
@@ -129,7 +136,7 @@ impl OfGroup {
                     .filter_map(|log| log.get(index))
                     .cloned()
                     .collect::<BTreeSet<_>>();
-                // A log that begins behind it tells no more than who votes in any of its sets.
+                // If no log has the entry any more, only the union of its voter sets is known.
                 all.extend(if known.is_empty() {
                     BTreeSet::from([vec![voters.clone()]])
                 } else {
@@ -147,13 +154,13 @@ impl OfGroup {
     }
 }
 
-/// What is damaged, and who is to leave.
+/// The state that determines whether a node may be damaged or removed.
 pub struct Budget<'b> {
-    /// The configurations that are in force, or may come to be.
+    /// The configurations that are or may become active.
     pub configurations: BTreeSet<Configuration>,
-    /// Whose disk lost something for good, and who has not left.
+    /// The members that have permanently lost data.
     pub damaged: &'b Voters,
-    /// Who was asked to leave.
+    /// The members whose removal has been requested.
     pub leaving: &'b Voters,
 }
 
@@ -162,8 +169,10 @@ impl Budget<'_> {
         self.configurations.iter().flatten()
     }
 
-    /// Whether this node's disk may be damaged, too: in every set, those who vote and are not damaged stay a quorum, for then every
-    /// committed entry is on one of them. Who only learns may vote soon, and counts.
+    /// Returns whether this node's disk may also be damaged.
+    ///
+    /// The undamaged voters must remain a quorum of every set, so that each committed entry
+    /// survives on one of them. Damaged learners count too, because they may soon be voters.
     pub fn may_destroy(&self, node: u64) -> bool {
         let damaged = self.damaged.len() + usize::from(!self.damaged.contains(&node));
         self.sets().all(|set| {
@@ -172,27 +181,29 @@ impl Budget<'_> {
         })
     }
 
-    /// Whether this member may be asked to leave: every set has a quorum of sound ones without it.
+    /// Returns whether this member may be removed. That is so if it is damaged itself, or if every
+    /// set keeps a healthy quorum without it.
     pub fn may_shrink(&self, node: u64) -> bool {
         self.damaged.contains(&node)
             || self.sets().all(|set| {
                 let damaged = set.intersection(self.damaged).count();
-                let well = set
+                let healthy = set
                     .iter()
                     .filter(|id| {
                         **id != node && !self.leaving.contains(id) && !self.damaged.contains(id)
                     })
                     .count();
-                damaged == 0 || damaged < well
+                damaged == 0 || damaged < healthy
             })
     }
 
-    /// How many voters may stay dead in the end: fewer than would cost any set its quorum, beside the damaged ones.
+    /// Returns the number of voters that may stay down after the heal, in addition to the damaged
+    /// ones, without any set losing its quorum.
     pub fn may_stay_dead(&self) -> usize {
-        let of = |set: &Voters| {
+        let spare_voters = |set: &Voters| {
             ((set.len().max(1) - 1) / 2).saturating_sub(set.intersection(self.damaged).count())
         };
-        self.sets().map(of).min().unwrap_or(0)
+        self.sets().map(spare_voters).min().unwrap_or(0)
     }
 }
 
@@ -204,10 +215,10 @@ mod tests {
         ids.into_iter().collect()
     }
 
-    fn told(all: &[(u32, Observation)]) -> BTreeSet<Configuration> {
+    fn configurations_after(all: &[(u32, Observation)]) -> BTreeSet<Configuration> {
         let mut configurations = Configurations::default();
         all.iter()
-            .for_each(|(node, saw)| configurations.observe(NodeId(*node), saw));
+            .for_each(|(node, observation)| configurations.observe(NodeId(*node), observation));
         configurations.now(&set(1..=3))
     }
 
@@ -228,22 +239,26 @@ mod tests {
     }
 
     #[test]
-    fn the_configurations_that_count_are_the_applied_one_and_those_behind_it_in_any_log() {
+    fn applied_and_later_configurations_count() {
         let joint: &[&[u64]] = &[&[1, 2, 3], &[1, 2, 3, 4]];
         let (old, both, new) = (
             vec![set(1..=3)],
             vec![set(1..=3), set(1..=4)],
             vec![set(1..=4)],
         );
-        assert_eq!(told(&[]), BTreeSet::from([old.clone()]), "the founders");
+        assert_eq!(
+            configurations_after(&[]),
+            BTreeSet::from([old.clone()]),
+            "the initial voters"
+        );
         let begun = vec![(1, entry(0, &[&[1, 2, 3]])), (1, applied(0, &[1, 2, 3]))];
-        assert_eq!(told(&begun), BTreeSet::from([old.clone()]));
-        let with = |more: &[(u32, Observation)]| told(&[&begun[..], more].concat());
+        assert_eq!(configurations_after(&begun), BTreeSet::from([old.clone()]));
+        let with = |more: &[(u32, Observation)]| configurations_after(&[&begun[..], more].concat());
         let appended = (2, entry(5, joint));
         assert_eq!(
             with(std::slice::from_ref(&appended)),
             BTreeSet::from([old.clone(), both.clone()]),
-            "it may come"
+            "an appended configuration counts"
         );
         assert_eq!(
             with(&[
@@ -251,7 +266,7 @@ mod tests {
                 (2, Observation::Truncate { after: Some(4) })
             ]),
             BTreeSet::from([old.clone()]),
-            "it will not"
+            "a truncated configuration does not count"
         );
         let boot = |data| {
             (
@@ -265,12 +280,12 @@ mod tests {
         assert_eq!(
             with(&[appended.clone(), boot(BootData::Kept)]),
             BTreeSet::from([old]),
-            "a power loss took it, or it is told anew"
+            "a boot discards unapplied configurations"
         );
         assert_eq!(
             with(&[appended.clone(), (3, applied(5, &[1, 2, 3, 4]))]),
             BTreeSet::from([both]),
-            "it is in force, both sets of it"
+            "both sets of an applied joint configuration count"
         );
         let done = [
             appended,
@@ -278,14 +293,14 @@ mod tests {
             (3, entry(6, &[&[1, 2, 3, 4]])),
             (3, applied(6, &[1, 2, 3, 4])),
         ];
-        assert_eq!(with(&done), BTreeSet::from([new]), "it is over");
+        assert_eq!(with(&done), BTreeSet::from([new]), "the change is complete");
     }
 
     #[test]
-    fn each_group_of_replicas_counts() {
-        let of_group = |group, saw| Observation::Group {
+    fn every_replica_group_counts() {
+        let of_group = |group, observation| Observation::Group {
             group,
-            saw: Box::new(saw),
+            saw: Box::new(observation),
         };
         let all = [
             (1, entry(0, &[&[1, 2, 3]])),
@@ -296,30 +311,32 @@ mod tests {
             (1, applied(5, &[1, 2])),
         ];
         assert_eq!(
-            told(&all),
+            configurations_after(&all),
             BTreeSet::from([vec![set(1..=2)], vec![set(1..=3)]]),
-            "the third one votes in the other group still"
+            "n3 still votes in the other group"
         );
     }
 
-    /// Configurations, damaged, leaving; who is asked about, whether it may be destroyed, whether it may leave.
+    /// Each row has the configurations, the damaged nodes, the leaving nodes, the node to test, and
+    /// whether that node may be damaged and may be removed.
     #[test]
-    fn what_may_be_destroyed_and_who_may_leave() {
+    fn damage_and_removal_must_leave_a_healthy_quorum() {
         let (six, joint) = (vec![set(1..=6)], vec![set(1..=6), set(1..=7)]);
         type Row<'r> = (&'r [Configuration], &'r [u64], &'r [u64], u64, bool, bool);
         #[rustfmt::skip]
         let rows: &[Row<'_>] = &[
             (std::slice::from_ref(&six), &[1, 2], &[], 3, false, true),
             (&[vec![set(1..=7)]], &[1, 2], &[], 3, true, true),
-            // 7 of them in all, and yet a third one would leave the first set without a quorum.
+            // There are 7 voters, but a third damaged one would leave the first set without a
+            // quorum.
             (std::slice::from_ref(&joint), &[1, 2], &[], 3, false, true),
             (&[six.clone(), joint.clone()], &[1], &[], 3, true, true),
-            // It may come to be, though it is in force nowhere.
+            // A configuration counts even if it is not active yet.
             (&[vec![set(1..=7)], vec![set(1..=7), set(2..=7)]], &[3, 4], &[], 5, false, true),
-            // Damaged already: nothing new.
+            // Damaging a node again uses no more of the budget.
             (&[vec![set(1..=3)]], &[1], &[], 1, true, true),
             (&[vec![set(1..=3)]], &[1], &[], 2, false, false),
-            // Who is to leave may be gone before long.
+            // A leaving node does not count towards the quorum.
             (&[vec![set(1..=5)]], &[1], &[5], 2, false, true),
             (&[vec![set(1..=5)]], &[1, 2], &[5], 4, false, false),
             (&[vec![set(1..=5)]], &[], &[4, 5], 3, true, true),
@@ -341,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn who_may_stay_dead_is_counted_in_the_smallest_set() {
+    fn smallest_voter_set_limits_dead_voters() {
         let dead = |configurations: &[Configuration], damaged: &[u64]| {
             let damaged = set(damaged.iter().copied());
             Budget {
@@ -356,7 +373,7 @@ mod tests {
         assert_eq!(
             dead(&[vec![set(1..=6), set(1..=7)]], &[7]),
             2,
-            "it is in the larger one only"
+            "the damaged node is only in the larger set"
         );
         assert_eq!(dead(&[vec![set(1..=3)]], &[2]), 0);
     }

@@ -1,17 +1,17 @@
-//! Clocks that go wrong.
+//! Changes to a host's clocks.
 
 use std::{fmt, time::Duration};
 
-/// What happens to a node's clocks.
+/// A change to a host's clocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClockChange {
-    /// The wall clock jumps by this many nanoseconds; below 0: back.
+    /// The wall clock jumps by this many nanoseconds. A negative value sets it back.
     Wall(i64),
-    /// The monotonic clock runs this many parts per million too fast; 0: exactly.
+    /// The monotonic clock runs this many parts per million too fast. 0 restores the correct rate.
     Rate(i64),
-    /// The monotonic clock, and the wall clock with it, leaps forward.
+    /// The monotonic clock and the wall clock both jump forward by this duration.
     Leap(Duration),
-    /// The wall clock shows the true time, the monotonic one runs exactly.
+    /// The wall clock is set to the true time, and the monotonic clock to the correct rate.
     Reset,
 }
 

@@ -1,28 +1,28 @@
-//! Disks that are slow, full, or no disks any more.
+//! Disk degradation and damage to stored data.
 
 use crate::{Probability, Span};
 use std::fmt;
 
-/// What is asked of a disk.
+/// A kind of disk operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DiskAccess {
-    /// To read.
+    /// A read.
     Read,
-    /// To write, into the cache.
+    /// A write to the page cache.
     Write,
-    /// To make durable what was written.
+    /// A sync, which makes written data durable.
     Sync,
 }
 
 impl DiskAccess {
-    /// All, by the names that people write.
+    /// Every variant, with its keyword in scenarios.
     pub const WORDS: &'static [(&'static str, DiskAccess)] = &[
         ("read", DiskAccess::Read),
         ("write", DiskAccess::Write),
         ("sync", DiskAccess::Sync),
     ];
 
-    /// That name.
+    /// Returns the variant's keyword.
     pub fn name(self) -> &'static str {
         DiskAccess::WORDS
             .iter()
@@ -32,26 +32,26 @@ impl DiskAccess {
     }
 }
 
-/// Why a disk says no.
+/// The error that a failed disk operation returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Errno {
     /// An input/output error.
     Eio,
     /// No space left on the device.
     Enospc,
-    /// The file system is read-only now.
+    /// The file system has become read-only.
     Erofs,
 }
 
 impl Errno {
-    /// All, by the names that people write.
+    /// Every variant, with its keyword in scenarios.
     pub const WORDS: &'static [(&'static str, Errno)] = &[
         ("EIO", Errno::Eio),
         ("ENOSPC", Errno::Enospc),
         ("EROFS", Errno::Erofs),
     ];
 
-    /// That name.
+    /// Returns the error's symbolic name, such as `EIO`.
     pub fn name(self) -> &'static str {
         Errno::WORDS
             .iter()
@@ -60,7 +60,7 @@ impl Errno {
             .0
     }
 
-    /// Linux's number of it.
+    /// Returns the error's number on Linux.
     pub fn number(self) -> i32 {
         match self {
             Errno::Eio => 5,
@@ -70,28 +70,28 @@ impl Errno {
     }
 }
 
-/// What is wrong with a disk, for a while.
+/// A temporary degradation of a disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiskChange {
     /// Every sync takes this much longer.
     Slow(Span),
-    /// This many bytes more can be allocated, beside what is given back.
+    /// The disk is full or nearly full. Space that is freed can be reused.
     Full {
-        /// In bytes.
+        /// The number of bytes that can still be allocated.
         leaves: u64,
     },
-    /// These accesses fail, this often. After a failed sync the pages are taken for clean, as on Linux.
+    /// Operations fail at random. As on Linux, a failed sync marks its pages clean.
     Errors {
-        /// Which accesses.
+        /// The operations that can fail.
         on: Vec<DiskAccess>,
-        /// With which error.
+        /// The error that they return.
         errno: Errno,
-        /// How often.
+        /// The probability that an operation fails.
         rate: Probability,
     },
-    /// What a sync writes lands some sectors away, this often.
+    /// Syncs sometimes write a few sectors away from the intended place.
     Misdirect {
-        /// How often.
+        /// The probability that a sync is misdirected.
         rate: Probability,
     },
 }
@@ -120,21 +120,21 @@ impl fmt::Display for DiskChange {
     }
 }
 
-/// What happens to what is on a disk.
+/// Permanent damage to a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Damage {
-    /// This many bits flip in a file whose path has this prefix.
+    /// Flips bits in one file.
     Flip {
-        /// How the paths begin; without it, any file.
+        /// The prefix of the file's path, or `None` for any file.
         files: Option<String>,
-        /// How many bits.
+        /// The number of bits to flip.
         bits: u64,
     },
-    /// A file whose path has this prefix loses up to this many bytes at its end.
+    /// Removes the end of one file.
     Cut {
-        /// How the paths begin; without it, any file.
+        /// The prefix of the file's path, or `None` for any file.
         files: Option<String>,
-        /// How many bytes.
+        /// The maximum number of bytes to remove.
         bytes: u64,
     },
 }

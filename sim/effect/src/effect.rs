@@ -1,43 +1,43 @@
-//! Effects: what a run does at one moment.
+//! The effects that a run can apply.
 
 use crate::{Armed, ClockChange, Damage, DiskChange, Http2Change, LinkChange, Signal};
 use squall_history::{ClientId, Link, NodeId, Party, PowerLoss};
 use std::fmt;
 
-/// What an administrator asks of one node.
+/// An administrative request to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Admin {
-    /// Hand over to this node, if you lead.
+    /// Transfers the leadership, if the receiving node is the leader.
     TransferLeader {
-        /// To whom.
+        /// The new leader.
         to: NodeId,
     },
-    /// Forget what was before the last `keep` changes.
+    /// Discards old revisions.
     Compact {
-        /// How many are kept.
+        /// The number of recent revisions to keep.
         keep: u64,
     },
-    /// Write a snapshot now.
+    /// Writes a snapshot now.
     Snapshot,
-    /// Give back what the store does not need.
+    /// Releases the store's unused space.
     Defragment,
-    /// Take this node in; it votes once it has caught up.
+    /// Adds a member, which becomes a voter once it has caught up.
     AddMember {
-        /// Whom.
+        /// The node to add.
         node: NodeId,
     },
-    /// Let this node go.
+    /// Removes a member.
     RemoveMember {
-        /// Whom.
+        /// The node to remove.
         node: NodeId,
     },
-    /// Move a part of the data to another group of replicas.
+    /// Moves a shard to another replica group.
     MoveShard {
-        /// Which: the one that has this key; `None`: one that has any.
+        /// A key of the shard to move, or `None` for a random shard that holds keys.
         key: Option<String>,
-        /// Where to; `None`: to any other.
+        /// The destination group, or `None` for a random other group.
         to: Option<u64>,
-        /// Picks what is not said.
+        /// The seed for those random choices.
         seed: u64,
     },
 }
@@ -65,156 +65,157 @@ impl fmt::Display for Admin {
     }
 }
 
-/// What the world does at one moment.
+/// A primitive change that a run applies to the simulation at one instant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// These links carry nothing any more, once more than before.
+    /// Cuts these links. Cuts are counted, so a link works again only after each one is healed.
     Cut(Vec<Link>),
-    /// Takes such a cut back.
+    /// Undoes one [`Cut`](Effect::Cut) of these links.
     Heal(Vec<Link>),
-    /// These links become worse; changes of several faults add up.
+    /// Degrades links. The changes of overlapping faults combine.
     DegradeLink {
-        /// Which links.
+        /// The links to degrade.
         links: Vec<Link>,
-        /// How they change.
+        /// The degradation to apply.
         change: LinkChange,
     },
-    /// Takes such a change back.
+    /// Undoes a [`DegradeLink`](Effect::DegradeLink).
     RestoreLink {
-        /// Which links.
+        /// The links to restore.
         links: Vec<Link>,
-        /// How they change.
+        /// The degradation to undo.
         change: LinkChange,
     },
-    /// Every connection between the two ends of each of these dies with a reset.
+    /// Resets every connection between the two ends of each link.
     ResetConnections(Vec<Link>),
-    /// The host answers new connections with a reset, once more than before.
+    /// Makes a node's host refuse new connections. Overlapping refusals are counted.
     Refuse {
-        /// Which node.
+        /// The node that refuses connections.
         node: NodeId,
     },
-    /// Takes that back.
+    /// Undoes one [`Refuse`](Effect::Refuse).
     Accept {
-        /// Which node.
+        /// The node that accepts connections again.
         node: NodeId,
     },
-    /// The process dies; with a power loss its host does.
+    /// Kills a node's process, or cuts its host's power.
     Kill {
-        /// Which node.
+        /// The node to kill.
         node: NodeId,
-        /// What the power loss leaves of unsynced data; without it only the process dies.
+        /// The fate of unsynced data in a power loss, or `None` to kill only the process.
         power_loss: Option<PowerLoss>,
     },
-    /// The process is asked to end.
+    /// Signals a node's process to shut down.
     Stop {
-        /// Which node.
+        /// The node to signal.
         node: NodeId,
-        /// By which signal.
+        /// The signal to send.
         signal: Signal,
     },
-    /// The process starts again, if none runs.
+    /// Starts a node's process, unless it is running.
     Boot {
-        /// Which node.
+        /// The node to start.
         node: NodeId,
     },
-    /// The process of a client dies; with a power loss its host does.
+    /// Kills a client's process, or cuts its host's power.
     EndClient {
-        /// Which client.
+        /// The client to kill.
         client: ClientId,
-        /// Whether the nodes hear nothing of it.
+        /// If true, the host dies too, so the nodes get no connection reset.
         power_loss: bool,
     },
-    /// It starts again, if it does not run. It remembers what it was told, and no connection.
+    /// Restarts a client, unless it is running. It keeps the state from earlier responses, but not
+    /// its connections.
     StartClient {
-        /// Which client.
+        /// The client to start.
         client: ClientId,
     },
-    /// SIGSTOP.
+    /// Suspends a process, as SIGSTOP does.
     Pause {
-        /// Which node or client.
+        /// The node or client to suspend.
         party: Party,
     },
-    /// SIGCONT.
+    /// Resumes a process, as SIGCONT does.
     Resume {
-        /// Which node or client.
+        /// The node or client to resume.
         party: Party,
     },
-    /// Asks something of a node's administration interface.
+    /// Sends an administrative request to a node.
     Admin {
-        /// Which node.
+        /// The node that receives the request.
         node: NodeId,
-        /// What is asked.
+        /// The request.
         ask: Admin,
     },
-    /// The clocks of a node, or of a client's host, go wrong, or right.
+    /// Changes the clocks of a node's or a client's host.
     Clock {
-        /// Which node or client.
+        /// The node or client whose clocks change.
         party: Party,
-        /// How its clock changes.
+        /// The change to apply.
         change: ClockChange,
     },
-    /// A node or a client does something to its HTTP/2 connections.
+    /// Disrupts a host's HTTP/2 connections at its own end.
     Http2 {
-        /// Which node or client.
+        /// The node or client whose connections are affected.
         party: Party,
-        /// What it does.
+        /// The change to apply.
         change: Http2Change,
     },
-    /// Something happens to a node when it comes to a seam of its code.
+    /// Arms a failpoint.
     Arm {
-        /// Which node.
+        /// The node on which to arm it.
         node: NodeId,
-        /// What happens there, and how often.
+        /// The failpoint and its action.
         armed: Armed,
     },
-    /// Takes that back.
+    /// Undoes an [`Arm`](Effect::Arm).
     Disarm {
-        /// Which node.
+        /// The node on which to disarm the failpoint.
         node: NodeId,
-        /// What happens there, and how often.
+        /// The failpoint and action that were armed.
         armed: Armed,
     },
-    /// Clients ask this many times as often; 0: not at all.
+    /// Multiplies the clients' request rate.
     Load {
-        /// How many times as often.
+        /// The factor. 0 pauses the load.
         times: u32,
     },
-    /// They ask as often as their workloads say.
+    /// Undoes a [`Load`](Effect::Load).
     RestoreLoad {
-        /// How many times as often.
+        /// The factor to undo.
         times: u32,
     },
-    /// Something is wrong with a node's disk; several of these add up.
+    /// Degrades a node's disk. The changes of overlapping faults combine.
     DegradeDisk {
-        /// Which node.
+        /// The node whose disk is degraded.
         node: NodeId,
-        /// What is wrong with it.
+        /// The degradation to apply.
         change: DiskChange,
     },
-    /// Takes that back.
+    /// Undoes a [`DegradeDisk`](Effect::DegradeDisk).
     RestoreDisk {
-        /// Which node.
+        /// The node whose disk is restored.
         node: NodeId,
-        /// What was wrong with it.
+        /// The degradation to undo.
         change: DiskChange,
     },
-    /// What is on a node's disk is damaged.
+    /// Damages data on a node's disk.
     Damage {
-        /// Which node.
+        /// The node whose disk is damaged.
         node: NodeId,
-        /// What is damaged.
+        /// The damage to inflict.
         damage: Damage,
     },
-    /// The power goes, and an empty disk takes the place of a node's.
+    /// Cuts a node's power and replaces its disk with an empty one.
     Wipe {
-        /// Which node.
+        /// The node whose disk is replaced.
         node: NodeId,
     },
-    /// A node that there was not before starts, and the cluster is asked to take it in.
+    /// Starts a new node and requests its addition to the cluster.
     Grow,
-    /// The cluster is asked to let a node go; its process ends when it hears of that.
+    /// Requests a node's removal from the cluster. Its process exits when it learns of the removal.
     Shrink {
-        /// Which node.
+        /// The node to remove.
         node: NodeId,
     },
 }

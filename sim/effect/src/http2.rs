@@ -1,30 +1,32 @@
-//! What goes wrong at one end of HTTP/2 connections.
+//! Disruptions at one end of HTTP/2 connections.
 
 use std::{fmt, time::Duration};
 
-/// What happens to the HTTP/2 connections of a host, at its own end.
+/// A change that a host makes to its own end of its HTTP/2 connections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Http2Change {
-    /// The connections that it accepted this long ago take no new call (GOAWAY).
+    /// Sends GOAWAY on incoming connections, so that they accept no new calls.
     Drain {
-        /// How old they are, at the least.
+        /// The minimum age of the connections to drain.
         age: Duration,
     },
-    /// The connections that it accepts from now on may have so many streams at a time (SETTINGS); those that stand are drained.
+    /// Limits the concurrent streams of new incoming connections through SETTINGS, and drains the
+    /// existing ones.
     Limit {
-        /// How many.
+        /// The maximum number of concurrent streams.
         streams: u32,
     },
-    /// Takes that back.
+    /// Undoes a [`Limit`](Http2Change::Limit).
     Unlimit {
-        /// How many they were.
+        /// The limit to undo.
         streams: u32,
     },
-    /// It drops the calls that it has made (RST_STREAM).
+    /// Cancels the host's outgoing calls with RST_STREAM.
     Cancel,
-    /// It reads no answers, once more than before: the other end may send until the window is full.
+    /// Stops reading responses, so that the peer can send only until the flow-control window is
+    /// full. Overlapping stops are counted.
     StopReading,
-    /// Takes that back.
+    /// Undoes one [`StopReading`](Http2Change::StopReading).
     ReadOn,
 }
 

@@ -1,10 +1,12 @@
-//! What a run can do to a machine: few and physical effects. Every fault compiles to them, and the run has one interpreter of them.
+//! The primitive changes that a run can make to a simulated machine.
 //!
-//! ```text
-//!   sim/scenario: a fault ──► effects ──► sim/run: the interpreter ──► sim/machine: links, clocks, disks, processes
-//! ```
+//! `squall-scenario` compiles every fault to [`Effect`]s, and `squall-run` applies them to the
+//! machine's links, clocks, disks and processes. [`budget`] limits how much data they may destroy.
 //!
-//! **Architecture Invariant:** pure. It knows no scenario and no machine.
+//! The crate is pure, and depends on neither scenarios nor the machine.
+//!
+//! The `Display` output of [`Admin`], [`Signal`], [`Strike`] and the `*Change` types is recorded
+//! in histories, so rewording it changes digests.
 
 pub mod budget;
 mod clock;

@@ -1,22 +1,24 @@
-//! Links that carry less than they did.
+//! Degradation of network links.
 
 use crate::Span;
 use std::fmt;
 
-/// How a link becomes worse than it was.
+/// A degradation of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkChange {
-    /// More latency one way, drawn per segment.
+    /// Adds one-way latency, drawn for each segment.
     Delay(Span),
-    /// Segments are lost this often, each independently: a retransmission delay.
+    /// Drops each segment with this probability, which causes a retransmission delay.
     Loss(Probability),
-    /// At most this many bytes a second.
+    /// Limits the bandwidth, in bytes per second.
     Bandwidth(u64),
-    /// Each connection is slower than it was, by a share drawn for it: what is sent over several arrives in any order.
+    /// Delays each connection by its own random amount, so that data on different connections
+    /// arrives out of order.
     Reorder(Span),
-    /// A bit flips in a segment's first byte, this often: where a frame of HTTP/2 says how long it is.
+    /// Flips a bit in a segment's first byte with this probability. That byte is part of an HTTP/2
+    /// frame's length.
     Corrupt(Probability),
-    /// A request is sent once more, this often, over another connection.
+    /// Sends a request a second time with this probability, over another connection.
     Duplicate(Probability),
 }
 
@@ -35,25 +37,25 @@ impl fmt::Display for LinkChange {
     }
 }
 
-/// How often, as a ratio: `3/100` or `3%`.
+/// A probability, held as an exact fraction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Probability {
-    /// This many times
+    /// The fraction's numerator.
     pub numerator: u32,
-    /// out of this many.
+    /// The fraction's denominator.
     pub denominator: u32,
 }
 
 impl Probability {
-    /// Never.
+    /// A probability of 0.
     pub const NEVER: Probability = Probability {
         numerator: 0,
         denominator: 1,
     };
-    /// Each time.
+    /// A probability of 1.
     pub const ALWAYS: Probability = Probability::percent(100);
 
-    /// This many times in a hundred.
+    /// Returns a probability of `numerator` percent.
     pub const fn percent(numerator: u32) -> Probability {
         Probability {
             numerator,
@@ -61,12 +63,12 @@ impl Probability {
         }
     }
 
-    /// Whether it is more than nine times in ten.
+    /// Returns whether the probability is above 90%.
     pub fn is_nearly_always(self) -> bool {
         u64::from(self.numerator) * 10 > u64::from(self.denominator) * 9
     }
 
-    /// As it is written.
+    /// Formats the probability as in a scenario: `3%` or `1/200`.
     pub fn to_text(self) -> String {
         match self.denominator {
             100 => format!("{}%", self.numerator),

@@ -1,25 +1,25 @@
-//! What is done to processes: signals, and what happens at a seam of their code.
+//! Signals and failpoint actions.
 
 use crate::Errno;
 use std::{fmt, time::Duration};
 
-/// What asks a process to end. One that listens for it ends in its own way; any other ends at once.
+/// A signal that requests a shutdown. A process that does not handle it exits immediately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Signal {
-    /// SIGTERM: what an init system or an orchestrator sends.
+    /// SIGTERM, which init systems and orchestrators send.
     Terminate,
-    /// SIGINT: Ctrl-C.
+    /// SIGINT, which Ctrl-C sends.
     Interrupt,
 }
 
 impl Signal {
-    /// All, by the names that people write.
+    /// Every variant, with its keyword in scenarios.
     pub const WORDS: &'static [(&'static str, Signal)] = &[
         ("terminate", Signal::Terminate),
         ("interrupt", Signal::Interrupt),
     ];
 
-    /// Linux's number of it.
+    /// Returns the signal's number on Linux.
     pub fn number(self) -> i32 {
         match self {
             Signal::Terminate => 15,
@@ -37,18 +37,18 @@ impl fmt::Display for Signal {
     }
 }
 
-/// What happens where a failpoint is hit.
+/// The failure to inject when a failpoint is hit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Strike {
-    /// The process dies there.
+    /// Kills the process.
     Kill,
-    /// Its host loses power.
+    /// Cuts the host's power.
     PowerLoss,
-    /// SIGSTOP, for this long.
+    /// Suspends the process for this long, as SIGSTOP does.
     Pause(Duration),
-    /// What comes next is this much later.
+    /// Delays the step after the failpoint by this long.
     Delay(Duration),
-    /// What comes next fails.
+    /// Makes the step after the failpoint fail with this error.
     Error(Errno),
 }
 
@@ -67,14 +67,14 @@ impl fmt::Display for Strike {
 /// A failpoint that is armed on a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Armed {
-    /// Its name.
+    /// The failpoint's name.
     pub point: String,
-    /// What happens there.
+    /// The failure to inject.
     pub strike: Strike,
-    /// How many passes go by before that.
+    /// The number of hits to ignore first.
     pub skip: u32,
-    /// On how many passes it happens.
+    /// The number of hits on which to inject the failure.
     pub times: u32,
-    /// How much later a process that died there is started.
+    /// The delay before a process that died at the failpoint restarts.
     pub restart_after: Option<Duration>,
 }

@@ -1,15 +1,15 @@
-//! Whom faults leave alone, to find out whether it matters that they hit them.
+//! Exempts a host or link from faults, to find out whether a failure depends on it.
 
 use crate::{Admin, Effect};
 use squall_history::Party;
 use std::fmt;
 
-/// Whom faults leave alone.
+/// A host or link that is exempt from faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Spared {
-    /// Both directions between these two.
+    /// The link between these two hosts, in both directions.
     Link(Party, Party),
-    /// A node or a client: its process, its clock, its disk. Its links are not spared.
+    /// The process, clocks and disk of a node or client, but not its links.
     Party(Party),
 }
 
@@ -23,7 +23,8 @@ impl fmt::Display for Spared {
 }
 
 impl Effect {
-    /// Who is hit by it, beside links.
+    /// Returns the node or client that the effect applies to, or `None` for effects on links, the
+    /// load or a new node.
     pub fn party(&self) -> Option<Party> {
         match self {
             Effect::Cut(_)
@@ -57,7 +58,7 @@ impl Effect {
         }
     }
 
-    /// What is left of it. `None`: nothing.
+    /// Removes the part of the effect that hits `spared`. Returns `None` if nothing remains.
     pub fn sparing(mut self, spared: Spared) -> Option<Effect> {
         let party = self.party();
         match (&mut self, spared) {
@@ -72,7 +73,7 @@ impl Effect {
                 links.retain(|link| *link != (one, other) && *link != (other, one));
                 (!links.is_empty()).then_some(self)
             }
-            // What an administrator asks for is no harm that is done to a node.
+            // A membership request does not harm the node that receives it.
             (
                 Effect::Admin {
                     ask: Admin::AddMember { .. } | Admin::RemoveMember { .. },
@@ -92,7 +93,7 @@ mod tests {
     use squall_history::NodeId;
 
     #[test]
-    fn what_hits_others_is_left() {
+    fn sparing_keeps_effects_on_other_targets() {
         let node = |id| Party::Node(NodeId(id));
         let cut = Effect::Cut(vec![
             (node(1), node(2)),

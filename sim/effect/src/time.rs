@@ -1,9 +1,10 @@
-//! Durations as people write them, and ranges of them.
+//! Parsing and formatting of durations, and ranges of durations.
 
 use squall_history::SeededStream;
 use std::time::Duration;
 
-/// Parses a duration such as `250ms`, `1.5 s` or `1m30s`, exactly. [`squall_input::units::duration`] does the same, and explains errors.
+/// Parses a duration such as `250ms`, `1.5 s` or `1m30s`, exactly.
+/// [`squall_input::units::duration`] does the same, and explains errors.
 pub fn parse_duration(text: &str) -> Option<Duration> {
     squall_input::units::duration(text).ok()
 }
@@ -27,22 +28,22 @@ pub fn format_duration(d: Duration) -> String {
     format!("{nanos}ns")
 }
 
-/// A duration, or a closed range of them that a plan draws from.
+/// A duration, or an inclusive range of durations to draw from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Span {
-    /// The shortest.
+    /// The shortest duration.
     pub min: Duration,
-    /// The longest; the same when it is fixed.
+    /// The longest duration. It equals `min` if the span is fixed.
     pub max: Duration,
 }
 
 impl Span {
-    /// Exactly this.
+    /// Returns the span that contains only `d`.
     pub const fn fixed(d: Duration) -> Span {
         Span { min: d, max: d }
     }
 
-    /// Milliseconds.
+    /// Returns the span from `min` to `max` milliseconds.
     pub const fn millis(min: u64, max: u64) -> Span {
         Span {
             min: Duration::from_millis(min),
@@ -50,13 +51,13 @@ impl Span {
         }
     }
 
-    /// Whether nothing is left to chance.
+    /// Returns whether the span is a single duration.
     pub fn is_fixed(&self) -> bool {
         self.min == self.max
     }
 
-    /// One duration out of it, to the microsecond, so that plans stay readable.
-    pub fn draw(&self, draws: &mut SeededStream) -> Duration {
+    /// Draws a duration from the span, in whole microseconds so that plans stay readable.
+    pub fn draw(&self, rng: &mut SeededStream) -> Duration {
         if self.is_fixed() {
             return self.min;
         }
@@ -64,14 +65,14 @@ impl Span {
             self.min.as_nanos().div_ceil(1_000) as u64,
             self.max.as_micros() as u64,
         );
-        // A range within one microsecond.
+        // The range contains no whole microsecond.
         if low > high {
             return self.min;
         }
-        Duration::from_micros(draws.in_range(low..=high))
+        Duration::from_micros(rng.in_range(low..=high))
     }
 
-    /// As it is written.
+    /// Formats the span as in a scenario: `1s` or `1s..3s`.
     pub fn to_text(self) -> String {
         match self.is_fixed() {
             true => format_duration(self.min),
@@ -89,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_are_read_exactly_and_bad_ones_refused() {
+    fn parses_durations_exactly_and_rejects_invalid_ones() {
         for (text, nanos) in [
             ("250ms", 250_000_000u64),
             ("5s", 5_000_000_000),
@@ -123,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_back() {
+    fn formatted_durations_round_trip() {
         for nanos in [
             0,
             1,

@@ -30,7 +30,8 @@ impl Binary {
         Some(match bytes {
             // The magic is followed by a 32-bit version number.
             [b'J', b'E', b'P', b'S', b'E', b'N', 0, ..] => Binary::Jepsen,
-            // Fressian has no magic. These are the codes for a map, a tagged struct and a list, and none of them is valid UTF-8.
+            // Fressian has no magic. These are the codes for a map, a tagged struct and a list, and
+            // none of them is valid UTF-8.
             [0xC0, 0xE4..=0xEE, ..] | [0xEF, 0xDA..=0xE3, ..] | [0xE5..=0xEE, 0xC0 | 0xEF, ..] => {
                 Binary::Fressian
             }
@@ -48,7 +49,7 @@ impl Binary {
         })
     }
 
-    /// The format's name, with an article where it needs one.
+    /// Returns the format's name, with an article where it needs one.
     pub fn name(self) -> &'static str {
         match self {
             Binary::Jepsen => "Jepsen's binary test.jepsen format (Fressian)",
@@ -63,7 +64,7 @@ impl Binary {
         }
     }
 
-    /// How to get text from this format.
+    /// Returns advice on how to convert this format to text.
     pub fn fix(self) -> &'static str {
         match self {
             Binary::Jepsen | Binary::Fressian => {

@@ -8,7 +8,7 @@ use crate::{
 use flate2::bufread::MultiGzDecoder;
 use std::{io::Read, string::FromUtf8Error};
 
-/// How many leading bytes are examined to guess an encoding.
+/// The number of leading bytes that are examined to guess an encoding.
 const SAMPLE: usize = 1024;
 
 /// Text in which invalid UTF-8 may have been replaced.
@@ -17,12 +17,14 @@ const SAMPLE: usize = 1024;
 pub struct LossyText {
     /// The text, without a byte order mark. Line ends are unchanged.
     pub text: String,
-    /// Whether any invalid bytes were replaced with U+FFFD. Different bytes get the same replacement, so if this is true, the caller
-    /// must reject every value that contains U+FFFD before comparing it.
+    /// Whether any invalid bytes were replaced with U+FFFD. Different bytes get the same
+    /// replacement, so if this is true, the caller must reject every value that contains U+FFFD
+    /// before comparing it.
     pub replaced: bool,
 }
 
-/// Decodes bytes as text without a byte order mark and with LF line ends. Gzip data may expand to at most `gzip_limit` bytes.
+/// Decodes bytes as text without a byte order mark and with LF line ends. Gzip data may expand to
+/// at most `gzip_limit` bytes.
 ///
 /// # Errors
 /// If the input is binary, has an invalid character, or is gzip data that is corrupt or too large.
@@ -39,10 +41,12 @@ pub fn decode(bytes: Vec<u8>, gzip_limit: u64) -> Result<String, Error> {
     Ok(normalize_owned(text))
 }
 
-/// Like [`decode`], but replaces invalid UTF-8 and leaves line ends alone. Use it for logs, whose unrelated lines may hold any bytes.
+/// Like [`decode`], but replaces invalid UTF-8 and leaves line ends alone. Use it for logs, whose
+/// unrelated lines may hold any bytes.
 ///
 /// # Errors
-/// If the input is binary, is invalid UTF-16 or UTF-32, or is gzip data that is corrupt or too large.
+/// If the input is binary, is invalid UTF-16 or UTF-32, or is gzip data that is corrupt or too
+/// large.
 pub fn decode_lossy(bytes: Vec<u8>, gzip_limit: u64) -> Result<LossyText, Error> {
     let mut replaced = false;
     let text = decode_with(bytes, gzip_limit, |error| {
@@ -105,7 +109,8 @@ struct Wide {
 }
 
 impl Wide {
-    /// Detects the encoding by its byte order mark, or else by a sample that is mostly ASCII and has no NUL character.
+    /// Detects the encoding by its byte order mark, or else by a sample that is mostly ASCII and
+    /// has no NUL character.
     fn detect(bytes: &[u8]) -> Option<Wide> {
         // UTF-32 comes first, because its little-endian mark starts with that of UTF-16.
         let all = [(4, false), (4, true), (2, false), (2, true)]

@@ -3,7 +3,8 @@
 use crate::binary::Binary;
 use std::io;
 
-/// Why input could not be read as text. The message names the cause and the fix, but not the file or the [position](Error::position).
+/// An error in reading input as text. The message names the cause and the fix, but not the file or
+/// the [position](Error::position).
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -14,7 +15,10 @@ pub enum Error {
     #[error("the gzip data is truncated or corrupt ({0}); check the file with `gzip -t`")]
     Gzip(io::Error),
     /// The gzip stream expands beyond the caller's limit.
-    #[error("the gzip data expands to more than the limit of {}; decompress it with `gunzip` first", size(*limit))]
+    #[error(
+        "the gzip data expands to more than the limit of {}; decompress it with `gunzip` first",
+        size(*limit)
+    )]
     TooLarge {
         /// The limit, in bytes.
         limit: u64,
@@ -24,7 +28,8 @@ pub enum Error {
     Binary(Binary),
     /// A byte is not part of a valid UTF-8 sequence.
     #[error(
-        "byte 0x{byte:02X} is not valid UTF-8; the file may be Latin-1 or Windows-1252, so save it as UTF-8"
+        "byte 0x{byte:02X} is not valid UTF-8; the file may be Latin-1 or Windows-1252, so \
+         save it as UTF-8"
     )]
     InvalidUtf8 {
         /// The first invalid byte.
@@ -47,7 +52,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// The line and column of the error, both counted from 1, if it has a position.
+    /// Returns the line and column of the error, both counted from 1, if it has a position.
     pub fn position(&self) -> Option<(usize, usize)> {
         match self {
             Error::InvalidUtf8 { line, column, .. } | Error::InvalidWide { line, column, .. } => {
@@ -57,7 +62,7 @@ impl Error {
         }
     }
 
-    /// The message, preceded by `line L, column C: ` if the error has a position.
+    /// Returns the message, preceded by `line L, column C: ` if the error has a position.
     pub fn with_position(&self) -> String {
         self.position().map_or_else(
             || self.to_string(),

@@ -2,7 +2,8 @@
 
 use std::borrow::Cow;
 
-/// Splits text into lines, without their terminators. Unlike [`str::lines`], a lone CR also ends a line.
+/// Splits text into lines, without their terminators. Unlike [`str::lines`], a lone CR also ends a
+/// line.
 pub fn lines(text: &str) -> impl Iterator<Item = &str> + Clone {
     let mut rest = text;
     std::iter::from_fn(move || {
@@ -19,7 +20,8 @@ pub fn lines(text: &str) -> impl Iterator<Item = &str> + Clone {
     })
 }
 
-/// The line and the column in characters, both counted from 1, of a byte offset. An offset beyond the text means its end.
+/// Returns the line and the column in characters, both counted from 1, of a byte offset. An offset
+/// beyond the text means its end.
 pub fn position(text: &str, offset: usize) -> (usize, usize) {
     let (bytes, offset) = (text.as_bytes(), offset.min(text.len()));
     let ends = memchr::memchr2_iter(b'\n', b'\r', &bytes[..offset])

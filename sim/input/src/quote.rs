@@ -5,13 +5,16 @@ use std::{borrow::Cow, fmt::Write};
 /// The most characters of the input that an excerpt shows.
 const EXCERPT_CHARS: usize = 100;
 
-/// Whether a character could break a line, control a terminal, reorder the text around it, or be invisible.
+/// Returns whether a character could break a line, control a terminal, reorder the text around it,
+/// or be invisible.
 pub fn needs_escape(c: char) -> bool {
     c.is_control()
-        || matches!(c, '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{feff}')
+        || matches!(c, '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{feff}')
+        || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// Replaces each character that [needs an escape](needs_escape) with `\n`, `\r`, `\t` or `\uXXXX`. Other text is not copied.
+/// Replaces each character that [needs an escape](needs_escape) with `\n`, `\r`, `\t` or `\uXXXX`.
+/// Other text is not copied.
 pub fn escape(text: &str) -> Cow<'_, str> {
     if !text.contains(needs_escape) {
         return Cow::Borrowed(text);
@@ -29,7 +32,8 @@ pub fn escape(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// The first 100 characters of `text`, [escaped](escape), followed by `…` if there are more. It adds no quotation marks.
+/// Returns the first 100 characters of `text`, [escaped](escape), followed by `…` if there are
+/// more. It adds no quotation marks.
 pub fn excerpt(text: &str) -> String {
     match text.char_indices().nth(EXCERPT_CHARS) {
         None => escape(text).into_owned(),

@@ -7,7 +7,7 @@ use std::{
     path::Path,
 };
 
-/// Whether `path` is `-`, which stands for standard input.
+/// Returns whether `path` is `-`, which means standard input.
 pub fn is_stdin(path: &Path) -> bool {
     path.as_os_str() == "-"
 }

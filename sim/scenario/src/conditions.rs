@@ -12,24 +12,27 @@ use crate::{
 use squall_history::{SeededStream, stream};
 use std::time::Duration;
 
-/// How long the load runs after an idle period, and before a long fault so that it finds a leader.
+/// The time for which the load runs after an idle period, and before a long fault so that the fault
+/// finds a leader.
 const RECOVERY: Duration = Duration::from_secs(2);
 
-/// How much longer than `quorum_writes.within` a long fault lasts, so that clients can try every node after the bound.
+/// The time by which a long fault outlasts `quorum_writes.within`, so that clients can try every
+/// node after the bound.
 const OVERTIME: Duration = Duration::from_secs(5);
 
-/// Returns the condition's random stream if the scenario has the condition and this seed is among the one in `odds` that get it.
+/// Returns the condition's random stream if the scenario lists the condition and this seed selects
+/// it. One seed in `odds` does.
 fn select(plan: &Scenario, condition: Condition, seed: u64, odds: u64) -> Option<SeededStream> {
-    let mut draws = stream(seed, &format!("swarm condition {}", condition.name()));
-    (plan.conditions.contains(&condition) && draws.below(odds) == 0).then_some(draws)
+    let mut rng = stream(seed, &format!("swarm condition {}", condition.name()));
+    (plan.conditions.contains(&condition) && rng.below(odds) == 0).then_some(rng)
 }
 
 /// Gives some seeds wide-area links, with the timeouts that an operator would use for them.
 pub(crate) fn draw_wan(plan: &mut Scenario, seed: u64) {
-    let Some(mut draws) = select(plan, Condition::Wan, seed, 3) else {
+    let Some(mut rng) = select(plan, Condition::Wan, seed, 3) else {
         return;
     };
-    let latency = *draws.pick(&[
+    let latency = *rng.pick(&[
         Span::millis(40, 45),
         Span::millis(50, 80),
         Span::millis(100, 150),
@@ -45,7 +48,8 @@ pub(crate) fn draw_wan(plan: &mut Scenario, seed: u64) {
     plan.client_options.timeout = plan.client_options.timeout.max(timeout);
 }
 
-/// Extends some seeds by an idle period or a long fault. `faults_end` is when the other faults are over. Returns each with its start.
+/// Extends some runs by an idle period or a long fault, and returns the added faults with their
+/// start times. `faults_end` is the time at which the other faults are over.
 pub(crate) fn draw_tail(
     plan: &mut Scenario,
     seed: u64,
@@ -59,17 +63,17 @@ pub(crate) fn draw_tail(
             tail.push((start, fault));
         }
     };
-    if let Some(mut draws) = select(plan, Condition::Idle, seed, 2) {
-        let idle = Span::millis(3_000, 6_000).draw(&mut draws);
+    if let Some(mut rng) = select(plan, Condition::Idle, seed, 2) {
+        let idle = Span::millis(3_000, 6_000).draw(&mut rng);
         append(plan, plan.duration, idle + RECOVERY, faults::idle(idle));
     }
-    if let Some(mut draws) = select(plan, Condition::LongFault, seed, 2) {
+    if let Some(mut rng) = select(plan, Condition::LongFault, seed, 2) {
         let length = plan
             .quorum_writes
             .as_ref()
             .map_or(plan.liveness.within, |property| property.within)
             + OVERTIME;
-        let fault = faults::lasting::draw(&mut draws, plan.service.gives, nodes, length);
+        let fault = faults::long_fault::draw(&mut rng, plan.service.gives, nodes, length);
         append(
             plan,
             plan.duration.max(faults_end + RECOVERY),

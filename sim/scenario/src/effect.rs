@@ -1,4 +1,4 @@
-//! What faults may know of the run when they fire, and what they compile to.
+//! The state of the run that faults compile against, and the effects that they compile to.
 
 pub use squall_effect::{
     Admin, Armed, ClockChange, Damage, DiskAccess, DiskChange, Effect, Errno, Link, LinkChange,
@@ -7,30 +7,31 @@ pub use squall_effect::{
 use squall_history::{ClientId, NodeId};
 use std::collections::BTreeMap;
 
-/// What faults may know of the run when they fire.
+/// The state of the run that a fault can use to resolve its targets when it fires.
 #[derive(Clone, Debug)]
 pub struct ClusterView {
-    /// Every member.
+    /// The members of the cluster.
     pub nodes: Vec<NodeId>,
-    /// Every client.
+    /// All clients.
     pub clients: Vec<ClientId>,
-    /// Who was last seen to become leader, and still runs.
+    /// The node that most recently became leader, if it is still running.
     pub leader: Option<NodeId>,
-    /// Whom the event is about that a `when` waited for.
+    /// The node or client that the triggering `when` event concerns.
     pub subject: Option<Party>,
-    /// The client that last came to have what only one of them can have, and has not let go of it as far as it knows.
+    /// The client that last acquired the system's exclusive resource, unless it has knowingly
+    /// released it.
     pub holder: Option<ClientId>,
-    /// Whom faults with `as:` were done to.
+    /// The most recent targets of each fault that has an `as` name, by that name.
     pub bound: BTreeMap<String, Vec<Party>>,
 }
 
-/// How large the run is.
+/// The size of a run, from which random targets are drawn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Size {
-    /// How many nodes.
+    /// The number of nodes.
     pub nodes: u32,
-    /// How many clients.
+    /// The number of clients.
     pub clients: u32,
-    /// Whether the data is in shards.
+    /// Whether the data is split across several replica groups.
     pub sharded: bool,
 }

@@ -1,16 +1,16 @@
-//! Scenarios: what a person writes, checked, planned, and compiled to effects.
+//! Squall's scenario language: parsing, validation, planning and shrinking.
 //!
-//! ```text
-//!   YAML ─► spanned tree ─► Scenario (typed; or every mistake, underlined)
-//!                               │ plan(seed): every author-visible choice is drawn here
-//!                               ▼
-//!                            Plan (typed; nothing left to a seed); prints as YAML of the same grammar
-//!                               │ at its time, each fault compiles to effects on whoever leads then
-//!                               ▼
-//!                            Effects: few and physical, executed by the world
-//! ```
+//! * [`parse`] turns YAML into a [`Scenario`], or reports every error with its location.
+//! * [`plan()`] resolves a scenario's random choices with a seed. The resulting [`Plan`] prints as
+//!   a scenario file.
+//! * When a fault of a plan fires, it compiles to [`Effect`]s, which the run applies. Roles such
+//!   as `leader` are resolved only then.
+//! * [`shrink::shrink`] searches for a smaller plan that fails in the same way.
 //!
-//! **Architecture Invariant:** pure and synchronous. No clock, no randomness but labelled streams.
+//! Packs define their workloads with [`language`], [`values`] and [`workloads`].
+//!
+//! The crate is pure and synchronous. It reads no clock, and all its randomness comes from
+//! labelled streams.
 
 mod conditions;
 mod effect;
@@ -18,7 +18,7 @@ pub mod faults;
 pub mod language;
 mod model;
 mod plan;
-mod possible;
+mod reachability;
 pub mod shrink;
 mod target;
 #[doc(hidden)]
@@ -47,15 +47,17 @@ pub use yaml::{Diagnostic, Diagnostics, as_written};
 /// The version of the scenario and plan format that this build reads and writes.
 pub const FORMAT: u64 = 1;
 
-/// Reads a scenario or a plan of one of these systems. `name` is shown in diagnostics: the file's path, say.
+/// Parses a scenario or a plan for one of the systems in `vocabulary`. `name`, typically the file's
+/// path, is shown in diagnostics.
 ///
 /// # Errors
-/// Every mistake, each at its place.
+/// Returns all errors in the file, each with its location.
 pub fn parse(name: &str, source: &str, vocabulary: &Vocabulary) -> Result<Scenario, Diagnostics> {
     model::parse(name, source, vocabulary)
 }
 
-/// Decodes the contents of a scenario or plan file to text for [`parse`]: UTF-8, UTF-16 or UTF-32, with any line ends, plain or gzipped.
+/// Decodes the contents of a scenario or plan file to text for [`parse`]: UTF-8, UTF-16 or UTF-32,
+/// with any line ends, plain or gzipped.
 ///
 /// # Errors
 /// If the bytes are not text, or the gzip data expands to more than a scenario may hold.
@@ -81,14 +83,17 @@ pub fn decode(name: &str, bytes: Vec<u8>) -> Result<String, Diagnostics> {
     })
 }
 
-/// The JSON Schema (draft-07) of the language, for completion in editors. Names of systems, bugs and checkers are those of the
-/// vocabulary. It knows the keys and the words; what depends on other values (a node that the cluster has not) only [`parse`] knows.
+/// Returns the JSON Schema (draft-07) of scenario files, for completion in editors. The names of
+/// systems, bugs and checkers come from `vocabulary`.
+///
+/// The schema covers keys and the forms of values. Only [`parse`] finds errors that involve several
+/// values, such as a fault on a node that the cluster lacks.
 pub fn schema(vocabulary: &Vocabulary) -> serde_json::Value {
     model::scenario_schema(vocabulary)
 }
 
-/// The parts of a scenario by the paths of their keys, and the arguments of each: for the language's reference. Faults and workloads
-/// have registries of their own.
+/// Returns the path and the keys of each mapping in a scenario, for the reference manual. Faults
+/// and workloads are described by their own registries.
 pub fn parts() -> Vec<(&'static str, Vec<language::Argument>)> {
     model::parts()
 }

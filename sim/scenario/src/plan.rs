@@ -1,7 +1,8 @@
-//! Planning: every author-visible choice, drawn from ChaCha streams forked by stable label.
+//! Planning: resolves all random choices of a scenario, using labelled ChaCha streams.
 //!
-//! A label is the fault's id, else its kind and its arguments in their canonical encoding (an ordinal only between identical ones),
-//! so that deleting one fault never renames another; each argument has a stream of its own. Planning a plan changes nothing.
+//! A fault's label is its id, or else its kind, schedule and canonically encoded arguments. An
+//! ordinal is added only to tell identical faults apart, so deleting one fault does not change the
+//! others. Each argument has its own stream. Planning a plan changes nothing.
 
 use crate::{
     conditions,
@@ -12,7 +13,7 @@ use crate::{
         FAULTS_MAX, Growth, Nodes, PlannedFault, Scenario, ScheduledFault, Start, Swarm, Wait,
         When, prune_zones,
     },
-    possible::{idle, is_sharded},
+    reachability::{is_sharded, why_inapplicable},
     values::Span,
     workloads::PlannedLoad,
 };
@@ -26,7 +27,8 @@ use std::{
     time::Duration,
 };
 
-/// A scenario in which nothing is left to a seed: what can be run. It is read as the scenario that it is, and prints as one.
+/// A scenario with all random choices resolved, ready to run. It dereferences to [`Scenario`], and
+/// prints as one.
 #[derive(Clone, Debug)]
 pub struct Plan {
     written: Scenario,
@@ -45,27 +47,27 @@ impl std::ops::Deref for Plan {
 }
 
 impl Plan {
-    /// How many nodes there are at first.
+    /// Returns the initial number of nodes.
     pub fn nodes(&self) -> u32 {
         self.nodes
     }
 
-    /// The key of the world's draws.
+    /// Returns the timing seed, which drives latencies and scheduling.
     pub fn world_seed(&self) -> u64 {
         self.world_seed
     }
 
-    /// Its faults.
+    /// Returns the plan's faults.
     pub fn planned_faults(&self) -> &[PlannedFault] {
         &self.faults
     }
 
-    /// What its clients ask.
+    /// Returns the plan's workloads.
     pub fn planned_workloads(&self) -> &[Box<dyn PlannedLoad>] {
         &self.workloads
     }
 
-    /// The same plan in another world.
+    /// Returns a copy of the plan with another timing seed.
     pub fn with_world_seed(&self, world_seed: u64) -> Plan {
         Plan {
             written: Scenario {
@@ -77,22 +79,22 @@ impl Plan {
         }
     }
 
-    /// As it is written, to be changed.
+    /// Converts the plan into a scenario, which can be edited.
     pub fn into_scenario(self) -> Scenario {
         self.written
     }
 }
 
-/// Why a scenario is no plan: what of it is left to a seed.
+/// The error for a scenario that is not a plan. It lists the parts that still depend on a seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeftToChance(Vec<String>);
 
-/// How many of them are named.
-const NAMED_MAX: usize = 4;
+/// The maximum number of parts that the error message lists.
+const LISTED_MAX: usize = 4;
 
 impl std::fmt::Display for LeftToChance {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let more = self.0.len().saturating_sub(NAMED_MAX);
+        let more = self.0.len().saturating_sub(LISTED_MAX);
         let more = if more > 0 {
             format!(", and {more} more")
         } else {
@@ -100,8 +102,8 @@ impl std::fmt::Display for LeftToChance {
         };
         write!(
             f,
-            "left to a seed: {}{more}",
-            self.0[..self.0.len().min(NAMED_MAX)].join(", ")
+            "not resolved yet: {}{more}",
+            self.0[..self.0.len().min(LISTED_MAX)].join(", ")
         )
     }
 }
@@ -112,20 +114,20 @@ impl TryFrom<Scenario> for Plan {
     type Error = LeftToChance;
 
     fn try_from(written: Scenario) -> Result<Plan, LeftToChance> {
-        let mut left = Vec::new();
+        let mut unresolved = Vec::new();
         let nodes = if let [one] = written.cluster.nodes.0[..] {
             Some(one)
         } else {
             None
         };
         if nodes.is_none() {
-            left.push("`cluster.nodes`".to_string());
+            unresolved.push("`cluster.nodes`".to_string());
         }
         if written.world_seed.is_none() {
-            left.push("`world_seed`".to_string());
+            unresolved.push("`world_seed`".to_string());
         }
         if written.swarm.is_some() {
-            left.push("`swarm`".to_string());
+            unresolved.push("`swarm`".to_string());
         }
         let mut faults = Vec::new();
         for (i, fault) in written.faults.iter().enumerate() {
@@ -138,32 +140,38 @@ impl TryFrom<Scenario> for Plan {
                         fault: planned,
                     });
                 }
-                (None, ..) => left.push(format!("the id of `faults[{i}]`")),
-                (Some(id), None, _) => left.push(format!("when the fault `{id}` happens")),
-                (Some(id), Some(_), None) => left.push(format!("what the fault `{id}` does")),
+                (None, ..) => unresolved.push(format!("the id of `faults[{i}]`")),
+                (Some(id), None, _) => unresolved.push(format!("the start of the fault `{id}`")),
+                (Some(id), Some(_), None) => {
+                    unresolved.push(format!("the arguments of the fault `{id}`"))
+                }
             }
         }
         let mut workloads = Vec::new();
         for workload in &written.workloads {
             match workload.planned() {
                 Some(planned) => workloads.push(planned),
-                None => left.push(format!("what the workload `{}` asks", workload.kind())),
+                None => unresolved.push(format!(
+                    "the arguments of the workload `{}`",
+                    workload.kind()
+                )),
             }
         }
         match (nodes, written.world_seed) {
-            (Some(nodes), Some(world_seed)) if left.is_empty() => Ok(Plan {
+            (Some(nodes), Some(world_seed)) if unresolved.is_empty() => Ok(Plan {
                 written,
                 nodes,
                 world_seed,
                 workloads,
                 faults,
             }),
-            _ => Err(LeftToChance(left)),
+            _ => Err(LeftToChance(unresolved)),
         }
     }
 }
 
-/// The plan of a scenario under a seed. A plan is its own plan, under any seed.
+/// Resolves a scenario's random choices with `seed`. A scenario that is already a plan yields that
+/// plan for every seed.
 pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     if let Ok(plan) = Plan::try_from(Scenario {
         bites: None,
@@ -197,7 +205,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     let size = Size {
         nodes,
         clients: plan.clients(),
-        sharded: crate::possible::is_sharded(&plan),
+        sharded: crate::reachability::is_sharded(&plan),
     };
     let loads = plan.workloads.iter().enumerate();
     let workloads: Vec<Box<dyn PlannedLoad>> = loads
@@ -229,7 +237,8 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
         } else {
             format!("{text} twin {twin}")
         };
-        // Random targets are drawn from the initial nodes, unless the fault needs more than there may be.
+        // Random targets are drawn from the initial nodes, unless the fault needs more than there
+        // may be.
         let needs_more = fault.fault.least_nodes() > scenario.cluster.smallest();
         let size = Size {
             nodes: nodes
@@ -247,7 +256,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
         draw_tail(&mut drawn, &mut plan, seed, size);
     }
     plan.conditions.clear();
-    // What waits for an event comes first.
+    // Sort by start time, with event-triggered faults first.
     drawn.sort_by_key(|fault| {
         if let Start::At(at) = fault.start {
             at
@@ -255,8 +264,8 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
             Duration::ZERO
         }
     });
-    let mut faults = named(drawn);
-    spare_a_quorum(&mut plan, nodes, &mut faults);
+    let mut faults = assign_ids(drawn);
+    enforce_damage_budget(&mut plan, nodes, &mut faults);
     plan.faults = faults.iter().map(ScheduledFault::from).collect();
     prune_zones(&mut plan);
     Plan {
@@ -268,28 +277,28 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     }
 }
 
-/// A fault that was drawn, and has perhaps no name yet.
-struct Drawn {
+/// One planned occurrence of a fault, which may not have an id yet.
+struct Occurrence {
     id: Option<String>,
     bind: Option<String>,
     start: Start,
     fault: Box<dyn PlannedAction>,
 }
 
-/// Leaves out the faults that would destroy what is durable on more than a minority. Whom a fault hits that only
-/// the run knows (`leader`), the run judges by the same rule.
-fn spare_a_quorum(plan: &mut Scenario, nodes: u32, faults: &mut Vec<PlannedFault>) {
+/// Removes the faults that would destroy durable data on more than a minority of the nodes. The run
+/// applies the same rule to targets that only it can resolve, such as `leader`.
+fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<PlannedFault>) {
     if plan.allow_data_loss {
         return;
     }
-    let founders: Voters = (1..=u64::from(nodes)).collect();
+    let initial_voters: Voters = (1..=u64::from(nodes)).collect();
     let (mut damaged, mut dropped) = (Voters::new(), Vec::new());
     faults.retain(|fault| {
         if !fault.fault.destroys() {
             return true;
         }
         let mut with_these = damaged.clone();
-        let spares = fault
+        let is_within_budget = fault
             .fault
             .named()
             .into_iter()
@@ -302,7 +311,7 @@ fn spare_a_quorum(plan: &mut Scenario, nodes: u32, faults: &mut Vec<PlannedFault
             })
             .all(|node| {
                 let budget = Budget {
-                    configurations: [vec![founders.clone()]].into(),
+                    configurations: [vec![initial_voters.clone()]].into(),
                     damaged: &with_these,
                     leaving: &Voters::new(),
                 };
@@ -310,14 +319,14 @@ fn spare_a_quorum(plan: &mut Scenario, nodes: u32, faults: &mut Vec<PlannedFault
                 with_these.insert(node.0.into());
                 may
             });
-        match spares {
+        match is_within_budget {
             true => damaged = with_these,
             false => dropped.push(format!(
                 "{}: a minority's disks are damaged at the most",
                 fault.id
             )),
         }
-        spares
+        is_within_budget
     });
     plan.dropped.extend(dropped);
 }
@@ -346,7 +355,8 @@ impl When {
     }
 }
 
-/// A range may end with the faults; what is drawn from it must come before.
+/// Clamps a time drawn from `span` to before `end`. A range may extend up to `end`, but no fault
+/// may start then.
 fn before_end(span: Span, drawn: Duration, end: Duration) -> Duration {
     if drawn < end {
         drawn
@@ -355,9 +365,9 @@ fn before_end(span: Span, drawn: Duration, end: Duration) -> Duration {
     }
 }
 
-/// One scheduled fault becomes its occurrences. Each draws from a stream of its own.
+/// Appends the occurrences of one scheduled fault. Each draws from its own stream.
 fn schedule(
-    into: &mut Vec<Drawn>,
+    into: &mut Vec<Occurrence>,
     fault: &ScheduledFault,
     label: &str,
     seed: u64,
@@ -365,9 +375,9 @@ fn schedule(
     duration: Duration,
 ) {
     let arguments = Draws::new(seed, format!("fault {label}"), size);
-    let mut draws = arguments.at("at").stream();
+    let mut rng = arguments.at("at").stream();
     let mut once = |start| {
-        into.push(Drawn {
+        into.push(Occurrence {
             id: fault.id.clone(),
             bind: fault.bind.clone(),
             start,
@@ -377,11 +387,11 @@ fn schedule(
     match fault.when {
         When::At(at) => once(Start::At(at)),
         When::Between(span) => {
-            let at = before_end(span, span.draw(&mut draws), duration);
+            let at = before_end(span, span.draw(&mut rng), duration);
             once(Start::At(at));
         }
         When::On(trigger) => {
-            let after = trigger.after.draw(&mut draws);
+            let after = trigger.after.draw(&mut rng);
             let after = before_end(trigger.after, after, duration);
             once(Start::On(Wait {
                 event: trigger.event,
@@ -404,7 +414,7 @@ fn schedule(
                     .fault
                     .plan(&Draws::new(seed, format!("fault {label} #{ordinal}"), size))
             };
-            again_and_again(
+            schedule_repeatedly(
                 into,
                 (fault.id.as_deref(), fault.bind.as_deref()),
                 times,
@@ -417,9 +427,10 @@ fn schedule(
     }
 }
 
-/// Occurrence after occurrence, until the end.
-fn again_and_again(
-    into: &mut Vec<Drawn>,
+/// Appends up to `repeat` occurrences between `from` and `until`. `make` plans each one, given its
+/// ordinal.
+fn schedule_repeatedly(
+    into: &mut Vec<Occurrence>,
     (id, bind): (Option<&str>, Option<&str>),
     mut times: SeededStream,
     gap: Span,
@@ -433,12 +444,12 @@ fn again_and_again(
             break;
         }
         let fault = make(ordinal);
-        // A start that would overlap its own fault waits for its end.
+        // Delay the next occurrence if it would overlap this one.
         let next = at
             + gap
                 .draw(&mut times)
                 .max(fault.max_duration() + Duration::from_millis(1));
-        into.push(Drawn {
+        into.push(Occurrence {
             id: id.map(|id| format!("{id}-{ordinal}")),
             bind: bind.map(str::to_string),
             start: Start::At(at),
@@ -448,15 +459,21 @@ fn again_and_again(
     }
 }
 
-/// Swarm testing (Groce et al. 2012): each seed leaves most kinds out, so that those it keeps are not
-/// masked by the others, and gives each that it keeps a rate of its own, from frantic to rare.
-fn draw_swarm(into: &mut Vec<Drawn>, swarm: &Swarm, scenario: &Scenario, seed: u64, size: Size) {
+/// Appends a swarm's faults, as in swarm testing (Groce et al. 2012). Each seed omits most kinds,
+/// so that they cannot mask the remaining ones, and gives each remaining kind its own rate.
+fn draw_swarm(
+    into: &mut Vec<Occurrence>,
+    swarm: &Swarm,
+    scenario: &Scenario,
+    seed: u64,
+    size: Size,
+) {
     let (service, duration) = (&scenario.service, scenario.duration);
     let pick = |label: &str, mut kinds: Vec<&'static FaultKind>, (least, most): (u32, u32)| {
-        let mut draws = stream(seed, label);
-        kinds.retain(|kind| idle(kind.family, service, is_sharded(scenario)).is_none());
-        draws.shuffle(&mut kinds);
-        kinds.truncate(draws.in_range(u64::from(least)..=u64::from(most)) as usize);
+        let mut rng = stream(seed, label);
+        kinds.retain(|kind| why_inapplicable(kind.family, service, is_sharded(scenario)).is_none());
+        rng.shuffle(&mut kinds);
+        kinds.truncate(rng.in_range(u64::from(least)..=u64::from(most)) as usize);
         kinds
     };
     let mut kinds = pick("swarm", swarm.candidates(), (swarm.pick.0, swarm.pick.1));
@@ -471,16 +488,21 @@ fn draw_swarm(into: &mut Vec<Drawn>, swarm: &Swarm, scenario: &Scenario, seed: u
         };
         let make = |ordinal: u32| {
             let arguments = Draws::new(seed, format!("swarm {} #{ordinal}", kind.name), size);
-            let mut draws = arguments.stream();
-            // Not every use of a kind fits into every cluster.
+            let mut rng = arguments.stream();
+            // Redraw arguments that need a larger cluster.
             let drawn = (0..100)
-                .map(|_| (kind.draw)(&mut draws, service))
+                .map(|_| (kind.draw)(&mut rng, service))
                 .find(|fault| fault.least_nodes() <= size.nodes);
             drawn
-                .unwrap_or_else(|| panic!("no use of {} fits into {} nodes", kind.name, size.nodes))
+                .unwrap_or_else(|| {
+                    panic!(
+                        "no random `{}` fault fits a cluster of {} nodes",
+                        kind.name, size.nodes
+                    )
+                })
                 .plan(&arguments)
         };
-        again_and_again(
+        schedule_repeatedly(
             into,
             (None, None),
             times,
@@ -493,7 +515,7 @@ fn draw_swarm(into: &mut Vec<Drawn>, swarm: &Swarm, scenario: &Scenario, seed: u
 }
 
 /// Appends the idle period and the long fault that the swarm's conditions add to this seed.
-fn draw_tail(into: &mut Vec<Drawn>, plan: &mut Scenario, seed: u64, size: Size) {
+fn draw_tail(into: &mut Vec<Occurrence>, plan: &mut Scenario, seed: u64, size: Size) {
     let ends = into.iter().filter_map(|it| {
         if let Start::At(at) = it.start {
             Some(at + it.fault.max_duration())
@@ -508,7 +530,7 @@ fn draw_tail(into: &mut Vec<Drawn>, plan: &mut Scenario, seed: u64, size: Size) 
             format!("swarm tail {}", fault.kind()),
             size,
         ));
-        into.push(Drawn {
+        into.push(Occurrence {
             id: None,
             bind: None,
             start: Start::At(at),
@@ -517,11 +539,13 @@ fn draw_tail(into: &mut Vec<Drawn>, plan: &mut Scenario, seed: u64, size: Size) 
     }
 }
 
-/// Gives each fault without an id one: its kind and an ordinal.
-fn named(drawn: Vec<Drawn>) -> Vec<PlannedFault> {
+/// Makes ids unique, and gives each fault without an id one that consists of its kind and an
+/// ordinal.
+fn assign_ids(drawn: Vec<Occurrence>) -> Vec<PlannedFault> {
     let taken: BTreeSet<String> = drawn.iter().filter_map(|f| f.id.clone()).collect();
     let mut counts: BTreeMap<&'static str, u32> = BTreeMap::new();
-    // Two ids that were made from others' may be the same: `a-1` of `a`, and one that was written so.
+    // Ids can collide: the first occurrence of `a` is `a-1`, which another fault may have as its
+    // explicit id.
     let mut used = BTreeSet::new();
     let own: Vec<Option<String>> = drawn
         .iter()
@@ -544,11 +568,11 @@ fn named(drawn: Vec<Drawn>) -> Vec<PlannedFault> {
         }
     };
     let name = |(
-        Drawn {
+        Occurrence {
             bind, start, fault, ..
         },
         id,
-    ): (Drawn, Option<String>)| {
+    ): (Occurrence, Option<String>)| {
         let id = id.unwrap_or_else(|| fresh(fault.kind()));
         PlannedFault {
             id,
@@ -593,7 +617,7 @@ faults:
     }
 
     #[test]
-    fn a_plan_is_a_scenario_that_planning_does_not_change() {
+    fn planning_is_idempotent() {
         let scenario = parse("mix", SCENARIO).unwrap();
         assert!(Plan::try_from(scenario.clone()).is_err());
         for seed in 0..20 {
@@ -616,11 +640,11 @@ faults:
     }
 
     #[test]
-    fn taking_one_fault_away_leaves_the_others_as_they_were() {
+    fn removing_a_fault_leaves_the_others_unchanged() {
         let whole = plan(&parse("mix", SCENARIO).unwrap(), 5);
-        let mut less = parse("mix", SCENARIO).unwrap();
-        less.faults.remove(0);
-        let less = plan(&less, 5);
+        let mut reduced = parse("mix", SCENARIO).unwrap();
+        reduced.faults.remove(0);
+        let reduced = plan(&reduced, 5);
         let others = |p: &Plan| -> Vec<String> {
             let kept = p
                 .planned_faults()
@@ -629,12 +653,12 @@ faults:
             kept.map(|f| format!("{} {:?} {:?}", f.id, f.start, f.fault))
                 .collect()
         };
-        assert_eq!(others(&whole), others(&less));
-        assert_eq!(less.world_seed, whole.world_seed);
+        assert_eq!(others(&whole), others(&reduced));
+        assert_eq!(reduced.world_seed, whole.world_seed);
     }
 
     #[test]
-    fn what_leaves_something_to_chance_is_no_plan() {
+    fn scenario_with_a_random_choice_is_not_a_plan() {
         let text = printed(&plan(&parse("mix", SCENARIO).unwrap(), 5));
         assert!(read(&text).is_ok());
         let seed = &text[text.find(", seed: ").unwrap()..];
@@ -644,28 +668,32 @@ faults:
             (
                 isolated,
                 "isolate: one",
-                "left to a seed: what the fault `partition-1` does",
+                "not resolved yet: the arguments of the fault `partition-1`",
             ),
             (
                 ", for: ",
                 ", for: 0s..",
-                "left to a seed: what the fault `partition-1` does",
+                "not resolved yet: the arguments of the fault `partition-1`",
             ),
-            (seed, "", "left to a seed: what the workload `notes` asks"),
-            ("world_seed: ", "#", "left to a seed: `world_seed`"),
+            (
+                seed,
+                "",
+                "not resolved yet: the arguments of the workload `notes`",
+            ),
+            ("world_seed: ", "#", "not resolved yet: `world_seed`"),
             (
                 "id: partition-1\n    at: ",
                 "id: partition-1\n    between: 0s..",
-                "left to a seed: when the fault `partition-1` happens",
+                "not resolved yet: the start of the fault `partition-1`",
             ),
             (
                 "id: partition-1\n    at",
                 "at",
-                "left to a seed: the id of `faults[0]`",
+                "not resolved yet: the id of `faults[0]`",
             ),
         ] {
             let edited = text.replacen(from, to, 1);
-            assert_ne!(edited, text, "{from} is not there:\n{text}");
+            assert_ne!(edited, text, "{from} is missing from:\n{text}");
             assert_eq!(read(&edited).unwrap_err().to_string(), expect);
         }
     }
@@ -694,7 +722,7 @@ faults:
         );
     }
 
-    /// A fuzzer found this: the plan was longer than what is read.
+    /// A plan can be much larger than its scenario, and must still fit the parser's limits.
     #[test]
     fn the_longest_plan_can_be_read_back() {
         read_back_a_long_plan(50);
@@ -717,10 +745,10 @@ faults:
         let text = planned.to_yaml_text();
         assert!(read(&text).is_ok());
         let too_many = SCENARIO.replace("every: 2s..4s", "every: 1ms");
-        let refused = parse("x", &too_many).unwrap_err().to_string();
+        let error = parse("x", &too_many).unwrap_err().to_string();
         assert!(
-            refused.contains("can fire 20000 times, but a plan can have at most 10000"),
-            "{refused}"
+            error.contains("can fire 20000 times, but a plan can have at most 10000"),
+            "{error}"
         );
     }
 
@@ -730,7 +758,7 @@ faults:
             .replace("nodes:", "shards: 2, nodes:")
             + "swarm: { pick: 1..3, also: [http2] }\n";
         let scenario = parse("swarm", &text).unwrap();
-        let less = parse("less", &text.replace(", also: [http2]", "")).unwrap();
+        let reduced = parse("less", &text.replace(", also: [http2]", "")).unwrap();
         let mut all = BTreeSet::new();
         for seed in 0..200 {
             let planned = plan(&scenario, seed);
@@ -740,13 +768,13 @@ faults:
             let kinds: BTreeSet<&str> = planned.faults.iter().map(|f| f.fault.kind()).collect();
             assert!(kinds.len() <= 3 + 2, "{kinds:?}");
             all.extend(kinds);
-            // What is added changes nothing of the rest.
+            // The extra family does not change the other faults.
             let rest: Vec<&PlannedFault> = planned
                 .faults
                 .iter()
                 .filter(|f| f.fault.family() != crate::faults::Family::Http2)
                 .collect();
-            let alone = plan(&less, seed).faults;
+            let alone = plan(&reduced, seed).faults;
             assert_eq!(
                 format!("{rest:?}"),
                 format!("{:?}", alone.iter().collect::<Vec<_>>())

@@ -1,4 +1,5 @@
-//! A system under test for tests of what needs one, and asks it nothing: it has notes that clients read and write.
+//! A stub system for tests that need a [`Service`] but never run it. Its clients read and write
+//! notes.
 
 use crate::{
     Decoder, Diagnostics, EventInfo, Failpoint, Gives, Holder, Named, Scenario, Service,
@@ -12,13 +13,13 @@ use serde_json::{Map, Value as Json, json};
 use squall_history::{Answer, Ask, Event, EventKind, Op, Subject, stream};
 use std::{fmt, sync::Arc};
 
-/// Reads a note, or writes one.
+/// An operation on a note.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Note {
-    /// Reads it.
+    /// Reads the named note.
     Get(String),
-    /// Writes it.
+    /// Writes the named note.
     Put(String),
 }
 
@@ -42,17 +43,17 @@ impl Ask for Note {
 }
 
 arguments! {
-    /// Notes are read and written.
+    /// Reads and writes notes.
     pub struct Notes => Noting, "the notes workload" {
-        /// how many clients
+        /// the number of clients
         clients: Clients = Number(5),
-        /// how many notes
+        /// the number of notes
         keys: Keys = Number(5),
-        /// whether they are written, too
+        /// whether clients write as well as read
         write: bool = true,
-        /// how fast they ask
+        /// the clients' pacing
         @flat pace: Loop,
-        /// the seed of the operations; a plan has it
+        /// the seed that generates the operations; planning fills it in
         seed: Seed,
     }
 }
@@ -93,18 +94,18 @@ struct Source {
 impl OpSource for Source {
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
-        let mut draws = stream(
+        let mut rng = stream(
             self.workload.seed,
             &format!("{} op {}", self.client, self.ordinal),
         );
-        let note = format!("k{}", draws.in_range(1..=self.workload.keys.0));
-        let op = if self.workload.write && draws.below(2) == 0 {
+        let note = format!("k{}", rng.in_range(1..=self.workload.keys.0));
+        let op = if self.workload.write && rng.below(2) == 0 {
             Note::Put(note)
         } else {
             Note::Get(note)
         };
         Some((
-            self.workload.pace.pace(&mut draws, self.workload.clients.0),
+            self.workload.pace.pace(&mut rng, self.workload.clients.0),
             Op::new(op),
         ))
     }
@@ -153,18 +154,18 @@ static LINES: Lines = Lines {
     },
 };
 
-/// A note is kept by somebody.
+/// A custom event that makes a client the holder.
 const KEPT: Event = Event::own(&EventKind {
     name: "note-kept",
     subject: Some(Subject::Client),
     about: "a client keeps a note",
 });
 
-/// The system.
+/// Returns the description of the stub system.
 pub fn service() -> Service {
     const EVENTS: &[EventInfo] = &[EventInfo {
         event: KEPT,
-        never: |asks| (!asks.iter().any(Op::may_write)).then_some("nobody writes a note"),
+        never: |asks| (!asks.iter().any(Op::may_write)).then_some("no workload writes a note"),
     }];
     const WORKLOADS: &[WorkloadKind] = &[WorkloadKind::of::<Notes>(), WorkloadKind::script(&LINES)];
     const FAILPOINTS: &[Failpoint] = &[
@@ -202,10 +203,10 @@ pub fn service() -> Service {
     }
 }
 
-/// Reads a scenario of it.
+/// Parses a scenario for the stub system.
 ///
 /// # Errors
-/// As [`crate::parse`].
+/// Fails as [`crate::parse`] does.
 pub fn parse(name: &str, source: &str) -> Result<Scenario, Diagnostics> {
     crate::parse(
         name,

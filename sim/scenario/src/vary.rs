@@ -9,16 +9,16 @@ use squall_history::SeededStream;
 use std::time::Duration;
 
 impl Vary {
-    pub(crate) fn draw(self, plan: &mut Scenario, nodes: &mut u32, draws: &mut SeededStream) {
+    pub(crate) fn draw(self, plan: &mut Scenario, nodes: &mut u32, rng: &mut SeededStream) {
         let cluster = &mut plan.cluster;
         match self {
-            Vary::Size => *nodes = draws.in_range(u64::from((*nodes).min(7))..=7) as u32,
+            Vary::Size => *nodes = rng.in_range(u64::from((*nodes).min(7))..=7) as u32,
             Vary::Timeouts => {
                 let gives = plan.service.gives;
                 let (heartbeat, low) =
-                    *draws.pick(&[(50, 150), (100, 300), (100, 300), (250, 1_000)]);
-                let snapshot_every = *draws.pick(&[40, 200, 500, 5_000]);
-                let sync = *draws.pick(&[
+                    *rng.pick(&[(50, 150), (100, 300), (100, 300), (250, 1_000)]);
+                let snapshot_every = *rng.pick(&[40, 200, 500, 5_000]);
+                let sync = *rng.pick(&[
                     Span::fixed(Duration::from_micros(200)),
                     Span::millis(1, 3),
                     Span::millis(3, 25),
@@ -39,7 +39,7 @@ impl Vary {
                 };
                 // A round trip must fit into an election timeout several times.
                 let far = cluster.election_timeout.0.min / 10;
-                cluster.network.latency = Each(*draws.pick(&[
+                cluster.network.latency = Each(*rng.pick(&[
                     near,
                     Span::millis(1, 10),
                     Span {
@@ -50,7 +50,7 @@ impl Vary {
             }
             Vary::Shards => {
                 if cluster.shards.0 > 1 {
-                    cluster.shards = Number(draws.in_range(2..=4));
+                    cluster.shards = Number(rng.in_range(2..=4));
                 }
             }
             Vary::Keys | Vary::Clients => {
@@ -65,12 +65,12 @@ impl Vary {
                     .iter()
                     .map(|workload| {
                         workloads::with_number(&**workload, key, |n| {
-                            (*draws.pick(&[1, n.div_ceil(2), n, 2 * n])).clamp(1, most)
+                            (*rng.pick(&[1, n.div_ceil(2), n, 2 * n])).clamp(1, most)
                         })
                     })
                     .collect();
             }
-            Vary::Heal => plan.liveness.heal = *draws.pick(&[Heal::All, Heal::Quorum]),
+            Vary::Heal => plan.liveness.heal = *rng.pick(&[Heal::All, Heal::Quorum]),
         }
     }
 }

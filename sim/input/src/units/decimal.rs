@@ -10,14 +10,17 @@ pub struct Decimal {
     denominator: u128,
 }
 
-/// Together with the largest unit, this many digits still fit into 128 bits after the decimal point is moved.
+/// Together with the largest unit, this many digits still fit into 128 bits after the decimal point
+/// is moved.
 const DIGITS_MAX: usize = 30;
 
 impl Decimal {
-    /// Parses the number at the start of `text`, and returns it with the rest of the text, both without surrounding white space.
+    /// Parses the number at the start of `text`, and returns it with the rest of the text, both
+    /// without surrounding white space.
     ///
     /// # Errors
-    /// If `text` does not start with a number, or the number is negative, has a comma or is out of range.
+    /// If `text` does not start with a number, or the number is negative, has a comma or is out of
+    /// range.
     pub fn split(text: &str) -> Result<(Decimal, &str), UnitError> {
         let text = text.trim();
         if text.starts_with(['-', '\u{2212}']) {
@@ -37,7 +40,8 @@ impl Decimal {
             .starts_with(is_digit)
         {
             return Err(UnitError::new(
-                "write decimals with one point and thousands with no separator or `_`, as in `1.5` or `1_500`",
+                "write decimals with one point and thousands with no separator or `_`, as \
+                 in `1.5` or `1_500`",
             ));
         }
         let fraction = fraction.trim_end_matches('0');
@@ -51,7 +55,7 @@ impl Decimal {
         ))
     }
 
-    /// `digits` times ten to the power of `exponent`.
+    /// Returns `digits` times ten to the power of `exponent`.
     fn new(digits: &str, exponent: i64) -> Option<Decimal> {
         let significant = digits.trim_end_matches('0');
         let exponent = exponent + (digits.len() - significant.len()) as i64;
@@ -81,22 +85,22 @@ impl Decimal {
         })
     }
 
-    /// Whether the number is zero.
+    /// Returns whether the number is zero.
     pub fn is_zero(self) -> bool {
         self.numerator == 0
     }
 
-    /// The number, if it has no fractional part.
+    /// Returns the number as an integer, if it has no fractional part.
     pub fn whole(self) -> Option<u128> {
         (self.denominator == 1).then_some(self.numerator)
     }
 
-    /// The number as a numerator and a denominator. The denominator is a power of ten.
+    /// Returns the number as a numerator and a denominator. The denominator is a power of ten.
     pub fn fraction(self) -> (u128, u128) {
         (self.numerator, self.denominator)
     }
 
-    /// The product with `scale`, rounded down. Saturates at `u128::MAX`.
+    /// Returns the product with `scale`, rounded down. Saturates at `u128::MAX`.
     pub fn times(self, scale: u64) -> u128 {
         let (scale, whole) = (u128::from(scale), self.numerator / self.denominator);
         let (mut part, mut denominator) = (self.numerator % self.denominator, self.denominator);

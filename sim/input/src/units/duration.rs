@@ -42,8 +42,8 @@ const UNITS: &[(u64, &[&str])] = &[
     (86_400 * SECOND, &["d", "day", "days"]),
 ];
 
-/// Parses a duration: `250ms`, `1.5s`, `2 minutes`, or several parts with the largest unit first, such as `1m30s`. Only `0` needs no unit.
-/// The result is rounded down to whole nanoseconds.
+/// Parses a duration: `250ms`, `1.5s`, `2 minutes`, or several parts with the largest unit first,
+/// such as `1m30s`. Only `0` needs no unit. The result is rounded down to whole nanoseconds.
 ///
 /// # Errors
 /// If the text is not a duration, or its nanoseconds do not fit into 64 bits.
@@ -94,8 +94,9 @@ pub fn millis(text: &str) -> Result<u64, UnitError> {
     u64::try_from(nanos / unit).map_err(|_| UnitError::new("the duration is too long"))
 }
 
-/// Parses a range of durations: `1ms..5ms`, `1ms - 5ms`, `1ms to 5ms`, or `1..5ms` with one unit for both ends. A single duration is
-/// returned as both ends. The ends are returned as written, so the first may be the larger.
+/// Parses a range of durations: `1ms..5ms`, `1ms - 5ms`, `1ms to 5ms`, or `1..5ms` with one unit
+/// for both ends. A single duration is returned as both ends. The ends are returned as written, so
+/// the first may be the larger.
 ///
 /// # Errors
 /// If an end is missing or is not a duration.
@@ -141,7 +142,7 @@ fn capped(nanos: u128) -> Duration {
     Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX))
 }
 
-/// The nanoseconds of a duration. `bare` is the unit of a number that has none.
+/// Parses a duration into nanoseconds. `bare` is the unit to assume for a number without one.
 fn nanos(text: &str, bare: Option<u64>) -> Result<u128, UnitError> {
     let text = text.trim();
     if !text.starts_with(|c: char| c.is_ascii_digit() || "+-.\u{2212}".contains(c))
@@ -183,7 +184,8 @@ fn nanos(text: &str, bare: Option<u64>) -> Result<u128, UnitError> {
         let unit = unit(name)?;
         if unit >= previous || (!rest.is_empty() && number.whole().is_none()) {
             return Err(UnitError::new(
-                "write each unit once, the largest first, with decimals only in the last, as in `1m30.5s`",
+                "write each unit once, the largest first, with decimals only in the last, \
+                 as in `1m30.5s`",
             ));
         }
         (sum, previous) = (sum.saturating_add(number.times(unit)), unit);

@@ -1,6 +1,6 @@
 //! The error for a quantity that cannot be parsed.
 
-/// Why a text is not a valid quantity, and how to fix it.
+/// An error in parsing a quantity. The message names the cause and the fix.
 ///
 /// The caller adds the name of the flag or key and the value found.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -1,7 +1,9 @@
-//! The grammar of durations, sizes and ranges, shared by scenarios and by the flags of every binary.
+//! The grammar of durations, sizes and ranges, shared by scenarios and by the flags of every
+//! binary.
 //!
-//! A quantity is a decimal number and a unit, with optional white space between them. Letter case is ignored unless it changes the
-//! meaning. Arithmetic is exact: no floats are involved. The functions can be used directly as clap value parsers.
+//! A quantity is a decimal number and a unit, with optional white space between them. Letter case
+//! is ignored unless it changes the meaning. Arithmetic is exact: no floats are involved. The
+//! functions can be used directly as clap value parsers.
 //!
 //! ```
 //! use squall_input::units;

@@ -2,7 +2,8 @@
 
 use super::{decimal::Decimal, error::UnitError};
 
-/// Parses a size with a unit: `512B`, `64KiB`, `1.5 GB` or `2g`. Only `0` needs no unit. The result is rounded down to whole bytes.
+/// Parses a size with a unit: `512B`, `64KiB`, `1.5 GB` or `2g`. Only `0` needs no unit. The result
+/// is rounded down to whole bytes.
 ///
 /// All units are powers of 1024, so `1GB` equals `1GiB`. Values above `u64::MAX` bytes are capped.
 ///
@@ -27,7 +28,8 @@ pub fn bytes(text: &str) -> Result<u64, UnitError> {
     scaled(number, unit)
 }
 
-/// Parses a rate in bytes per second: a [`size`] followed by `/s`, or bits as in `100Mbit/s` and `100Mbps`. Bits count in powers of 1000.
+/// Parses a rate in bytes per second: a [`size`] followed by `/s`, or bits as in `100Mbit/s` and
+/// `100Mbps`. Bits count in powers of 1000.
 ///
 /// # Errors
 /// If the text is not a rate, or could mean either bits or bytes, as `1mb/s` does.

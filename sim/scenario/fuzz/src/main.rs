@@ -1,7 +1,8 @@
-//! Whatever is read is refused with a diagnostic or planned; and a plan prints, is read back, and is
-//! planned into itself.
+//! Checks that any input is either rejected with a diagnostic or can be planned, and that a printed
+//! plan parses back to the same plan.
 //!
-//! With `cargo install cargo-fuzz`: `cd sim/scenario && cargo +nightly fuzz run parse_and_plan ../../scenarios`.
+//! Run it with `cargo-fuzz`: `cd sim/scenario && cargo +nightly fuzz run parse_and_plan
+//! ../../scenarios`.
 
 #![no_main]
 
@@ -10,7 +11,7 @@ use squall_etcd_model::{EVENTS, HOLDER, checks, workloads};
 use squall_scenario::{Diagnostics, Gives, Scenario, Service, Vocabulary, plan};
 use std::sync::Arc;
 
-/// As etcd's pack has it, but for what its cluster has: bugs and failpoints.
+/// Parses a scenario for the etcd system, without its planted bugs and failpoints.
 fn parse(name: &str, source: &str) -> Result<Scenario, Diagnostics> {
     let etcd = Service {
         name: "etcd",
@@ -36,7 +37,7 @@ fuzz_target!(|data: &[u8]| {
     let scenario = match parse("fuzz", &source) {
         Ok(scenario) => scenario,
         Err(diagnostics) => {
-            assert!(!diagnostics.all.is_empty(), "refused without a reason");
+            assert!(!diagnostics.all.is_empty(), "rejected without a diagnostic");
             drop(diagnostics.to_string());
             return;
         }
@@ -44,8 +45,8 @@ fuzz_target!(|data: &[u8]| {
     for seed in 0..2 {
         let planned = plan(&scenario, seed);
         let text = planned.to_yaml_text();
-        let back =
-            parse("plan", &text).unwrap_or_else(|e| panic!("a plan is refused:\n{e}\n{text}"));
+        let back = parse("plan", &text)
+            .unwrap_or_else(|e| panic!("a printed plan was rejected:\n{e}\n{text}"));
         assert!(
             squall_scenario::Plan::try_from(back.clone()).is_ok(),
             "{text}"

@@ -1,45 +1,46 @@
-//! `transfer-leader`, `compact`, `snapshot`, `defragment`: what administrators do at the wrong moment.
+//! Administrative requests as faults: `transfer-leader`, `compact`, `snapshot` and `defragment`.
 
-use super::{Acts, Family, Kind, to_each};
+use super::{Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{Admin, ClusterView, Effect},
     language::arguments,
-    target::{Chosen, OfNodes, Target},
+    target::{Chosen, NodeTarget, Target},
     values::Number,
 };
 use squall_history::{NodeId, SeededStream};
 use std::time::Duration;
 
 arguments! {
-    /// Asks the leader to hand over to another node.
-    pub(crate) struct TransferLeader => TransferringLeader, "a transfer of the leadership" {
-        /// to whom, the first of several
-        to: OfNodes = OfNodes(Target::OneFollower),
+    /// Requests that the leader transfer its leadership to another node.
+    pub(crate) struct TransferLeader => PlannedTransferLeader, "a leadership transfer" {
+        /// the new leader. If the target has several nodes, the first that is not the leader
+        to: NodeTarget = NodeTarget(Target::OneFollower),
     }
 }
 
 arguments! {
-    /// Asks the leader to forget old changes.
-    pub(crate) struct Compact => Compacting, "a compaction" {
-        /// how many changes are kept
+    /// Requests that the leader compact the store, which discards old revisions.
+    pub(crate) struct Compact => PlannedCompact, "a compaction" {
+        /// the number of recent revisions to keep
         keep: Number<0, 1_000_000_000> = Number(100),
     }
 }
 
 arguments! {
-    /// Asks nodes to write a snapshot now, and to purge their logs.
-    pub(crate) struct Snapshot => TakingSnapshots, "a snapshot" {
-        /// whom
-        target: OfNodes,
+    /// Requests that nodes write a snapshot now and purge their logs.
+    pub(crate) struct Snapshot => PlannedSnapshot, "a snapshot" {
+        /// the nodes that take a snapshot
+        target: NodeTarget,
     }
 }
 
 arguments! {
-    /// Asks nodes to defragment: each writes its store anew and drops the log behind it.
-    pub(crate) struct Defragment => Defragmenting, "a defragmentation" {
-        /// whom
-        target: OfNodes,
+    /// Requests that nodes defragment: each rewrites its store and drops the log entries that the
+    /// store covers.
+    pub(crate) struct Defragment => PlannedDefragment, "a defragmentation" {
+        /// the nodes to defragment
+        target: NodeTarget,
     }
 }
 
@@ -48,9 +49,9 @@ impl Kind for TransferLeader {
     const FAMILY: Family = Family::Admin;
     const EXAMPLE: &'static str = "transfer-leader: { to: one-follower }";
 
-    fn draw(_draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
         TransferLeader {
-            to: OfNodes(Target::OneFollower),
+            to: NodeTarget(Target::OneFollower),
         }
     }
 }
@@ -60,9 +61,9 @@ impl Kind for Compact {
     const FAMILY: Family = Family::Admin;
     const EXAMPLE: &'static str = "compact: { keep: 10 }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Compact {
-            keep: Number(*draws.pick(&[0, 10, 100, 500])),
+            keep: Number(*rng.pick(&[0, 10, 100, 500])),
         }
     }
 }
@@ -72,11 +73,10 @@ impl Kind for Snapshot {
     const FAMILY: Family = Family::Admin;
     const EXAMPLE: &'static str = "snapshot: { target: all }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Snapshot {
-            target: OfNodes(
-                draws
-                    .pick(&[Target::One, Target::LEADER, Target::Majority, Target::All])
+            target: NodeTarget(
+                rng.pick(&[Target::One, Target::LEADER, Target::Majority, Target::All])
                     .clone(),
             ),
         }
@@ -88,22 +88,21 @@ impl Kind for Defragment {
     const FAMILY: Family = Family::Admin;
     const EXAMPLE: &'static str = "defragment: { target: one }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Defragment {
-            target: OfNodes(
-                draws
-                    .pick(&[Target::One, Target::LEADER, Target::All])
+            target: NodeTarget(
+                rng.pick(&[Target::One, Target::LEADER, Target::All])
                     .clone(),
             ),
         }
     }
 }
 
-fn now(node: NodeId, ask: Admin) -> Vec<(Duration, Effect)> {
-    vec![(Duration::ZERO, Effect::Admin { node, ask })]
+fn admin_request(node: NodeId, request: Admin) -> Vec<(Duration, Effect)> {
+    vec![(Duration::ZERO, Effect::Admin { node, ask: request })]
 }
 
-impl Acts for TransferringLeader {
+impl PlannedEffects for PlannedTransferLeader {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         match (
             view.leader,
@@ -112,16 +111,16 @@ impl Acts for TransferringLeader {
                 .into_iter()
                 .find(|node| Some(*node) != view.leader),
         ) {
-            (Some(leader), Some(to)) => now(leader, Admin::TransferLeader { to }),
+            (Some(leader), Some(to)) => admin_request(leader, Admin::TransferLeader { to }),
             _ => vec![],
         }
     }
 }
 
-impl Acts for Compacting {
+impl PlannedEffects for PlannedCompact {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(view.leader.into_iter().collect(), |node| {
-            now(node, Admin::Compact { keep: self.keep.0 })
+        effects_for_each(view.leader.into_iter().collect(), |node| {
+            admin_request(node, Admin::Compact { keep: self.keep.0 })
         })
     }
 
@@ -130,14 +129,18 @@ impl Acts for Compacting {
     }
 }
 
-impl Acts for TakingSnapshots {
+impl PlannedEffects for PlannedSnapshot {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.nodes(view), |node| now(node, Admin::Snapshot))
+        effects_for_each(self.target.nodes(view), |node| {
+            admin_request(node, Admin::Snapshot)
+        })
     }
 }
 
-impl Acts for Defragmenting {
+impl PlannedEffects for PlannedDefragment {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.nodes(view), |node| now(node, Admin::Defragment))
+        effects_for_each(self.target.nodes(view), |node| {
+            admin_request(node, Admin::Defragment)
+        })
     }
 }

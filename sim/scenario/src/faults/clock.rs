@@ -1,17 +1,18 @@
-//! `clock:` what goes wrong with clocks. Each node has two: a monotonic one, by which it waits, and a wall
-//! clock, by which it should decide nothing.
+//! The `clock` faults.
 //!
-//! ```text
-//!            wall clock                          monotonic clock
-//!   skew     off by an offset, for a while        -
-//!   jump     once, either way                    -
-//!   strobe   to and fro, many times a second     -
-//!   drift    with the monotonic one              too fast or too slow, for a while
-//!   leap     with the monotonic one              forward at once: a machine that was suspended
-//!   reset    right again                         exact again
-//! ```
+//! Each host has a monotonic clock, which drives its timers, and a wall clock, on which
+//! correctness should not depend.
+//!
+//! | Fault    | Wall clock                  | Monotonic clock                  |
+//! | -------- | --------------------------- | -------------------------------- |
+//! | `skew`   | offset temporarily          | unchanged                        |
+//! | `jump`   | offset permanently          | unchanged                        |
+//! | `strobe` | jumps back and forth        | unchanged                        |
+//! | `drift`  | follows the monotonic clock | too fast or slow, temporarily    |
+//! | `leap`   | follows the monotonic clock | jumps ahead, as after a suspend  |
+//! | `reset`  | set to the true time        | runs at the correct rate         |
 
-use super::{Acts, Family, Kind, to_each};
+use super::{Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{ClockChange, ClusterView, Effect},
@@ -23,102 +24,104 @@ use squall_history::SeededStream;
 use std::time::Duration;
 
 arguments! {
-    /// Wall clocks are off by an offset, for a while.
-    pub(crate) struct Skew => Skewing, "a fault of clocks" {
-        /// whose clocks; clients wait by the monotonic one, and look at no wall clock
+    /// Offsets wall clocks temporarily.
+    pub(crate) struct Skew => PlannedSkew, "a clock fault" {
+        /// the nodes or clients whose clocks are affected. Clients do not read the wall clock
         target: Target,
-        /// how far the wall clock goes, ahead or back
+        /// the offset; a negative one sets the clock back
         by: Shift,
-        /// how long
-        lasts ["for"]: Span,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
 }
 
 arguments! {
-    /// Wall clocks jump, ahead or back, and stay there.
-    pub(crate) struct Jump => Jumping, "a fault of clocks" {
-        /// whose clocks; clients wait by the monotonic one, and look at no wall clock
+    /// Moves wall clocks forward or back permanently.
+    pub(crate) struct Jump => PlannedJump, "a clock fault" {
+        /// the nodes or clients whose clocks are affected. Clients do not read the wall clock
         target: Target,
-        /// how far the wall clock goes, ahead or back
+        /// the offset; a negative one sets the clock back
         by: Shift,
     }
 }
 
 arguments! {
-    /// Wall clocks go to and fro, many times a second.
-    pub(crate) struct Strobe => Strobing, "a fault of clocks" {
-        /// whose clocks; clients wait by the monotonic one, and look at no wall clock
+    /// Moves wall clocks back and forth rapidly.
+    pub(crate) struct Strobe => PlannedStrobe, "a clock fault" {
+        /// the nodes or clients whose clocks are affected. Clients do not read the wall clock
         target: Target,
-        /// how far the wall clock goes, ahead or back
+        /// the size of each jump; if it is negative, the first jump is backwards
         by: Shift,
-        /// from one jump to the next
+        /// the interval between jumps
         period: Duration = Duration::from_millis(50),
-        /// how long
-        lasts ["for"]: Span,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
-    check |it, check| {
-        if it.period < Duration::from_millis(1) {
+    check |args, check| {
+        if args.period < Duration::from_millis(1) {
             check.wrong("period", "`period` must be at least 1ms");
         }
     }
 }
 
 arguments! {
-    /// Monotonic clocks run too fast or too slow, and every timer with them.
-    pub(crate) struct Drift => Drifting, "a fault of clocks" {
-        /// whose clocks; clients wait by the monotonic one, and look at no wall clock
+    /// Makes monotonic clocks, and therefore all timers, run too fast or too slow.
+    pub(crate) struct Drift => PlannedDrift, "a clock fault" {
+        /// the nodes or clients whose clocks are affected
         target: Target,
-        /// how much too fast; at most 10% either way
+        /// the rate error, from -10% (slow) to 10% (fast)
         rate: RateError,
-        /// how long
-        lasts ["for"]: Span,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
-    check |it, check| {
-        if it.rate.0.min < -DRIFT_MAX_PPM || it.rate.0.max > DRIFT_MAX_PPM {
+    check |args, check| {
+        if args.rate.0.min < -DRIFT_MAX_PPM || args.rate.0.max > DRIFT_MAX_PPM {
             check.wrong("rate", "`rate` must be between -10% and 10%");
         }
     }
 }
 
 arguments! {
-    /// Monotonic clocks leap forward, as when a suspended machine goes on: timers fire.
-    pub(crate) struct Leap => Leaping, "a fault of clocks" {
-        /// whose clocks; clients wait by the monotonic one, and look at no wall clock
+    /// Moves monotonic clocks forward, as when a suspended machine resumes. Timers that become due
+    /// fire at once.
+    pub(crate) struct Leap => PlannedLeap, "a clock fault" {
+        /// the nodes or clients whose clocks are affected
         target: Target,
-        /// how far
+        /// the size of the leap
         by: Span,
     }
 }
 
 arguments! {
-    /// Clocks are set right: the wall clock shows the true time, the monotonic one runs exactly.
-    pub(crate) struct Reset => Resetting, "a fault of clocks" {
-        /// whose clocks; clients wait by the monotonic one, and look at no wall clock
+    /// Corrects clocks: the wall clock shows the true time, and the monotonic clock runs at the
+    /// correct rate.
+    pub(crate) struct Reset => PlannedReset, "a clock fault" {
+        /// the nodes or clients whose clocks are corrected
         target: Target,
     }
 }
 
-/// No quartz is worse; and what a cluster may count on.
+/// The largest allowed rate error. Real oscillators are far more accurate, so a system may rely on
+/// this bound.
 const DRIFT_MAX_PPM: i64 = 100_000;
 
-/// How long a clock is wrong, when that is drawn.
-const LASTS: Span = Span::millis(500, 5_000);
+/// The duration of a clock fault in a swarm.
+const SWARM_DURATION: Span = Span::millis(500, 5_000);
 
-fn target(draws: &mut SeededStream) -> Target {
-    draws
-        .pick(&[
-            Target::One,
-            Target::LEADER,
-            Target::LEADER,
-            Target::Minority,
-            Target::All,
-        ])
-        .clone()
+fn target(rng: &mut SeededStream) -> Target {
+    rng.pick(&[
+        Target::One,
+        Target::LEADER,
+        Target::LEADER,
+        Target::Minority,
+        Target::All,
+    ])
+    .clone()
 }
 
-/// A number of seconds, ahead or back.
-fn shift(draws: &mut SeededStream) -> Shift {
-    let nanos = *draws.pick(&[1, 10, 3600]) * 1_000_000_000;
+/// Draws a range of offsets of up to 1, 10 or 3600 seconds in either direction.
+fn shift(rng: &mut SeededStream) -> Shift {
+    let nanos = *rng.pick(&[1, 10, 3600]) * 1_000_000_000;
     Shift(Range {
         min: -nanos,
         max: nanos,
@@ -131,11 +134,11 @@ impl Kind for Skew {
     const EXAMPLE: &'static str = "clock: { skew: { target: minority, by: -10s..10s, for: 5s } }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Skew {
-            target: target(draws),
-            by: shift(draws),
-            lasts: LASTS,
+            target: target(rng),
+            by: shift(rng),
+            duration: SWARM_DURATION,
         }
     }
 }
@@ -146,10 +149,10 @@ impl Kind for Jump {
     const EXAMPLE: &'static str = "clock: { jump: { target: leader, by: -6s } }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Jump {
-            target: target(draws),
-            by: shift(draws),
+            target: target(rng),
+            by: shift(rng),
         }
     }
 }
@@ -161,12 +164,12 @@ impl Kind for Strobe {
         "clock: { strobe: { target: leader, by: 500ms, period: 20ms, for: 2s } }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Strobe {
-            target: target(draws),
-            by: shift(draws),
+            target: target(rng),
+            by: shift(rng),
             period: Duration::from_millis(50),
-            lasts: LASTS,
+            duration: SWARM_DURATION,
         }
     }
 }
@@ -177,15 +180,15 @@ impl Kind for Drift {
     const EXAMPLE: &'static str = "clock: { drift: { target: one, rate: -10%..10%, for: 5s } }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let rate = RateError(Range {
             min: -DRIFT_MAX_PPM,
             max: DRIFT_MAX_PPM,
         });
         Drift {
-            target: target(draws),
+            target: target(rng),
             rate,
-            lasts: LASTS,
+            duration: SWARM_DURATION,
         }
     }
 }
@@ -196,10 +199,10 @@ impl Kind for Leap {
     const EXAMPLE: &'static str = "clock: { leap: { target: leader, by: 1s..4s } }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Leap {
-            target: target(draws),
-            by: Span::millis(0, *draws.pick(&[300, 2_000, 8_000])),
+            target: target(rng),
+            by: Span::millis(0, *rng.pick(&[300, 2_000, 8_000])),
         }
     }
 }
@@ -210,20 +213,20 @@ impl Kind for Reset {
     const EXAMPLE: &'static str = "clock: { reset: { target: all } }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Reset {
-            target: target(draws),
+            target: target(rng),
         }
     }
 }
 
-/// These changes of the clocks of each of those.
-fn changed(
+/// Returns the effects that apply `changes` to the clocks of each target.
+fn change_effects(
     target: &Chosen,
     view: &ClusterView,
     changes: &[(Duration, ClockChange)],
 ) -> Vec<(Duration, Effect)> {
-    to_each(target.resolve(view), |party| {
+    effects_for_each(target.resolve(view), |party| {
         changes
             .iter()
             .map(|(at, change)| {
@@ -239,23 +242,23 @@ fn changed(
     })
 }
 
-impl Acts for Skewing {
+impl PlannedEffects for PlannedSkew {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let there_and_back = [
+        let changes = [
             (Duration::ZERO, ClockChange::Wall(self.by)),
-            (self.lasts, ClockChange::Wall(-self.by)),
+            (self.duration, ClockChange::Wall(-self.by)),
         ];
-        changed(&self.target, view, &there_and_back)
+        change_effects(&self.target, view, &changes)
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }
 
-impl Acts for Jumping {
+impl PlannedEffects for PlannedJump {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        changed(
+        change_effects(
             &self.target,
             view,
             &[(Duration::ZERO, ClockChange::Wall(self.by))],
@@ -263,9 +266,9 @@ impl Acts for Jumping {
     }
 }
 
-impl Acts for Strobing {
+impl PlannedEffects for PlannedStrobe {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let times = (self.lasts.as_nanos() / self.period.as_nanos().max(1)) as u32 / 2 * 2 + 2;
+        let times = (self.duration.as_nanos() / self.period.as_nanos().max(1)) as u32 / 2 * 2 + 2;
         let change = |i: u32| {
             (
                 self.period * i,
@@ -276,7 +279,7 @@ impl Acts for Strobing {
                 }),
             )
         };
-        changed(
+        change_effects(
             &self.target,
             view,
             &(0..times).map(change).collect::<Vec<_>>(),
@@ -284,30 +287,30 @@ impl Acts for Strobing {
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts + 2 * self.period
+        self.duration + 2 * self.period
     }
 }
 
-impl Acts for Drifting {
+impl PlannedEffects for PlannedDrift {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        changed(
+        change_effects(
             &self.target,
             view,
             &[
                 (Duration::ZERO, ClockChange::Rate(self.rate)),
-                (self.lasts, ClockChange::Rate(0)),
+                (self.duration, ClockChange::Rate(0)),
             ],
         )
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }
 
-impl Acts for Leaping {
+impl PlannedEffects for PlannedLeap {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        changed(
+        change_effects(
             &self.target,
             view,
             &[(Duration::ZERO, ClockChange::Leap(self.by))],
@@ -315,8 +318,8 @@ impl Acts for Leaping {
     }
 }
 
-impl Acts for Resetting {
+impl PlannedEffects for PlannedReset {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        changed(&self.target, view, &[(Duration::ZERO, ClockChange::Reset)])
+        change_effects(&self.target, view, &[(Duration::ZERO, ClockChange::Reset)])
     }
 }

@@ -1,85 +1,90 @@
-//! What becomes of what is on a disk: `lose-unsynced`, `torn-write`, `bitflip`, `truncate`, and `wipe`.
+//! Faults that lose or damage data on disk.
 //!
-//! The first two are power losses at their worst; a disk does no more than it may. The others destroy what was
-//! durable: a plan does that to a minority of the nodes at the most, unless it says `allow_data_loss: true`.
+//! `lose-unsynced` and `torn-write` are worst-case power losses, which a correct disk is allowed to
+//! produce. `bitflip`, `truncate` and `wipe` destroy durable data, so they are limited to a
+//! minority of the nodes unless the scenario has `allow_data_loss: true`.
 
-use super::{Acts, Family, Kind, kill::end, to_each};
+use super::{Family, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
 use crate::{
     Service,
     effect::{ClusterView, Damage, Effect, PowerLoss},
     language::arguments,
-    target::{Chosen, OfNodes, Target},
+    target::{Chosen, NodeTarget, Target},
     values::{Bytes, Number, PathPrefix, Span},
 };
 use squall_history::{NodeId, SeededStream};
 use std::time::Duration;
 
 arguments! {
-    /// The power goes, and everything that was not synced is lost.
-    pub(crate) struct LoseUnsynced => LosingUnsynced, "what becomes of a disk" {
-        /// whose disks
-        target: OfNodes,
-        /// boots this much later; without it, dead until the heal
+    /// Cuts the power, and discards all data that was not synced.
+    pub(crate) struct LoseUnsynced => PlannedLoseUnsynced, "a disk fault" {
+        /// the nodes that lose power
+        target: NodeTarget,
+        /// the delay before the nodes restart. If omitted, they stay down until the heal
         restart_after: Option<Span>,
     }
 }
 
 arguments! {
-    /// The power goes, and every sector that was not synced is torn: its beginning is new.
-    pub(crate) struct TornWrite => TearingWrites, "what becomes of a disk" {
-        /// whose disks
-        target: OfNodes,
-        /// boots this much later; without it, dead until the heal
+    /// Cuts the power, and tears every sector that was not synced: only its beginning has the new
+    /// data.
+    pub(crate) struct TornWrite => PlannedTornWrite, "a disk fault" {
+        /// the nodes that lose power
+        target: NodeTarget,
+        /// the delay before the nodes restart. If omitted, they stay down until the heal
         restart_after: Option<Span>,
     }
 }
 
 arguments! {
-    /// Bits flip in a file, where something is written: bit rot.
-    pub(crate) struct BitFlip => FlippingBits, "what becomes of a disk" {
-        /// whose disks
-        target: OfNodes,
-        /// which files, such as wal or snap; without it any
+    /// Flips bits in the written part of a file, simulating bit rot.
+    pub(crate) struct BitFlip => PlannedBitFlip, "a disk fault" {
+        /// the nodes whose disks are damaged
+        target: NodeTarget,
+        /// the files that may be damaged, such as `wal` or `snap`. If omitted, any file
         files: Option<PathPrefix>,
-        /// how many
+        /// the number of bits to flip
         bits: Number<1, 1_000_000> = Number(1),
-        /// the power goes first, and the node boots this much later; without it the node runs on, and finds out when it restarts
+        /// cuts the power first, and restarts the nodes after this delay. If omitted, they keep
+        /// running and find the damage at their next restart
         restart_after: Option<Span>,
     }
 }
 
 arguments! {
-    /// A file loses its end, durably.
-    pub(crate) struct Truncate => Truncating, "what becomes of a disk" {
-        /// whose disks
-        target: OfNodes,
-        /// which files, such as wal or snap; without it any
+    /// Permanently removes the end of a file.
+    pub(crate) struct Truncate => PlannedTruncate, "a disk fault" {
+        /// the nodes whose disks are damaged
+        target: NodeTarget,
+        /// the files that may be damaged, such as `wal` or `snap`. If omitted, any file
         files: Option<PathPrefix>,
-        /// how much at the most, drawn when it fires
-        bytes: Bytes = CUT,
-        /// the power goes first, and the node boots this much later; without it the node runs on, and finds out when it restarts
+        /// the maximum amount to remove. The actual amount is drawn when the fault fires
+        bytes: Bytes = DEFAULT_TRUNCATION,
+        /// cuts the power first, and restarts the nodes after this delay. If omitted, they keep
+        /// running and find the damage at their next restart
         restart_after: Option<Span>,
     }
 }
 
 arguments! {
-    /// The power goes and the disk is replaced by an empty one; the node is started as a member that was.
-    pub(crate) struct Wipe => Wiping, "what becomes of a disk" {
-        /// whose disks
-        target: OfNodes,
-        /// boots this much later; without it, dead until the heal
+    /// Cuts the power and replaces the disk with an empty one. The node restarts as an existing
+    /// member.
+    pub(crate) struct Wipe => PlannedWipe, "a disk fault" {
+        /// the nodes whose disks are replaced
+        target: NodeTarget,
+        /// the delay before the nodes restart. If omitted, they stay down until the heal
         restart_after: Option<Span>,
     }
 }
 
-/// How much of a file `truncate` takes at the most, if nothing is said.
-const CUT: Bytes = Bytes(4 << 10);
+/// The default for the `bytes` argument of `truncate`.
+const DEFAULT_TRUNCATION: Bytes = Bytes(4 << 10);
 
-/// How much later a node boots, when that is drawn.
+/// The restart delay in a swarm.
 const RESTART_AFTER: Option<Span> = Some(Span::millis(0, 2_000));
 
-/// Whose power goes, when that is drawn.
-const POWERLESS: [Target; 5] = [
+/// The targets that a swarm picks from for a power loss.
+const POWER_LOSS_TARGETS: [Target; 5] = [
     Target::One,
     Target::LEADER,
     Target::Minority,
@@ -87,15 +92,14 @@ const POWERLESS: [Target; 5] = [
     Target::All,
 ];
 
-/// Whose files are damaged, and which, when that is drawn.
-fn damaged(draws: &mut SeededStream) -> (OfNodes, Option<PathPrefix>) {
-    let target = draws
+/// Draws the target and the files of a swarm's `bitflip` or `truncate`.
+fn draw_damage_target(rng: &mut SeededStream) -> (NodeTarget, Option<PathPrefix>) {
+    let target = rng
         .pick(&[Target::One, Target::LEADER, Target::OneFollower])
         .clone();
     (
-        OfNodes(target),
-        draws
-            .pick(&[None, Some("wal"), Some("snap")])
+        NodeTarget(target),
+        rng.pick(&[None, Some("wal"), Some("snap")])
             .map(|files| PathPrefix(files.to_string())),
     )
 }
@@ -105,9 +109,9 @@ impl Kind for LoseUnsynced {
     const FAMILY: Family = Family::Disk;
     const EXAMPLE: &'static str = "disk: { lose-unsynced: { target: all, restart_after: 500ms } }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         LoseUnsynced {
-            target: OfNodes(draws.pick(&POWERLESS).clone()),
+            target: NodeTarget(rng.pick(&POWER_LOSS_TARGETS).clone()),
             restart_after: RESTART_AFTER,
         }
     }
@@ -119,9 +123,9 @@ impl Kind for TornWrite {
     const EXAMPLE: &'static str =
         "disk: { torn-write: { target: minority, restart_after: 500ms } }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         TornWrite {
-            target: OfNodes(draws.pick(&POWERLESS).clone()),
+            target: NodeTarget(rng.pick(&POWER_LOSS_TARGETS).clone()),
             restart_after: RESTART_AFTER,
         }
     }
@@ -134,12 +138,12 @@ impl Kind for BitFlip {
         "disk: { bitflip: { target: one, files: wal, bits: 2, restart_after: 500ms } }";
     const DESTROYS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let (target, files) = damaged(draws);
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let (target, files) = draw_damage_target(rng);
         BitFlip {
             target,
             files,
-            bits: Number(*draws.pick(&[1, 1, 8, 100])),
+            bits: Number(*rng.pick(&[1, 1, 8, 100])),
             restart_after: RESTART_AFTER,
         }
     }
@@ -152,12 +156,12 @@ impl Kind for Truncate {
         "disk: { truncate: { target: one, files: wal, bytes: 4KiB, restart_after: 500ms } }";
     const DESTROYS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let (target, files) = damaged(draws);
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let (target, files) = draw_damage_target(rng);
         Truncate {
             target,
             files,
-            bytes: *draws.pick(&[Bytes(64), CUT, Bytes(64 << 10)]),
+            bytes: *rng.pick(&[Bytes(64), DEFAULT_TRUNCATION, Bytes(64 << 10)]),
             restart_after: RESTART_AFTER,
         }
     }
@@ -169,22 +173,23 @@ impl Kind for Wipe {
     const EXAMPLE: &'static str = "wipe: { target: one, restart_after: 1s }";
     const DESTROYS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Wipe {
-            target: OfNodes(draws.pick(&[Target::One, Target::LEADER]).clone()),
+            target: NodeTarget(rng.pick(&[Target::One, Target::LEADER]).clone()),
             restart_after: RESTART_AFTER,
         }
     }
 }
 
-/// This happens to each of those now, and it boots later.
-fn then_boots(
+/// Applies the effects of `now` to each target immediately, and restarts it after `restart_after`,
+/// if given.
+fn apply_then_restart(
     target: &Chosen,
     view: &ClusterView,
     restart_after: Option<Duration>,
     now: impl Fn(NodeId) -> Vec<Effect>,
 ) -> Vec<(Duration, Effect)> {
-    to_each(target.nodes(view), |node| {
+    effects_for_each(target.nodes(view), |node| {
         let boot = restart_after.map(|after| (after, Effect::Boot { node }));
         now(node)
             .into_iter()
@@ -194,16 +199,17 @@ fn then_boots(
     })
 }
 
-/// The power goes if it boots later; the damage is done either way.
+/// Returns the effect that damages a node's disk, preceded by a power loss if the node is to
+/// restart.
 fn damage(node: NodeId, restart_after: Option<Duration>, damage: Damage) -> Vec<Effect> {
     restart_after
-        .map(|_| end(node, true))
+        .map(|_| kill_effect(node, true))
         .into_iter()
         .chain([Effect::Damage { node, damage }])
         .collect()
 }
 
-impl Acts for LosingUnsynced {
+impl PlannedEffects for PlannedLoseUnsynced {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let lost = |node| {
             vec![Effect::Kill {
@@ -211,7 +217,7 @@ impl Acts for LosingUnsynced {
                 power_loss: Some(PowerLoss::Everything),
             }]
         };
-        then_boots(&self.target, view, self.restart_after, lost)
+        apply_then_restart(&self.target, view, self.restart_after, lost)
     }
 
     fn max_duration(&self) -> Duration {
@@ -219,7 +225,7 @@ impl Acts for LosingUnsynced {
     }
 }
 
-impl Acts for TearingWrites {
+impl PlannedEffects for PlannedTornWrite {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let torn = |node| {
             vec![Effect::Kill {
@@ -227,7 +233,7 @@ impl Acts for TearingWrites {
                 power_loss: Some(PowerLoss::Torn),
             }]
         };
-        then_boots(&self.target, view, self.restart_after, torn)
+        apply_then_restart(&self.target, view, self.restart_after, torn)
     }
 
     fn max_duration(&self) -> Duration {
@@ -235,7 +241,7 @@ impl Acts for TearingWrites {
     }
 }
 
-impl Acts for FlippingBits {
+impl PlannedEffects for PlannedBitFlip {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let files = self.files.as_ref().map(|files| files.0.clone());
         let flip = |node| {
@@ -248,7 +254,7 @@ impl Acts for FlippingBits {
                 },
             )
         };
-        then_boots(&self.target, view, self.restart_after, flip)
+        apply_then_restart(&self.target, view, self.restart_after, flip)
     }
 
     fn max_duration(&self) -> Duration {
@@ -256,7 +262,7 @@ impl Acts for FlippingBits {
     }
 }
 
-impl Acts for Truncating {
+impl PlannedEffects for PlannedTruncate {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let files = self.files.as_ref().map(|files| files.0.clone());
         let cut = |node| {
@@ -269,7 +275,7 @@ impl Acts for Truncating {
                 },
             )
         };
-        then_boots(&self.target, view, self.restart_after, cut)
+        apply_then_restart(&self.target, view, self.restart_after, cut)
     }
 
     fn max_duration(&self) -> Duration {
@@ -277,9 +283,9 @@ impl Acts for Truncating {
     }
 }
 
-impl Acts for Wiping {
+impl PlannedEffects for PlannedWipe {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        then_boots(&self.target, view, self.restart_after, |node| {
+        apply_then_restart(&self.target, view, self.restart_after, |node| {
             vec![Effect::Wipe { node }]
         })
     }

@@ -1,11 +1,11 @@
-//! `delay`, `loss`, `bandwidth`, `reorder`, `corrupt`, `duplicate`: links that work, but badly.
+//! Faults that degrade links: `delay`, `loss`, `bandwidth`, `reorder`, `corrupt` and `duplicate`.
 //!
-//! What several faults do to one link at one time adds up: latencies are added, losses are
-//! independent, the narrowest bandwidth counts.
+//! Overlapping faults on a link combine: latencies add up, losses are independent, and the lowest
+//! bandwidth applies.
 
 use super::{
-    Acts, Family, Kind,
-    reach::{self, Direction, Links, Reach},
+    Family, Kind, PlannedEffects,
+    links::{self, Direction, LinkSelector, Links},
 };
 use crate::{
     Service,
@@ -19,107 +19,118 @@ use std::time::Duration;
 
 arguments! {
     /// Adds one-way latency to links, drawn for each segment.
-    pub(crate) struct Delay => Delaying, "a delay" {
-        /// whose links: of nodes or of clients
+    pub(crate) struct Delay => PlannedDelay, "a delay" {
+        /// the nodes or clients whose links are affected
         target: Target,
-        /// how much more, one way
+        /// the extra one-way latency
         by: Each,
-        /// which of them
-        @flat reach: Reach,
-        /// how long
-        lasts ["for"]: Span,
+        /// the target's links to affect
+        @flat reach: LinkSelector,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
-    check |it, check| reach::check(&it.target, check)
+    check |args, check| links::check(&args.target, check)
 }
 
 arguments! {
-    /// Loses segments: each loss is a retransmission delay, since connections are reliable.
-    pub(crate) struct Loss => Losing, "a loss" {
-        /// whose links: of nodes or of clients
+    /// Drops TCP segments. Connections are reliable, so each loss appears as a retransmission
+    /// delay.
+    pub(crate) struct Loss => PlannedLoss, "a packet loss" {
+        /// the nodes or clients whose links are affected
         target: Target,
-        /// how often; at most 90%
+        /// the probability that a segment is lost; at most 90%
         rate: Probability,
-        /// which of them
-        @flat reach: Reach,
-        /// how long
-        lasts ["for"]: Span,
+        /// the target's links to affect
+        @flat reach: LinkSelector,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
-    check |it, check| {
-        reach::check(&it.target, check);
-        if it.rate.is_nearly_always() {
-            check.wrong("rate", "`rate` must be at most 90%").help = Some("to cut a link completely, use `partition`".to_string());
-        }
+    check check_loss
+}
+
+fn check_loss(args: &Loss, check: &mut Check<'_>) {
+    links::check(&args.target, check);
+    if args.rate.is_nearly_always() {
+        check.wrong("rate", "`rate` must be at most 90%").help =
+            Some("to cut a link completely, use `partition`".to_string());
     }
 }
 
 arguments! {
-    /// Narrows links: what is sent waits for its turn.
-    pub(crate) struct Bandwidth => Narrowing, "a bandwidth" {
-        /// whose links: of nodes or of clients
+    /// Limits the bandwidth of links. Excess data is queued.
+    pub(crate) struct Bandwidth => PlannedBandwidth, "a bandwidth limit" {
+        /// the nodes or clients whose links are affected
         target: Target,
-        /// bytes a second for each link
+        /// the bandwidth of each link
         limit: ByteRate,
-        /// which of them
-        @flat reach: Reach,
-        /// how long
-        lasts ["for"]: Span,
+        /// the target's links to affect
+        @flat reach: LinkSelector,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
-    check |it, check| reach::check(&it.target, check)
+    check |args, check| links::check(&args.target, check)
 }
 
 arguments! {
-    /// Delays each connection by a time of its own: what goes over several overtakes each other.
-    pub(crate) struct Reorder => Reordering, "a reordering" {
-        /// whose links: of nodes or of clients
+    /// Delays each connection by a different amount, so that messages on different connections
+    /// arrive out of order.
+    pub(crate) struct Reorder => PlannedReorder, "a reordering" {
+        /// the nodes or clients whose links are affected
         target: Target,
-        /// how much, drawn for each connection
+        /// the delay, drawn for each connection
         by: Each,
-        /// which of them
-        @flat reach: Reach,
-        /// how long
-        lasts ["for"]: Span,
+        /// the target's links to affect
+        @flat reach: LinkSelector,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
-    check |it, check| reach::check(&it.target, check)
+    check |args, check| links::check(&args.target, check)
 }
 
 arguments! {
-    /// Flips a bit in the first byte of segments, an HTTP/2 frame's length: connections must fail cleanly.
-    pub(crate) struct Corrupt => Corrupting, "a corruption" {
-        /// whose links: of nodes or of clients
+    /// Flips a bit in the first byte of segments, which holds part of an HTTP/2 frame's length.
+    /// Connections must fail cleanly.
+    pub(crate) struct Corrupt => PlannedCorrupt, "a corruption" {
+        /// the nodes or clients whose links are affected
         target: Target,
-        /// how often
+        /// the probability that a segment is corrupted
         rate: Probability,
-        /// which of them
-        @flat reach: Reach,
-        /// how long
-        lasts ["for"]: Span,
+        /// the target's links to affect
+        @flat reach: LinkSelector,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
-    check |it, check| reach::check(&it.target, check)
+    check |args, check| links::check(&args.target, check)
 }
 
 arguments! {
-    /// Sends what nodes ask of each other once more, over another connection, where a system can do that.
-    pub(crate) struct Duplicate => Duplicating, "a duplication" {
-        /// whose links: of nodes
+    /// Sends requests between nodes a second time, over another connection, if the system supports
+    /// that.
+    pub(crate) struct Duplicate => PlannedDuplicate, "a duplication" {
+        /// the nodes whose links are affected
         target: Target,
-        /// how often
+        /// the probability that a request is duplicated
         rate: Probability,
-        /// both ways, only what goes to the target, or only what comes from it
+        /// the traffic to affect: in both directions, only to the target, or only from it
         direction: Direction = Direction::Both,
-        /// how long
-        lasts ["for"]: Span,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
-    check |it, check| only_peers(it, check)
+    check check_peer_links
 }
 
-fn only_peers(it: &Duplicate, check: &mut Check<'_>) {
-    if it.target.is_only_clients() {
-        check.wrong("target", "`duplicate` applies only to links between nodes: a duplicated client request could take effect twice");
+fn check_peer_links(args: &Duplicate, check: &mut Check<'_>) {
+    if args.target.is_only_clients() {
+        check.wrong(
+            "target",
+            "`duplicate` applies only to links between nodes: a duplicated client request \
+             could take effect twice",
+        );
     }
 }
 
-/// How long a link is bad, when that is drawn.
-const LASTS: Span = Span::millis(300, 5_000);
+/// The duration of a link fault in a swarm.
+const SWARM_DURATION: Span = Span::millis(300, 5_000);
 
 impl Kind for Delay {
     const NAME: &'static str = "delay";
@@ -128,9 +139,9 @@ impl Kind for Delay {
         "delay: { target: leader, by: 20ms..200ms, direction: from, for: 5s }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let (target, reach) = reach::draw(draws);
-        let by = *draws.pick(&[
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let (target, reach) = links::draw(rng);
+        let by = *rng.pick(&[
             Span::millis(5, 50),
             Span::millis(20, 300),
             Span::millis(200, 1_500),
@@ -139,7 +150,7 @@ impl Kind for Delay {
             target,
             by: Each(by),
             reach,
-            lasts: LASTS,
+            duration: SWARM_DURATION,
         }
     }
 }
@@ -150,13 +161,13 @@ impl Kind for Loss {
     const EXAMPLE: &'static str = "loss: { target: all, rate: 10%, links: all, for: 2s..5s }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let (target, reach) = reach::draw(draws);
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let (target, reach) = links::draw(rng);
         Loss {
             target,
-            rate: Probability::percent(*draws.pick(&[2, 10, 40])),
+            rate: Probability::percent(*rng.pick(&[2, 10, 40])),
             reach,
-            lasts: LASTS,
+            duration: SWARM_DURATION,
         }
     }
 }
@@ -168,13 +179,13 @@ impl Kind for Bandwidth {
         "bandwidth: { target: leader, limit: 64KiB/s, direction: from, for: 3s }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let (target, reach) = reach::draw(draws);
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let (target, reach) = links::draw(rng);
         Bandwidth {
             target,
-            limit: ByteRate(*draws.pick(&[8 << 10, 32 << 10, 256 << 10])),
+            limit: ByteRate(*rng.pick(&[8 << 10, 32 << 10, 256 << 10])),
             reach,
-            lasts: LASTS,
+            duration: SWARM_DURATION,
         }
     }
 }
@@ -185,9 +196,9 @@ impl Kind for Reorder {
     const EXAMPLE: &'static str = "reorder: { target: leader, by: 0s..300ms, links: all, for: 5s }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let (target, reach) = reach::draw(draws);
-        let by = *draws.pick(&[
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let (target, reach) = links::draw(rng);
+        let by = *rng.pick(&[
             Span::millis(0, 30),
             Span::millis(0, 300),
             Span::millis(0, 1_500),
@@ -196,7 +207,7 @@ impl Kind for Reorder {
             target,
             by: Each(by),
             reach,
-            lasts: LASTS,
+            duration: SWARM_DURATION,
         }
     }
 }
@@ -207,13 +218,13 @@ impl Kind for Corrupt {
     const EXAMPLE: &'static str = "corrupt: { target: leader, rate: 1%, links: all, for: 5s }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let (target, reach) = reach::draw(draws);
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let (target, reach) = links::draw(rng);
         Corrupt {
             target,
-            rate: Probability::percent(*draws.pick(&[1, 5, 30])),
+            rate: Probability::percent(*rng.pick(&[1, 5, 30])),
             reach,
-            lasts: LASTS,
+            duration: SWARM_DURATION,
         }
     }
 }
@@ -224,24 +235,24 @@ impl Kind for Duplicate {
     const EXAMPLE: &'static str = "duplicate: { target: all, rate: 20%, for: 5s }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let (target, reach) = reach::draw_of_peers(draws);
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let (target, reach) = links::draw_peer_links(rng);
         Duplicate {
             target,
-            rate: Probability::percent(*draws.pick(&[5, 30, 100])),
+            rate: Probability::percent(*rng.pick(&[5, 30, 100])),
             direction: reach.direction,
-            lasts: LASTS,
+            duration: SWARM_DURATION,
         }
     }
 }
 
-/// The links are worse for this long.
-fn worse(
-    reach: &Reach,
+/// Returns the effects that apply `change` to the selected links, and undo it after `duration`.
+fn degrade(
+    reach: &LinkSelector,
     target: &Chosen,
     view: &ClusterView,
     change: LinkChange,
-    lasts: Duration,
+    duration: Duration,
 ) -> Vec<(Duration, Effect)> {
     let links = reach.pairs(target, view);
     if links.is_empty() {
@@ -255,21 +266,21 @@ fn worse(
                 change,
             },
         ),
-        (lasts, Effect::RestoreLink { links, change }),
+        (duration, Effect::RestoreLink { links, change }),
     ]
 }
 
 macro_rules! acts {
     ($($planned:ident: |$it:ident| $change:expr),* $(,)?) => {
         $(
-            impl Acts for $planned {
+            impl PlannedEffects for $planned {
                 fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
                     let $it = self;
-                    worse(&self.reach, &self.target, view, $change, self.lasts)
+                    degrade(&self.reach, &self.target, view, $change, self.duration)
                 }
 
                 fn max_duration(&self) -> Duration {
-                    self.lasts
+                    self.duration
                 }
             }
         )*
@@ -277,29 +288,29 @@ macro_rules! acts {
 }
 
 acts! {
-    Delaying: |it| LinkChange::Delay(it.by.0),
-    Losing: |it| LinkChange::Loss(it.rate),
-    Narrowing: |it| LinkChange::Bandwidth(it.limit.0),
-    Reordering: |it| LinkChange::Reorder(it.by.0),
-    Corrupting: |it| LinkChange::Corrupt(it.rate),
+    PlannedDelay: |it| LinkChange::Delay(it.by.0),
+    PlannedLoss: |it| LinkChange::Loss(it.rate),
+    PlannedBandwidth: |it| LinkChange::Bandwidth(it.limit.0),
+    PlannedReorder: |it| LinkChange::Reorder(it.by.0),
+    PlannedCorrupt: |it| LinkChange::Corrupt(it.rate),
 }
 
-impl Acts for Duplicating {
+impl PlannedEffects for PlannedDuplicate {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let reach = Reach {
+        let reach = LinkSelector {
             direction: self.direction,
             links: Links::Peers,
         };
-        worse(
+        degrade(
             &reach,
             &self.target,
             view,
             LinkChange::Duplicate(self.rate),
-            self.lasts,
+            self.duration,
         )
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }

@@ -1,11 +1,11 @@
-//! `disk:` what is wrong with a disk for a while.
+//! The `disk` faults that degrade a disk temporarily.
 
-use super::{Acts, Family, Kind, kill::end, to_each};
+use super::{Family, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
 use crate::{
     Service,
     effect::{ClusterView, DiskAccess, DiskChange, Effect, Errno},
-    language::{arguments, word_value},
-    target::{Chosen, OfNodes, Target},
+    language::{Check, arguments, word_value},
+    target::{Chosen, NodeTarget, Target},
     values::{Bytes, Each, Probability, Set, Span},
 };
 use squall_history::{NodeId, SeededStream};
@@ -15,77 +15,84 @@ word_value!(DiskAccess, "a disk operation", DiskAccess::WORDS);
 word_value!(Errno, "a disk error", Errno::WORDS);
 
 arguments! {
-    /// Every sync takes longer, by `latency`: a disk that is worn, or shared with somebody loud.
-    pub(crate) struct Slow => Slowing, "what is wrong with a disk" {
-        /// whose disks
-        target: OfNodes,
-        /// how much longer, drawn for each sync
+    /// Slows down every sync, as on a worn disk or one shared with a noisy neighbour.
+    pub(crate) struct Slow => PlannedSlow, "a disk fault" {
+        /// the nodes whose disks are affected
+        target: NodeTarget,
+        /// the extra latency, drawn for each sync
         latency: Each,
-        /// how long that goes on
-        lasts ["for"]: Span,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
 }
 
 arguments! {
-    /// Nothing more can be allocated, but what is given back meanwhile; what is reserved can be written.
-    pub(crate) struct Full => Filling, "what is wrong with a disk" {
-        /// whose disks
-        target: OfNodes,
-        /// how much can still be allocated
+    /// Fills the disk. Space that is already allocated can still be written, and space that is
+    /// freed can be reused.
+    pub(crate) struct Full => PlannedFull, "a disk fault" {
+        /// the nodes whose disks are affected
+        target: NodeTarget,
+        /// the space that can still be allocated
         leaves as "free_space": Bytes = Bytes(0),
-        /// how long that goes on
-        lasts ["for"]: Span,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
 }
 
 arguments! {
-    /// Accesses fail; after a failed sync the kernel takes the pages for clean, and never writes them.
-    pub(crate) struct IoError => Failing, "what is wrong with a disk" {
-        /// whose disks
-        target: OfNodes,
-        /// what fails
+    /// Makes disk operations fail. As on Linux, a failed sync marks its pages clean, so they are
+    /// never written.
+    pub(crate) struct IoError => PlannedIoError, "a disk fault" {
+        /// the nodes whose disks are affected
+        target: NodeTarget,
+        /// the operations that fail
         fails as "operations": Set<DiskAccess> = Set(vec![DiskAccess::Sync]),
-        /// how
+        /// the error that they return
         errno: Errno = Errno::Eio,
-        /// how often
+        /// the probability that an operation fails
         rate: Probability = Probability::ALWAYS,
-        /// how long that goes on
-        lasts ["for"]: Span,
-        /// how long after the end a node that gave up boots
+        /// the duration of the fault
+        duration ["for"]: Span,
+        /// restarts nodes that have exited, this long after the fault ends
         restart_after: Option<Span>,
     }
-    check |it, check| {
-        if it.fails.0.is_empty() {
-            check.wrong("fails", "`operations` must list at least one operation").help = Some("for example `operations: [sync]`".to_string());
-        }
+    check check_io_error
+}
+
+fn check_io_error(args: &IoError, check: &mut Check<'_>) {
+    if args.fails.0.is_empty() {
+        check
+            .wrong("fails", "`operations` must list at least one operation")
+            .help = Some("for example `operations: [sync]`".to_string());
     }
 }
 
 arguments! {
-    /// What a sync writes lands a few sectors away; the cache hides it until the power goes.
-    pub(crate) struct Misdirect => Misdirecting, "what is wrong with a disk" {
-        /// whose disks
-        target: OfNodes,
-        /// how often a sync writes to the wrong place
+    /// Makes syncs write a few sectors away from the intended place. The page cache hides the
+    /// damage until a power loss.
+    pub(crate) struct Misdirect => PlannedMisdirect, "a disk fault" {
+        /// the nodes whose disks are affected
+        target: NodeTarget,
+        /// the probability that a sync writes to the wrong place
         rate: Probability,
-        /// how long that goes on
-        lasts ["for"]: Span,
-        /// pulls the plug at the end; the node boots this much later
+        /// the duration of the fault
+        duration ["for"]: Span,
+        /// cuts the power when the fault ends, and restarts the nodes after this delay
         restart_after: Option<Span>,
     }
 }
 
-/// How long a disk is bad, when that is drawn.
-const LASTS: Span = Span::millis(500, 5_000);
+/// The duration of a disk fault in a swarm.
+const SWARM_DURATION: Span = Span::millis(500, 5_000);
 
-/// How much later who gave up boots, when that is drawn.
+/// The restart delay in a swarm.
 const RESTART_AFTER: Option<Span> = Some(Span::millis(0, 2_000));
 
-fn target(draws: &mut SeededStream, targets: &[Target]) -> OfNodes {
-    OfNodes(draws.pick(targets).clone())
+fn target(rng: &mut SeededStream, targets: &[Target]) -> NodeTarget {
+    NodeTarget(rng.pick(targets).clone())
 }
 
-const MOST: [Target; 5] = [
+const COMMON_TARGETS: [Target; 5] = [
     Target::One,
     Target::LEADER,
     Target::LEADER,
@@ -99,16 +106,16 @@ impl Kind for Slow {
     const EXAMPLE: &'static str =
         "disk: { slow: { target: leader, latency: 20ms..80ms, for: 5s } }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let latency = *draws.pick(&[
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let latency = *rng.pick(&[
             Span::millis(5, 30),
             Span::millis(20, 200),
             Span::millis(200, 1_500),
         ]);
         Slow {
-            target: target(draws, &MOST),
+            target: target(rng, &COMMON_TARGETS),
             latency: Each(latency),
-            lasts: LASTS,
+            duration: SWARM_DURATION,
         }
     }
 }
@@ -118,8 +125,8 @@ impl Kind for Full {
     const FAMILY: Family = Family::Disk;
     const EXAMPLE: &'static str = "disk: { full: { target: leader, free_space: 8KiB, for: 5s } }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let leaves = Bytes(*draws.pick(&[0, 0, 4 << 10, 100 << 10]));
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let leaves = Bytes(*rng.pick(&[0, 0, 4 << 10, 100 << 10]));
         // Clients only see a full disk if no quorum has space.
         let targets = [
             Target::One,
@@ -129,9 +136,9 @@ impl Kind for Full {
             Target::All,
         ];
         Full {
-            target: target(draws, &targets),
+            target: target(rng, &targets),
             leaves,
-            lasts: LASTS,
+            duration: SWARM_DURATION,
         }
     }
 }
@@ -139,22 +146,23 @@ impl Kind for Full {
 impl Kind for IoError {
     const NAME: &'static str = "disk-io-error";
     const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str = "disk: { io-error: { target: leader, operations: [sync], rate: 20%, for: 1s, restart_after: 500ms } }";
+    const EXAMPLE: &'static str = "disk: { io-error: { target: leader, operations: [sync], \
+         rate: 20%, for: 1s, restart_after: 500ms } }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         use DiskAccess::{Sync, Write};
-        let fails = Set(draws
+        let fails = Set(rng
             .pick(&[vec![Sync], vec![Sync], vec![Write], vec![Write, Sync]])
             .clone());
-        let errno = *draws.pick(&[Errno::Eio, Errno::Eio, Errno::Erofs]);
-        let rate = Probability::percent(*draws.pick(&[2, 20, 100]));
-        let target = target(draws, &[Target::One, Target::LEADER, Target::Minority]);
+        let errno = *rng.pick(&[Errno::Eio, Errno::Eio, Errno::Erofs]);
+        let rate = Probability::percent(*rng.pick(&[2, 20, 100]));
+        let target = target(rng, &[Target::One, Target::LEADER, Target::Minority]);
         IoError {
             target,
             fails,
             errno,
             rate,
-            lasts: LASTS,
+            duration: SWARM_DURATION,
             restart_after: RESTART_AFTER,
         }
     }
@@ -167,87 +175,88 @@ impl Kind for Misdirect {
         "disk: { misdirect: { target: one, rate: 10%, for: 2s, restart_after: 500ms } }";
     const DESTROYS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let rate = Probability::percent(*draws.pick(&[2, 10, 50]));
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let rate = Probability::percent(*rng.pick(&[2, 10, 50]));
         Misdirect {
-            target: target(draws, &[Target::One, Target::LEADER]),
+            target: target(rng, &[Target::One, Target::LEADER]),
             rate,
-            lasts: LASTS,
+            duration: SWARM_DURATION,
             restart_after: RESTART_AFTER,
         }
     }
 }
 
-/// The disks are worse for this long; `after` happens to each node then.
-fn worse(
+/// Returns the effects that apply `change` to each target's disk and undo it after `duration`.
+/// `after` returns further effects for a node, timed from that end.
+fn degrade(
     target: &Chosen,
     view: &ClusterView,
     change: &DiskChange,
-    lasts: Duration,
+    duration: Duration,
     after: impl Fn(NodeId) -> Vec<(Duration, Effect)>,
 ) -> Vec<(Duration, Effect)> {
-    to_each(target.nodes(view), |node| {
-        let (worse, better) = (change.clone(), change.clone());
+    effects_for_each(target.nodes(view), |node| {
+        let (applied, undone) = (change.clone(), change.clone());
         let mut effects = vec![
             (
                 Duration::ZERO,
                 Effect::DegradeDisk {
                     node,
-                    change: worse,
+                    change: applied,
                 },
             ),
             (
-                lasts,
+                duration,
                 Effect::RestoreDisk {
                     node,
-                    change: better,
+                    change: undone,
                 },
             ),
         ];
         effects.extend(
             after(node)
                 .into_iter()
-                .map(|(later, effect)| (lasts + later, effect)),
+                .map(|(later, effect)| (duration + later, effect)),
         );
         effects
     })
 }
 
-impl Acts for Slowing {
+impl PlannedEffects for PlannedSlow {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        worse(
+        degrade(
             &self.target,
             view,
             &DiskChange::Slow(self.latency.0),
-            self.lasts,
+            self.duration,
             |_| vec![],
         )
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }
 
-impl Acts for Filling {
+impl PlannedEffects for PlannedFull {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        worse(
+        degrade(
             &self.target,
             view,
             &DiskChange::Full {
                 leaves: self.leaves.0,
             },
-            self.lasts,
+            self.duration,
             |_| vec![],
         )
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }
 
-impl Acts for Failing {
+impl PlannedEffects for PlannedIoError {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let change = DiskChange::Errors {
             on: self.fails.clone(),
@@ -260,34 +269,34 @@ impl Acts for Failing {
                 .into_iter()
                 .collect()
         };
-        worse(&self.target, view, &change, self.lasts, boot)
+        degrade(&self.target, view, &change, self.duration, boot)
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts + self.restart_after.unwrap_or_default()
+        self.duration + self.restart_after.unwrap_or_default()
     }
 }
 
-impl Acts for Misdirecting {
+impl PlannedEffects for PlannedMisdirect {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        // The cache hides what went astray: the power must go.
+        // Cut the power, because the page cache would otherwise hide the misdirected writes.
         let reboot = |node| match self.restart_after {
             Some(after) => vec![
-                (Duration::ZERO, end(node, true)),
+                (Duration::ZERO, kill_effect(node, true)),
                 (after, Effect::Boot { node }),
             ],
             None => vec![],
         };
-        worse(
+        degrade(
             &self.target,
             view,
             &DiskChange::Misdirect { rate: self.rate },
-            self.lasts,
+            self.duration,
             reboot,
         )
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts + self.restart_after.unwrap_or_default()
+        self.duration + self.restart_after.unwrap_or_default()
     }
 }

@@ -1,13 +1,13 @@
-//! `failpoint`: something happens to a node when it comes to a named seam of its code.
+//! The `failpoint` fault: injects a failure when a node reaches a named location in its code.
 
-use super::{Acts, Family, Kind, to_each};
+use super::{Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Decoder, Failpoint, Service, Vocabulary,
     effect::{Armed, ClusterView, Effect, Errno, Strike},
     language::{Check, Value, arguments, as_written, schema, words},
-    target::{OfNodes, Target},
+    target::{NodeTarget, Target},
     values::{Number, Span},
-    vocabulary::every,
+    vocabulary::collect_distinct,
     yaml::Node,
 };
 use serde_json::Value as Json;
@@ -15,7 +15,7 @@ use serde_yaml::Value as Yaml;
 use squall_history::SeededStream;
 use std::time::Duration;
 
-/// The seam that is meant.
+/// The value of the `point` key: one of the system's failpoints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Point(Failpoint);
 
@@ -23,7 +23,7 @@ impl Value for Point {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let all = every(decoder.services(), |service| service.failpoints.to_vec());
+        let all = collect_distinct(decoder.services(), |service| service.failpoints.to_vec());
         let words: Vec<(&str, Failpoint)> =
             all.into_iter().map(|point| (point.name, point)).collect();
         let names = |service: &Service| service.failpoints.iter().map(|point| point.name).collect();
@@ -43,7 +43,7 @@ impl Value for Point {
     fn schema(vocabulary: &Vocabulary) -> Json {
         schema::words(
             vocabulary
-                .all(|service| service.failpoints.to_vec())
+                .collect_distinct(|service| service.failpoints.to_vec())
                 .iter()
                 .map(|point| point.name),
         )
@@ -51,17 +51,17 @@ impl Value for Point {
 }
 
 words! {
-    /// What happens at a failpoint.
+    /// The failure to inject at a failpoint.
     pub(crate) enum Action, "a failpoint action" {
-        /// The process dies there.
+        /// Kills the process.
         Kill = "kill",
-        /// Its host loses power.
+        /// Cuts the host's power.
         PowerLoss = "power-loss",
-        /// SIGSTOP, for a while.
+        /// Suspends the process temporarily, as SIGSTOP does.
         Pause = "pause",
-        /// What comes next is later.
+        /// Delays the step after the failpoint.
         Delay = "delay",
-        /// What comes next fails.
+        /// Makes the step after the failpoint fail.
         Error = "error",
     }
 }
@@ -73,57 +73,58 @@ impl Action {
 }
 
 arguments! {
-    /// Strikes a node when it comes to a named seam of its code (`squall list failpoints`).
-    pub(crate) struct Seam => Armament, "a failpoint" {
-        /// which seam
+    /// Injects a failure when a node reaches a named location in its code (see `squall list
+    /// failpoints`).
+    pub(crate) struct FailpointFault => PlannedFailpointFault, "a failpoint" {
+        /// the failpoint to arm
         point: Point,
-        /// which nodes
-        target: OfNodes,
-        /// what happens there
+        /// the nodes on which to arm it
+        target: NodeTarget,
+        /// the failure to inject
         action: Action,
-        /// how long a pause or a delay is
+        /// the length of the `pause` or `delay`
         by: Option<Span>,
-        /// how it fails, EIO if nothing is said; only where something can fail
+        /// the error that `action: error` returns. If omitted, EIO
         errno: Option<Errno>,
-        /// how many passes go by before that
+        /// the number of hits to ignore first
         skip: Number<0, 1_000_000> = Number(0),
-        /// on how many passes it happens
+        /// the number of hits on which to inject the failure
         times: Number<1, 1_000_000> = Number(1),
-        /// how long it is armed
-        lasts ["for"]: Span,
-        /// how much later a node that died there boots
+        /// the time for which the failpoint stays armed
+        duration ["for"]: Span,
+        /// the delay before a node that died at the failpoint restarts
         restart_after: Option<Span>,
     }
     check check
 }
 
-fn check(it: &Seam, check: &mut Check<'_>) {
-    match it.by {
-        None if it.action.is_slow() => {
+fn check(args: &FailpointFault, check: &mut Check<'_>) {
+    match args.by {
+        None if args.action.is_slow() => {
             _ = check.wrong(
                 "action",
                 "the actions `pause` and `delay` need a duration in `by`",
             )
         }
-        Some(_) if !it.action.is_slow() => {
+        Some(_) if !args.action.is_slow() => {
             _ = check.wrong("by", "`by` applies only to the actions `pause` and `delay`")
         }
         _ => {}
     }
-    if it.errno.is_some() && it.action != Action::Error {
+    if args.errno.is_some() && args.action != Action::Error {
         check.wrong("errno", "`errno` needs `action: error`");
     }
-    if it.action == Action::Error && !it.point.0.can_fail {
+    if args.action == Action::Error && !args.point.0.can_fail {
         check.wrong(
             "action",
             format!(
                 "`action: error` does not apply to `{}`: the step after it cannot fail",
-                it.point.0.name
+                args.point.0.name
             ),
         );
     }
-    // An error ends the node too.
-    if it.restart_after.is_some() && it.action.is_slow() {
+    // `action: error` also ends the process, so it allows `restart_after`.
+    if args.restart_after.is_some() && args.action.is_slow() {
         check.wrong(
             "restart_after",
             "`restart_after` applies only to actions that end the process",
@@ -131,21 +132,22 @@ fn check(it: &Seam, check: &mut Check<'_>) {
     }
 }
 
-impl Kind for Seam {
+impl Kind for FailpointFault {
     const NAME: &'static str = "failpoint";
     const FAMILY: Family = Family::Failpoint;
-    const EXAMPLE: &'static str = "failpoint: { point: after-log-sync, target: leader, action: kill, for: 3s, restart_after: 500ms }";
+    const EXAMPLE: &'static str = "failpoint: { point: after-log-sync, target: leader, \
+         action: kill, for: 3s, restart_after: 500ms }";
 
-    fn draw(draws: &mut SeededStream, service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, service: &Service) -> Self {
         let points: Vec<Failpoint> = service
             .failpoints
             .iter()
             .copied()
             .filter(|point| !point.only_moves)
             .collect();
-        let point = *draws.pick(&points);
+        let point = *rng.pick(&points);
         let action = loop {
-            let action = *draws.pick(&[
+            let action = *rng.pick(&[
                 Action::Kill,
                 Action::PowerLoss,
                 Action::PowerLoss,
@@ -157,23 +159,23 @@ impl Kind for Seam {
                 break action;
             }
         };
-        // Whoever dies there dies as elsewhere; what is decided there is to be late.
+        // A crash at such a failpoint is like a crash anywhere else, so only inject delays.
         let Failpoint { only_late, .. } = point;
         let point = Point(point);
         if only_late {
-            return Seam {
+            return FailpointFault {
                 point,
-                target: OfNodes(Target::All),
+                target: NodeTarget(Target::All),
                 action: Action::Delay,
                 by: Some(Span::millis(200, 4_000)),
                 errno: None,
                 skip: Number(0),
                 times: Number(50),
-                lasts: Span::millis(3_000, 12_000),
+                duration: Span::millis(3_000, 12_000),
                 restart_after: None,
             };
         }
-        let target = draws
+        let target = rng
             .pick(&[
                 Target::One,
                 Target::LEADER,
@@ -182,27 +184,27 @@ impl Kind for Seam {
                 Target::All,
             ])
             .clone();
-        Seam {
+        FailpointFault {
             point,
-            target: OfNodes(target),
+            target: NodeTarget(target),
             action,
             by: action
                 .is_slow()
-                .then(|| *draws.pick(&[Span::millis(5, 100), Span::millis(100, 2_000)])),
+                .then(|| *rng.pick(&[Span::millis(5, 100), Span::millis(100, 2_000)])),
             errno: None,
-            skip: Number(*draws.pick(&[0, 0, 3, 20])),
+            skip: Number(*rng.pick(&[0, 0, 3, 20])),
             times: Number(if action == Action::Delay {
-                *draws.pick(&[1, 20])
+                *rng.pick(&[1, 20])
             } else {
                 1
             }),
-            lasts: Span::millis(500, 4_000),
+            duration: Span::millis(500, 4_000),
             restart_after: (!action.is_slow()).then(|| Span::millis(0, 1_500)),
         }
     }
 }
 
-impl Acts for Armament {
+impl PlannedEffects for PlannedFailpointFault {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let by = self.by.unwrap_or_default();
         let strike = match self.action {
@@ -220,12 +222,12 @@ impl Acts for Armament {
             times,
             restart_after: self.restart_after,
         };
-        to_each(self.target.nodes(view), |node| {
+        effects_for_each(self.target.nodes(view), |node| {
             let (arm, disarm) = (armed.clone(), armed.clone());
             vec![
                 (Duration::ZERO, Effect::Arm { node, armed: arm }),
                 (
-                    self.lasts,
+                    self.duration,
                     Effect::Disarm {
                         node,
                         armed: disarm,
@@ -236,6 +238,6 @@ impl Acts for Armament {
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }

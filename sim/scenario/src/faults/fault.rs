@@ -1,6 +1,6 @@
-//! A fault of any kind: as written, and as planned.
+//! Type-erased faults, in scenarios and in plans.
 
-use super::kind::{Acts, Family, Kind};
+use super::kind::{Family, Kind, PlannedEffects};
 use crate::{
     effect::{ClusterView, Effect, Party},
     language::{Arguments, Draws, Part, Value, Visit, is_sound},
@@ -9,39 +9,40 @@ use crate::{
 use serde_yaml::Value as Yaml;
 use std::{fmt::Debug, time::Duration};
 
-/// A fault, as written: what it does, to whom, for how long. When is not its business.
+/// A fault as written in a scenario: its kind and arguments, without its schedule.
 pub trait Fault: Debug + Send + Sync {
-    /// The kind's name.
+    /// Returns the name of the fault's kind.
     fn kind(&self) -> &'static str;
 
-    /// Its arguments, as YAML.
+    /// Returns the arguments as YAML.
     fn to_yaml(&self) -> Yaml;
 
-    /// Draws everything that is random, so that nothing is left to chance but who leads.
-    fn plan(&self, draws: &Draws) -> Box<dyn PlannedAction>;
+    /// Resolves the fault's random choices. Roles such as `leader` are resolved later, when it
+    /// fires.
+    fn plan(&self, rng: &Draws) -> Box<dyn PlannedAction>;
 
-    /// What it does, if nothing of it is left to a seed.
+    /// Returns the planned form, or `None` if the fault contains a random choice.
     fn planned(&self) -> Option<Box<dyn PlannedAction>>;
 
-    /// Shows what a shrinker may change in it.
+    /// Calls `visit` with each part that the shrinker may change.
     fn parts(&mut self, visit: &mut Visit<'_>);
 
-    /// The same with one argument less each.
+    /// Returns copies of the fault, each with one argument reset to its default.
     fn leaner(&self) -> Vec<Box<dyn Fault>>;
 
-    /// Other uses that are easier to bring about.
+    /// Returns simpler variants of the fault for the shrinker to try.
     fn alternatives(&self) -> Vec<Box<dyn Fault>>;
 
-    /// Whether its arguments go together.
+    /// Returns whether the arguments are consistent with each other.
     fn is_sound(&self) -> bool;
 
-    /// The smallest cluster in which it can be done to anybody.
+    /// Returns the smallest cluster size at which the fault has a target.
     fn least_nodes(&self) -> u32;
 
-    /// Whether it can be done to clients too.
+    /// Returns whether the fault can target clients as well as nodes.
     fn takes_clients(&self) -> bool;
 
-    /// A copy.
+    /// Returns a boxed clone.
     fn boxed(&self) -> Box<dyn Fault>;
 }
 
@@ -54,8 +55,8 @@ impl<K: Kind> Fault for K {
         self.write()
     }
 
-    fn plan(&self, draws: &Draws) -> Box<dyn PlannedAction> {
-        Box::new(Planned::<K>(self.resolve(draws)))
+    fn plan(&self, rng: &Draws) -> Box<dyn PlannedAction> {
+        Box::new(Planned::<K>(self.resolve(rng)))
     }
 
     fn planned(&self) -> Option<Box<dyn PlannedAction>> {
@@ -82,7 +83,7 @@ impl<K: Kind> Fault for K {
         let targets = targets(self);
         targets
             .iter()
-            .map(Target::least_nodes)
+            .map(Target::min_nodes)
             .max()
             .unwrap_or(1)
             .max(Kind::least_nodes(self))
@@ -115,7 +116,7 @@ impl PartialEq for dyn Fault {
     }
 }
 
-/// Whom a fault is about, in the order of its arguments.
+/// Returns a fault's targets, in the order of its arguments.
 pub fn targets(fault: &dyn Fault) -> Vec<Target> {
     let mut all = Vec::new();
     fault.boxed().parts(&mut |_, part| match part {
@@ -128,7 +129,7 @@ pub fn targets(fault: &dyn Fault) -> Vec<Target> {
     all
 }
 
-/// The nodes and clients that a fault names.
+/// Returns the nodes and clients that a fault names explicitly.
 pub fn named(fault: &dyn Fault) -> Vec<Party> {
     let mut all: Vec<Party> = targets(fault)
         .iter()
@@ -142,33 +143,34 @@ pub fn named(fault: &dyn Fault) -> Vec<Party> {
     all
 }
 
-/// A fault of a plan: what it does.
+/// A fault in a plan, with its random choices resolved.
 pub trait PlannedAction: Debug + Send + Sync {
-    /// The kind's name.
+    /// Returns the name of the fault's kind.
     fn kind(&self) -> &'static str;
 
-    /// Where its kind belongs.
+    /// Returns the family of the fault's kind.
     fn family(&self) -> Family;
 
-    /// The effects, each with how long after the start it happens. Empty when it matches no target.
+    /// Returns the fault's effects, each with its delay from the fault's start. Returns none if no
+    /// target matches.
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)>;
 
-    /// How long it lasts at the most.
+    /// Returns the longest time that the fault can last.
     fn max_duration(&self) -> Duration;
 
-    /// How many nodes join the cluster by it that there were not before.
+    /// Returns the number of nodes that the fault adds to the cluster.
     fn newcomers(&self) -> u32;
 
-    /// Whether it destroys what is durable on its targets.
+    /// Returns whether the fault destroys durable data on its targets.
     fn destroys(&self) -> bool;
 
-    /// Whom it is about, first of all.
+    /// Returns the fault's primary target, if it has one.
     fn target(&self) -> Option<Chosen>;
 
-    /// As it is written.
+    /// Converts the fault back into its written form.
     fn written(&self) -> Box<dyn Fault>;
 
-    /// A copy.
+    /// Returns a boxed clone.
     fn boxed(&self) -> Box<dyn PlannedAction>;
 }
 
@@ -207,8 +209,8 @@ impl<K: Kind> PlannedAction for Planned<K> {
     }
 
     fn target(&self) -> Option<Chosen> {
-        let said = || targets(&K::unfix(&self.0)).into_iter().next()?.planned();
-        self.0.target().or_else(said)
+        let from_arguments = || targets(&K::unfix(&self.0)).into_iter().next()?.planned();
+        self.0.target().or_else(from_arguments)
     }
 
     fn written(&self) -> Box<dyn Fault> {
@@ -227,7 +229,7 @@ impl Clone for Box<dyn PlannedAction> {
 }
 
 impl dyn PlannedAction {
-    /// The nodes and clients that it names.
+    /// Returns the nodes and clients that the fault names explicitly.
     pub fn named(&self) -> Vec<Party> {
         named(&*self.written())
     }

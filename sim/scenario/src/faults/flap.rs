@@ -1,8 +1,8 @@
-//! `flap`: links that go and come, again and again: a bad cable, a switch that restarts.
+//! The `flap` fault: links go down and up repeatedly, as with a bad cable or a restarting switch.
 
 use super::{
-    Acts, Family, Kind,
-    reach::{self, Reach},
+    Family, Kind, PlannedEffects,
+    links::{self, LinkSelector},
 };
 use crate::{
     Service,
@@ -15,29 +15,29 @@ use squall_history::SeededStream;
 use std::time::Duration;
 
 arguments! {
-    /// Cuts links and heals them, again and again.
-    pub(crate) struct Flap => Flapping, "a flapping link" {
-        /// whose links: of nodes or of clients
+    /// Cuts and restores links repeatedly.
+    pub(crate) struct Flap => PlannedFlap, "a flapping link" {
+        /// the nodes or clients whose links are affected
         target: Target,
-        /// how long they are cut each time
+        /// the length of each outage
         down: Duration,
-        /// how long they work in between
+        /// the time between outages
         up: Duration,
-        /// which of them
-        @flat reach: Reach,
-        /// how long that goes on
-        lasts ["for"]: Span,
+        /// the target's links to affect
+        @flat reach: LinkSelector,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
     check check
 }
 
-/// A link that goes and comes faster than that is a slow one.
-const SHORTEST: Duration = Duration::from_millis(1);
+/// The minimum for `down` and `up`. A link that flaps faster behaves like a slow link.
+const INTERVAL_MIN: Duration = Duration::from_millis(1);
 
-fn check(it: &Flap, check: &mut Check<'_>) {
-    reach::check(&it.target, check);
-    for (key, time) in [("down", it.down), ("up", it.up)] {
-        if time < SHORTEST {
+fn check(args: &Flap, check: &mut Check<'_>) {
+    links::check(&args.target, check);
+    for (key, time) in [("down", args.down), ("up", args.up)] {
+        if time < INTERVAL_MIN {
             check.wrong(key, format!("`{key}` must be at least 1ms"));
         }
     }
@@ -49,31 +49,31 @@ impl Kind for Flap {
     const EXAMPLE: &'static str = "flap: { target: leader, down: 300ms, up: 200ms, for: 3s..6s }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let mut time = || Duration::from_millis(*draws.pick(&[20, 100, 300, 1_000]));
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let mut time = || Duration::from_millis(*rng.pick(&[20, 100, 300, 1_000]));
         let (down, up) = (time(), time());
-        let (target, reach) = reach::draw(draws);
+        let (target, reach) = links::draw(rng);
         Flap {
             target,
             down,
             up,
             reach,
-            lasts: Span::millis(1_000, 5_000),
+            duration: Span::millis(1_000, 5_000),
         }
     }
 }
 
-impl Acts for Flapping {
+impl PlannedEffects for PlannedFlap {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let links = self.reach.pairs(&self.target, view);
         if links.is_empty() {
             return vec![];
         }
         let (mut effects, mut at) = (Vec::new(), Duration::ZERO);
-        while at < self.lasts {
+        while at < self.duration {
             effects.push((at, Effect::Cut(links.clone())));
             effects.push((
-                (at + self.down).min(self.lasts),
+                (at + self.down).min(self.duration),
                 Effect::Heal(links.clone()),
             ));
             at += self.down + self.up;
@@ -82,6 +82,6 @@ impl Acts for Flapping {
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }

@@ -1,11 +1,12 @@
-//! `drain-connections`, `limit-streams`, `cancel`, `slow-reader`: what servers and clients of HTTP/2 do to each other in a sound network.
+//! HTTP/2 faults, which need no network failure: `drain-connections`, `limit-streams`, `cancel` and
+//! `slow-reader`.
 
-use super::{Acts, Family, Kind, to_each};
+use super::{Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{ClusterView, Effect, Party},
     language::arguments,
-    target::{OfNodes, Target},
+    target::{NodeTarget, Target},
     values::{Number, Span},
 };
 use squall_effect::Http2Change;
@@ -13,69 +14,71 @@ use squall_history::SeededStream;
 use std::time::Duration;
 
 arguments! {
-    /// Sends clients away (GOAWAY): what is in flight is served, new calls need a new connection.
-    pub(crate) struct DrainConnections => Draining, "a drain of connections" {
-        /// whose clients, and peers that call it
-        target: OfNodes,
-        /// only connections that are this old
+    /// Drains a node's incoming connections with GOAWAY. Calls in flight complete, but new calls
+    /// need a new connection.
+    pub(crate) struct DrainConnections => PlannedDrainConnections, "a connection drain" {
+        /// the nodes that drain their connections from clients and peers
+        target: NodeTarget,
+        /// the minimum age of the connections to drain
         age: Span = Span::millis(0, 0),
     }
 }
 
 arguments! {
-    /// Takes few calls at a time on a connection; clients that have not heard of it are refused.
-    pub(crate) struct LimitStreams => LimitingStreams, "a limit of streams" {
-        /// which nodes
-        target: OfNodes,
-        /// how many calls at a time; connections that stand are drained, so that there are new ones
+    /// Limits the concurrent calls on each connection. Excess calls from clients that have not yet
+    /// received the limit are rejected.
+    pub(crate) struct LimitStreams => PlannedLimitStreams, "a stream limit" {
+        /// the nodes that set the limit
+        target: NodeTarget,
+        /// the maximum number of concurrent calls. Existing connections are drained, so that it
+        /// applies to their replacements
         streams: Number<1, 1_000>,
-        /// how long
-        lasts ["for"]: Span,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
 }
 
 arguments! {
-    /// Drops every call in flight (RST_STREAM): nobody knows whether what was asked is done.
-    pub(crate) struct Cancel => Cancelling, "a cancellation" {
-        /// whose calls: those of clients, or of nodes to their peers
+    /// Cancels every call in flight with RST_STREAM, which leaves its outcome unknown.
+    pub(crate) struct Cancel => PlannedCancel, "a cancellation" {
+        /// the clients or nodes whose outgoing calls are cancelled
         target: Target,
     }
 }
 
 arguments! {
-    /// Reads no answers, though it answers pings: the other end fills the window, and waits.
-    pub(crate) struct SlowReader => ReadingSlowly, "a slow reader" {
-        /// who reads nothing: clients, or nodes that call their peers
+    /// Stops reading responses, but still acknowledges pings. The server fills the flow-control
+    /// window and then blocks.
+    pub(crate) struct SlowReader => PlannedSlowReader, "a slow reader" {
+        /// the clients or nodes that stop reading the responses to their calls
         target: Target,
-        /// how long
-        lasts ["for"]: Span,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
 }
 
-/// Mostly clients.
-fn callers(draws: &mut SeededStream) -> Target {
-    draws
-        .pick(&[
-            Target::Clients,
-            Target::SomeClients(1),
-            Target::SomeClients(1),
+/// Draws a target that makes calls, which is more often clients than nodes.
+fn callers(rng: &mut SeededStream) -> Target {
+    rng.pick(&[
+        Target::Clients,
+        Target::SomeClients(1),
+        Target::SomeClients(1),
+        Target::One,
+        Target::LEADER,
+    ])
+    .clone()
+}
+
+fn servers(rng: &mut SeededStream) -> NodeTarget {
+    NodeTarget(
+        rng.pick(&[
             Target::One,
             Target::LEADER,
+            Target::LEADER,
+            Target::Minority,
+            Target::All,
         ])
-        .clone()
-}
-
-fn servers(draws: &mut SeededStream) -> OfNodes {
-    OfNodes(
-        draws
-            .pick(&[
-                Target::One,
-                Target::LEADER,
-                Target::LEADER,
-                Target::Minority,
-                Target::All,
-            ])
-            .clone(),
+        .clone(),
     )
 }
 
@@ -83,9 +86,9 @@ fn once(party: Party, change: Http2Change) -> Vec<(Duration, Effect)> {
     vec![(Duration::ZERO, Effect::Http2 { party, change })]
 }
 
-fn for_a_while(
+fn temporary_change(
     party: Party,
-    lasts: Duration,
+    duration: Duration,
     [begins, ends]: [Http2Change; 2],
 ) -> Vec<(Duration, Effect)> {
     vec![
@@ -97,7 +100,7 @@ fn for_a_while(
             },
         ),
         (
-            lasts,
+            duration,
             Effect::Http2 {
                 party,
                 change: ends,
@@ -111,18 +114,18 @@ impl Kind for DrainConnections {
     const FAMILY: Family = Family::Http2;
     const EXAMPLE: &'static str = "drain-connections: { target: leader, age: 500ms }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let age = *draws.pick(&[Span::millis(0, 0), Span::millis(100, 3_000)]);
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let age = *rng.pick(&[Span::millis(0, 0), Span::millis(100, 3_000)]);
         DrainConnections {
-            target: servers(draws),
+            target: servers(rng),
             age,
         }
     }
 }
 
-impl Acts for Draining {
+impl PlannedEffects for PlannedDrainConnections {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.nodes(view), |node| {
+        effects_for_each(self.target.nodes(view), |node| {
             once(Party::Node(node), Http2Change::Drain { age: self.age })
         })
     }
@@ -133,30 +136,30 @@ impl Kind for LimitStreams {
     const FAMILY: Family = Family::Http2;
     const EXAMPLE: &'static str = "limit-streams: { target: leader, streams: 2, for: 2s }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let streams = Number(*draws.pick(&[1, 2, 3, 10]));
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let streams = Number(*rng.pick(&[1, 2, 3, 10]));
         LimitStreams {
-            target: servers(draws),
+            target: servers(rng),
             streams,
-            lasts: Span::millis(300, 4_000),
+            duration: Span::millis(300, 4_000),
         }
     }
 }
 
-impl Acts for LimitingStreams {
+impl PlannedEffects for PlannedLimitStreams {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let streams = self.streams.small();
         let limit = [
             Http2Change::Limit { streams },
             Http2Change::Unlimit { streams },
         ];
-        to_each(self.target.nodes(view), |node| {
-            for_a_while(Party::Node(node), self.lasts, limit)
+        effects_for_each(self.target.nodes(view), |node| {
+            temporary_change(Party::Node(node), self.duration, limit)
         })
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }
 
@@ -166,16 +169,16 @@ impl Kind for Cancel {
     const EXAMPLE: &'static str = "cancel: { target: clients }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Cancel {
-            target: callers(draws),
+            target: callers(rng),
         }
     }
 }
 
-impl Acts for Cancelling {
+impl PlannedEffects for PlannedCancel {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.resolve(view), |party| {
+        effects_for_each(self.target.resolve(view), |party| {
             once(party, Http2Change::Cancel)
         })
     }
@@ -187,23 +190,23 @@ impl Kind for SlowReader {
     const EXAMPLE: &'static str = "slow-reader: { target: { clients: 1 }, for: 2s }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         SlowReader {
-            target: callers(draws),
-            lasts: Span::millis(300, 4_000),
+            target: callers(rng),
+            duration: Span::millis(300, 4_000),
         }
     }
 }
 
-impl Acts for ReadingSlowly {
+impl PlannedEffects for PlannedSlowReader {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let reading = [Http2Change::StopReading, Http2Change::ReadOn];
-        to_each(self.target.resolve(view), |party| {
-            for_a_while(party, self.lasts, reading)
+        effects_for_each(self.target.resolve(view), |party| {
+            temporary_change(party, self.duration, reading)
         })
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }

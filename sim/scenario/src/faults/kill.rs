@@ -1,6 +1,6 @@
-//! `kill`: SIGKILL, or the plug pulled.
+//! The `kill` fault: SIGKILL or a power loss.
 
-use super::{Acts, Family, Kind, to_each};
+use super::{Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{ClusterView, Effect, Party, PowerLoss},
@@ -12,13 +12,14 @@ use squall_history::SeededStream;
 use std::time::Duration;
 
 arguments! {
-    /// Kills processes at once; with power_loss, unsynced writes are lost, kept or torn and peers hear nothing.
-    pub(crate) struct Kill => Killing, "a kill" {
-        /// whom: nodes or clients
+    /// Kills processes immediately. With `power_loss`, each unsynced write is lost, kept or torn,
+    /// and peers get no connection reset.
+    pub(crate) struct Kill => PlannedKill, "a kill" {
+        /// the nodes or clients to kill
         target: Target,
-        /// pull the plug instead of SIGKILL
+        /// whether to cut the host's power instead of sending SIGKILL
         power_loss: bool = false,
-        /// starts them again this much later; without it they stay dead until the heal
+        /// the delay before they restart. If omitted, they stay down until the heal
         restart_after: Option<Span>,
     }
 }
@@ -29,7 +30,7 @@ impl Kind for Kill {
     const EXAMPLE: &'static str = "kill: { target: minority, power_loss: true, restart_after: 1s }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let one_client = Target::SomeClients(1);
         let targets = [
             Target::One,
@@ -41,9 +42,9 @@ impl Kind for Kill {
             Target::All,
             one_client,
         ];
-        let target = draws.pick(&targets).clone();
-        // A short absence or a long one; rarely for good.
-        let restart_after = match draws.below(8) {
+        let target = rng.pick(&targets).clone();
+        // Most outages are short, some are long, and a few last until the heal.
+        let restart_after = match rng.below(8) {
             0..4 => Some(Span::millis(0, 400)),
             4..7 => Some(Span::millis(300, 4_000)),
             _ => None,
@@ -55,26 +56,26 @@ impl Kind for Kill {
         };
         Kill {
             target,
-            power_loss: draws.ratio(2, 3),
+            power_loss: rng.ratio(2, 3),
             restart_after,
         }
     }
 }
 
-/// How a process ends: killed, or with its host's power.
-pub(super) fn end(node: squall_history::NodeId, power_loss: bool) -> Effect {
+/// Returns the effect that kills a node's process, or cuts its host's power.
+pub(super) fn kill_effect(node: squall_history::NodeId, power_loss: bool) -> Effect {
     Effect::Kill {
         node,
         power_loss: power_loss.then_some(PowerLoss::Chance),
     }
 }
 
-impl Acts for Killing {
+impl PlannedEffects for PlannedKill {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let power_loss = self.power_loss;
-        to_each(self.target.resolve(view), |party| {
+        effects_for_each(self.target.resolve(view), |party| {
             let (end, start) = match party {
-                Party::Node(node) => (end(node, power_loss), Effect::Boot { node }),
+                Party::Node(node) => (kill_effect(node, power_loss), Effect::Boot { node }),
                 Party::Client(client) => (
                     Effect::EndClient { client, power_loss },
                     Effect::StartClient { client },

@@ -1,4 +1,4 @@
-//! What a kind of fault is, as its author writes it: its arguments, how it is drawn, and what it does.
+//! The traits that define a kind of fault: its arguments, its random generation and its effects.
 
 use crate::{
     Service,
@@ -9,28 +9,28 @@ use crate::{
 use squall_history::SeededStream;
 use std::time::Duration;
 
-/// What a fault is done to: `swarm` picks by family.
+/// A group of related fault kinds. A swarm can select kinds by family.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Family {
-    /// Links, connections, listeners.
+    /// Faults of links, connections and listeners.
     Network,
-    /// Processes and the power of their hosts.
+    /// Crashes, pauses, restarts and power losses.
     Process,
-    /// What an administrator does.
+    /// Administrative requests, such as a compaction.
     Admin,
-    /// Who belongs to the cluster.
+    /// Changes of the cluster's membership.
     Membership,
-    /// What time it is, and how fast it goes.
+    /// Errors in a clock's time or rate.
     Clock,
-    /// What is written down.
+    /// Disk failures and damage to stored data.
     Disk,
-    /// How much is asked.
+    /// Changes of the clients' request rate.
     Load,
-    /// Named seams of the code.
+    /// Failures injected at named locations in the code.
     Failpoint,
-    /// Parts of the data that move.
+    /// Moves of shards between replica groups.
     Shards,
-    /// What clients and servers do to each other's connections and calls.
+    /// Disruptions of HTTP/2 connections and streams.
     Http2,
 }
 
@@ -49,7 +49,7 @@ impl Family {
         Family::Http2,
     ];
 
-    /// The name that people write.
+    /// Returns the family's name, as written in scenarios.
     pub fn name(self) -> &'static str {
         match self {
             Family::Network => "network",
@@ -66,61 +66,63 @@ impl Family {
     }
 }
 
-/// A kind of fault, as its author writes it: a struct of arguments that says how it is drawn.
-pub(crate) trait Kind: Arguments<Planned: Acts> {
-    /// Its name; with a group's name before it, for those of a group ([`super::GROUPS`]).
+/// A kind of fault. It is implemented by the struct of the fault's arguments.
+pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
+    /// The kind's name. A kind in one of the [`GROUPS`](super::GROUPS) has the group as a prefix,
+    /// as in `clock-jump`.
     const NAME: &'static str;
-    /// Where it belongs.
+    /// The kind's family.
     const FAMILY: Family;
-    /// A use of it, as YAML.
+    /// An example, in YAML.
     const EXAMPLE: &'static str;
-    /// Whether it can be done to clients too.
+    /// Whether the fault can target clients as well as nodes.
     const TAKES_CLIENTS: bool = false;
-    /// Whether it destroys what is durable on its targets.
+    /// Whether the fault destroys durable data on its targets.
     const DESTROYS: bool = false;
-    /// Whether a process may end by it. A kind of such a family that only holds one up says `false`.
+    /// Whether the fault can cause a process to exit. The default depends on the family.
     const ENDS_PROCESSES: bool = matches!(
         Self::FAMILY,
         Family::Process | Family::Disk | Family::Failpoint | Family::Membership | Family::Admin
     );
 
-    /// One of its uses, at random: what `swarm` does with it. It is planned afterwards, as any other.
-    fn draw(draws: &mut SeededStream, service: &Service) -> Self;
+    /// Draws random arguments for a swarm. The result is then planned like any other fault.
+    fn draw(rng: &mut SeededStream, service: &Service) -> Self;
 
-    /// The smallest cluster in which it can be done to anybody, whoever its target is.
+    /// Returns the smallest cluster size that the fault needs, regardless of its target.
     fn least_nodes(&self) -> u32 {
         1
     }
 
-    /// Other uses of it that are easier to bring about: for shrinking.
+    /// Returns simpler variants of the fault for the shrinker to try.
     fn alternatives(&self) -> Vec<Self> {
         vec![]
     }
 }
 
-/// What a fault of a plan does: its planned arguments.
-pub(crate) trait Acts {
-    /// The effects, each with how long after the start it happens. Empty when it matches no target.
+/// The behaviour of a planned fault. It is implemented by the struct of the planned arguments.
+pub(crate) trait PlannedEffects {
+    /// Returns the fault's effects, each with its delay from the fault's start. Returns none if no
+    /// target matches.
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)>;
 
-    /// How long it lasts at the most.
+    /// Returns the longest time that the fault can last.
     fn max_duration(&self) -> Duration {
         Duration::ZERO
     }
 
-    /// How many nodes join the cluster by it that there were not before.
+    /// Returns the number of nodes that the fault adds to the cluster.
     fn newcomers(&self) -> u32 {
         0
     }
 
-    /// Whom it is about, where none of its arguments says so.
+    /// Returns the implicit target of a fault that has no target argument.
     fn target(&self) -> Option<Chosen> {
         None
     }
 }
 
-/// A time after the start of a fault at which it does one thing to each of several.
-pub(crate) fn to_each<T>(
+/// Concatenates the timed effects that `effects` returns for each item.
+pub(crate) fn effects_for_each<T>(
     all: Vec<T>,
     effects: impl Fn(T) -> Vec<(Duration, Effect)>,
 ) -> Vec<(Duration, Effect)> {

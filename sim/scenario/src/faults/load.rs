@@ -1,6 +1,6 @@
-//! `load:` how much clients ask: a rush, or nothing.
+//! The `load` faults, which raise the clients' request rate or pause their requests.
 
-use super::{Acts, Family, Fault, Kind};
+use super::{Family, Fault, Kind, PlannedEffects};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
@@ -11,20 +11,20 @@ use squall_history::SeededStream;
 use std::time::Duration;
 
 arguments! {
-    /// Clients ask `times` times as often: pauses and intervals are that much shorter.
-    pub(crate) struct Spike => Rushing, "a change of the load" {
-        /// how many times as often
+    /// Multiplies the clients' request rate by shortening their pauses and intervals.
+    pub(crate) struct Spike => PlannedSpike, "a load change" {
+        /// the factor by which the request rate is multiplied
         times: Number<2, 100>,
-        /// how long
-        lasts ["for"]: Span,
+        /// the duration of the spike
+        duration ["for"]: Span,
     }
 }
 
 arguments! {
-    /// Clients ask for nothing; what they have asked already goes on.
-    pub(crate) struct Idle => Idling, "a change of the load" {
-        /// how long
-        lasts ["for"]: Span,
+    /// Stops clients from starting operations. Operations in progress continue.
+    pub(crate) struct Idle => PlannedIdle, "a load change" {
+        /// the duration of the idle period
+        duration ["for"]: Span,
     }
 }
 
@@ -33,10 +33,10 @@ impl Kind for Spike {
     const FAMILY: Family = Family::Load;
     const EXAMPLE: &'static str = "load: { spike: { times: 10, for: 2s } }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Spike {
-            times: Number(*draws.pick(&[2, 10, 50])),
-            lasts: Span::millis(500, 3_000),
+            times: Number(*rng.pick(&[2, 10, 50])),
+            duration: Span::millis(500, 3_000),
         }
     }
 }
@@ -46,53 +46,53 @@ impl Kind for Idle {
     const FAMILY: Family = Family::Load;
     const EXAMPLE: &'static str = "load: { idle: { for: 3s } }";
 
-    fn draw(_draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
         Idle {
-            lasts: Span::millis(500, 4_000),
+            duration: Span::millis(500, 4_000),
         }
     }
 }
 
-/// What a phase says of its load.
-pub(super) fn of_phase(times: u32, lasts: Duration) -> Box<dyn Fault> {
-    let lasts = Span::fixed(lasts);
+/// Returns the fault that multiplies a phase's load by `times`, or pauses it if `times` is 0.
+pub(super) fn of_phase(times: u32, duration: Duration) -> Box<dyn Fault> {
+    let duration = Span::fixed(duration);
     match times {
-        0 => Box::new(Idle { lasts }),
+        0 => Box::new(Idle { duration: duration }),
         times => Box::new(Spike {
             times: Number(times.into()),
-            lasts,
+            duration,
         }),
     }
 }
 
 /// Returns a fault that stops the load for this long.
-pub(crate) fn idle(lasts: Duration) -> Box<dyn Fault> {
-    of_phase(0, lasts)
+pub(crate) fn idle(duration: Duration) -> Box<dyn Fault> {
+    of_phase(0, duration)
 }
 
-fn changed(times: u32, lasts: Duration) -> Vec<(Duration, Effect)> {
+fn change_effects(times: u32, duration: Duration) -> Vec<(Duration, Effect)> {
     vec![
         (Duration::ZERO, Effect::Load { times }),
-        (lasts, Effect::RestoreLoad { times }),
+        (duration, Effect::RestoreLoad { times }),
     ]
 }
 
-impl Acts for Rushing {
+impl PlannedEffects for PlannedSpike {
     fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
-        changed(self.times.small(), self.lasts)
+        change_effects(self.times.small(), self.duration)
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }
 
-impl Acts for Idling {
+impl PlannedEffects for PlannedIdle {
     fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
-        changed(0, self.lasts)
+        change_effects(0, self.duration)
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }

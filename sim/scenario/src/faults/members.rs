@@ -1,37 +1,38 @@
-//! `grow`, `shrink`, `replace`: who belongs to the cluster changes while it works.
+//! Membership changes in a running cluster: `grow`, `shrink` and `replace`.
 
-use super::{Acts, Family, Kind, kill::end, to_each};
+use super::{Family, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
     language::arguments,
-    target::{Chosen, OfNodes, Target},
+    target::{Chosen, NodeTarget, Target},
     values::Number,
 };
 use squall_history::SeededStream;
 use std::time::Duration;
 
 arguments! {
-    /// A new node starts, and the cluster is asked to take it in: first it learns, then it votes.
-    pub(crate) struct Grow => Growing, "a new member" {
-        /// how many, one after the other
+    /// Starts a new node and adds it to the cluster, first as a learner and then as a voter.
+    pub(crate) struct Grow => PlannedGrow, "a member addition" {
+        /// the number of nodes to add, one after another
         nodes: Number<1, 4> = Number(1),
     }
 }
 
 arguments! {
-    /// The cluster is asked to let nodes go; they end when they hear of it.
-    pub(crate) struct Shrink => Shrinking, "a shrinking" {
-        /// whom
-        target: OfNodes,
+    /// Removes nodes from the cluster. Each exits when it learns of its removal.
+    pub(crate) struct Shrink => PlannedShrink, "a member removal" {
+        /// the nodes to remove
+        target: NodeTarget,
     }
 }
 
 arguments! {
-    /// A machine is lost for good: the cluster is asked to let it go, and, at once, to take a new node in.
-    pub(crate) struct Replace => Replacing, "a replacement" {
-        /// whom
-        target: OfNodes,
+    /// Simulates the permanent loss of a machine: cuts its power, removes it from the cluster and
+    /// immediately adds a new node.
+    pub(crate) struct Replace => PlannedReplace, "a replacement" {
+        /// the nodes to replace
+        target: NodeTarget,
     }
 }
 
@@ -40,7 +41,7 @@ impl Kind for Grow {
     const FAMILY: Family = Family::Membership;
     const EXAMPLE: &'static str = "grow: { nodes: 2 }";
 
-    fn draw(_draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
         Grow { nodes: Number(1) }
     }
 }
@@ -50,13 +51,13 @@ impl Kind for Shrink {
     const FAMILY: Family = Family::Membership;
     const EXAMPLE: &'static str = "shrink: { target: one }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Shrink {
-            target: OfNodes(draws.pick(&[Target::One, Target::LEADER]).clone()),
+            target: NodeTarget(rng.pick(&[Target::One, Target::LEADER]).clone()),
         }
     }
 
-    /// Whoever is let go, somebody stays.
+    /// Returns 2, because one node must remain.
     fn least_nodes(&self) -> u32 {
         2
     }
@@ -67,34 +68,33 @@ impl Kind for Replace {
     const FAMILY: Family = Family::Membership;
     const EXAMPLE: &'static str = "replace: { target: one-follower }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Replace {
-            target: OfNodes(
-                draws
-                    .pick(&[Target::One, Target::OneFollower, Target::LEADER])
+            target: NodeTarget(
+                rng.pick(&[Target::One, Target::OneFollower, Target::LEADER])
                     .clone(),
             ),
         }
     }
 
-    /// Whoever is let go, somebody stays.
+    /// Returns 2, because one node must remain.
     fn least_nodes(&self) -> u32 {
         2
     }
 }
 
-/// Between two nodes that join.
-const APART: Duration = Duration::from_millis(500);
+/// The interval between the nodes that one `grow` adds.
+const JOIN_INTERVAL: Duration = Duration::from_millis(500);
 
-impl Acts for Growing {
+impl PlannedEffects for PlannedGrow {
     fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
         (0..self.nodes.small())
-            .map(|i| (APART * i, Effect::Grow))
+            .map(|i| (JOIN_INTERVAL * i, Effect::Grow))
             .collect()
     }
 
     fn max_duration(&self) -> Duration {
-        APART * self.nodes.small()
+        JOIN_INTERVAL * self.nodes.small()
     }
 
     fn newcomers(&self) -> u32 {
@@ -102,22 +102,26 @@ impl Acts for Growing {
     }
 }
 
-impl Acts for Shrinking {
+impl PlannedEffects for PlannedShrink {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.nodes(view), |node| {
+        effects_for_each(self.target.nodes(view), |node| {
             vec![(Duration::ZERO, Effect::Shrink { node })]
         })
     }
 }
 
-impl Acts for Replacing {
+impl PlannedEffects for PlannedReplace {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let each = |node| {
-            [end(node, true), Effect::Shrink { node }, Effect::Grow]
-                .map(|effect| (Duration::ZERO, effect))
-                .into()
+            [
+                kill_effect(node, true),
+                Effect::Shrink { node },
+                Effect::Grow,
+            ]
+            .map(|effect| (Duration::ZERO, effect))
+            .into()
         };
-        to_each(self.target.nodes(view), each)
+        effects_for_each(self.target.nodes(view), each)
     }
 
     fn newcomers(&self) -> u32 {

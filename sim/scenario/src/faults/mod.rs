@@ -1,4 +1,4 @@
-//! Faults: one file each, one line in the registry each.
+//! The kinds of fault. Each is defined in a submodule and listed in [`REGISTRY`].
 
 mod admin;
 mod clock;
@@ -12,12 +12,12 @@ mod flap;
 mod http2;
 mod kill;
 mod kind;
-pub(crate) mod lasting;
+mod links;
 mod load;
+pub(crate) mod long_fault;
 mod members;
 mod partition;
 mod pause;
-mod reach;
 mod refuse;
 mod registry;
 mod reset;
@@ -28,14 +28,14 @@ mod stop;
 
 pub use fault::{Fault, PlannedAction, named, targets};
 pub use kind::Family;
-use kind::{Acts, Kind, to_each};
+use kind::{Kind, PlannedEffects, effects_for_each};
 pub(crate) use load::idle;
-pub(crate) use partition::CUTS;
+pub(crate) use partition::SHAPE_KEYS;
 pub(crate) use registry::keys;
 pub use registry::{FaultKind, GROUPS};
 use std::time::Duration;
 
-/// Every kind, in the order of the documentation.
+/// Every kind of fault, in the order of the reference manual.
 pub const REGISTRY: &[FaultKind] = &[
     FaultKind::of::<partition::Partition>(),
     FaultKind::of::<degrade::Delay>(),
@@ -77,7 +77,7 @@ pub const REGISTRY: &[FaultKind] = &[
     FaultKind::of::<damage::Truncate>(),
     FaultKind::of::<load::Spike>(),
     FaultKind::of::<load::Idle>(),
-    FaultKind::of::<failpoint::Seam>(),
+    FaultKind::of::<failpoint::FailpointFault>(),
     FaultKind::of::<shards::MoveShard>(),
     FaultKind::of::<http2::DrainConnections>(),
     FaultKind::of::<http2::LimitStreams>(),
@@ -85,7 +85,8 @@ pub const REGISTRY: &[FaultKind] = &[
     FaultKind::of::<http2::SlowReader>(),
 ];
 
-/// A load, and how long it lasts: what a phase may say.
-pub(crate) fn load(times: u32, lasts: Duration) -> Box<dyn Fault> {
-    load::of_phase(times, lasts)
+/// Returns a fault that multiplies the load by `times` for `duration`, or pauses it if `times` is
+/// 0.
+pub(crate) fn load(times: u32, duration: Duration) -> Box<dyn Fault> {
+    load::of_phase(times, duration)
 }

@@ -1,12 +1,12 @@
-//! `partition`: some links carry nothing, in one direction or both.
+//! The `partition` fault: cuts links in one direction or both.
 
 mod shape;
 
-pub(crate) use shape::{CUTS, Shape, Word};
+pub(crate) use shape::{SHAPE_KEYS, Shape, Word};
 
 use super::{
-    Acts, Family, Kind,
-    reach::{Direction, Links},
+    Family, Kind, PlannedEffects,
+    links::{Direction, Links},
 };
 use crate::{
     Service,
@@ -20,34 +20,39 @@ use squall_history::{NodeId, SeededStream};
 use std::{collections::BTreeSet, time::Duration};
 
 arguments! {
-    /// Cuts the links between sets of nodes: silence, retransmission, late delivery after the heal.
-    pub(crate) struct Partition => Cutting, "a partition" {
-        /// what is cut
+    /// Cuts the links between sets of nodes. Segments are dropped silently and retransmitted, so
+    /// they may arrive late, after the partition ends.
+    pub(crate) struct Partition => PlannedPartition, "a partition" {
+        /// the links to cut
         @flat shape: Shape,
-        /// cut both ways, only what goes to the first side, or only what comes from it
+        /// the traffic to cut: in both directions, only to the first side, or only from it
         direction: Direction = Direction::Both,
-        /// between nodes, between nodes of the first side and clients, or both
+        /// the links to cut: between nodes (`peers`), between the first side and clients
+        /// (`clients`), or both (`all`)
         links: Links = Links::Peers,
-        /// how long
-        lasts ["for"]: Span,
+        /// the duration of the partition
+        duration ["for"]: Span,
     }
     check check
 }
 
-fn check(it: &Partition, check: &mut Check<'_>) {
-    let two_sides = match &it.shape {
+fn check(args: &Partition, check: &mut Check<'_>) {
+    let two_sides = match &args.shape {
         Shape::Groups(groups) => groups.len() <= 2,
-        Shape::Word(Word::MajoritiesRing | Word::Bridge) => false,
-        Shape::Isolate(_) | Shape::Word(_) | Shape::Cut(_) => true,
+        Shape::NamedShape(Word::MajoritiesRing | Word::Bridge) => false,
+        Shape::Isolate(_) | Shape::NamedShape(_) | Shape::Cut(_) => true,
     };
-    if !two_sides && it.direction != Direction::Both {
+    if !two_sides && args.direction != Direction::Both {
         check.wrong(
             "direction",
             "`direction` applies only to a partition with two sides",
         );
     }
-    let names_links = matches!(it.shape, Shape::Cut(_) | Shape::Word(Word::MajoritiesRing));
-    if names_links && (check.is_given("links") || it.links != Links::Peers) {
+    let names_links = matches!(
+        args.shape,
+        Shape::Cut(_) | Shape::NamedShape(Word::MajoritiesRing)
+    );
+    if names_links && (check.is_given("links") || args.links != Links::Peers) {
         check.wrong(
             "links",
             "`links` has no effect: this shape determines its own links",
@@ -61,7 +66,7 @@ impl Kind for Partition {
     const EXAMPLE: &'static str = "partition: { isolate: leader, direction: from, for: 2s..4s }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let isolated = [
             Target::LEADER,
             Target::LEADER,
@@ -69,26 +74,32 @@ impl Kind for Partition {
             Target::Minority,
             Target::OneFollower,
         ];
-        let shape = match draws.below(10) {
-            0..4 => Shape::Isolate(draws.pick(&isolated).clone()),
-            4 => Shape::Word(Word::RandomHalves),
-            5 => Shape::Word(Word::Majority),
-            6 => Shape::Word(Word::MinorityThird),
-            7 => Shape::Word(Word::MajoritiesRing),
-            8 => Shape::Word(Word::Bridge),
+        let shape = match rng.below(10) {
+            0..4 => Shape::Isolate(rng.pick(&isolated).clone()),
+            4 => Shape::NamedShape(Word::RandomHalves),
+            5 => Shape::NamedShape(Word::Majority),
+            6 => Shape::NamedShape(Word::MinorityThird),
+            7 => Shape::NamedShape(Word::MajoritiesRing),
+            8 => Shape::NamedShape(Word::Bridge),
             _ => Shape::Cut(vec![[Target::LEADER, Target::OneFollower]]),
         };
-        let two_sides = !matches!(shape, Shape::Word(Word::MajoritiesRing | Word::Bridge));
-        let direction = *draws.pick(&[
+        let two_sides = !matches!(
+            shape,
+            Shape::NamedShape(Word::MajoritiesRing | Word::Bridge)
+        );
+        let direction = *rng.pick(&[
             Direction::Both,
             Direction::Both,
             Direction::Both,
             Direction::To,
             Direction::From,
         ]);
-        let links = *draws.pick(&[Links::Peers, Links::Peers, Links::Peers, Links::All]);
+        let links = *rng.pick(&[Links::Peers, Links::Peers, Links::Peers, Links::All]);
         Partition {
-            links: if matches!(shape, Shape::Cut(_) | Shape::Word(Word::MajoritiesRing)) {
+            links: if matches!(
+                shape,
+                Shape::Cut(_) | Shape::NamedShape(Word::MajoritiesRing)
+            ) {
                 Links::Peers
             } else {
                 links
@@ -99,21 +110,21 @@ impl Kind for Partition {
             } else {
                 Direction::Both
             },
-            lasts: *draws.pick(&[Span::millis(100, 1_000), Span::millis(800, 5_000)]),
+            duration: *rng.pick(&[Span::millis(100, 1_000), Span::millis(800, 5_000)]),
         }
     }
 
     fn least_nodes(&self) -> u32 {
         match &self.shape {
-            Shape::Word(Word::Halves | Word::RandomHalves | Word::MinorityThird) => 2,
-            Shape::Word(Word::Bridge | Word::Majority) => 3,
-            // In a ring of three everybody is everybody's neighbour.
-            Shape::Word(Word::MajoritiesRing) => 4,
+            Shape::NamedShape(Word::Halves | Word::RandomHalves | Word::MinorityThird) => 2,
+            Shape::NamedShape(Word::Bridge | Word::Majority) => 3,
+            // In a ring of three, all nodes are neighbours, so nothing would be cut.
+            Shape::NamedShape(Word::MajoritiesRing) => 4,
             Shape::Isolate(_) | Shape::Groups(_) | Shape::Cut(_) => 1,
         }
     }
 
-    /// Somebody is cut off by role, instead of by name.
+    /// Returns partitions that isolate one node by its role rather than by its name.
     fn alternatives(&self) -> Vec<Self> {
         let roles = [
             Target::LEADER,
@@ -131,14 +142,14 @@ impl Kind for Partition {
             shape: Shape::Isolate(target),
             direction,
             links: Links::Peers,
-            lasts: self.lasts,
+            duration: self.duration,
         };
         roles.into_iter().zip(directions).map(isolate).collect()
     }
 }
 
-impl Cutting {
-    /// The sides; whoever is on none is on the second.
+impl PlannedPartition {
+    /// Returns the groups of nodes. If there is only one, all other nodes form the second side.
     fn sides(&self, view: &ClusterView) -> Vec<BTreeSet<NodeId>> {
         let groups: Vec<BTreeSet<NodeId>> = match &self.shape {
             PlannedShape::Isolate(target) => vec![target.nodes(view).into_iter().collect()],
@@ -218,7 +229,7 @@ impl Cutting {
     }
 }
 
-impl Acts for Cutting {
+impl PlannedEffects for PlannedPartition {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let cuts = self.cuts(view);
         if cuts.is_empty() {
@@ -226,12 +237,12 @@ impl Acts for Cutting {
         }
         vec![
             (Duration::ZERO, Effect::Cut(cuts.clone())),
-            (self.lasts, Effect::Heal(cuts)),
+            (self.duration, Effect::Heal(cuts)),
         ]
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }
 
@@ -251,7 +262,7 @@ mod tests {
         let fault = Partition::read(&mut decoder, &tree)
             .unwrap_or_else(|| panic!("{:?}", decoder.mistakes));
         assert_eq!(decoder.mistakes, []);
-        let fault = fault.fixed().expect("nothing is left to a seed");
+        let fault = fault.fixed().expect("the partition has no random choice");
         let view = ClusterView {
             nodes: (1..=3).map(NodeId).collect(),
             clients: vec![ClientId(1)],
@@ -271,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn each_shape_cuts_the_links_it_says() {
+    fn each_shape_cuts_the_expected_links() {
         for (yaml, expect) in [
             ("{ isolate: leader, for: 1s }", "n1>n2 n2>n1 n2>n3 n3>n2"),
             ("{ isolate: leader, direction: to, for: 1s }", "n1>n2 n3>n2"),
@@ -299,12 +310,12 @@ mod tests {
         assert_eq!(
             cuts("{ isolate: leader, for: 1s }", None),
             "",
-            "nobody leads, nothing is cut"
+            "without a leader, no link is cut"
         );
     }
 
     #[test]
-    fn drawn_shapes_leave_who_they_say_connected() {
+    fn random_shapes_leave_the_expected_nodes_connected() {
         let view = |n| ClusterView {
             nodes: (1..=n).map(NodeId).collect(),
             clients: vec![],
@@ -320,7 +331,7 @@ mod tests {
                         shape,
                         direction: Direction::Both,
                         links: Links::Peers,
-                        lasts: Span::millis(1, 1),
+                        duration: Span::millis(1, 1),
                     };
                     let fixed = whole.resolve(&Draws::new(
                         seed,
@@ -334,7 +345,7 @@ mod tests {
                     let Some((_, Effect::Cut(cuts))) =
                         fixed.effects(&view(nodes)).into_iter().next()
                     else {
-                        panic!("nothing is cut")
+                        panic!("the partition cuts no link")
                     };
                     cuts
                 };
@@ -345,7 +356,7 @@ mod tests {
                     };
                     (1..=nodes).filter(reaches).collect::<Vec<_>>()
                 };
-                let ring = fixed(Shape::Word(Word::MajoritiesRing));
+                let ring = fixed(Shape::NamedShape(Word::MajoritiesRing));
                 let seen: BTreeSet<Vec<u32>> = (1..=nodes).map(|a| sees(&ring, a)).collect();
                 assert!(
                     seen.iter().all(|s| s.len() as u32 > nodes / 2),
@@ -355,12 +366,12 @@ mod tests {
                     nodes == 4 || seen.len() as u32 == nodes,
                     "{nodes}: two nodes see the same majority: {seen:?}"
                 );
-                let bridge = fixed(Shape::Word(Word::Bridge));
+                let bridge = fixed(Shape::NamedShape(Word::Bridge));
                 let all = (1..=nodes)
                     .filter(|a| sees(&bridge, *a).len() as u32 == nodes)
                     .count();
-                assert_eq!(all, 1, "one node sees everybody");
-                let majority = fixed(Shape::Word(Word::Majority));
+                assert_eq!(all, 1, "exactly one node reaches all others");
+                let majority = fixed(Shape::NamedShape(Word::Majority));
                 let large = (1..=nodes)
                     .filter(|a| sees(&majority, *a).len() as u32 > nodes / 2)
                     .count() as u32;

@@ -1,6 +1,7 @@
-//! `pause`: SIGSTOP, then SIGCONT. A garbage collection, a live migration, a laptop lid.
+//! The `pause` fault: SIGSTOP followed by SIGCONT. It models a long garbage collection or a live
+//! migration.
 
-use super::{Acts, Family, Kind, to_each};
+use super::{Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
@@ -12,12 +13,13 @@ use squall_history::SeededStream;
 use std::time::Duration;
 
 arguments! {
-    /// Stops nodes or clients; their clocks run on, packets and timers queue up until they go on.
-    pub(crate) struct Pause => Pausing, "a pause" {
-        /// whom: nodes or clients
+    /// Suspends nodes or clients. Their clocks keep running, and packets and timers queue up until
+    /// they resume.
+    pub(crate) struct Pause => PlannedPause, "a pause" {
+        /// the nodes or clients to suspend
         target: Target,
-        /// how long
-        lasts ["for"]: Span,
+        /// the length of the pause
+        duration ["for"]: Span,
     }
 }
 
@@ -28,7 +30,7 @@ impl Kind for Pause {
     const TAKES_CLIENTS: bool = true;
     const ENDS_PROCESSES: bool = false;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let targets = [
             Target::One,
             Target::LEADER,
@@ -39,23 +41,23 @@ impl Kind for Pause {
             Target::All,
         ];
         Pause {
-            target: draws.pick(&targets).clone(),
-            lasts: Span::millis(50, 4_000),
+            target: rng.pick(&targets).clone(),
+            duration: Span::millis(50, 4_000),
         }
     }
 }
 
-impl Acts for Pausing {
+impl PlannedEffects for PlannedPause {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.resolve(view), |party| {
+        effects_for_each(self.target.resolve(view), |party| {
             vec![
                 (Duration::ZERO, Effect::Pause { party }),
-                (self.lasts, Effect::Resume { party }),
+                (self.duration, Effect::Resume { party }),
             ]
         })
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }

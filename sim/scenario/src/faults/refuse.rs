@@ -1,23 +1,24 @@
-//! `refuse`: a host that answers every new connection with a reset; those that stand go on.
+//! The `refuse` fault: a host refuses new connections.
 
-use super::{Acts, Family, Kind, to_each};
+use super::{Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
     language::arguments,
-    target::{OfNodes, Target},
+    target::{NodeTarget, Target},
     values::Span,
 };
 use squall_history::SeededStream;
 use std::time::Duration;
 
 arguments! {
-    /// Answers new connections with a reset, as a full or misconfigured firewall does; standing ones go on.
-    pub(crate) struct Refuse => Refusing, "a refusal" {
-        /// which nodes refuse
-        target: OfNodes,
-        /// how long
-        lasts ["for"]: Span,
+    /// Refuses new connections with a reset, as an overloaded or misconfigured firewall does.
+    /// Established connections are unaffected.
+    pub(crate) struct Refuse => PlannedRefuse, "a `refuse` fault" {
+        /// the nodes that refuse connections
+        target: NodeTarget,
+        /// the duration of the fault
+        duration ["for"]: Span,
     }
 }
 
@@ -26,28 +27,28 @@ impl Kind for Refuse {
     const FAMILY: Family = Family::Network;
     const EXAMPLE: &'static str = "refuse: { target: leader, for: 2s }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let target = draws
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let target = rng
             .pick(&[Target::One, Target::LEADER, Target::Minority, Target::All])
             .clone();
         Refuse {
-            target: OfNodes(target),
-            lasts: Span::millis(300, 4_000),
+            target: NodeTarget(target),
+            duration: Span::millis(300, 4_000),
         }
     }
 }
 
-impl Acts for Refusing {
+impl PlannedEffects for PlannedRefuse {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.nodes(view), |node| {
+        effects_for_each(self.target.nodes(view), |node| {
             vec![
                 (Duration::ZERO, Effect::Refuse { node }),
-                (self.lasts, Effect::Accept { node }),
+                (self.duration, Effect::Accept { node }),
             ]
         })
     }
 
     fn max_duration(&self) -> Duration {
-        self.lasts
+        self.duration
     }
 }

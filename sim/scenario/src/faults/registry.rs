@@ -1,4 +1,4 @@
-//! A kind of fault in the registry: its name, its documentation, and how it is read and drawn.
+//! Registry entries, which describe, decode and randomly generate each kind of fault.
 
 use super::{
     fault::Fault,
@@ -6,21 +6,22 @@ use super::{
 };
 use crate::{
     Decoder, Service, Vocabulary,
-    language::{Argument, Value, arguments_of, joined},
+    language::{Argument, Value, arguments_of, join_doc_lines},
     yaml::Node,
 };
 use serde_json::Value as Json;
 use squall_history::SeededStream;
 
-/// A kind of fault, in the registry.
+/// A registry entry for one kind of fault.
 pub struct FaultKind {
-    /// Its name; with a group's name before it, for those of a group ([`GROUPS`]).
+    /// The kind's name. A kind in one of the [`GROUPS`] has the group as a prefix, as in
+    /// `clock-jump`.
     pub name: &'static str,
-    /// Where it belongs.
+    /// The kind's family.
     pub family: Family,
-    /// A use of it, as YAML.
+    /// An example, in YAML.
     pub example: &'static str,
-    /// Whether a process may end by it.
+    /// Whether the fault can cause a process to exit.
     pub(crate) ends_processes: bool,
     about: &'static [&'static str],
     arguments: fn() -> Vec<Argument>,
@@ -40,32 +41,33 @@ impl FaultKind {
             arguments: arguments_of::<K>,
             schema: K::schema,
             read: |decoder, node| Some(Box::new(K::read(decoder, node)?)),
-            draw: |draws, service| Box::new(K::draw(draws, service)),
+            draw: |rng, service| Box::new(K::draw(rng, service)),
         }
     }
 
-    /// One sentence.
+    /// Returns a short description.
     pub fn about(&self) -> String {
-        joined(self.about)
+        join_doc_lines(self.about)
     }
 
-    /// Its arguments.
+    /// Returns the descriptions of the kind's arguments.
     pub fn arguments(&self) -> Vec<Argument> {
         (self.arguments)()
     }
 }
 
-/// Kinds whose names begin so are written under that key: `clock: { jump: ... }`.
+/// The keys under which kinds are nested. For example, `clock-jump` is written `clock: { jump: ...
+/// }`.
 pub const GROUPS: &[&str] = &["clock", "disk", "load"];
 
 impl FaultKind {
-    /// The key under which it is written, and, for those of a group, the key below that one.
+    /// Returns the key that selects this kind, and the nested key if the kind is in a group.
     pub fn keys(&self) -> (&'static str, Option<&'static str>) {
         keys(self.name)
     }
 }
 
-/// The same, of a kind's name.
+/// Like [`FaultKind::keys`], given the kind's name.
 pub(crate) fn keys(name: &'static str) -> (&'static str, Option<&'static str>) {
     match name.split_once('-') {
         Some((group, rest)) if GROUPS.contains(&group) => (group, Some(rest)),

@@ -1,8 +1,9 @@
-//! `reset-connections`: established connections die with a reset, as from a middlebox that forgot them.
+//! The `reset-connections` fault: resets established connections, as a middlebox that has lost its
+//! state does.
 
 use super::{
-    Acts, Family, Kind,
-    reach::{self, Direction, Links, Reach},
+    Family, Kind, PlannedEffects,
+    links::{self, Direction, LinkSelector, Links},
 };
 use crate::{
     Service,
@@ -14,11 +15,12 @@ use squall_history::SeededStream;
 use std::time::Duration;
 
 arguments! {
-    /// Resets every connection of the target at both ends; new ones can be made at once.
-    pub(crate) struct ResetConnections => ResettingConnections, "a reset of connections" {
-        /// whose links: of nodes or of clients
+    /// Resets the target's connections at both ends. New connections can be made immediately.
+    pub(crate) struct ResetConnections => PlannedResetConnections, "a connection reset" {
+        /// the nodes or clients whose connections are reset
         target: Target,
-        /// between nodes, between the target's nodes and clients, or both
+        /// the target's connections to reset: to other nodes (`peers`), to clients (`clients`), or
+        /// both (`all`)
         links: Links = Links::Peers,
     }
 }
@@ -29,19 +31,19 @@ impl Kind for ResetConnections {
     const EXAMPLE: &'static str = "reset-connections: { target: leader, links: all }";
     const TAKES_CLIENTS: bool = true;
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let (target, Reach { links, .. }) = reach::draw(draws);
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let (target, LinkSelector { links, .. }) = links::draw(rng);
         ResetConnections { target, links }
     }
 }
 
-impl Acts for ResettingConnections {
+impl PlannedEffects for PlannedResetConnections {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let reach = Reach {
+        let reach = LinkSelector {
             direction: Direction::Both,
             links: self.links,
         };
-        // A connection has two ends: one of its two directed links names it.
+        // Each pair of hosts appears once per direction. Keep one of the two.
         let links: Vec<_> = reach
             .pairs(&self.target, view)
             .into_iter()

@@ -1,20 +1,21 @@
-//! `restart`: killed and started again at once.
+//! The `restart` fault: kills nodes and starts them again immediately.
 
-use super::{Acts, Family, Kind, kill::end, to_each};
+use super::{Family, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
     language::arguments,
-    target::{OfNodes, Target},
+    target::{NodeTarget, Target},
 };
 use squall_history::SeededStream;
 use std::time::Duration;
 
 arguments! {
-    /// Kills processes (SIGKILL) and starts them at once; starts dead ones, too, unless another fault will.
-    pub(crate) struct Restart => Restarting, "a restart" {
-        /// whom
-        target: OfNodes,
+    /// Kills nodes with SIGKILL and starts them again immediately. It also starts nodes that are
+    /// already down, unless another fault is due to.
+    pub(crate) struct Restart => PlannedRestart, "a restart" {
+        /// the nodes to restart
+        target: NodeTarget,
     }
 }
 
@@ -23,22 +24,21 @@ impl Kind for Restart {
     const FAMILY: Family = Family::Process;
     const EXAMPLE: &'static str = "restart: { target: one }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Restart {
-            target: OfNodes(
-                draws
-                    .pick(&[Target::One, Target::LEADER, Target::Minority, Target::All])
+            target: NodeTarget(
+                rng.pick(&[Target::One, Target::LEADER, Target::Minority, Target::All])
                     .clone(),
             ),
         }
     }
 }
 
-impl Acts for Restarting {
+impl PlannedEffects for PlannedRestart {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.nodes(view), |node| {
+        effects_for_each(self.target.nodes(view), |node| {
             vec![
-                (Duration::ZERO, end(node, false)),
+                (Duration::ZERO, kill_effect(node, false)),
                 (Duration::ZERO, Effect::Boot { node }),
             ]
         })

@@ -1,6 +1,6 @@
-//! `rolling-restart`: one node after the other goes down and comes back, as in an upgrade.
+//! The `rolling-restart` fault: restarts the nodes one at a time, as in an upgrade.
 
-use super::{Acts, Family, Kind, kill::end};
+use super::{Family, Kind, PlannedEffects, kill::kill_effect};
 use crate::{
     Decoder, Service, Vocabulary,
     effect::{ClusterView, Effect},
@@ -14,20 +14,20 @@ use squall_history::{NodeId, SeededStream};
 use std::time::Duration;
 
 arguments! {
-    /// Restarts every node, one after the other.
-    pub(crate) struct RollingRestart => RollingOn, "a rolling restart" {
-        /// in which order; a list restarts those only
+    /// Restarts the nodes one at a time.
+    pub(crate) struct RollingRestart => PlannedRollingRestart, "a rolling restart" {
+        /// the order of the restarts. A list restarts only the listed nodes
         order: Order = Order::Ascending,
-        /// how long each is down
+        /// the time for which each node is down
         down: Span = Span::millis(500, 500),
-        /// from one's return to the next one's end
+        /// the time from one node's restart to the next node's kill
         gap: Span = Span::millis(1_000, 1_000),
-        /// pull the plug instead of SIGKILL
+        /// whether to cut the host's power instead of sending SIGKILL
         power_loss: bool = false,
     }
 }
 
-/// In which order nodes are restarted.
+/// The order in which nodes are restarted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Order {
     Ascending,
@@ -38,18 +38,18 @@ pub(crate) enum Order {
 
 const WORDS: [(&str, u8); 3] = [("ascending", 0), ("random", 1), ("leader-last", 2)];
 
-/// The same, when it is planned.
+/// The planned form of [`Order`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Ordered {
-    /// All of this many nodes, by name.
+pub(crate) enum PlannedOrder {
+    /// All nodes, in order of their ids. Holds the number of nodes.
     Ascending(u32),
-    /// All of this many nodes, the leader last.
+    /// All nodes, with the leader last. Holds the number of nodes.
     LeaderLast(u32),
     These(Vec<NodeId>),
 }
 
 impl Value for Order {
-    type Planned = Ordered;
+    type Planned = PlannedOrder;
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         if let yaml::Kind::List(_) = &node.kind {
@@ -73,36 +73,39 @@ impl Value for Order {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        json!({ "anyOf": [schema::words(WORDS.map(|(word, _)| word)), Vec::<NodeId>::schema(vocabulary)] })
+        json!({ "anyOf": [
+            schema::words(WORDS.map(|(word, _)| word)),
+            Vec::<NodeId>::schema(vocabulary),
+        ] })
     }
 
-    fn plan(&self, draws: &Draws) -> Ordered {
+    fn plan(&self, rng: &Draws) -> PlannedOrder {
         match self {
-            Order::Ascending => Ordered::Ascending(draws.size.nodes),
-            Order::LeaderLast => Ordered::LeaderLast(draws.size.nodes),
-            Order::These(ids) => Ordered::These(ids.clone()),
+            Order::Ascending => PlannedOrder::Ascending(rng.size.nodes),
+            Order::LeaderLast => PlannedOrder::LeaderLast(rng.size.nodes),
+            Order::These(ids) => PlannedOrder::These(ids.clone()),
             Order::Random => {
-                let mut ids: Vec<NodeId> = (1..=draws.size.nodes).map(NodeId).collect();
-                draws.stream().shuffle(&mut ids);
-                Ordered::These(ids)
+                let mut ids: Vec<NodeId> = (1..=rng.size.nodes).map(NodeId).collect();
+                rng.stream().shuffle(&mut ids);
+                PlannedOrder::These(ids)
             }
         }
     }
 
-    fn planned(&self) -> Option<Ordered> {
+    fn planned(&self) -> Option<PlannedOrder> {
         match self {
-            Order::Ascending => Some(Ordered::Ascending(NODES_MAX)),
-            Order::LeaderLast => Some(Ordered::LeaderLast(NODES_MAX)),
-            Order::These(ids) => Some(Ordered::These(ids.clone())),
+            Order::Ascending => Some(PlannedOrder::Ascending(NODES_MAX)),
+            Order::LeaderLast => Some(PlannedOrder::LeaderLast(NODES_MAX)),
+            Order::These(ids) => Some(PlannedOrder::These(ids.clone())),
             Order::Random => None,
         }
     }
 
-    fn unplanned(planned: &Ordered) -> Self {
+    fn unplanned(planned: &PlannedOrder) -> Self {
         match planned {
-            Ordered::Ascending(_) => Order::Ascending,
-            Ordered::LeaderLast(_) => Order::LeaderLast,
-            Ordered::These(ids) => Order::These(ids.clone()),
+            PlannedOrder::Ascending(_) => Order::Ascending,
+            PlannedOrder::LeaderLast(_) => Order::LeaderLast,
+            PlannedOrder::These(ids) => Order::These(ids.clone()),
         }
     }
 
@@ -118,41 +121,42 @@ impl Kind for RollingRestart {
     const FAMILY: Family = Family::Process;
     const EXAMPLE: &'static str = "rolling-restart: { order: leader-last, down: 300ms, gap: 1s }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let order = draws
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let order = rng
             .pick(&[Order::Ascending, Order::Random, Order::LeaderLast])
             .clone();
-        let gap = *draws.pick(&[Span::millis(0, 200), Span::millis(200, 1_500)]);
+        let gap = *rng.pick(&[Span::millis(0, 200), Span::millis(200, 1_500)]);
         RollingRestart {
             order,
             down: Span::millis(0, 800),
             gap,
-            power_loss: draws.ratio(1, 2),
+            power_loss: rng.ratio(1, 2),
         }
     }
 }
 
-/// No cluster has more nodes at first: where the size is not known, as in a plan that is read.
+/// The largest initial cluster size. It is assumed if the size is unknown, as when a saved plan is
+/// read.
 const NODES_MAX: u32 = 9;
 
-impl Acts for RollingOn {
+impl PlannedEffects for PlannedRollingRestart {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let mut ids = view.nodes.clone();
         match &self.order {
-            Ordered::These(these) => {
+            PlannedOrder::These(these) => {
                 ids = these
                     .iter()
                     .copied()
                     .filter(|id| view.nodes.contains(id))
                     .collect()
             }
-            Ordered::LeaderLast(_) => ids.sort_by_key(|id| Some(*id) == view.leader),
-            Ordered::Ascending(_) => {}
+            PlannedOrder::LeaderLast(_) => ids.sort_by_key(|id| Some(*id) == view.leader),
+            PlannedOrder::Ascending(_) => {}
         }
         let mut at = Duration::ZERO;
         let mut effects = Vec::new();
         for node in ids {
-            effects.push((at, end(node, self.power_loss)));
+            effects.push((at, kill_effect(node, self.power_loss)));
             effects.push((at + self.down, Effect::Boot { node }));
             at += self.down + self.gap;
         }
@@ -161,8 +165,8 @@ impl Acts for RollingOn {
 
     fn max_duration(&self) -> Duration {
         let count = match &self.order {
-            Ordered::Ascending(nodes) | Ordered::LeaderLast(nodes) => *nodes,
-            Ordered::These(ids) => ids.len() as u32,
+            PlannedOrder::Ascending(nodes) | PlannedOrder::LeaderLast(nodes) => *nodes,
+            PlannedOrder::These(ids) => ids.len() as u32,
         };
         (self.down + self.gap) * count
     }

@@ -1,6 +1,6 @@
-//! `move-shard`: a part of the data goes to another group of replicas.
+//! The `move-shard` fault: moves part of the data to another replica group.
 
-use super::{Acts, Family, Kind, to_each};
+use super::{Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{Admin, ClusterView, Effect},
@@ -12,13 +12,13 @@ use squall_history::SeededStream;
 use std::time::Duration;
 
 arguments! {
-    /// Moves a shard to another group of replicas (`cluster: { shards: ... }` says how many there are).
-    pub(crate) struct MoveShard => MovingShard, "a move of a shard" {
-        /// which shard: the one that has this key; without it, one that has any
+    /// Moves a shard to another replica group. `cluster.shards` sets the number of groups.
+    pub(crate) struct MoveShard => PlannedMoveShard, "a shard move" {
+        /// a key of the shard to move. If omitted, a random shard that holds keys
         key: Option<AnyKey>,
-        /// to which group, from 1; without it, to any other
+        /// the destination group, counted from 1. If omitted, a random other group
         to: Option<Number<1, 16>>,
-        /// picks what is not said; a plan has it
+        /// the seed that picks an omitted shard or destination; planning fills it in
         seed: Seed,
     }
 }
@@ -28,7 +28,7 @@ impl Kind for MoveShard {
     const FAMILY: Family = Family::Shards;
     const EXAMPLE: &'static str = "move-shard: { key: kv/1, to: 2 }";
 
-    fn draw(_draws: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
         MoveShard {
             key: None,
             to: None,
@@ -37,19 +37,19 @@ impl Kind for MoveShard {
     }
 }
 
-impl Acts for MovingShard {
+impl PlannedEffects for PlannedMoveShard {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let ask = Admin::MoveShard {
+        let request = Admin::MoveShard {
             key: self.key.clone().map(|key| key.0),
             to: self.to.map(|to| to.0),
             seed: self.seed,
         };
-        to_each(view.leader.into_iter().collect(), |node| {
+        effects_for_each(view.leader.into_iter().collect(), |node| {
             vec![(
                 Duration::ZERO,
                 Effect::Admin {
                     node,
-                    ask: ask.clone(),
+                    ask: request.clone(),
                 },
             )]
         })

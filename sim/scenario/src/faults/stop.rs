@@ -1,11 +1,11 @@
-//! `stop`: processes are asked to end, as in an upgrade or when an orchestrator moves them.
+//! The `stop` fault: a graceful shutdown, as in an upgrade or when an orchestrator moves a process.
 
-use super::{Acts, Family, Kind, kill::end, to_each};
+use super::{Family, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
 use crate::{
     Service,
     effect::{ClusterView, Effect, Signal},
     language::{arguments, word_value},
-    target::{OfNodes, Target},
+    target::{NodeTarget, Target},
     values::Span,
 };
 use squall_history::SeededStream;
@@ -14,15 +14,16 @@ use std::time::Duration;
 word_value!(Signal, "a signal", Signal::WORDS);
 
 arguments! {
-    /// Asks processes to end in their own way (SIGTERM); whoever has not ended after `grace` is killed.
-    pub(crate) struct Stop => Stopping, "a stop" {
-        /// whom
-        target: OfNodes,
-        /// by which signal; a process that does not listen for it ends at once
+    /// Signals nodes to shut down gracefully, and kills any that are still running after `grace`.
+    pub(crate) struct Stop => PlannedStop, "a stop" {
+        /// the nodes to stop
+        target: NodeTarget,
+        /// the signal to send. A process that does not handle it exits immediately
         signal: Signal = Signal::Terminate,
-        /// how long they may take
+        /// the time allowed for the shutdown
         grace: Span = Span::millis(2_000, 2_000),
-        /// starts them again this long after the end of their grace, however early they ended; without it they stay down until the heal
+        /// the delay from the end of `grace` to the restart, even if the nodes exit earlier. If
+        /// omitted, they stay down until the heal
         restart_after: Option<Span>,
     }
 }
@@ -32,8 +33,8 @@ impl Kind for Stop {
     const FAMILY: Family = Family::Process;
     const EXAMPLE: &'static str = "stop: { target: leader, grace: 2s, restart_after: 500ms }";
 
-    fn draw(draws: &mut SeededStream, _service: &Service) -> Self {
-        let target = draws
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        let target = rng
             .pick(&[
                 Target::One,
                 Target::LEADER,
@@ -42,10 +43,10 @@ impl Kind for Stop {
                 Target::All,
             ])
             .clone();
-        // Some are killed on their way out.
-        let grace = *draws.pick(&[Span::millis(0, 100), Span::millis(100, 2_000)]);
+        // With the short grace period, some nodes are killed during their shutdown.
+        let grace = *rng.pick(&[Span::millis(0, 100), Span::millis(100, 2_000)]);
         Stop {
-            target: OfNodes(target),
+            target: NodeTarget(target),
             signal: Signal::Terminate,
             grace,
             restart_after: Some(Span::millis(0, 1_000)),
@@ -53,10 +54,10 @@ impl Kind for Stop {
     }
 }
 
-impl Acts for Stopping {
+impl PlannedEffects for PlannedStop {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        to_each(self.target.nodes(view), |node| {
-            let ask = (
+        effects_for_each(self.target.nodes(view), |node| {
+            let request = (
                 Duration::ZERO,
                 Effect::Stop {
                     node,
@@ -66,7 +67,7 @@ impl Acts for Stopping {
             let start = self
                 .restart_after
                 .map(|after| (self.grace + after, Effect::Boot { node }));
-            [ask, (self.grace, end(node, false))]
+            [request, (self.grace, kill_effect(node, false))]
                 .into_iter()
                 .chain(start)
                 .collect()

@@ -1,9 +1,12 @@
-//! A value as bytes that depend on nothing but the value: the labels of random streams are made of it. How a plan is printed may
-//! change; this may not, or every seed means another run.
+//! A stable text encoding of YAML values, used in the labels of random streams.
+//!
+//! The way plans are printed may change, but this encoding must not: every seed would then produce
+//! a different run.
 
 use serde_yaml::Value as Yaml;
 
-/// The canonical encoding: lists in brackets, mappings in braces, their entries in the order of the language, text by its length.
+/// Encodes a value canonically: lists in brackets, mappings in braces with their entries in order,
+/// and text prefixed with its length.
 ///
 /// ```text
 ///   { target: one, for: 1s..3s }   {6:target=3:one,3:for=6:1s..3s}
@@ -16,7 +19,7 @@ pub fn canonical(value: &Yaml) -> String {
 }
 
 fn encode(value: &Yaml, out: &mut String) {
-    let joined = |out: &mut String, i: usize| {
+    let separator = |out: &mut String, i: usize| {
         if i > 0 {
             out.push(',');
         }
@@ -36,7 +39,7 @@ fn encode(value: &Yaml, out: &mut String) {
         Yaml::Sequence(items) => {
             out.push('[');
             for (i, item) in items.iter().enumerate() {
-                joined(out, i);
+                separator(out, i);
                 encode(item, out);
             }
             out.push(']');
@@ -44,7 +47,7 @@ fn encode(value: &Yaml, out: &mut String) {
         Yaml::Mapping(map) => {
             out.push('{');
             for (i, (key, value)) in map.iter().enumerate() {
-                joined(out, i);
+                separator(out, i);
                 encode(key, out);
                 out.push('=');
                 encode(value, out);

@@ -1,12 +1,13 @@
-//! `arguments!`: a struct that is its documentation, reader, printer, planner and schema. `words!`: an enum of words.
+//! Macros that derive the parser, printer, planner, schema and documentation of scenario values.
 
-/// A value that a plan keeps as it is.
+/// Implements the planning items of [`Value`](crate::language::Value) for a type that planning
+/// leaves unchanged.
 #[macro_export]
 macro_rules! as_written {
     () => {
         type Planned = Self;
 
-        fn plan(&self, _draws: &$crate::language::Draws) -> Self {
+        fn plan(&self, _rng: &$crate::language::Draws) -> Self {
             self.clone()
         }
 
@@ -20,11 +21,12 @@ macro_rules! as_written {
     };
 }
 
-/// An enum of which each case is a word.
+/// Defines an enum whose variants are written as keywords, and implements
+/// [`Value`](crate::language::Value) for it.
 ///
 /// ```text
 ///   words! {
-///       /// Which way.
+///       /// A direction of traffic.
 ///       pub enum Direction, "a direction" {
 ///           /// Both ways.
 ///           Both = "both",
@@ -35,18 +37,20 @@ macro_rules! as_written {
 macro_rules! words {
     (
         $(#[doc = $about:literal])*
-        $vis:vis enum $name:ident, $what:literal { $($(#[doc = $doc:literal])* $word:ident = $text:literal),* $(,)? }
+        $vis:vis enum $name:ident, $what:literal {
+            $($(#[doc = $doc:literal])* $word:ident = $text:literal),* $(,)?
+        }
     ) => {
         $(#[doc = $about])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         $vis enum $name { $($(#[doc = $doc])* $word),* }
 
         impl $name {
-            /// All, by the names that people write.
+            /// Every variant, with its keyword.
             pub const WORDS: &'static [(&'static str, $name)] = &[$(($text, $name::$word)),*];
 
-            /// That name.
-            #[allow(dead_code, reason = "not every word is told by name")]
+            /// Returns the variant's keyword.
+            #[allow(dead_code, reason = "some enums never need their keywords")]
             pub fn name(self) -> &'static str {
                 match self {
                     $($name::$word => $text),*
@@ -58,7 +62,8 @@ macro_rules! words {
     };
 }
 
-/// Makes a value of a type of which each value is a word.
+/// Implements [`Value`](crate::language::Value) for an existing type, given its description and its
+/// list of `(keyword, value)` pairs.
 #[macro_export]
 macro_rules! word_value {
     ($name:ty, $what:literal, $words:expr) => {
@@ -75,7 +80,7 @@ macro_rules! word_value {
                 words
                     .iter()
                     .find(|(_, value)| value == self)
-                    .expect("each has a word")
+                    .expect("every value has a keyword")
                     .0
                     .into()
             }
@@ -93,7 +98,7 @@ macro_rules! word_value {
     };
 }
 
-/// Parts of [`arguments!`].
+/// An implementation detail of [`arguments!`].
 #[macro_export]
 macro_rules! argument {
     (@key $name:ident) => {
@@ -138,11 +143,11 @@ macro_rules! argument {
     (@aliases (flat) () $key:expr, $ty:ty) => {
         <$ty as $crate::language::Arguments>::aliases()
     };
-    (@fix () $value:expr, $draws:ident, $key:expr) => {
-        $crate::language::Value::plan($value, &$draws.at($key))
+    (@fix () $value:expr, $rng:ident, $key:expr) => {
+        $crate::language::Value::plan($value, &$rng.at($key))
     };
-    (@fix (flat) $value:expr, $draws:ident, $key:expr) => {
-        $crate::language::Arguments::resolve($value, $draws)
+    (@fix (flat) $value:expr, $rng:ident, $key:expr) => {
+        $crate::language::Arguments::resolve($value, $rng)
     };
     (@leaner () $value:expr, $ty:ty, $default:expr) => {
         $crate::language::without::<$ty>($value, $default)
@@ -158,9 +163,18 @@ macro_rules! argument {
     };
 }
 
-/// A struct of arguments. `NAME ["KEY"]: TYPE = DEFAULT`: without a default it is needed, unless its type says what it is when it is
-/// absent; `@flat` takes the arguments of another struct in. `=> PLANNED` names the struct that a plan makes of it; without that
-/// nothing of it may be left to a seed. `check` is told of all of them.
+/// Defines a struct for a YAML mapping, and implements [`Arguments`](crate::language::Arguments)
+/// for it. Its doc comments become the text of the reference manual and the schema.
+///
+/// * `NAME: TYPE = DEFAULT` declares a key. Without a default, the key is required unless its type
+///   has a value for an absent key, as `Option` does.
+/// * `NAME ["KEY"]` sets the key if it differs from the field's name.
+/// * `NAME as "STANDARD"` renames a key while still accepting the original spelling. See
+///   [`Alias`](crate::language::Alias).
+/// * `@flat NAME` inlines the keys of another struct of arguments.
+/// * `=> PLANNED` after the struct's name defines a second struct for the planned values. It is
+///   required if planning changes the type of any field.
+/// * `check FUNCTION` after the struct validates the arguments together.
 #[macro_export]
 macro_rules! arguments {
     (
@@ -178,9 +192,11 @@ macro_rules! arguments {
         #[derive(Clone, Debug, PartialEq)]
         $vis struct $written { $($(#[doc = $doc])* pub $name: $ty),* }
 
-        #[doc = concat!("What a plan makes of [`", stringify!($written), "`].")]
+        #[doc = concat!("The planned form of [`", stringify!($written), "`].")]
         #[derive(Clone, Debug, PartialEq)]
-        $vis struct $planned { $($(#[doc = $doc])* pub $name: <$ty as $crate::language::Value>::Planned),* }
+        $vis struct $planned {
+            $($(#[doc = $doc])* pub $name: <$ty as $crate::language::Value>::Planned),*
+        }
 
         $crate::language::arguments! {
             @impl $written $planned [$($about)*] $what
@@ -225,13 +241,17 @@ macro_rules! arguments {
             const ABOUT: &'static [&'static str] = &[$($about),*];
 
             #[allow(unused_variables, reason = "there may be no arguments, and no check")]
-            fn take(d: &mut $crate::Decoder, fields: &mut $crate::yaml::Fields<'_>) -> Option<Self> {
+            fn take(
+                d: &mut $crate::Decoder,
+                fields: &mut $crate::yaml::Fields<'_>,
+            ) -> Option<Self> {
                 for alias in <Self as $crate::language::Arguments>::aliases() {
                     fields.alias(d, alias);
                 }
                 $(
                     let $name = $crate::language::argument!(
-                        @take ($($flat)?) d, fields, $crate::language::argument!(@key $name $($key)?), $ty,
+                        @take ($($flat)?) d, fields,
+                        $crate::language::argument!(@key $name $($key)?), $ty,
                         $crate::language::argument!(@some $ty, $($default)?)
                     );
                 )*
@@ -247,7 +267,8 @@ macro_rules! arguments {
             fn put(&self, into: &mut $crate::language::serde_yaml::Mapping) {
                 $(
                     $crate::language::argument!(
-                        @put ($($flat)?) into, $crate::language::argument!(@key $name $($key)?), &self.$name, $ty,
+                        @put ($($flat)?) into,
+                        $crate::language::argument!(@key $name $($key)?), &self.$name, $ty,
                         $crate::language::argument!(@some $ty, $($default)?)
                     );
                 )*
@@ -257,7 +278,8 @@ macro_rules! arguments {
             fn describe(into: &mut Vec<$crate::language::Argument>) {
                 $(
                     $crate::language::argument!(
-                        @describe ($($flat)?) into, $crate::language::argument!(@key $name $($key)?), &[$($doc),*], $ty,
+                        @describe ($($flat)?) into,
+                        $crate::language::argument!(@key $name $($key)?), &[$($doc),*], $ty,
                         $crate::language::argument!(@some $ty, $($default)?)
                     );
                 )*
@@ -273,9 +295,12 @@ macro_rules! arguments {
             }
 
             #[allow(unused_variables, reason = "there may be no arguments")]
-            fn resolve(&self, draws: &$crate::language::Draws) -> $planned {
+            fn resolve(&self, rng: &$crate::language::Draws) -> $planned {
                 $planned {
-                    $($name: $crate::language::argument!(@fix ($($flat)?) &self.$name, draws, $crate::language::argument!(@key $name $($key)?))),*
+                    $($name: $crate::language::argument!(
+                        @fix ($($flat)?) &self.$name, rng,
+                        $crate::language::argument!(@key $name $($key)?)
+                    )),*
                 }
             }
 
@@ -285,23 +310,30 @@ macro_rules! arguments {
 
             #[allow(unused_variables, reason = "there may be no arguments")]
             fn unfix(planned: &$planned) -> Self {
-                $written { $($name: <$ty as $crate::language::Value>::unplanned(&planned.$name)),* }
+                $written {
+                    $($name: <$ty as $crate::language::Value>::unplanned(&planned.$name)),*
+                }
             }
 
             #[allow(unused_variables, reason = "there may be no arguments")]
             fn each(&mut self, visit: &mut $crate::language::Visit<'_>) {
-                $($crate::language::Value::parts(&mut self.$name, $crate::language::argument!(@key $name $($key)?), visit);)*
+                $($crate::language::Value::parts(
+                    &mut self.$name,
+                    $crate::language::argument!(@key $name $($key)?),
+                    visit,
+                );)*
             }
 
             fn leaner(&self) -> Vec<Self> {
                 #[allow(unused_mut, reason = "there may be no arguments")]
                 let mut all: Vec<$written> = Vec::new();
                 $(
-                    for less in $crate::language::argument!(
-                        @leaner ($($flat)?) &self.$name, $ty, $crate::language::argument!(@some $ty, $($default)?)
+                    for value in $crate::language::argument!(
+                        @leaner ($($flat)?) &self.$name, $ty,
+                        $crate::language::argument!(@some $ty, $($default)?)
                     ) {
                         let mut leaner = self.clone();
-                        leaner.$name = less;
+                        leaner.$name = value;
                         all.push(leaner);
                     }
                 )*

@@ -1,35 +1,38 @@
-//! What the language is made of. A value knows how it is read, written, described and planned; a mapping of named values, the
-//! *arguments* of something, is a struct, and that struct is its documentation, reader, printer, planner and schema.
+//! The building blocks of the scenario language.
+//!
+//! A [`Value`] can be read from YAML, written back, described and planned. [`Arguments`] are a
+//! mapping of named values, such as the settings of a fault. [`arguments!`] derives all of this,
+//! including the reference manual and the JSON Schema, from one struct:
 //!
 //! ```text
-//!   arguments! {                              list faults, scenarios/README.md
-//!       /// Stops nodes or clients.      ──►  schema.json
-//!       struct Pause => Pausing, "a pause" {  read    YAML ─► Pause, or each mistake at its place
-//!           /// whom                          write   Pause ─► YAML, without what is at its default
-//!           target: Target,                   fix     Pause ─► Pausing: nothing is left to a seed
-//!           /// how long                      fixed   the same of what leaves nothing to a seed; else nothing
-//!           lasts ["for"]: Span,              unfix   Pausing ─► Pause
+//!   arguments! {
+//!       /// Suspends nodes or clients.
+//!       struct Pause => PlannedPause, "a pause" {
+//!           /// the nodes or clients to suspend
+//!           target: Target,
+//!           /// the length of the pause
+//!           duration ["for"]: Span,
 //!       }
 //!   }
 //! ```
 //!
-//! There are two stages: what is *written* may leave something to a seed (`for: 1s..3s`), what is *planned* may not, and has another
-//! type. A value without a schema does not compile.
+//! A value has two forms. The *written* form may contain random choices (`for: 1s..3s`). The
+//! *planned* form has them resolved by a seed, and may be a different type.
 
 mod canonical;
-mod draws;
+mod rng;
 #[macro_use]
 mod macros;
 mod part;
 pub mod schema;
 
 pub use crate::vocabulary::Argument;
-pub(crate) use crate::vocabulary::joined;
+pub(crate) use crate::vocabulary::join_doc_lines;
 pub use crate::yaml::Alias;
 pub use canonical::canonical;
-pub use draws::Draws;
 pub use macros::{argument, arguments, as_written, word_value, words};
 pub use part::{Part, Visit};
+pub use rng::Draws;
 #[doc(hidden)]
 pub use {serde_json, serde_yaml};
 
@@ -41,62 +44,63 @@ use serde_json::Value as Json;
 use serde_yaml::{Mapping, Value as Yaml};
 use std::fmt::Debug;
 
-/// What can stand at one place of a scenario.
+/// A value that can appear in a scenario.
 pub trait Value: Clone + Debug + PartialEq + Send + Sync + 'static {
-    /// What a plan makes of it: nothing is left to a seed.
+    /// The form of the value after a seed has resolved its random choices.
     type Planned: Clone + Debug + PartialEq + Send + Sync + 'static;
 
-    /// Whether its key is offered to who misspells one: keys that only plans have are not.
+    /// Whether a key of this type appears in suggestions and the reference. It is false for keys
+    /// that only plans have.
     const OFFERED: bool = true;
 
-    /// What it is where its key is left out; `None`: the key is needed.
+    /// Returns the value to use if the key is omitted, or `None` if the key is required.
     fn absent() -> Option<Self> {
         None
     }
 
-    /// Reads it. Mistakes go to the decoder.
+    /// Decodes the value, and records any errors in `decoder`.
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self>;
 
-    /// As it is written.
+    /// Encodes the value as YAML.
     fn write(&self) -> Yaml;
 
-    /// What is written there, in words: `a duration or a range`.
+    /// Returns a short description of the accepted values, such as `a duration or a range`.
     fn form() -> String;
 
-    /// The JSON Schema of it.
+    /// Returns the JSON Schema of the value.
     fn schema(vocabulary: &Vocabulary) -> Json;
 
-    /// Draws what is left to a seed.
-    fn plan(&self, draws: &Draws) -> Self::Planned;
+    /// Resolves the value's random choices.
+    fn plan(&self, rng: &Draws) -> Self::Planned;
 
-    /// What is planned already; `None` where something is left to a seed.
+    /// Returns the planned form, or `None` if the value contains a random choice.
     fn planned(&self) -> Option<Self::Planned>;
 
-    /// The value that is planned so.
+    /// Converts a planned value back into its written form.
     fn unplanned(planned: &Self::Planned) -> Self;
 
-    /// Shows what a shrinker may change in it, and the key that it stands under.
+    /// Calls `visit` with each part that the shrinker may change, and the key that holds it.
     fn parts(&mut self, _key: &'static str, _visit: &mut Visit<'_>) {}
 }
 
-/// Named values: a mapping, or the part of one.
+/// A set of named values: a YAML mapping, or some of its keys. Implement it with [`arguments!`].
 pub trait Arguments: Clone + Debug + PartialEq + Send + Sync + 'static {
-    /// What a plan makes of them.
+    /// The form of the arguments after a seed has resolved their random choices.
     type Planned: Clone + Debug + PartialEq + Send + Sync + 'static;
 
-    /// Whose they are, for messages: `a pause`.
+    /// The name of the mapping in error messages, such as `a pause`.
     const WHAT: &'static str;
 
-    /// What that is for: the lines of its documentation.
+    /// The lines of the mapping's description.
     const ABOUT: &'static [&'static str];
 
-    /// Takes them out of a mapping.
+    /// Takes the arguments' keys from `fields` and decodes their values.
     fn take(decoder: &mut Decoder, fields: &mut Fields<'_>) -> Option<Self>;
 
-    /// Puts those into a mapping that are not at their default.
+    /// Writes the arguments that differ from their defaults into a mapping.
     fn put(&self, into: &mut Mapping);
 
-    /// Each of them, for documentation and schema.
+    /// Appends a description of each argument, for the reference manual and the schema.
     fn describe(into: &mut Vec<Argument>);
 
     /// Returns the keys that have two spellings.
@@ -104,22 +108,23 @@ pub trait Arguments: Clone + Debug + PartialEq + Send + Sync + 'static {
         vec![]
     }
 
-    /// Draws what is left to a seed: each argument from a stream of its own, so that one never changes another.
-    fn resolve(&self, draws: &Draws) -> Self::Planned;
+    /// Resolves the random choices. Each argument has its own stream, so changing one never affects
+    /// another.
+    fn resolve(&self, rng: &Draws) -> Self::Planned;
 
-    /// What is planned already; `None` where something is left to a seed.
+    /// Returns the planned form, or `None` if an argument contains a random choice.
     fn fixed(&self) -> Option<Self::Planned>;
 
-    /// The arguments that are planned so.
+    /// Converts planned arguments back into their written form.
     fn unfix(planned: &Self::Planned) -> Self;
 
-    /// Shows what a shrinker may change in them.
+    /// Calls `visit` with each part that the shrinker may change.
     fn each(&mut self, visit: &mut Visit<'_>);
 
-    /// These, with one argument less each.
+    /// Returns copies of the arguments, each with one argument reset to its default.
     fn leaner(&self) -> Vec<Self>;
 
-    /// What is wrong with them, taken together.
+    /// Validates the arguments together, and reports errors to `check`.
     fn check(&self, check: &mut Check<'_>);
 }
 
@@ -164,8 +169,8 @@ impl<A: Arguments> Value for A {
         schema
     }
 
-    fn plan(&self, draws: &Draws) -> Self::Planned {
-        self.resolve(draws)
+    fn plan(&self, rng: &Draws) -> Self::Planned {
+        self.resolve(rng)
     }
 
     fn planned(&self) -> Option<Self::Planned> {
@@ -181,7 +186,7 @@ impl<A: Arguments> Value for A {
     }
 }
 
-/// How to write a mapping of these arguments in place of a single value, as in `kill: leader`.
+/// Returns a hint for a single value that should be a mapping, as in `kill: leader`.
 fn mapping_hint(arguments: &[Argument], found: &Node) -> String {
     let mut needed = arguments
         .iter()
@@ -203,7 +208,7 @@ fn mapping_hint(arguments: &[Argument], found: &Node) -> String {
     }
 }
 
-/// The arguments of a struct, in order.
+/// Returns the descriptions of a struct's arguments in order, under their standard keys.
 pub fn arguments_of<A: Arguments>() -> Vec<Argument> {
     let mut all = Vec::new();
     A::describe(&mut all);
@@ -216,43 +221,48 @@ pub fn arguments_of<A: Arguments>() -> Vec<Argument> {
     all
 }
 
-/// Arguments that were read, one by one: what is wrong with them together is said at their places.
+/// The context for validating decoded arguments together. It reports each error at the location of
+/// the argument concerned.
 pub struct Check<'c> {
     decoder: &'c mut Decoder,
-    places: Vec<(&'static str, Place)>,
-    whole: Place,
-    strangers: bool,
+    locations: Vec<(&'static str, Place)>,
+    mapping_location: Place,
+    has_unknown_keys: bool,
 }
 
 impl<'c> Check<'c> {
-    /// Of the arguments that were taken from these fields.
+    /// Creates the context for the arguments that were taken from `fields`.
     pub fn new(decoder: &'c mut Decoder, fields: &Fields<'_>) -> Check<'c> {
         Check {
             decoder,
-            places: fields.taken().to_vec(),
-            whole: fields.place,
-            strangers: fields.first_left().is_some(),
+            locations: fields.taken().to_vec(),
+            mapping_location: fields.place,
+            has_unknown_keys: fields.first_left().is_some(),
         }
     }
 
-    /// Notes a mistake at this argument, or at all of them where it was not given.
+    /// Records an error at the value of `key`, or at the whole mapping if that key was not given.
+    /// Returns the error, so that the caller can add a hint.
     pub fn wrong(&mut self, key: &str, message: impl Into<String>) -> &mut Diagnostic {
         let place = self
-            .places
+            .locations
             .iter()
             .find(|(name, _)| *name == key)
-            .map_or(self.whole, |(_, place)| *place);
+            .map_or(self.mapping_location, |(_, place)| *place);
         self.decoder.mistakes.push(Diagnostic::new(place, message));
-        self.decoder.mistakes.last_mut().expect("just noted")
+        self.decoder
+            .mistakes
+            .last_mut()
+            .expect("an error was just pushed")
     }
 
-    /// Whether there are keys that nobody knows.
+    /// Returns whether the mapping has keys that have not been taken.
     pub fn has_strangers(&self) -> bool {
-        self.strangers
+        self.has_unknown_keys
     }
 
-    /// What the system of this scenario has; `None` where the system is not known.
-    pub(crate) fn gives(&self) -> Option<Gives> {
+    /// Returns the capabilities of the scenario's system, or `None` if the system is unknown.
+    pub(crate) fn capabilities(&self) -> Option<Gives> {
         self.decoder
             .scope
             .service
@@ -260,50 +270,39 @@ impl<'c> Check<'c> {
             .map(|service| service.gives)
     }
 
-    /// Whether it was given, whatever it says.
+    /// Returns whether the mapping has `key`, even with its default value.
     pub fn is_given(&self, key: &str) -> bool {
-        self.places.iter().any(|(name, _)| *name == key)
+        self.locations.iter().any(|(name, _)| *name == key)
     }
 }
 
-/// The arguments where none is given.
+/// Returns the arguments that an empty mapping decodes to.
 ///
 /// # Panics
-/// When one of them is needed.
+/// Panics if an argument is required.
 pub fn nothing_given<A: Arguments>() -> A {
-    let (mut decoder, place) = (
-        Decoder::default(),
-        Place {
-            line: 1,
-            column: 1,
-            length: 1,
-        },
-    );
+    let (mut decoder, place) = (Decoder::default(), Place::START);
     let empty = Node {
         place,
         kind: Kind::Map(vec![]),
     };
-    A::read(&mut decoder, &empty).expect("each of these has a default")
+    A::read(&mut decoder, &empty).expect("every argument has a default")
 }
 
-/// Whether nothing is wrong with these arguments together.
+/// Returns whether the arguments pass [`Arguments::check`].
 pub fn is_sound<A: Arguments>(arguments: &A) -> bool {
     let mut decoder = Decoder::default();
-    let whole = Place {
-        line: 1,
-        column: 1,
-        length: 1,
-    };
+    let whole = Place::START;
     arguments.check(&mut Check {
         decoder: &mut decoder,
-        places: vec![],
-        whole,
-        strangers: false,
+        locations: vec![],
+        mapping_location: whole,
+        has_unknown_keys: false,
     });
     decoder.mistakes.is_empty()
 }
 
-/// Reads an argument. For what `arguments!` makes.
+/// Takes and decodes one argument. Used by [`arguments!`].
 pub fn take<T: Value>(
     d: &mut Decoder,
     fields: &mut Fields<'_>,
@@ -329,14 +328,14 @@ pub fn take<T: Value>(
     }
 }
 
-/// Writes an argument, unless it is at its default. For what `arguments!` makes.
+/// Writes one argument, unless it has its default value. Used by [`arguments!`].
 pub fn put<T: Value>(into: &mut Mapping, key: &'static str, value: &T, default: Option<T>) {
     if default.or_else(T::absent).as_ref() != Some(value) {
         into.insert(key.into(), value.write());
     }
 }
 
-/// Describes an argument. For what `arguments!` makes.
+/// Describes one argument. Used by [`arguments!`].
 pub fn describe<T: Value>(name: &'static str, lines: &[&str], default: Option<T>) -> Argument {
     let needed = default.is_none() && T::absent().is_none();
     let about = about(lines, default.as_ref().map(T::write));
@@ -350,7 +349,7 @@ pub fn describe<T: Value>(name: &'static str, lines: &[&str], default: Option<T>
     }
 }
 
-/// The lines of a doc comment as one text, with the default, if that says anything.
+/// Joins the lines of a doc comment, and appends the default value unless it is empty.
 fn about(lines: &[&str], default: Option<Yaml>) -> String {
     let text = |default| match default {
         Yaml::String(text) => text,
@@ -360,10 +359,11 @@ fn about(lines: &[&str], default: Option<Yaml>) -> String {
         .map(text)
         .filter(|text| !["", "{}", "[]"].contains(&text.as_str()));
     let default = default.map_or(String::new(), |text| format!(" (default {text})"));
-    joined(lines) + &default
+    join_doc_lines(lines) + &default
 }
 
-/// The arguments with this one left out, if that says less. For what `arguments!` makes.
+/// Returns an argument's default if there is one and `value` differs from it. Used by
+/// [`arguments!`].
 pub fn without<T: Value>(value: &T, default: Option<T>) -> Option<T> {
     default
         .or_else(T::absent)

@@ -1,28 +1,28 @@
-//! What a shrinker may change in a value, by type.
+//! The parts of a value that the shrinker may change.
 
 use crate::target::Target;
 use squall_effect::Span;
 use squall_history::NodeId;
 use std::time::Duration;
 
-/// A part of a value, to be changed.
+/// A mutable reference to a part of a value that the shrinker may change.
 #[derive(Debug)]
 pub enum Part<'a> {
-    /// Whom it is about.
+    /// The target of a fault.
     Target(&'a mut Target),
-    /// Nodes by name, in their order.
+    /// An ordered list of nodes.
     Nodes(&'a mut Vec<NodeId>),
-    /// Sets of nodes by name.
+    /// Groups of nodes.
     Groups(&'a mut Vec<Vec<NodeId>>),
-    /// A time.
+    /// A duration.
     Time(&'a mut Duration),
-    /// A time, or a range that one is drawn from.
+    /// A duration or a range of durations.
     Span(&'a mut Span),
-    /// A number, and the smallest and the largest that it may be.
+    /// A number, followed by its minimum and maximum.
     Number(&'a mut u64, u64, u64),
-    /// Yes or no.
+    /// A boolean.
     Flag(&'a mut bool),
 }
 
-/// Shown each part, with the key that it stands under.
+/// A callback that receives each [`Part`] of a value, and the key that holds it.
 pub type Visit<'v> = dyn FnMut(&'static str, Part<'_>) + 'v;

@@ -1,4 +1,4 @@
-//! JSON Schema (draft-07), piece by piece.
+//! Helpers that build JSON Schemas (draft-07).
 
 use crate::{
     vocabulary::{Argument, Vocabulary},
@@ -6,12 +6,17 @@ use crate::{
 };
 use serde_json::{Map, Value as Json, json};
 
-/// A mapping with these keys and no others.
+/// Returns the schema of a mapping that allows only these keys.
 pub fn closed(properties: Map<String, Json>, required: &[&str]) -> Json {
-    json!({ "type": "object", "properties": properties, "required": required, "additionalProperties": false })
+    json!({
+        "type": "object",
+        "properties": properties,
+        "required": required,
+        "additionalProperties": false,
+    })
 }
 
-/// The mapping of these arguments.
+/// Returns the schema of a mapping with these arguments.
 pub fn mapping(arguments: &[Argument], vocabulary: &Vocabulary) -> Json {
     let mut properties = Map::new();
     for argument in arguments {
@@ -55,12 +60,12 @@ pub fn add_alias(mapping: &mut Json, Alias { original, standard }: Alias) {
     }
 }
 
-/// One of these.
+/// Returns the schema of a value that is one of these keywords.
 pub fn words<'w>(words: impl IntoIterator<Item = &'w str>) -> Json {
     json!({ "enum": words.into_iter().collect::<Vec<_>>() })
 }
 
-/// Names, if they are known; any text otherwise.
+/// Returns the schema of one of the `known` names, or of any string if there are none.
 pub fn names(known: &[&str], about: &str) -> Json {
     match known {
         [] => json!({ "type": "string", "description": about }),
@@ -68,17 +73,17 @@ pub fn names(known: &[&str], about: &str) -> Json {
     }
 }
 
-/// Any number of these.
+/// Returns the schema of a list whose items match `of`.
 pub fn list(of: &Json) -> Json {
     json!({ "type": "array", "items": of })
 }
 
-/// Text of this form.
+/// Returns the schema of a string that matches a regular expression.
 pub fn pattern(pattern: &str) -> Json {
     json!({ "type": "string", "pattern": pattern })
 }
 
-/// A whole number.
+/// Returns the schema of an integer from `min` to `max`, inclusive.
 pub fn integer(min: u64, max: u64) -> Json {
     if max == u64::MAX {
         json!({ "type": "integer", "minimum": min })
@@ -87,21 +92,22 @@ pub fn integer(min: u64, max: u64) -> Json {
     }
 }
 
-/// Exactly one of these keys is there.
+/// Returns a constraint that a mapping has exactly one of these keys.
 pub fn one_of<'k>(keys: impl IntoIterator<Item = &'k str>) -> Json {
     json!({ "oneOf": keys.into_iter().map(|key| json!({ "required": [key] })).collect::<Vec<_>>() })
 }
 
-/// More words than these have a table of their own.
-const WORDS_FEW: usize = 8;
+/// The most keywords that a description lists. Longer lists have their own table in the reference.
+const LISTED_WORDS_MAX: usize = 8;
 
-/// `both, to or from`; what they are, if there are many.
+/// Describes a choice of keywords, as in `both, to or from`. Returns `what` if there are too many
+/// to list.
 pub fn either<'w>(what: &str, words: impl Iterator<Item = &'w str>) -> String {
     let all: Vec<&str> = words.collect();
     match &all[..] {
         [] => String::new(),
         [one] => one.to_string(),
-        many if many.len() > WORDS_FEW => what.to_string(),
+        many if many.len() > LISTED_WORDS_MAX => what.to_string(),
         [most @ .., last] => format!("{} or {last}", most.join(", ")),
     }
 }

@@ -1,12 +1,12 @@
-//! How clients ask, whatever their workloads ask.
+//! The `clients` section: settings shared by the clients of all workloads.
 
 use super::{
     cluster::Network,
-    demands::{Liveness, Prompt},
+    properties::{Liveness, Prompt},
 };
 use crate::{
     Decoder, Vocabulary,
-    language::{Value, arguments, as_written, nothing_given, schema},
+    language::{Check, Value, arguments, as_written, nothing_given, schema},
     values::{Number, format_duration},
     yaml::Node,
 };
@@ -15,33 +15,41 @@ use serde_yaml::Value as Yaml;
 use squall_history::NodeId;
 use std::time::Duration;
 
-/// How many links, one after the other, an answer may need: a connection, the way to the leader, a round to a majority, and what was lost once.
-const HOPS: u32 = 12;
+/// The number of one-way network trips to allow for one operation. It covers connecting, forwarding
+/// to the leader, replicating to a majority and one retransmission.
+const HOPS_PER_OPERATION: u32 = 12;
 
-/// Nobody waits longer for one operation.
+/// The longest allowed operation timeout.
 const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 
 arguments! {
-    /// How clients ask while there may be faults.
+    /// Client settings that apply until the faults end.
     pub struct ClientOptions, "`clients`" {
-        /// the only node that clients ask: one of the cluster's, or, with `each`, they are spread over the nodes and each keeps to its one.
-        /// Without it a client that is not served goes on to the next node
+        /// pins clients to one node: either all to the named node, or, with `each`, round-robin
+        /// across the nodes. If omitted, a client whose request fails tries the next node
         sticky: Option<Sticky>,
-        /// how long an operation may take: 30s at most, and no more than half of `liveness: { within }`
+        /// the timeout of one operation; at most 30s and at most half of `liveness.within`
         timeout: Duration = Duration::from_secs(1),
-        /// how often at most an operation is asked again that certainly did not happen; without it, until its time is up
+        /// the maximum number of retries of an operation that certainly had no effect. If omitted,
+        /// it is retried until it times out
         retries: Option<Number<0, 1_000>>,
     }
-    check |it, check| {
-        if it.timeout.is_zero() {
-            check.wrong("timeout", "`timeout` must be greater than 0").help = Some("for example 1s".to_string());
-        }
-        if it.timeout > TIMEOUT_MAX {
-            check.wrong("timeout", "`timeout` must be at most 30s");
-        }
-        if it.retries.is_some() && check.gives().is_some_and(|gives| !gives.retries) {
-            check.wrong("retries", "this system does not support `retries`").help = Some("remove it".to_string());
-        }
+    check check_client_options
+}
+
+fn check_client_options(args: &ClientOptions, check: &mut Check<'_>) {
+    if args.timeout.is_zero() {
+        check
+            .wrong("timeout", "`timeout` must be greater than 0")
+            .help = Some("for example 1s".to_string());
+    }
+    if args.timeout > TIMEOUT_MAX {
+        check.wrong("timeout", "`timeout` must be at most 30s");
+    }
+    if args.retries.is_some() && check.capabilities().is_some_and(|system| !system.retries) {
+        check
+            .wrong("retries", "this system does not support `retries`")
+            .help = Some("remove it".to_string());
     }
 }
 
@@ -52,7 +60,8 @@ impl Default for ClientOptions {
 }
 
 impl ClientOptions {
-    /// The only node that the client with this number asks, of this many, if it is bound to one.
+    /// Returns the node that `client` (counted from 1) is pinned to in a cluster of `nodes` nodes,
+    /// or `None` if clients are not pinned.
     pub fn only(&self, client: u32, nodes: u32) -> Option<NodeId> {
         self.sticky.map(|sticky| match sticky {
             Sticky::To(node) => node,
@@ -60,23 +69,28 @@ impl ClientOptions {
         })
     }
 
-    /// How clients ask once the faults are over: whoever serves, and with time enough on links like these, and to see what is late.
+    /// Returns the settings that clients use after the heal. They may use any node, and the timeout
+    /// is long enough for this network's latency and to observe a violation of the latency bound.
     pub fn once_healed(network: &Network, prompt: Option<&Prompt>) -> ClientOptions {
-        let usual = ClientOptions::default();
+        let default = ClientOptions::default();
         let farthest = network.latency.0.max
             + network
                 .zones
                 .as_ref()
                 .map_or(Duration::ZERO, |zones| zones.between.0.max);
-        let patience = prompt.map_or(Duration::ZERO, Prompt::patience);
+        let client_timeout = prompt.map_or(Duration::ZERO, Prompt::client_timeout);
         ClientOptions {
-            timeout: usual.timeout.max(farthest * HOPS).max(patience),
-            ..usual
+            timeout: default
+                .timeout
+                .max(farthest * HOPS_PER_OPERATION)
+                .max(client_timeout),
+            ..default
         }
     }
 
-    /// What does not go with the rest of a scenario.
-    pub(super) fn misfit(&self, nodes: u32, liveness: &Liveness) -> Option<String> {
+    /// Returns an error message if these settings conflict with the cluster size or with
+    /// `liveness`.
+    pub(super) fn conflict(&self, nodes: u32, liveness: &Liveness) -> Option<String> {
         if let Some(Sticky::To(node)) = self.sticky
             && node.0 > nodes
         {
@@ -84,19 +98,26 @@ impl ClientOptions {
                 "`sticky` names {node}, but the last initial node may be n{nodes}"
             ));
         }
-        (self.timeout != ClientOptions::default().timeout && self.timeout * 2 > liveness.within).then(|| {
-            let (timeout, within) = (format_duration(self.timeout), format_duration(liveness.within));
-            format!("`clients.timeout` must be at most half of `liveness.within` ({within}), found {timeout}")
-        })
+        (self.timeout != ClientOptions::default().timeout && self.timeout * 2 > liveness.within)
+            .then(|| {
+                let (timeout, within) = (
+                    format_duration(self.timeout),
+                    format_duration(liveness.within),
+                );
+                format!(
+                    "`clients.timeout` must be at most half of `liveness.within` ({within}), \
+                 found {timeout}"
+                )
+            })
     }
 }
 
-/// Whom a client asks that goes to no other node.
+/// The way in which clients are pinned to nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sticky {
-    /// This node, as every client does.
+    /// All clients use this node.
     To(NodeId),
-    /// One of its own: clients are spread over the nodes.
+    /// Clients are assigned to the nodes round-robin.
     Each,
 }
 

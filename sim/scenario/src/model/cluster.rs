@@ -1,10 +1,12 @@
-//! The cluster: how many nodes, how consensus is set, what the network and the disks are like.
+//! The `cluster` section: size, consensus settings, network and disks.
 
 use crate::{
     Decoder, Gives, Vocabulary,
     effect::Party,
     language::{Arguments, Check, Value, arguments, as_written, nothing_given, schema},
-    values::{Each, Number, Probability, Span, format_duration, whole_range, whole_range_schema},
+    values::{
+        Each, Number, Probability, Span, format_duration, integer_range_schema, parse_integer_range,
+    },
     yaml::{Kind, Node},
 };
 use serde_json::{Value as Json, json};
@@ -12,75 +14,87 @@ use serde_yaml::Value as Yaml;
 use std::time::Duration;
 
 arguments! {
-    /// The cluster's make.
+    /// The configuration of the simulated cluster.
     pub struct Cluster, "`cluster`" {
-        /// how many nodes: a number, or a choice that each seed draws one of
+        /// the initial number of nodes. From a range or a list, each seed picks one
         nodes: Nodes = Nodes(vec![5]),
-        /// whether a candidate asks before it disturbs (Ongaro's thesis, 9.6)
+        /// whether a node checks that it could win an election before it increases its term
+        /// (Ongaro's thesis, section 9.6)
         pre_vote: bool = true,
-        /// how often a leader tells that it lives
+        /// the interval between the leader's heartbeats
         heartbeat: Duration = Duration::from_millis(100),
-        /// how long a follower waits for its leader before it starts an election, drawn each time. A single duration T means T..2T
+        /// the time that a follower waits for its leader before it starts an election, drawn at
+        /// random each time. A single duration T means T..2T
         election_timeout: Each = Each(Span::millis(300, 600)),
-        /// whether a follower's patience begins with the last heartbeat; else it begins later by the longest `election_timeout`
+        /// whether the election timeout counts from the last heartbeat, as in etcd. If false, it
+        /// starts only after the leader's lease, which lasts the longest `election_timeout`
         prompt_elections as "eager_elections": bool = false,
-        /// how many entries there are from one snapshot to the next
+        /// the number of log entries between snapshots
         snapshot_every: Number<1, 1_000_000> = Number(500),
-        /// over how many groups of replicas the data is spread; with more than one, shards can move
+        /// the number of replica groups that share the data. Shards can move if there is more than
+        /// one
         shards: Number<1, 16> = Number(1),
-        /// what links are like
+        /// the baseline behaviour of network links
         network: Network = Network::default(),
-        /// what disks are like
+        /// the baseline behaviour of disks
         disk: Disk = Disk::default(),
     }
     check check
 }
 
 arguments! {
-    /// What links are like.
+    /// The behaviour of network links in the absence of faults.
     pub struct Network, "`network`" {
-        /// the latency of every link, one way, drawn for each segment
+        /// the one-way latency of every link, drawn for each TCP segment
         latency: Each = Each(Span::millis(1, 10)),
-        /// how often a segment is lost; at most 90%
+        /// the probability that a segment is lost; at most 90%
         loss: Probability = Probability::NEVER,
-        /// where hosts are, if that makes a difference
+        /// groups of hosts with extra latency between them
         zones: Option<Zones>,
     }
-    check |it, check| {
-        if it.loss.is_nearly_always() {
-            check.wrong("loss", "`loss` must be at most 90%").help = Some("to cut a link completely, use `partition`".to_string());
-        }
+    check check_network
+}
+
+fn check_network(args: &Network, check: &mut Check<'_>) {
+    if args.loss.is_nearly_always() {
+        check.wrong("loss", "`loss` must be at most 90%").help =
+            Some("to cut a link completely, use `partition`".to_string());
     }
 }
 
 arguments! {
-    /// What disks are like.
+    /// The behaviour of disks in the absence of faults.
     pub struct Disk, "`disk`" {
-        /// how long a sync takes, drawn for each
+        /// the duration of a sync, drawn for each sync
         sync: Each = Each(Span::millis(2, 2)),
     }
 }
 
 arguments! {
-    /// Hosts in several places.
+    /// Groups of hosts with extra latency between them, such as data centres.
     pub struct Zones, "`zones`" {
-        /// who is together; who is in none of these is with the others that are in none
+        /// the hosts of each zone. All unlisted hosts form one more zone
         groups: Vec<Vec<Party>>,
-        /// how much more latency there is between two places, one way, drawn for each segment
+        /// the extra one-way latency between two zones, drawn for each segment
         between: Each,
     }
-    check |it, check| {
-        for (i, group) in it.groups.iter().enumerate() {
-            for party in group.iter().filter(|party| it.groups[..i].iter().any(|other| other.contains(party))) {
-                check.wrong("groups", format!("{party} is in two zones"));
-            }
+    check check_zones
+}
+
+fn check_zones(args: &Zones, check: &mut Check<'_>) {
+    for (i, group) in args.groups.iter().enumerate() {
+        for party in group
+            .iter()
+            .filter(|party| args.groups[..i].iter().any(|other| other.contains(party)))
+        {
+            check.wrong("groups", format!("{party} is in two zones"));
         }
     }
 }
 
-fn check(it: &Cluster, check: &mut Check<'_>) {
+fn check(args: &Cluster, check: &mut Check<'_>) {
     // Election clocks count whole milliseconds.
-    let (timeouts, heartbeat) = (it.election_timeouts(), it.heartbeat);
+    let (timeouts, heartbeat) = (args.election_timeouts(), args.heartbeat);
     if heartbeat.as_millis() == 0 {
         check.wrong("heartbeat", "`heartbeat` must be at least 1ms");
     } else if timeouts.min.as_millis() <= heartbeat.as_millis() {
@@ -91,7 +105,8 @@ fn check(it: &Cluster, check: &mut Check<'_>) {
         };
         let (timeout, heartbeat) = (format_duration(timeouts.min), format_duration(heartbeat));
         let text = format!(
-            "`election_timeout` starts at {timeout}, but must be at least 1ms longer than `heartbeat` ({heartbeat})"
+            "`election_timeout` starts at {timeout}, but must be at least 1ms longer than \
+             `heartbeat` ({heartbeat})"
         );
         check.wrong(key, text).help =
             Some("for example 300ms..600ms with a heartbeat of 100ms".to_string());
@@ -101,8 +116,8 @@ fn check(it: &Cluster, check: &mut Check<'_>) {
             "the range of `election_timeout` must span at least 1ms",
         );
     }
-    if let Some(gives) = check.gives() {
-        for key in it.unheeded(gives) {
+    if let Some(capabilities) = check.capabilities() {
+        for key in args.unsupported_keys(capabilities) {
             let alias = Cluster::aliases()
                 .into_iter()
                 .find(|alias| alias.original == key);
@@ -115,36 +130,49 @@ fn check(it: &Cluster, check: &mut Check<'_>) {
 }
 
 impl Cluster {
-    /// What is said here that a system which gives no more than this does not heed, by its keys.
-    pub(crate) fn unheeded(&self, gives: Gives) -> impl Iterator<Item = &'static str> + use<> {
-        let usual = Cluster::default();
+    /// Returns the keys that differ from their default but that a system with these capabilities
+    /// ignores.
+    pub(crate) fn unsupported_keys(
+        &self,
+        capabilities: Gives,
+    ) -> impl Iterator<Item = &'static str> + use<> {
+        let default = Cluster::default();
         let all = [
-            ("heartbeat", gives.tuning, self.heartbeat == usual.heartbeat),
+            (
+                "heartbeat",
+                capabilities.tuning,
+                self.heartbeat == default.heartbeat,
+            ),
             (
                 "election_timeout",
-                gives.tuning,
-                self.election_timeout == usual.election_timeout,
+                capabilities.tuning,
+                self.election_timeout == default.election_timeout,
             ),
             (
                 "prompt_elections",
-                gives.tuning,
-                self.prompt_elections == usual.prompt_elections,
+                capabilities.tuning,
+                self.prompt_elections == default.prompt_elections,
             ),
-            ("pre_vote", gives.tuning, self.pre_vote == usual.pre_vote),
+            (
+                "pre_vote",
+                capabilities.tuning,
+                self.pre_vote == default.pre_vote,
+            ),
             (
                 "snapshot_every",
-                gives.tuning,
-                self.snapshot_every == usual.snapshot_every,
+                capabilities.tuning,
+                self.snapshot_every == default.snapshot_every,
             ),
-            ("shards", gives.shards, self.shards == usual.shards),
-            ("disk", gives.durable, self.disk == usual.disk),
+            ("shards", capabilities.shards, self.shards == default.shards),
+            ("disk", capabilities.durable, self.disk == default.disk),
         ];
         all.into_iter()
-            .filter(|(_, heeded, is_usual)| !heeded && !is_usual)
+            .filter(|(_, is_supported, is_default)| !is_supported && !is_default)
             .map(|(key, ..)| key)
     }
 
-    /// The range that election timeouts are drawn from. A single duration T means T..2T: with equal timeouts, nodes would split the vote.
+    /// Returns the range that election timeouts are drawn from. A single duration T means T..2T,
+    /// because nodes with equal timeouts would split the vote.
     pub fn election_timeouts(&self) -> Span {
         let span = self.election_timeout.0;
         if span.is_fixed() {
@@ -157,13 +185,13 @@ impl Cluster {
         }
     }
 
-    /// How few nodes there may be at first.
+    /// Returns the smallest initial number of nodes under any seed.
     pub fn smallest(&self) -> u32 {
         self.nodes.0.iter().min().copied().unwrap_or(1)
     }
 }
 
-macro_rules! default_is_what_nothing_says {
+macro_rules! default_from_empty_mapping {
     ($($name:ident),*) => {
         $(
             impl Default for $name {
@@ -175,9 +203,9 @@ macro_rules! default_is_what_nothing_says {
     };
 }
 
-default_is_what_nothing_says!(Cluster, Network, Disk);
+default_from_empty_mapping!(Cluster, Network, Disk);
 
-/// How many nodes there are at first: each of these is a choice.
+/// The possible initial cluster sizes, of which each seed picks one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Nodes(pub Vec<u32>);
 
@@ -200,7 +228,7 @@ impl Value for Nodes {
             node,
             "a number of nodes from 1 to 9, a range such as 3..7, or a list",
             |text| {
-                let (low, high) = whole_range(text)?;
+                let (low, high) = parse_integer_range(text)?;
                 (low >= 1 && high <= 9).then(|| Nodes((low..=high).collect()))
             },
         )
@@ -219,7 +247,11 @@ impl Value for Nodes {
 
     fn schema(vocabulary: &Vocabulary) -> Json {
         let count = Count::schema(vocabulary);
-        json!({ "anyOf": [count, whole_range_schema(), { "type": "array", "minItems": 1, "items": count }] })
+        json!({ "anyOf": [
+            count,
+            integer_range_schema(),
+            { "type": "array", "minItems": 1, "items": count },
+        ] })
     }
 }
 

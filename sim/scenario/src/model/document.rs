@@ -1,21 +1,21 @@
-//! A scenario as it is written: its keys, in order, and what does not go together.
+//! The top-level keys of a scenario file, and the checks that involve several of them.
 
 use super::{
     clients::{ClientOptions, Sticky},
     cluster::{Cluster, Disk, Network, Zones},
-    demands::{Available, Bites, Expect, Liveness, Prompt, QuorumWrites, Violation},
     limits::{CLIENTS_MAX, DURATION_MAX},
-    loads::Workloads,
-    names::{BugName, CheckerName, Name, Names, OfPlans, Placed, Prose, Several, SystemName},
+    names::{BugName, CheckerName, Located, LocatedList, Name, Names, PlanOnly, Prose, SystemName},
     phases::Phase,
+    properties::{Available, Bites, Expect, Liveness, Prompt, QuorumWrites, Violation},
     scenario::Scenario,
     schedule::ScheduledFault,
     spellings::widen,
     swarm::SwarmSection,
+    workload_list::Workloads,
 };
 use crate::{
     Decoder, FORMAT, Vocabulary,
-    language::{Alias, Argument, Arguments, Value, arguments, arguments_of, as_written},
+    language::{Alias, Argument, Arguments, Check, Value, arguments, arguments_of, as_written},
     values::{Number, format_duration},
     yaml::{Diagnostic, Kind, Node, Place},
 };
@@ -56,120 +56,192 @@ impl Value for Format {
 }
 
 arguments! {
-    /// A scenario, as it is written.
-    pub(crate) struct Written, "a scenario" {
-        /// the version of the language
+    /// The top-level mapping of a scenario file.
+    pub(crate) struct Document, "a scenario" {
+        /// the version of the scenario format
         format: Format,
-        /// it names reports
+        /// the scenario's name, which also names its reports
         name: Name,
-        /// one sentence, for whoever finds it red at night
+        /// a one-sentence description, to help someone who investigates a failure
         about: Prose = Prose(String::new()),
-        /// the seed that a plan came from
-        seed: OfPlans<Name>,
-        /// the key of the world's draws
-        world_seed: OfPlans<Number<0, { u64::MAX }>>,
-        /// the system under test (`squall list systems`); without it, the first of them
+        /// the seed that the plan was made from
+        seed: PlanOnly<Name>,
+        /// the timing seed, which drives latencies and scheduling
+        world_seed: PlanOnly<Number<0, { u64::MAX }>>,
+        /// the system under test (see `squall list systems`). If omitted, the first one listed
         system: Option<SystemName>,
-        /// planted bugs that are on: see the end
+        /// the planted bugs to enable (see `squall list bugs`)
         bugs: Names<BugName>,
-        /// what the cluster is made of
+        /// the cluster's size, consensus settings, network and disks
         cluster: Cluster = Cluster::default(),
-        /// what clients ask, all at once
+        /// the workloads, which run concurrently
         workloads: Workloads,
-        /// how clients ask while there may be faults
+        /// client settings that apply until the faults end
         clients: ClientOptions = ClientOptions::default(),
-        /// how long faults may happen, and load goes on; not with `phases`, of which each has its own
+        /// the length of the period with faults and load. Required unless `phases` is given
         duration: Option<Duration>,
-        /// what goes wrong, and when
-        faults: Several<ScheduledFault>,
-        /// parts of the run, one after the other, each with its faults and its load
-        phases: Option<Several<Phase>>,
-        /// faults that each seed draws
-        swarm: Option<Placed<SwarmSection>>,
-        /// the faults that a plan leaves out
-        dropped: OfPlans<Lines>,
-        /// whether faults may destroy what a quorum needs. Else a minority's disks are damaged at the most: what a plan left out for
-        /// that is in its `dropped`, what the run spared is in its report
+        /// the faults and their schedules
+        faults: LocatedList<ScheduledFault>,
+        /// consecutive parts of the run, each with its own duration, faults and load
+        phases: Option<LocatedList<Phase>>,
+        /// a random mix of faults, drawn for each seed
+        swarm: Option<Located<SwarmSection>>,
+        /// the faults that planning removed to protect a quorum's data
+        dropped: PlanOnly<Lines>,
+        /// whether faults may destroy data on a majority of the nodes. If false, at most a minority
+        /// of the disks is damaged: a plan lists the faults that it removed under `dropped`, and
+        /// the report lists those that the run skipped
         allow_data_loss: bool = false,
-        /// what must be true after the faults
+        /// the requirement to recover after the faults end
         liveness: Liveness = Liveness::default(),
-        /// how long the system may be out of service
+        /// a limit on the length of outages
         available: Option<Available>,
-        /// how soon a connected quorum must serve writes while faults last
+        /// the requirement that a connected quorum serves writes during faults
         quorum_writes: Option<QuorumWrites>,
-        /// how soon each single operation is answered while nothing is wrong
+        /// a limit on the latency of each operation after recovery
         prompt as "latency_bound": Option<Prompt>,
-        /// which judge; without it, every one that applies
+        /// the checkers to run. If omitted, all that apply
         checkers: Option<Names<CheckerName>>,
-        /// events that must happen over a sweep of 20 seeds or more; a scenario in which they never do is vacuous, and says so
-        sometimes: Several<Event>,
-        /// what the run is expected to show
+        /// events that must occur at least once in a sweep of 20 or more seeds. If one never does,
+        /// the sweep reports the scenario as vacuous
+        sometimes: LocatedList<Event>,
+        /// the expected verdict
         expect: Expect,
-        /// with which change it must fail, and by whom
+        /// a change, such as a planted bug, under which the scenario must fail
         bites as "sensitivity": Option<Bites>,
     }
-    check |it, check| {
-        // A saved plan must always load, and a scenario that expects a violation may use such timings on purpose.
-        if it.world_seed.0.is_none() && it.expect == Expect::Valid {
-            super::timing::check(&it.cluster, &it.workloads.0, it.swarm.as_ref().map_or(&[][..], |swarm| &swarm.it.faults.vary.0), check);
+    check check_document
+}
+
+fn check_document(args: &Document, check: &mut Check<'_>) {
+    // A saved plan must always load, and a scenario that expects a violation may use such
+    // timings on purpose.
+    if args.world_seed.0.is_none() && args.expect == Expect::Valid {
+        super::timing::check(
+            &args.cluster,
+            &args.workloads.0,
+            args.swarm
+                .as_ref()
+                .map_or(&[][..], |swarm| &swarm.value.faults.vary.0),
+            check,
+        );
+    }
+    let clients: u32 = args
+        .workloads
+        .0
+        .iter()
+        .map(|workload| workload.clients())
+        .sum();
+    if clients > CLIENTS_MAX {
+        check.wrong(
+            "",
+            format!(
+                "the workloads can have at most {CLIENTS_MAX} clients in total, found {clients}"
+            ),
+        );
+    }
+    if let Some(text) = args
+        .clients
+        .conflict(args.cluster.smallest(), &args.liveness)
+    {
+        check.wrong("clients", text);
+    }
+    if args.available.is_some() && args.clients.sticky.is_some() {
+        let text =
+            "`available` cannot be measured with `sticky` clients, which never try another node";
+        check.wrong("available", text).help = Some("remove `available` or `sticky`".to_string());
+    }
+    if args.quorum_writes.is_some() && matches!(args.clients.sticky, Some(Sticky::To(_))) {
+        let text = "`quorum_writes` cannot be checked if all clients use one node";
+        check.wrong("quorum_writes", text).help =
+            Some("use `sticky: each`, or remove `sticky`".to_string());
+    }
+    if let Some(text) = args
+        .prompt
+        .as_ref()
+        .and_then(|prompt| prompt.conflict(&args.liveness))
+    {
+        check.wrong("prompt", text);
+    }
+    match (&args.phases, args.duration) {
+        (Some(_), Some(_)) => {
+            check.wrong(
+                "duration",
+                "a scenario cannot have both `duration` and `phases`; each phase has its \
+                 own duration",
+            );
         }
-        let clients: u32 = it.workloads.0.iter().map(|workload| workload.clients()).sum();
-        if clients > CLIENTS_MAX {
-            check.wrong("", format!("the workloads can have at most {CLIENTS_MAX} clients in total, found {clients}"));
+        // An unknown key may be a misspelling of `duration`, and is reported anyway.
+        (None, None) if !check.has_strangers() => {
+            _ = check.wrong("", "a scenario needs the key `duration`")
         }
-        if let Some(text) = it.clients.misfit(it.cluster.smallest(), &it.liveness) {
-            check.wrong("clients", text);
+        (Some(phases), None) if phases.0.is_empty() => {
+            _ = check.wrong("phases", "`phases` must have at least one phase")
         }
-        if it.available.is_some() && it.clients.sticky.is_some() {
-            let text = "`available` cannot be measured with `sticky` clients, which never try another node";
-            check.wrong("available", text).help = Some("remove `available` or `sticky`".to_string());
-        }
-        if it.quorum_writes.is_some() && matches!(it.clients.sticky, Some(Sticky::To(_))) {
-            let text = "`quorum_writes` cannot be checked if all clients use one node";
-            check.wrong("quorum_writes", text).help = Some("use `sticky: each`, or remove `sticky`".to_string());
-        }
-        if let Some(text) = it.prompt.as_ref().and_then(|prompt| prompt.misfit(&it.liveness)) {
-            check.wrong("prompt", text);
-        }
-        match (&it.phases, it.duration) {
-            (Some(_), Some(_)) => {
-                check.wrong("duration", "a scenario cannot have both `duration` and `phases`; each phase has its own duration");
-            }
-            // A key that nobody knows may have been meant for it.
-            (None, None) if !check.has_strangers() => _ = check.wrong("", "a scenario needs the key `duration`"),
-            (Some(phases), None) if phases.0.is_empty() => _ = check.wrong("phases", "`phases` must have at least one phase"),
-            _ => {}
-        }
-        let (key, whole) = match &it.phases {
-            Some(phases) => ("phases", phases.0.iter().map(|phase| phase.it.duration).sum()),
-            None => ("duration", it.duration.unwrap_or_default()),
-        };
-        let told = it.phases.iter().flat_map(|phases| &phases.0).any(|phase| phase.it.duration > DURATION_MAX);
-        if whole > DURATION_MAX && !told {
-            check.wrong(key, format!("a run can last at most 1h, found {}", format_duration(whole))).help = Some("run more seeds instead".to_string());
-        }
-        if let Some(last) = it.workloads.0.iter().filter_map(|w| w.last_at()).max().filter(|last| *last >= whole)
-            && (it.duration.is_some() || it.phases.is_some())
-        {
-            let (last, end) = (format_duration(last), format_duration(whole));
-            check.wrong("workloads", format!("a script has an operation at {last}, but faults and load end at {end}"));
-        }
-        if it.swarm.is_some() && it.cluster.nodes.0.contains(&1) {
-            check.wrong("swarm", "a swarm needs at least two nodes");
-        }
-        if it.checkers.as_ref().is_some_and(|checkers| checkers.0.is_empty()) {
-            check.wrong("checkers", "`checkers` must name at least one checker").help = Some("remove `checkers` to run all of them".to_string());
-        }
-        if let (Expect::Violation { checker, .. }, Some(list)) = (&it.expect, &it.checkers)
-            && !list.0.is_empty()
-            && !list.0.contains(&CheckerName(checker.clone()))
-        {
-            check.wrong("expect", format!("`{checker}` is expected to fail, but `checkers` leaves it out"));
-        }
+        _ => {}
+    }
+    let (key, whole) = match &args.phases {
+        Some(phases) => (
+            "phases",
+            phases.0.iter().map(|phase| phase.value.duration).sum(),
+        ),
+        None => ("duration", args.duration.unwrap_or_default()),
+    };
+    let is_reported = args
+        .phases
+        .iter()
+        .flat_map(|phases| &phases.0)
+        .any(|phase| phase.value.duration > DURATION_MAX);
+    if whole > DURATION_MAX && !is_reported {
+        check
+            .wrong(
+                key,
+                format!(
+                    "a run can last at most 1h, found {}",
+                    format_duration(whole)
+                ),
+            )
+            .help = Some("run more seeds instead".to_string());
+    }
+    if let Some(last) = args
+        .workloads
+        .0
+        .iter()
+        .filter_map(|w| w.last_at())
+        .max()
+        .filter(|last| *last >= whole)
+        && (args.duration.is_some() || args.phases.is_some())
+    {
+        let (last, end) = (format_duration(last), format_duration(whole));
+        check.wrong(
+            "workloads",
+            format!("a script has an operation at {last}, but faults and load end at {end}"),
+        );
+    }
+    if args.swarm.is_some() && args.cluster.nodes.0.contains(&1) {
+        check.wrong("swarm", "a swarm needs at least two nodes");
+    }
+    if args
+        .checkers
+        .as_ref()
+        .is_some_and(|checkers| checkers.0.is_empty())
+    {
+        check
+            .wrong("checkers", "`checkers` must name at least one checker")
+            .help = Some("remove `checkers` to run all of them".to_string());
+    }
+    if let (Expect::Violation { checker, .. }, Some(list)) = (&args.expect, &args.checkers)
+        && !list.0.is_empty()
+        && !list.0.contains(&CheckerName(checker.clone()))
+    {
+        check.wrong(
+            "expect",
+            format!("`{checker}` is expected to fail, but `checkers` leaves it out"),
+        );
     }
 }
 
-/// Lines of text.
+/// A list of one-line texts.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Lines(pub(super) Vec<String>);
 
@@ -202,62 +274,58 @@ impl Value for Lines {
 }
 
 impl Scenario {
-    /// As it is written.
+    /// Converts the scenario into a YAML value.
     pub(crate) fn to_value(&self) -> Yaml {
         let named = |id: &String| Name(id.clone());
         let placed = |place: Place| {
-            move |it: &ScheduledFault| Placed {
+            move |it: &ScheduledFault| Located {
                 place,
-                it: it.clone(),
+                value: it.clone(),
             }
         };
-        let place = Place {
-            line: 1,
-            column: 1,
-            length: 1,
-        };
+        let place = Place::START;
         let checkers: Vec<CheckerName> = self.checkers.iter().cloned().map(CheckerName).collect();
-        let written = Written {
+        let document = Document {
             format: Format(FORMAT),
             name: Name(self.name.clone()),
             about: Prose(self.about.clone()),
-            seed: OfPlans(self.seed.as_ref().map(named)),
-            world_seed: OfPlans(self.world_seed.map(Number)),
+            seed: PlanOnly(self.seed.as_ref().map(named)),
+            world_seed: PlanOnly(self.world_seed.map(Number)),
             system: self.names_system.then(|| SystemName(self.system.clone())),
             bugs: Names(self.bugs.iter().cloned().map(BugName).collect()),
             cluster: self.cluster.clone(),
             workloads: Workloads(self.workloads.clone()),
             clients: self.client_options.clone(),
             duration: Some(self.duration),
-            faults: Several(self.faults.iter().map(placed(place)).collect()),
+            faults: LocatedList(self.faults.iter().map(placed(place)).collect()),
             phases: None,
-            swarm: self.swarm.clone().map(|faults| Placed {
+            swarm: self.swarm.clone().map(|faults| Located {
                 place,
-                it: SwarmSection {
+                value: SwarmSection {
                     faults,
                     conditions: Names(self.conditions.clone()),
                 },
             }),
-            dropped: OfPlans((!self.dropped.is_empty()).then(|| Lines(self.dropped.clone()))),
+            dropped: PlanOnly((!self.dropped.is_empty()).then(|| Lines(self.dropped.clone()))),
             allow_data_loss: self.allow_data_loss,
             liveness: self.liveness.clone(),
             available: self.available.clone(),
             quorum_writes: self.quorum_writes.clone(),
             prompt: self.prompt.clone(),
             checkers: (!checkers.is_empty()).then_some(Names(checkers)),
-            sometimes: Several(
+            sometimes: LocatedList(
                 self.sometimes
                     .iter()
-                    .map(|it| Placed { place, it: *it })
+                    .map(|it| Located { place, value: *it })
                     .collect(),
             ),
             expect: self.expect.clone(),
             bites: self.bites.clone(),
         };
-        written.write()
+        document.write()
     }
 
-    /// The scenario as YAML of the same grammar.
+    /// Formats the scenario as YAML that [`parse`](crate::parse) accepts.
     pub fn to_yaml_text(&self) -> String {
         crate::yaml::emit(&self.to_value())
     }
@@ -277,7 +345,7 @@ pub(super) fn with_standard_keys(tree: &Node) -> Node {
         }
     }
     let mut tree = tree.clone();
-    respell(&mut tree, Written::aliases());
+    respell(&mut tree, Document::aliases());
     for (key, aliases) in [
         ("cluster", Cluster::aliases()),
         ("swarm", SwarmSection::aliases()),
@@ -290,23 +358,24 @@ pub(super) fn with_standard_keys(tree: &Node) -> Node {
     tree
 }
 
-/// The schema of a scenario.
+/// Returns the JSON Schema of a scenario file.
 pub(crate) fn scenario_schema(vocabulary: &Vocabulary) -> Json {
-    let mut schema = Written::schema(vocabulary);
+    let mut schema = Document::schema(vocabulary);
     widen(&mut schema);
-    let given = |key: &str| json!({ "required": [key], "properties": { key: { "not": { "type": "null" } } } });
+    let not_null = json!({ "not": { "type": "null" } });
+    let given = |key: &str| json!({ "required": [key], "properties": { key: not_null } });
     schema["oneOf"] = json!([given("duration"), given("phases")]);
     schema["patternProperties"] =
-        json!({ "^x-": { "description": "ignored: a place for anchors" } });
+        json!({ "^x-": { "description": "ignored; use it to define YAML anchors" } });
     schema["$schema"] = "http://json-schema.org/draft-07/schema#".into();
     schema["title"] = "a squall scenario".into();
     schema
 }
 
-/// The parts of a scenario, for the reference.
+/// Returns the path and the keys of each mapping in a scenario, for the reference manual.
 pub(crate) fn parts() -> Vec<(&'static str, Vec<Argument>)> {
     vec![
-        ("", arguments_of::<Written>()),
+        ("", arguments_of::<Document>()),
         ("cluster", arguments_of::<Cluster>()),
         ("cluster.network", arguments_of::<Network>()),
         ("cluster.network.zones", arguments_of::<Zones>()),

@@ -1,7 +1,9 @@
-//! Which nodes a run has: the initial ones, and those that `grow` and `replace` add under the next free names.
+//! Determines the nodes of a run: the initial ones, and those that `grow` and `replace` add under
+//! the next free names.
 
 use super::{
-    limits::NEWCOMERS_MAX, scenario::Scenario, schedule::ScheduledFault, swarm::Vary, when::When,
+    limits::JOINING_NODES_MAX, scenario::Scenario, schedule::ScheduledFault, swarm::Vary,
+    when::When,
 };
 use crate::{
     effect::{Party, Size},
@@ -23,7 +25,7 @@ struct Join {
 /// The nodes that a run has under every seed.
 pub(crate) struct Growth {
     initial: u32,
-    /// In order of time.
+    /// The joining nodes, in order of time.
     joins: Vec<Join>,
 }
 
@@ -31,13 +33,13 @@ pub(crate) struct Growth {
 const ADDING: [(&str, bool); 2] = [("grow", true), ("replace", false)];
 
 impl Growth {
-    /// The growth of a cluster of `initial` nodes under faults that end at `end`.
+    /// Computes the growth of a cluster of `initial` nodes under faults that end at `end`.
     pub(crate) fn new<'f>(
         initial: u32,
         faults: impl IntoIterator<Item = &'f ScheduledFault>,
         end: Duration,
     ) -> Growth {
-        let draws = Draws::new(
+        let rng = Draws::new(
             0,
             String::new(),
             Size {
@@ -55,21 +57,21 @@ impl Growth {
                 continue;
             };
             // The seed chooses which nodes are replaced, but not how many.
-            let action = scheduled.fault.plan(&draws);
-            let (count, lasts) = (action.newcomers(), action.max_duration());
-            for start in certain_starts(scheduled.when, lasts, end) {
+            let action = scheduled.fault.plan(&rng);
+            let (count, duration) = (action.newcomers(), action.max_duration());
+            for start in certain_starts(scheduled.when, duration, end) {
                 joins.extend((0..count).map(|i| Join {
-                    earliest: start + lasts * i / count,
+                    earliest: start + duration * i / count,
                     enlarges,
                 }));
             }
         }
         joins.sort_unstable();
-        joins.truncate(NEWCOMERS_MAX as usize);
+        joins.truncate(JOINING_NODES_MAX as usize);
         Growth { initial, joins }
     }
 
-    /// The growth of a scenario's smallest cluster.
+    /// Computes the growth of a scenario's smallest cluster.
     pub(crate) fn of(scenario: &Scenario) -> Growth {
         Growth::new(
             scenario.cluster.smallest(),
@@ -78,7 +80,8 @@ impl Growth {
         )
     }
 
-    /// How many nodes `grow` can have added at the time `by`, or at any time.
+    /// Returns the number of nodes that `grow` can have added by the time `by`, or in the whole run
+    /// if `by` is `None`.
     pub(crate) fn added(&self, by: Option<Duration>) -> u32 {
         self.joins
             .iter()
@@ -86,9 +89,10 @@ impl Growth {
             .count() as u32
     }
 
-    /// An error message and its fix, if a fault needs nodes that the run lacks.
+    /// Returns an error message and its fix if a fault needs nodes that the run lacks.
     ///
-    /// In a plan the times were drawn, so a fault may come before its node joins. It then finds no target, which is not an error.
+    /// A plan's times were drawn at random, so a fault may come before its node joins. It then
+    /// finds no target, which is not an error.
     pub(crate) fn missing(
         &self,
         scheduled: &ScheduledFault,
@@ -122,7 +126,8 @@ impl Growth {
         );
         let text = || {
             format!(
-                "this fault needs {needed} nodes, but the cluster may have only {size} when it starts"
+                "this fault needs {needed} nodes, but the cluster may have only {size} when \
+                 it starts"
             )
         };
         (needed > size).then(|| {
@@ -134,12 +139,13 @@ impl Growth {
     }
 }
 
-/// The earliest time of each occurrence that a fault has under every seed. `lasts` is how long one occurrence takes.
-fn certain_starts(when: When, lasts: Duration, end: Duration) -> Vec<Duration> {
+/// Returns the earliest start of each occurrence that a fault has under every seed. `duration` is
+/// the length of one occurrence.
+fn certain_starts(when: When, duration: Duration, end: Duration) -> Vec<Duration> {
     let first = when.earliest();
     match when {
         When::At(_) | When::Between(_) => vec![first],
-        When::On(trigger) => vec![first; trigger.repeat.min(NEWCOMERS_MAX) as usize],
+        When::On(trigger) => vec![first; trigger.repeat.min(JOINING_NODES_MAX) as usize],
         When::Every {
             gap,
             repeat,
@@ -149,9 +155,10 @@ fn certain_starts(when: When, lasts: Duration, end: Duration) -> Vec<Duration> {
                 (within.min, within.max.min(end))
             });
             // The planner delays an occurrence that would overlap the previous one.
-            let start =
-                |gap: Duration, i: u32| from + gap + gap.max(lasts + Duration::from_millis(1)) * i;
-            let occurrences = 0..repeat.unwrap_or(u32::MAX).min(NEWCOMERS_MAX);
+            let start = |gap: Duration, i: u32| {
+                from + gap + gap.max(duration + Duration::from_millis(1)) * i
+            };
+            let occurrences = 0..repeat.unwrap_or(u32::MAX).min(JOINING_NODES_MAX);
             occurrences
                 .take_while(|i| start(gap.max, *i) < until)
                 .map(|i| start(gap.min, i))
@@ -160,7 +167,7 @@ fn certain_starts(when: When, lasts: Duration, end: Duration) -> Vec<Duration> {
     }
 }
 
-/// The highest node number that a run of the scenario has under any seed.
+/// Returns the highest node number that a run of the scenario has under any seed.
 pub(crate) fn last_possible_node(scenario: &Scenario) -> u32 {
     let is_adding = |kind: &str| ADDING.iter().any(|(adding, _)| *adding == kind);
     let swarm = scenario.swarm.as_ref();
@@ -187,7 +194,7 @@ pub(crate) fn last_possible_node(scenario: &Scenario) -> u32 {
         is_adding(it.fault.kind()) && matches!(it.when, When::Every { repeat: None, .. })
     });
     if in_swarm || repeats {
-        return largest + NEWCOMERS_MAX;
+        return largest + JOINING_NODES_MAX;
     }
     largest
         + Growth::new(largest, &scenario.faults, Duration::MAX)

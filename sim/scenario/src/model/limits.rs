@@ -1,15 +1,16 @@
-//! How large a scenario may be.
+//! Limits on the size of a scenario.
 
 use std::time::Duration;
 
-/// Each client has a host of its own.
+/// The maximum number of clients. Each one needs a simulated host.
 pub(crate) const CLIENTS_MAX: u32 = 200;
 
-/// No run is longer.
+/// The maximum duration of a run.
 pub(crate) const DURATION_MAX: Duration = Duration::from_secs(3600);
 
-/// No plan has more faults. A scenario that could ask for more is refused; a swarm ends there.
+/// The maximum number of faults in a plan. A repeating fault that could exceed it is rejected, and
+/// a swarm stops drawing faults when it is reached.
 pub(crate) const FAULTS_MAX: usize = 10_000;
 
 /// The most nodes that can join during a run. The simulator reserves no more hosts than this.
-pub(crate) const NEWCOMERS_MAX: u32 = 12;
+pub(crate) const JOINING_NODES_MAX: u32 = 12;

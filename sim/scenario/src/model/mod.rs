@@ -1,15 +1,14 @@
-//! The typed scenario, and how it is read from the tree.
+//! The typed model of a scenario, and its decoding from the YAML tree.
 
 mod clients;
 mod cluster;
-mod demands;
 mod document;
+mod fault_checks;
 mod growth;
 mod limits;
-mod loads;
-mod misfit;
 mod names;
 mod phases;
+mod properties;
 mod read;
 mod renamed;
 mod scenario;
@@ -18,14 +17,15 @@ mod spellings;
 mod swarm;
 mod timing;
 mod when;
+mod workload_list;
 
 pub use clients::{ClientOptions, Sticky};
 pub use cluster::{Cluster, Disk, Network, Nodes, Zones};
-pub use demands::{Available, Bites, Expect, Heal, Liveness, Prompt, QuorumWrites};
 pub(crate) use document::{parts, scenario_schema};
+pub(crate) use fault_checks::RunBounds;
 pub(crate) use growth::{Growth, prune_zones};
 pub(crate) use limits::{DURATION_MAX, FAULTS_MAX};
-pub(crate) use misfit::Bounds;
+pub use properties::{Available, Bites, Expect, Heal, Liveness, Prompt, QuorumWrites};
 pub(crate) use read::parse;
 pub use scenario::Scenario;
 pub use schedule::{PlannedFault, ScheduledFault, Start, Wait};

@@ -1,16 +1,16 @@
-//! Names: of scenarios and faults, and of what a vocabulary knows.
+//! Names that a scenario defines or looks up, and generic wrappers for values and lists.
 
 use crate::{
     Decoder, Service, Vocabulary,
     language::{Value, as_written, schema},
-    values::is_plain,
-    vocabulary::every,
+    values::is_valid_name,
+    vocabulary::collect_distinct,
     yaml::{Diagnostic, Node, Place},
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 
-/// A name of letters, digits and dashes. It names directories, too.
+/// A name of letters, digits, dashes and underscores, which is safe to use as a directory name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Name(pub String);
 
@@ -23,7 +23,7 @@ impl Value for Name {
                 .to_string()
         };
         decoder.parsed(node, "a name of letters, digits and dashes", |text| {
-            is_plain(text)
+            is_valid_name(text)
                 .then(|| Name(text.to_string()))
                 .ok_or_else(hint)
         })
@@ -42,7 +42,7 @@ impl Value for Name {
     }
 }
 
-/// Text for people.
+/// Free-form text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Prose(pub String);
 
@@ -68,21 +68,21 @@ impl Value for Prose {
     }
 }
 
-/// What only plans have: nobody is offered its key.
+/// An optional value that only plans have. Its key is left out of suggestions and the reference.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OfPlans<V>(pub Option<V>);
+pub struct PlanOnly<V>(pub Option<V>);
 
-impl<V: Value<Planned = V>> Value for OfPlans<V> {
+impl<V: Value<Planned = V>> Value for PlanOnly<V> {
     as_written!();
 
     const OFFERED: bool = false;
 
     fn absent() -> Option<Self> {
-        Some(OfPlans(None))
+        Some(PlanOnly(None))
     }
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        V::read(decoder, node).map(|value| OfPlans(Some(value)))
+        V::read(decoder, node).map(|value| PlanOnly(Some(value)))
     }
 
     fn write(&self) -> Yaml {
@@ -98,31 +98,31 @@ impl<V: Value<Planned = V>> Value for OfPlans<V> {
     }
 }
 
-/// A value, and where it stands.
+/// A value with its location in the source. Equality ignores the location.
 #[derive(Clone, Debug)]
-pub struct Placed<V> {
+pub struct Located<V> {
     pub place: Place,
-    pub it: V,
+    pub value: V,
 }
 
-impl<V: PartialEq> PartialEq for Placed<V> {
+impl<V: PartialEq> PartialEq for Located<V> {
     fn eq(&self, other: &Self) -> bool {
-        self.it == other.it
+        self.value == other.value
     }
 }
 
-impl<V: Value<Planned = V>> Value for Placed<V> {
+impl<V: Value<Planned = V>> Value for Located<V> {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        V::read(decoder, node).map(|it| Placed {
+        V::read(decoder, node).map(|it| Located {
             place: node.place,
-            it,
+            value: it,
         })
     }
 
     fn write(&self) -> Yaml {
-        self.it.write()
+        self.value.write()
     }
 
     fn form() -> String {
@@ -134,24 +134,24 @@ impl<V: Value<Planned = V>> Value for Placed<V> {
     }
 }
 
-/// Several values, each with its place.
+/// A list of values, each with its location in the source.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Several<V>(pub Vec<Placed<V>>);
+pub struct LocatedList<V>(pub Vec<Located<V>>);
 
-impl<V: Value<Planned = V>> Value for Several<V> {
+impl<V: Value<Planned = V>> Value for LocatedList<V> {
     as_written!();
 
     fn absent() -> Option<Self> {
-        Some(Several(vec![]))
+        Some(LocatedList(vec![]))
     }
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let items = decoder.items(node)?;
-        let all: Vec<Option<Placed<V>>> = items
+        let all: Vec<Option<Located<V>>> = items
             .iter()
             .map(|item| Value::read(decoder, item))
             .collect();
-        all.into_iter().collect::<Option<Vec<_>>>().map(Several)
+        all.into_iter().collect::<Option<Vec<_>>>().map(LocatedList)
     }
 
     fn write(&self) -> Yaml {
@@ -167,14 +167,16 @@ impl<V: Value<Planned = V>> Value for Several<V> {
     }
 }
 
-impl<V> Several<V> {
+impl<V> LocatedList<V> {
     pub(crate) fn into_values(self) -> Vec<V> {
-        self.0.into_iter().map(|placed| placed.it).collect()
+        self.0.into_iter().map(|placed| placed.value).collect()
     }
 }
 
-/// A name, held against those that there are, if that is known.
-fn known(
+/// Reads a name that must be one of `names`. Any name is accepted if no system is registered.
+///
+/// `of` lists the names that a system has, for the hint that the name belongs to another system.
+fn read_known_name(
     decoder: &mut Decoder,
     node: &Node,
     what: &str,
@@ -194,7 +196,10 @@ fn known(
 }
 
 macro_rules! known_names {
-    ($($(#[doc = $doc:literal])* $name:ident, $what:literal, $here:expr, $all:expr, $of:expr;)*) => {
+    ($(
+        $(#[doc = $doc:literal])*
+        $name:ident, $what:literal, $here:expr, $all:expr, $of:expr;
+    )*) => {
         $(
             $(#[doc = $doc])*
             #[derive(Clone, Debug, PartialEq, Eq)]
@@ -204,7 +209,7 @@ macro_rules! known_names {
                 as_written!();
 
                 fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-                    known(decoder, node, $what, $here, $of).map($name)
+                    read_known_name(decoder, node, $what, $here, $of).map($name)
                 }
 
                 fn write(&self) -> Yaml {
@@ -224,26 +229,35 @@ macro_rules! known_names {
     };
 }
 
-/// The bugs of a system.
+/// Returns the names of a system's planted bugs.
 fn bugs(service: &Service) -> Vec<&'static str> {
     service.bugs.iter().map(|bug| bug.name).collect()
 }
 
-/// The checkers of a system.
+/// Returns the names of a system's checkers.
 fn checkers(service: &Service) -> Vec<&'static str> {
     service.checkers.clone()
 }
 
 known_names! {
     /// The name of a system under test.
-    SystemName, "a system under test", |decoder| decoder.scope.vocabulary.systems(), |vocabulary| vocabulary.systems(), |_| vec![];
+    SystemName, "a system under test",
+        |decoder| decoder.scope.vocabulary.systems(),
+        |vocabulary| vocabulary.systems(),
+        |_| vec![];
     /// The name of a planted bug.
-    BugName, "a planted bug", |decoder| every(decoder.services(), bugs), |vocabulary| vocabulary.all(bugs), bugs;
+    BugName, "a planted bug",
+        |decoder| collect_distinct(decoder.services(), bugs),
+        |vocabulary| vocabulary.collect_distinct(bugs),
+        bugs;
     /// The name of a checker.
-    CheckerName, "a checker", |decoder| every(decoder.services(), checkers), |vocabulary| vocabulary.all(checkers), checkers;
+    CheckerName, "a checker",
+        |decoder| collect_distinct(decoder.services(), checkers),
+        |vocabulary| vocabulary.collect_distinct(checkers),
+        checkers;
 }
 
-/// Names, each once.
+/// A list without duplicates.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Names<V>(pub Vec<V>);
 

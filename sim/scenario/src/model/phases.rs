@@ -1,9 +1,9 @@
-//! Phases: parts of a run, each with its load and its faults.
+//! Phases: consecutive parts of a run, each with its own load and faults.
 
 use super::{
+    fault_checks::{RunBounds, check},
     limits::DURATION_MAX,
-    misfit::{Bounds, check},
-    names::{Placed, Prose, Several},
+    names::{Located, LocatedList, Prose},
     schedule::ScheduledFault,
     when::When,
 };
@@ -18,25 +18,25 @@ use serde_yaml::Value as Yaml;
 use std::time::Duration;
 
 arguments! {
-    /// A part of the run.
+    /// One of the consecutive parts of a run.
     pub(crate) struct Phase, "a phase" {
-        /// for whoever reads it
+        /// a label for readers of the scenario
         name: Option<Prose>,
-        /// how long it takes
+        /// the length of the phase
         duration: Duration,
-        /// how much clients ask
+        /// the clients' request rate, relative to that of the workloads
         load: Load = Load::Normal,
-        /// what goes wrong; times are told from the phase's start
-        faults: Several<ScheduledFault>,
+        /// the faults, with times relative to the start of the phase
+        faults: LocatedList<ScheduledFault>,
     }
-    check |it, check| {
-        if it.duration.is_zero() || it.duration > DURATION_MAX {
+    check |args, check| {
+        if args.duration.is_zero() || args.duration > DURATION_MAX {
             check.wrong("duration", "a phase's `duration` must be greater than 0 and at most 1h");
         }
     }
 }
 
-/// How much clients ask in a phase.
+/// The request rate in a phase, relative to that of the workloads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Load {
     Idle,
@@ -45,9 +45,9 @@ pub(crate) enum Load {
 }
 
 arguments! {
-    /// A factor: this many times as much.
-    pub(crate) struct Rush, "the load of a phase" {
-        /// how many times as often
+    /// A load that is a multiple of the normal one.
+    pub(crate) struct LoadMultiplier, "the load of a phase" {
+        /// the factor by which the request rate is multiplied
         times: Number<2, 100>,
     }
 }
@@ -57,7 +57,8 @@ impl Value for Load {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         if let Kind::Map(_) = node.kind {
-            return Rush::read(decoder, node).map(|rush| Load::Times(rush.times.small()));
+            return LoadMultiplier::read(decoder, node)
+                .map(|multiplier| Load::Times(multiplier.times.small()));
         }
         let words = [("idle", Load::Idle), ("normal", Load::Normal)];
         decoder.word(node, "`idle`, `normal` or a mapping with `times`", &words)
@@ -67,7 +68,7 @@ impl Value for Load {
         match self {
             Load::Idle => "idle".into(),
             Load::Normal => "normal".into(),
-            Load::Times(times) => Rush {
+            Load::Times(times) => LoadMultiplier {
                 times: Number((*times).into()),
             }
             .write(),
@@ -79,26 +80,35 @@ impl Value for Load {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        json!({ "anyOf": [crate::language::schema::words(["idle", "normal"]), Rush::schema(vocabulary)] })
+        json!({ "anyOf": [
+            crate::language::schema::words(["idle", "normal"]),
+            LoadMultiplier::schema(vocabulary),
+        ] })
     }
 }
 
-/// The faults of phases that follow each other, and how long all of them take.
-pub(crate) fn laid_out(
+/// Converts phases into faults whose times count from the start of the run. Returns the total
+/// duration and the faults.
+pub(crate) fn flatten(
     d: &mut Decoder,
-    phases: &[Placed<Phase>],
-    bounds: Bounds,
+    phases: &[Located<Phase>],
+    bounds: RunBounds,
 ) -> (Duration, Vec<(Place, ScheduledFault)>) {
     let (mut start, mut all) = (Duration::ZERO, Vec::new());
-    for Placed { place, it: phase } in phases {
+    for Located {
+        place,
+        value: phase,
+    } in phases
+    {
         let end = start + phase.duration;
-        // What is wrong with its duration is told already.
-        let sound = Some(phase.duration).filter(|lasts| !lasts.is_zero() && *lasts <= DURATION_MAX);
+        // An invalid duration has already been reported.
+        let valid_duration = Some(phase.duration)
+            .filter(|duration| !duration.is_zero() && *duration <= DURATION_MAX);
         check(
             d,
             &phase.faults.0,
-            Bounds {
-                end: sound,
+            RunBounds {
+                end: valid_duration,
                 ..bounds
             },
         );
@@ -124,7 +134,7 @@ pub(crate) fn laid_out(
                 .faults
                 .0
                 .iter()
-                .map(|fault| (fault.place, fault.it.clone().in_phase(start, end))),
+                .map(|fault| (fault.place, fault.value.clone().in_phase(start, end))),
         );
         start = end;
     }

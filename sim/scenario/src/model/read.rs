@@ -1,23 +1,23 @@
-//! Reading a scenario: from the tree to what is written, and from that to the typed scenario, held against what is possible.
+//! Reads a scenario: decodes the YAML tree, builds the typed [`Scenario`] and validates it.
 
 use super::{
     cluster::Cluster,
-    document::{Written, with_standard_keys},
+    document::{Document, with_standard_keys},
+    fault_checks::{self, RunBounds},
     growth::last_possible_node,
     limits::DURATION_MAX,
-    loads::Workloads,
-    misfit::{self, Bounds},
-    names::{Names, Placed},
+    names::{Located, Names},
     phases,
     renamed::with_current_system,
     scenario::Scenario,
     schedule::ScheduledFault,
+    workload_list::Workloads,
 };
 use crate::{
     Decoder, Service, Vocabulary,
     effect::Party,
     language::Value,
-    possible::in_vain,
+    reachability::check_reachability,
     vocabulary::Scope,
     yaml::{
         Diagnostic, Diagnostics, Kind, Node, Place, is_same_word, merged, name_keys, parse_tree,
@@ -25,7 +25,7 @@ use crate::{
 };
 use std::{sync::Arc, time::Duration};
 
-/// Reads a scenario, or a plan.
+/// Parses a scenario or a plan.
 pub(crate) fn parse(
     name: &str,
     source: &str,
@@ -50,8 +50,8 @@ pub(crate) fn parse(
     if let Kind::Map(entries) = &mut tree.kind {
         entries.retain(|(key, _)| !key.as_text().is_some_and(|key| key.starts_with("x-")));
     }
-    // A document that is invalid for the system it names may predate that system. If it is invalid either way, the errors refer to the
-    // system that has the name today.
+    // A document that is invalid for the system it names may predate that system. If it is invalid
+    // either way, the errors refer to the system that has the name today.
     decode(&tree).or_else(|mut errors| {
         name_keys(&mut errors, &tree);
         with_current_system(&tree)
@@ -60,7 +60,8 @@ pub(crate) fn parse(
     })
 }
 
-/// The system that the document names, or else the first one. `None` if the name is unknown.
+/// Returns the system that the document names, or else the first one. Returns `None` if the name is
+/// unknown.
 fn service_of(tree: &Node, vocabulary: &Vocabulary) -> Option<Arc<Service>> {
     let Some(name) = tree.get("system").filter(|name| !name.is_explicit_null()) else {
         return vocabulary.services.first().cloned();
@@ -74,13 +75,14 @@ fn service_of(tree: &Node, vocabulary: &Vocabulary) -> Option<Arc<Service>> {
 
 fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
     d.scope.service = service_of(tree, &d.scope.vocabulary);
-    let Some(written) = Written::read(d, tree) else {
+    let Some(document) = Document::read(d, tree) else {
         check_faults(d, tree);
         return None;
     };
-    let bites = written.bites.clone();
-    let mut scenario = assembled(d, written, tree);
-    // With its change it is a scenario, too. What is wrong with that is told once the scenario itself is right.
+    let bites = document.bites.clone();
+    let mut scenario = assemble(d, document, tree);
+    // The scenario must also be valid with `sensitivity.with` applied. Check that only if it is
+    // valid without, so that no error is reported twice.
     if let Some(bites) = bites.filter(|_| d.mistakes.is_empty()) {
         let tree = merged(
             &without(
@@ -89,7 +91,7 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
             ),
             &with_standard_keys(bites.with.tree()),
         );
-        if let Some(changed) = Written::read(d, &tree) {
+        if let Some(changed) = Document::read(d, &tree) {
             let checkers = changed.checkers.clone().unwrap_or(Names(vec![]));
             if !checkers.0.is_empty() && !checkers.0.contains(&bites.violation) {
                 let text = format!(
@@ -99,9 +101,9 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
                 d.mistakes
                     .push(Diagnostic::new(bites.with.tree().place, text));
             }
-            scenario.bitten = Some(Box::new(assembled(
+            scenario.bitten = Some(Box::new(assemble(
                 d,
-                Written {
+                Document {
                     expect: bites.expect(),
                     ..changed
                 },
@@ -109,47 +111,49 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
             )));
         }
         name_keys(&mut d.mistakes, &tree);
-        for mistake in &mut d.mistakes {
-            mistake.message = format!("with `sensitivity.with` applied: {}", mistake.message);
+        for error in &mut d.mistakes {
+            error.message = format!("with `sensitivity.with` applied: {}", error.message);
         }
     }
     Some(scenario)
 }
 
-/// Where something else is wrong, faults are held against what can be read of the rest: mistakes are told at once.
+/// Checks the faults of a document that failed to decode against the parts that do decode, so that
+/// all errors are reported at once.
 fn check_faults(d: &mut Decoder, tree: &Node) {
     let get = |key: &str| tree.get(key).filter(|node| !node.is_explicit_null());
-    let mut aside = Decoder {
+    let mut scratch = Decoder {
         scope: d.scope.clone(),
         ..Decoder::default()
     };
     let cluster = get("cluster").map_or(Some(Cluster::default()), |node| {
-        Cluster::read(&mut aside, node)
+        Cluster::read(&mut scratch, node)
     });
-    let workloads = get("workloads").and_then(|node| Workloads::read(&mut aside, node));
+    let workloads = get("workloads").and_then(|node| Workloads::read(&mut scratch, node));
     let clients =
         workloads.map(|workloads| workloads.0.iter().map(|workload| workload.clients()).sum());
-    let end = get("duration").and_then(|node| Duration::read(&mut aside, node));
+    let end = get("duration").and_then(|node| Duration::read(&mut scratch, node));
     let Some(Kind::List(items)) = get("faults").map(|node| &node.kind) else {
         return;
     };
     let mut read = |item: &Node| {
-        Some(Placed {
+        Some(Located {
             place: item.place,
-            it: ScheduledFault::read(&mut aside, item)?,
+            value: ScheduledFault::read(&mut scratch, item)?,
         })
     };
-    let faults: Vec<Placed<ScheduledFault>> = items.iter().filter_map(&mut read).collect();
-    misfit::check(d, &faults, Bounds { clients, end });
-    // One that cannot be read may be the one that has the name, or that adds the node.
+    let faults: Vec<Located<ScheduledFault>> = items.iter().filter_map(&mut read).collect();
+    fault_checks::check(d, &faults, RunBounds { clients, end });
+    // Skip these checks if a fault failed to decode: it may be the one that binds a name or adds a
+    // node.
     if faults.len() == items.len() && get("phases").is_none() {
         let faults: Vec<(Place, ScheduledFault)> = faults
             .into_iter()
-            .map(|placed| (placed.place, placed.it))
+            .map(|placed| (placed.place, placed.value))
             .collect();
-        misfit::check_names(d, &faults, get("world_seed").is_some());
+        fault_checks::check_names(d, &faults, get("world_seed").is_some());
         if let Some(cluster) = cluster {
-            misfit::check_nodes(
+            fault_checks::check_nodes(
                 d,
                 &faults,
                 cluster.smallest(),
@@ -160,7 +164,7 @@ fn check_faults(d: &mut Decoder, tree: &Node) {
     }
 }
 
-/// A mapping without these keys.
+/// Returns a copy of a mapping without these keys.
 fn without(tree: &Node, keys: &[&str]) -> Node {
     let mut tree = tree.clone();
     if let Kind::Map(entries) = &mut tree.kind {
@@ -171,91 +175,91 @@ fn without(tree: &Node, keys: &[&str]) -> Node {
     tree
 }
 
-/// The scenario that is written so; what does not go together is noted.
-fn assembled(d: &mut Decoder, written: Written, tree: &Node) -> Scenario {
+/// Builds the scenario from its decoded document, and reports conflicts between its parts.
+fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     let service = d
         .scope
         .service
         .clone()
         .unwrap_or_else(|| Arc::new(Service::unknown()));
-    let workloads = written.workloads.0;
+    let workloads = document.workloads.0;
     let clients = workloads.iter().map(|workload| workload.clients()).sum();
-    let bounds = Bounds {
+    let bounds = RunBounds {
         clients: Some(clients),
         end: None,
     };
-    let (of_phases, mut placed) = match &written.phases {
-        Some(phases) => phases::laid_out(d, &phases.0, bounds),
+    let (of_phases, mut placed) = match &document.phases {
+        Some(phases) => phases::flatten(d, &phases.0, bounds),
         None => (Duration::ZERO, vec![]),
     };
-    let duration = written.duration.unwrap_or(of_phases);
-    // How long it takes may be what is wrong.
+    let duration = document.duration.unwrap_or(of_phases);
+    // An invalid duration has already been reported, so do not check faults against it.
     let end = Some(duration)
-        .filter(|end| (!end.is_zero() || written.duration.is_some()) && *end <= DURATION_MAX);
-    misfit::check(d, &written.faults.0, Bounds { end, ..bounds });
-    let own = written
+        .filter(|end| (!end.is_zero() || document.duration.is_some()) && *end <= DURATION_MAX);
+    fault_checks::check(d, &document.faults.0, RunBounds { end, ..bounds });
+    let own = document
         .faults
         .0
         .into_iter()
-        .map(|Placed { place, it }| (place, it));
+        .map(|Located { place, value: it }| (place, it));
     placed = own.chain(placed).collect();
-    misfit::check_names(d, &placed, written.world_seed.0.is_some());
-    misfit::check_nodes(
+    fault_checks::check_names(d, &placed, document.world_seed.0.is_some());
+    fault_checks::check_nodes(
         d,
         &placed,
-        written.cluster.smallest(),
+        document.cluster.smallest(),
         end.unwrap_or(DURATION_MAX),
-        written.world_seed.0.is_some(),
+        document.world_seed.0.is_some(),
     );
     let (fault_places, faults): (Vec<Place>, Vec<ScheduledFault>) = placed.into_iter().unzip();
-    let sometimes_places: Vec<Place> = written
+    let sometimes_places: Vec<Place> = document
         .sometimes
         .0
         .iter()
         .map(|event| event.place)
         .collect();
-    let swarm_place = written.swarm.as_ref().map(|swarm| swarm.place);
+    let swarm_place = document.swarm.as_ref().map(|swarm| swarm.place);
     let scenario = Scenario {
-        name: written.name.0,
-        about: written.about.0,
-        system: written
+        name: document.name.0,
+        about: document.about.0,
+        system: document
             .system
             .as_ref()
             .map_or(service.name, |system| &system.0)
             .to_string(),
-        names_system: written.system.is_some(),
+        names_system: document.system.is_some(),
         service,
-        bugs: written.bugs.0.into_iter().map(|bug| bug.0).collect(),
-        cluster: written.cluster,
+        bugs: document.bugs.0.into_iter().map(|bug| bug.0).collect(),
+        cluster: document.cluster,
         workloads,
-        client_options: written.clients,
+        client_options: document.clients,
         duration,
         faults,
-        conditions: written
+        conditions: document
             .swarm
             .as_ref()
-            .map_or(vec![], |placed| placed.it.conditions.0.clone()),
-        swarm: written.swarm.map(|placed| placed.it.faults),
-        allow_data_loss: written.allow_data_loss,
-        dropped: written.dropped.0.map_or(vec![], |lines| lines.0),
-        liveness: written.liveness,
-        available: written.available,
-        quorum_writes: written.quorum_writes,
-        prompt: written.prompt,
-        checkers: written.checkers.map_or(vec![], |names| {
+            .map_or(vec![], |placed| placed.value.conditions.0.clone()),
+        swarm: document.swarm.map(|placed| placed.value.faults),
+        allow_data_loss: document.allow_data_loss,
+        dropped: document.dropped.0.map_or(vec![], |lines| lines.0),
+        liveness: document.liveness,
+        available: document.available,
+        quorum_writes: document.quorum_writes,
+        prompt: document.prompt,
+        checkers: document.checkers.map_or(vec![], |names| {
             names.0.into_iter().map(|name| name.0).collect()
         }),
-        sometimes: written.sometimes.into_values(),
-        expect: written.expect,
-        bites: written.bites,
+        sometimes: document.sometimes.into_values(),
+        expect: document.expect,
+        bites: document.bites,
         bitten: None,
-        seed: written.seed.0.map(|seed| seed.0),
-        world_seed: written.world_seed.0.map(|seed| seed.0),
+        seed: document.seed.0.map(|seed| seed.0),
+        world_seed: document.world_seed.0.map(|seed| seed.0),
     };
     check_zones(d, &scenario, tree);
-    // Of a system that nobody knows it is not known what can happen.
+    // Reachability depends on the system, so it cannot be checked if the system is unknown.
     if d.scope.service.is_some() {
-        in_vain(d, &scenario, swarm_place, &sometimes_places, &fault_places);
+        check_reachability(d, &scenario, swarm_place, &sometimes_places, &fault_places);
     }
     scenario
 }

@@ -2,10 +2,11 @@
 
 use crate::yaml::{Kind, Node};
 
-/// The name in release 1657bdb, and the current name.
+/// Pairs of a system's former and current name.
 const RENAMED: [(&str, &str); 1] = [("primary-backup", "primary-backup-kv")];
 
-/// Returns the document with the current name of its system, or `None` if the system was never renamed.
+/// Returns the document with the current name of its system, or `None` if the system was never
+/// renamed.
 pub(super) fn with_current_system(document: &Node) -> Option<Node> {
     let mut document = document.clone();
     let Kind::Map(entries) = &mut document.kind else {

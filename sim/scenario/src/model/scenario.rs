@@ -3,7 +3,7 @@
 use super::{
     clients::ClientOptions,
     cluster::Cluster,
-    demands::{Available, Bites, Expect, Liveness, Prompt, QuorumWrites},
+    properties::{Available, Bites, Expect, Liveness, Prompt, QuorumWrites},
     schedule::ScheduledFault,
     swarm::{Condition, Swarm},
 };
@@ -11,65 +11,69 @@ use crate::{Service, workloads::Workload};
 use squall_history::Event;
 use std::{sync::Arc, time::Duration};
 
-/// What a person writes. Under a seed it becomes a [`crate::Plan`].
+/// A parsed and validated scenario. [`plan`](crate::plan()) turns it into a [`Plan`](crate::Plan)
+/// for one seed.
 #[derive(Clone, Debug)]
 pub struct Scenario {
-    /// Its name.
+    /// The scenario's name.
     pub name: String,
-    /// What it is about.
+    /// A one-sentence description. May be empty.
     pub about: String,
-    /// Which system under test.
+    /// The name of the system under test.
     pub system: String,
-    /// What that has.
+    /// The description of the system under test.
     pub service: Arc<Service>,
-    /// Whether the system is named, or the one of who names none.
+    /// Whether the file has a `system` key, rather than relying on the default system.
     pub(crate) names_system: bool,
-    /// The planted bugs that are on, by name.
+    /// The names of the enabled planted bugs.
     pub bugs: Vec<String>,
-    /// The cluster.
+    /// The cluster's configuration.
     pub cluster: Cluster,
-    /// What clients ask, all at once.
+    /// The workloads, which run concurrently.
     pub workloads: Vec<Box<dyn Workload>>,
-    /// How they ask, whatever it is.
+    /// The settings shared by the clients of all workloads.
     pub client_options: ClientOptions,
-    /// How long faults may happen.
+    /// The length of the period with faults and load.
     pub duration: Duration,
-    /// What goes wrong.
+    /// The scheduled faults, including those of phases.
     pub faults: Vec<ScheduledFault>,
-    /// What goes wrong besides, at random. A plan has none: it is drawn.
+    /// The random mix of additional faults. It is `None` in a plan, which lists the drawn faults in
+    /// `faults`.
     pub swarm: Option<Swarm>,
     /// The conditions that some seeds of the swarm add. A plan has none.
     pub(crate) conditions: Vec<Condition>,
-    /// Whether faults may destroy what a quorum needs: otherwise a minority's disks are damaged at the most.
+    /// Whether faults may destroy data on a majority of the nodes. If false, at most a minority of
+    /// the disks is damaged.
     pub allow_data_loss: bool,
-    /// The faults that a plan leaves out for that.
+    /// The faults that planning removed because `allow_data_loss` is false.
     pub dropped: Vec<String>,
-    /// What must be true after the faults.
+    /// The requirement to recover after the faults end.
     pub liveness: Liveness,
-    /// How long the system may be out of service while faults happen, if that is demanded.
+    /// The limit on the length of outages, if any.
     pub available: Option<Available>,
-    /// How soon a connected quorum must serve writes while faults last, if that is required.
+    /// The time within which a connected quorum must serve writes during faults, if required.
     pub quorum_writes: Option<QuorumWrites>,
-    /// How soon each single operation is answered while nothing is wrong, if that is demanded.
+    /// The `latency_bound` section: the limit on each operation's latency after recovery, if any.
     pub prompt: Option<Prompt>,
-    /// The checkers that judge; empty: every one that applies.
+    /// The names of the checkers to run. If empty, all that apply are run.
     pub checkers: Vec<String>,
-    /// What must happen now and then, over a sweep.
+    /// The events that must occur at least once in a sweep.
     pub sometimes: Vec<Event>,
-    /// What the run is expected to show.
+    /// The expected verdict.
     pub expect: Expect,
-    /// With which change it must fail, and by whom.
+    /// The `sensitivity` section: a change under which the scenario must fail.
     pub bites: Option<Bites>,
-    /// The scenario with that change.
+    /// This scenario with the `sensitivity` change applied, and a violation expected.
     pub bitten: Option<Box<Scenario>>,
-    /// Where a plan came from; provenance, not proof.
+    /// The seed that the plan was made from. It is informational: the plan may have been edited or
+    /// shrunk since.
     pub seed: Option<String>,
-    /// The key of the world's draws; a plan has it.
+    /// The timing seed, which drives latencies and scheduling. Every plan has one.
     pub world_seed: Option<u64>,
 }
 
 impl Scenario {
-    /// How many clients all workloads have together.
+    /// Returns the total number of clients of all workloads.
     pub fn clients(&self) -> u32 {
         self.workloads.iter().map(|w| w.clients()).sum()
     }

@@ -1,8 +1,8 @@
-//! A fault and its time: as written, and as planned.
+//! Faults with their schedules, in scenarios and in plans.
 
 use super::{
     names::Name,
-    when::{EventTrigger, Repeat, TIMES, Trigger, Waiting, When, read_when},
+    when::{EventTrigger, Repeat, SCHEDULE_KEYS, Trigger, TriggerDelay, When, read_when},
 };
 use crate::{
     Decoder, Vocabulary,
@@ -16,16 +16,16 @@ use serde_yaml::{Mapping, Value as Yaml};
 use squall_history::Event;
 use std::time::Duration;
 
-/// A fault and its time.
+/// A fault with its schedule, as written in a scenario.
 #[derive(Clone, Debug)]
 pub struct ScheduledFault {
-    /// Names it: the label of its random stream.
+    /// The fault's id, which also labels its random streams.
     pub id: Option<String>,
-    /// What later faults call those that it was done to.
+    /// The `as` name by which later faults can refer to this fault's targets.
     pub bind: Option<String>,
-    /// When.
+    /// The schedule.
     pub when: When,
-    /// What.
+    /// The fault's kind and arguments.
     pub fault: Box<dyn Fault>,
 }
 
@@ -41,40 +41,40 @@ impl PartialEq for ScheduledFault {
     }
 }
 
-/// When a planned fault fires.
+/// The start of a planned fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Start {
-    /// At this time.
+    /// A fixed time, counted from the start of the run.
     At(Duration),
-    /// After something happened.
+    /// A delay after an event.
     On(Wait),
 }
 
-/// A trigger of a plan.
+/// The event trigger of a planned fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Wait {
-    /// What is waited for.
+    /// The event to wait for.
     pub event: Event,
-    /// How many times it must happen, for each firing.
+    /// The number of occurrences of the event needed for each firing.
     pub count: u32,
-    /// How long after the last of those.
+    /// The delay between the last of those occurrences and the fault.
     pub after: Duration,
-    /// How many firings at the most.
+    /// The maximum number of firings.
     pub repeat: u32,
-    /// What happens outside of these moments does not count.
+    /// The period of the run outside which events are ignored.
     pub within: Option<Span>,
 }
 
-/// A fault of a plan: at one time, with a name.
+/// A fault in a plan, with an id and no random choices left.
 #[derive(Clone, Debug)]
 pub struct PlannedFault {
-    /// Its name, unique in the plan.
+    /// The fault's id, which is unique in the plan.
     pub id: String,
-    /// What later faults call those that it was done to.
+    /// The `as` name by which later faults can refer to this fault's targets.
     pub bind: Option<String>,
-    /// When it fires.
+    /// The time or event at which the fault fires.
     pub start: Start,
-    /// What it does.
+    /// The fault's kind and resolved arguments.
     pub fault: Box<dyn PlannedAction>,
 }
 
@@ -106,7 +106,7 @@ impl From<&PlannedFault> for ScheduledFault {
 }
 
 impl ScheduledFault {
-    /// When it fires, if nothing of that is left to chance.
+    /// Returns the fault's start, or `None` if it depends on the seed.
     pub(crate) fn start(&self) -> Option<Start> {
         match self.when {
             When::At(at) => Some(Start::At(at)),
@@ -127,7 +127,8 @@ impl ScheduledFault {
         }
     }
 
-    /// The same, in a phase from `start` to `end` of the run.
+    /// Moves the fault into the phase from `start` to `end`, so that its times count from the start
+    /// of the run.
     pub(crate) fn in_phase(mut self, start: Duration, end: Duration) -> ScheduledFault {
         let shifted = |span: Span| Span {
             min: start + span.min,
@@ -169,24 +170,24 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
     let (name, node) = match fields.one_of(d, &names) {
         Some(found) => found,
         None => {
-            // A kind that stands below another key.
+            // Give a hint if the key is valid one level down, as `jump` is under `clock`.
             let below = |name: &str| match faults::REGISTRY
                 .iter()
                 .map(|kind| kind.keys())
                 .find(|keys| keys.1 == Some(name))
             {
                 Some((group, _)) => Some(group),
-                None => faults::CUTS.contains(&name).then_some("partition"),
+                None => faults::SHAPE_KEYS.contains(&name).then_some("partition"),
             };
             if let Some((name, place, group)) = fields
                 .first_left()
                 .and_then(|(name, place)| Some((name, place, below(name)?)))
-                && let Some(mistake) = d.mistakes.last_mut()
+                && let Some(error) = d.mistakes.last_mut()
             {
-                (mistake.place, mistake.help) =
+                (error.place, error.help) =
                     (place, Some(format!("write `{group}: {{ {name}: ... }}`")));
             }
-            // The stranger is named already; not once more as an unknown key.
+            // The unknown key has been reported. Discard it so that it is not reported again.
             while let Some((name, _)) = fields.first_left() {
                 fields.forget(name);
             }
@@ -202,7 +203,7 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
         let kind = faults::REGISTRY
             .iter()
             .find(|k| k.name == name)
-            .expect("found by its name");
+            .expect("`one_of` returns one of the given names");
         return (kind.read)(d, node);
     }
     let mut group = d.fields(node, "a group of faults")?;
@@ -211,7 +212,7 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
         let kind = faults::REGISTRY
             .iter()
             .find(|k| k.keys() == (name, Some(kind)))
-            .expect("found by its name");
+            .expect("`one_of` returns one of the given names");
         (kind.read)(d, node)
     });
     if found.is_some() {
@@ -220,7 +221,8 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
     fault
 }
 
-/// A plan may put a number behind an id.
+/// The maximum length of a repeating fault's id. It leaves space for the number that planning
+/// appends.
 const ID_MAX: usize = 60;
 
 impl Value for ScheduledFault {
@@ -272,14 +274,14 @@ impl Value for ScheduledFault {
                 repeat,
                 within,
             }) => {
-                let happening = EventTrigger {
+                let trigger = EventTrigger {
                     event,
                     count: Number(count.into()),
-                    after: Waiting(after),
+                    after: TriggerDelay(after),
                 };
                 (
                     "when",
-                    happening.write(),
+                    trigger.write(),
                     Some(repeat).filter(|n| *n > 1),
                     within,
                 )
@@ -340,7 +342,7 @@ impl Value for ScheduledFault {
                     group["properties"][key] = value;
                     let keys: Vec<&str> = group["properties"]
                         .as_object()
-                        .expect("a map")
+                        .expect("`properties` is an object")
                         .keys()
                         .map(String::as_str)
                         .collect();
@@ -351,7 +353,7 @@ impl Value for ScheduledFault {
         let mut kinds: Vec<&str> = faults::REGISTRY.iter().map(|kind| kind.keys().0).collect();
         kinds.dedup();
         let mut fault = schema::closed(fault, &[]);
-        fault["allOf"] = json!([schema::one_of(TIMES), schema::one_of(kinds)]);
+        fault["allOf"] = json!([schema::one_of(SCHEDULE_KEYS), schema::one_of(kinds)]);
         fault
     }
 }

@@ -1,4 +1,5 @@
-//! Widens the schema to the spellings that the decoder accepts everywhere: nulls, quoted numbers, `yes`, and words in any letter case.
+//! Widens the schema to the spellings that the decoder accepts everywhere: nulls, quoted numbers,
+//! `yes`, and words in any letter case.
 
 use crate::values::patterns::NUMBER;
 use serde_json::{Value as Json, json};
@@ -105,7 +106,8 @@ fn add_alternative(schema: &mut Json, alternative: Json) {
     }
 }
 
-/// A pattern for these words in any letter case, with `_` for `-`. JSON Schema patterns have no flags.
+/// Returns a pattern that matches these words in any letter case, with `_` for `-`. JSON Schema
+/// patterns have no case-insensitive flag.
 fn any_case(words: &[&str]) -> String {
     let class = |c: char| match c {
         '-' | '_' => "[-_]".to_string(),

@@ -5,28 +5,29 @@ use crate::{
     faults::{self, Family},
     language::{Value, arguments, as_written, word_value, words},
     model::names::Names,
-    values::{whole_range, whole_range_schema},
+    values::{integer_range_schema, parse_integer_range},
     yaml::Node,
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 
 arguments! {
-    /// A random mix of faults: each seed turns some kinds off altogether and weights the rest wildly.
+    /// A random mix of faults. Each seed picks a few kinds, and gives each of them a random rate.
     pub struct Swarm, "`swarm`" {
-        /// how many kinds
+        /// the number of fault kinds that each seed picks
         pick: Pick = Pick(1, 4),
-        /// out of these families; without it, of all but `http2`
+        /// the families to pick from. If omitted, all except `http2`
         families: Names<Family>,
-        /// out of these kinds; without it, of all
+        /// the kinds to pick from. If omitted, all kinds of those families
         kinds: Names<KindName>,
-        /// up to two kinds more, out of these families; what else a seed means does not change
+        /// families from which each seed picks up to two extra kinds, without changing the other
+        /// faults that it draws
         also as "extra_families": Names<Family>,
-        /// what else each seed draws, instead of what the scenario says
+        /// settings that each seed randomizes, overriding the scenario's values
         vary: Names<Vary>,
     }
-    check |it, check| {
-        if it.candidates().is_empty() {
+    check |args, check| {
+        if args.candidates().is_empty() {
             check.wrong("", "no fault kind matches both `families` and `kinds`");
         }
     }
@@ -35,11 +36,12 @@ arguments! {
 arguments! {
     /// The `swarm` mapping of a scenario.
     pub(crate) struct SwarmSection, "`swarm`" {
-        /// the faults
+        /// the mix of faults
         @flat faults: Swarm,
-        /// conditions that some seeds add. `wan`: links of 40ms to 150ms, with longer election and client timeouts (one seed in three).
-        /// `idle`: the run is extended by an idle period (one in two). `long-fault`: the run is extended by one fault that leaves a quorum
-        /// connected and lasts 5s longer than `quorum_writes.within`, or else `liveness.within` (one in two)
+        /// conditions that some seeds add. `wan`: links of 40ms to 150ms, with longer election and
+        /// client timeouts (one seed in three). `idle`: the run is extended by an idle period (one
+        /// in two). `long-fault`: the run is extended by one fault that leaves a quorum connected
+        /// and lasts 5s longer than `quorum_writes.within`, or else `liveness.within` (one in two)
         conditions: Names<Condition>,
     }
 }
@@ -57,11 +59,11 @@ words! {
 }
 
 impl Swarm {
-    /// The kinds that it picks from.
+    /// Returns the fault kinds that the swarm picks from.
     pub fn candidates(&self) -> Vec<&'static faults::FaultKind> {
         let is_named = |kind: &faults::FaultKind| self.kinds.0.iter().any(|k| k.0 == kind.name);
         let family = |kind: &faults::FaultKind| match self.families.0[..] {
-            // Older than this family are swarms whose seeds are to mean what they meant.
+            // `http2` is opt-in, so that the seeds of swarms that predate it keep their meaning.
             [] => kind.family != Family::Http2 || is_named(kind),
             _ => self.families.0.contains(&kind.family),
         };
@@ -71,7 +73,7 @@ impl Swarm {
             .collect()
     }
 
-    /// The kinds of which it may add some.
+    /// Returns the kinds in `extra_families` that are not already candidates.
     pub fn additions(&self) -> Vec<&'static faults::FaultKind> {
         let candidates = self.candidates();
         let is_new =
@@ -84,7 +86,7 @@ impl Swarm {
     }
 }
 
-/// How many kinds, at the least and at the most.
+/// The minimum and maximum number of fault kinds that a swarm picks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Pick(pub u32, pub u32);
 
@@ -93,7 +95,7 @@ impl Value for Pick {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         decoder.scalar(node, "a number from 1, or a range such as 1..4", |text| {
-            whole_range(text)
+            parse_integer_range(text)
                 .filter(|(low, _)| *low >= 1)
                 .map(|(low, high)| Pick(low, high))
         })
@@ -113,11 +115,11 @@ impl Value for Pick {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        json!({ "anyOf": [{ "type": "integer", "minimum": 1 }, whole_range_schema()] })
+        json!({ "anyOf": [{ "type": "integer", "minimum": 1 }, integer_range_schema()] })
     }
 }
 
-/// The name of a kind of fault.
+/// The name of a fault kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KindName(pub &'static str);
 
@@ -139,21 +141,22 @@ word_value!(
 );
 
 words! {
-    /// What a swarm may draw beside faults.
+    /// A setting that a swarm can randomize for each seed.
     pub enum Vary, "a setting that a swarm can vary" {
-        /// How many nodes there are: from the smallest number that the scenario has up to 7.
+        /// The number of nodes, from the scenario's own number up to 7.
         Size = "size",
-        /// Election timeouts and heartbeats, how often there are snapshots, how long syncs take.
+        /// The election timeout, heartbeat interval, snapshot interval and disk sync time.
         Timeouts = "timeouts",
         /// The latency of links.
         Latency = "latency",
-        /// Over how many groups of replicas the data is spread, where it is over several: 2 to 4.
+        /// The number of replica groups, from 2 to 4. It applies only if the cluster has more than
+        /// one.
         Shards = "shards",
-        /// How many keys each workload has: how much clients are in each other's way.
+        /// The number of keys in each workload, which determines the contention between clients.
         Keys = "keys",
-        /// How many clients each workload has.
+        /// The number of clients in each workload.
         Clients = "clients",
-        /// Whether everything is healed, or a minority stays dead.
+        /// Whether everything is healed, or a minority stays down.
         Heal = "heal",
     }
 }

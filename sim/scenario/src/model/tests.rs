@@ -5,7 +5,8 @@ use crate::{Diagnostic, Plan, plan, shrink::with_faults, testing::parse};
 const BASE: &str = "\
 format: 1
 name: base
-cluster: { nodes: 3..5, pre_vote: false, snapshot_every: 1000, network: { latency: 1ms..5ms, loss: 1/200 } }
+cluster: { nodes: 3..5, pre_vote: false, snapshot_every: 1000, \
+  network: { latency: 1ms..5ms, loss: 1/200 } }
 workloads:
   - notes: { rate: 10/s }
 duration: 120s
@@ -310,7 +311,8 @@ fn growing(cluster: &str, faults: &[&str]) -> String {
         .map(|fault| format!("{{ {fault} }}"))
         .collect();
     format!(
-        "format: 1\nname: x\ncluster: {{ {cluster} }}\nworkloads: [notes: {{}}]\nduration: 10s\nfaults: [{}]\n",
+        "format: 1\nname: x\ncluster: {{ {cluster} }}\nworkloads: [notes: {{}}]\n\
+         duration: 10s\nfaults: [{}]\n",
         faults.join(", ")
     )
 }
@@ -320,7 +322,8 @@ const ZONE: &str = "nodes: 3, network: { zones: { groups: [[n1], [n5]], between:
 
 #[test]
 fn plans_that_refer_to_joining_nodes_can_be_read_back() {
-    let phases = "phases: [{ duration: 2s, faults: [{ at: 1s, grow: {} }] }, { duration: 2s, faults: [{ at: 0, kill: { target: n2 } }] }]";
+    let phases = "phases: [{ duration: 2s, faults: [{ at: 1s, grow: {} }] }, \
+         { duration: 2s, faults: [{ at: 0, kill: { target: n2 } }] }]";
     for source in [
         growing(
             "nodes: 1",

@@ -1,4 +1,5 @@
-//! Rejects timings with which no run can work: no leader can be elected, or no simulated time can pass.
+//! Rejects timings with which no run can work: no leader can be elected, or no simulated time can
+//! pass.
 
 use super::{cluster::Cluster, swarm::Vary};
 use crate::{
@@ -18,20 +19,23 @@ pub(super) fn check(
     vary: &[Vary],
     check: &mut Check<'_>,
 ) {
-    let Some(gives) = check.gives().filter(|_| !vary.contains(&Vary::Latency)) else {
+    let Some(capabilities) = check
+        .capabilities()
+        .filter(|_| !vary.contains(&Vary::Latency))
+    else {
         return;
     };
     let timeouts_vary = vary.contains(&Vary::Timeouts);
-    if gives.tuning && !timeouts_vary {
+    if capabilities.tuning && !timeouts_vary {
         check_elections(cluster, check);
     }
     if is_network_instant(cluster) {
         let syncs_take_time = timeouts_vary || !cluster.disk.sync.0.max.is_zero();
-        check_time_passes(workloads, gives, syncs_take_time, check);
+        check_time_passes(workloads, capabilities, syncs_take_time, check);
     }
 }
 
-/// The lowest one-way latency at which some node reaches a majority of `nodes`.
+/// Returns the lowest one-way latency at which some node reaches a majority of `nodes`.
 fn latency_to_majority(cluster: &Cluster, nodes: u32) -> Duration {
     let between = cluster.network.zones.as_ref().filter(|zones| {
         let zone = |id: u32| {
@@ -52,10 +56,11 @@ fn latency_to_majority(cluster: &Cluster, nodes: u32) -> Duration {
         .saturating_add(between.map_or(Duration::ZERO, |zones| zones.between.0.min))
 }
 
-/// A vote takes a round trip and the voter's disk sync, and a candidate waits for it for the shortest election timeout at most.
+/// Reports an error if no leader can be elected. A vote takes a round trip and the voter's disk
+/// sync, and a candidate waits for it no longer than the shortest election timeout.
 fn check_elections(cluster: &Cluster, check: &mut Check<'_>) {
     let (timeout, sync) = (cluster.election_timeout.0.min, cluster.disk.sync.0.min);
-    // With prompt elections, at least a third of the timeout is reserved for the old leader.
+    // With `eager_elections`, at least a third of the timeout is reserved for the old leader.
     let (limit, share) = if cluster.prompt_elections {
         (timeout / 3 * 2, "two thirds of ")
     } else {
@@ -78,7 +83,8 @@ fn check_elections(cluster: &Cluster, check: &mut Check<'_>) {
     let [vote, round_trip, sync, timeout, enough] =
         [vote, round_trip, sync, timeout, enough].map(format_duration);
     let text = format!(
-        "no leader can be elected: a vote takes at least {vote} (a round trip of {round_trip} at this `latency` and a disk sync of {sync}), \
+        "no leader can be elected: a vote takes at least {vote} (a round trip of \
+         {round_trip} at this `latency` and a disk sync of {sync}), \
          but a candidate waits only for {share}the shortest `election_timeout`, {timeout}"
     );
     check.wrong("cluster", text).help = Some(format!(
@@ -96,10 +102,11 @@ fn is_network_instant(cluster: &Cluster) -> bool {
             .is_none_or(|zones| zones.between.0.max.is_zero())
 }
 
-/// On an instant network, a client that never pauses and never waits for a disk performs endless operations at one moment.
+/// Reports workloads that would stop simulated time. On a network without latency, a client that
+/// never pauses and never waits for a disk performs endless operations at one instant.
 fn check_time_passes(
     workloads: &[Box<dyn Workload>],
-    gives: Gives,
+    capabilities: Gives,
     syncs_take_time: bool,
     check: &mut Check<'_>,
 ) {
@@ -109,10 +116,11 @@ fn check_time_passes(
             never_pauses |= key == "think" && matches!(part, Part::Span(span) if span.max.is_zero())
         });
         let waits_for_disk =
-            gives.durable && syncs_take_time && workload.asks().iter().any(Op::may_write);
+            capabilities.durable && syncs_take_time && workload.asks().iter().any(Op::may_write);
         if never_pauses && !waits_for_disk {
             let text = format!(
-                "no simulated time can pass: `latency` is 0, and the clients of `{}` have `think: 0s` and never wait for a disk",
+                "no simulated time can pass: `latency` is 0, and the clients of `{}` have \
+                 `think: 0s` and never wait for a disk",
                 workload.kind()
             );
             check.wrong("workloads", text).help = Some(

@@ -1,10 +1,10 @@
-//! When a fault starts, as it is written: a time, a range, again and again, or after an event.
+//! A fault's schedule: the keys `at`, `between`, `every` and `when`.
 
 use crate::{
     Decoder, Service, Vocabulary,
     language::{Value, arguments, as_written, schema},
     values::{Number, Span},
-    vocabulary::every,
+    vocabulary::collect_distinct,
     yaml::{Diagnostic, Fields, Node, invalid},
 };
 use serde_json::Value as Json;
@@ -16,28 +16,28 @@ use squall_input::{
 };
 use std::time::Duration;
 
-/// When a fault starts.
+/// The schedule of a fault in a scenario. Times count from the start of the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum When {
-    /// Once, this long after the start.
+    /// Fires once, at this time.
     At(Duration),
-    /// Once, at a random moment.
+    /// Fires once, at a random time in this range.
     Between(Span),
-    /// Again and again, from one start to the next; at most `repeat` times.
+    /// Fires repeatedly.
     Every {
-        /// From one start to the next.
+        /// The interval between consecutive starts, drawn each time.
         gap: Span,
-        /// How many times at the most.
+        /// The maximum number of occurrences.
         repeat: Option<u32>,
-        /// Only between these moments.
+        /// The period of the run in which the fault may start.
         within: Option<Span>,
     },
-    /// After something happened.
+    /// Fires after an event.
     On(Trigger),
 }
 
 impl When {
-    /// Before this moment it does not start.
+    /// Returns the earliest time at which the fault can start.
     pub(super) fn earliest(self) -> Duration {
         match self {
             When::At(at) => at,
@@ -49,7 +49,8 @@ impl When {
         }
     }
 
-    /// After this moment it does not start; `None`: that is told by the run's end alone.
+    /// Returns the latest time at which the fault can start, or `None` if only the end of the run
+    /// limits it.
     pub(crate) fn latest(self) -> Option<Duration> {
         match self {
             When::At(at) => Some(at),
@@ -73,28 +74,24 @@ impl When {
     }
 }
 
-/// Fires `after` the `count`-th occurrence of `event`.
+/// An event trigger, which fires `after` the `count`-th occurrence of `event`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Trigger {
-    /// What is waited for.
+    /// The event to wait for.
     pub event: Event,
-    /// How many times it must happen, for each firing.
+    /// The number of occurrences of the event needed for each firing.
     pub count: u32,
-    /// How long after the last of those.
+    /// The delay between the last of those occurrences and the fault.
     pub after: Span,
-    /// How many firings at the most.
+    /// The maximum number of firings.
     pub repeat: u32,
-    /// What happens outside of these moments does not count.
+    /// The period of the run outside which events are ignored.
     pub within: Option<Span>,
 }
 
-/// The events of a system.
-fn own(service: &Service) -> Vec<Event> {
-    service
-        .events
-        .iter()
-        .map(|happening| happening.event)
-        .collect()
+/// Returns the events that are specific to a system.
+fn custom_events(service: &Service) -> Vec<Event> {
+    service.events.iter().map(|info| info.event).collect()
 }
 
 impl Value for Event {
@@ -104,10 +101,13 @@ impl Value for Event {
         let all = Event::ALL
             .iter()
             .copied()
-            .chain(every(decoder.services(), own));
+            .chain(collect_distinct(decoder.services(), custom_events));
         let words: Vec<(&str, Event)> = all.map(|event| (event.name(), event)).collect();
         decoder.word_of_service(node, "an event", &words, |service| {
-            own(service).into_iter().map(Event::name).collect()
+            custom_events(service)
+                .into_iter()
+                .map(Event::name)
+                .collect()
         })
     }
 
@@ -124,33 +124,34 @@ impl Value for Event {
             Event::ALL
                 .iter()
                 .copied()
-                .chain(vocabulary.all(own))
+                .chain(vocabulary.collect_distinct(custom_events))
                 .map(Event::name),
         )
     }
 }
 
 arguments! {
-    /// What a fault waits for.
+    /// The `when` mapping of a fault.
     pub(crate) struct EventTrigger, "`when`" {
-        /// what is waited for
+        /// the event to wait for
         event: Event,
-        /// for how many of these
+        /// the number of occurrences to wait for
         count: Number<1, 1_000_000> = Number(1),
-        /// how long after the last of them
-        after: Waiting = Waiting(Span::fixed(Duration::ZERO)),
+        /// the delay after the last occurrence
+        after: TriggerDelay = TriggerDelay(Span::fixed(Duration::ZERO)),
     }
 }
 
-/// How long after an event: a plan draws it with the fault.
+/// The delay after an event. Unlike a [`Span`] argument, it is resolved when the fault is
+/// scheduled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Waiting(pub(super) Span);
+pub(crate) struct TriggerDelay(pub(super) Span);
 
-impl Value for Waiting {
+impl Value for TriggerDelay {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        Span::read(decoder, node).map(Waiting)
+        Span::read(decoder, node).map(TriggerDelay)
     }
 
     fn write(&self) -> Yaml {
@@ -166,13 +167,13 @@ impl Value for Waiting {
     }
 }
 
-/// The keys of which a fault has one.
-pub(super) const TIMES: [&str; 4] = ["at", "every", "between", "when"];
+/// The keys that schedule a fault. A fault has exactly one of them.
+pub(super) const SCHEDULE_KEYS: [&str; 4] = ["at", "every", "between", "when"];
 
-/// How often at the most.
+/// The value of `repeat`: the maximum number of occurrences.
 pub(super) type Repeat = Number<1, 10_000>;
 
-/// Takes what says when out of a fault.
+/// Takes the scheduling keys from a fault's mapping and decodes them.
 pub(super) fn read_when(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<When> {
     let repeat_node = fields.optional("repeat");
     let repeat = repeat_node.map_or(Some(None), |node| {
@@ -180,47 +181,49 @@ pub(super) fn read_when(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<When
     });
     let within_node = fields.optional("within");
     let within = within_node.map_or(Some(None), |node| Span::read(d, node).map(Some));
-    let when = fields.one_of(d, &TIMES).and_then(|(key, node)| match key {
-        "at" => {
-            if let Some(text) = node
-                .as_text()
-                .filter(|text| duration(text).is_err() && time_range(text).is_ok())
-            {
-                return d.wrong(invalid(node, "a single time").help(format!(
-                    "for a random time, write `between: {}`",
-                    excerpt(text)
-                )));
+    let when = fields
+        .one_of(d, &SCHEDULE_KEYS)
+        .and_then(|(key, node)| match key {
+            "at" => {
+                if let Some(text) = node
+                    .as_text()
+                    .filter(|text| duration(text).is_err() && time_range(text).is_ok())
+                {
+                    return d.wrong(invalid(node, "a single time").help(format!(
+                        "for a random time, write `between: {}`",
+                        excerpt(text)
+                    )));
+                }
+                Duration::read(d, node).map(When::At)
             }
-            Duration::read(d, node).map(When::At)
-        }
-        "between" => Span::read(d, node).map(When::Between),
-        "every" => match Span::read(d, node)? {
-            span if span.min.is_zero() => d.wrong(Diagnostic::new(
-                node.place,
-                "`every` must be greater than 0",
-            )),
-            gap => Some(When::Every {
-                gap,
-                repeat: repeat?,
-                within: within?,
-            }),
-        },
-        _ => {
-            let EventTrigger {
-                event,
-                count,
-                after,
-            } = Value::read(d, node)?;
-            let repeat = repeat.flatten().unwrap_or(1);
-            Some(When::On(Trigger {
-                event,
-                count: count.small(),
-                after: after.0,
-                repeat,
-                within: within.flatten(),
-            }))
-        }
-    });
+            "between" => Span::read(d, node).map(When::Between),
+            "every" => match Span::read(d, node)? {
+                span if span.min.is_zero() => d.wrong(Diagnostic::new(
+                    node.place,
+                    "`every` must be greater than 0",
+                )),
+                gap => Some(When::Every {
+                    gap,
+                    repeat: repeat?,
+                    within: within?,
+                }),
+            },
+            _ => {
+                let EventTrigger {
+                    event,
+                    count,
+                    after,
+                } = Value::read(d, node)?;
+                let repeat = repeat.flatten().unwrap_or(1);
+                Some(When::On(Trigger {
+                    event,
+                    count: count.small(),
+                    after: after.0,
+                    repeat,
+                    within: within.flatten(),
+                }))
+            }
+        });
     if let Some(When::At(_) | When::Between(_)) = when {
         if let Some(node) = within_node {
             d.mistakes.push(Diagnostic::new(

@@ -1,4 +1,4 @@
-//! Changes of a plan that make it say less. What does not go together afterwards is no candidate.
+//! Edits that make a plan smaller or simpler, and the check that an edited plan is still valid.
 
 use crate::{
     Number,
@@ -6,7 +6,7 @@ use crate::{
     faults,
     language::{Part, is_sound},
     model::{
-        Bounds, ClientOptions, Cluster, Growth, Network, Nodes, Scenario, Sticky, prune_zones,
+        ClientOptions, Cluster, Growth, Network, Nodes, RunBounds, Scenario, Sticky, prune_zones,
     },
     plan::Plan,
     target::{Chosen, Target},
@@ -15,8 +15,9 @@ use crate::{
 use squall_history::NodeId;
 use std::collections::BTreeMap;
 
-/// What can be at its default in a cluster: all but the nodes, then each by itself.
-pub(super) const PLAINER: [fn(&mut Cluster); 6] = [
+/// Edits that simplify the cluster's settings. The first resets everything except the size, and the
+/// others change one setting each.
+pub(super) const CLUSTER_SIMPLIFICATIONS: [fn(&mut Cluster); 6] = [
     |cluster| {
         *cluster = Cluster {
             nodes: cluster.nodes.clone(),
@@ -35,7 +36,7 @@ pub(super) const PLAINER: [fn(&mut Cluster); 6] = [
     |cluster| cluster.shards = Number(cluster.shards.0.min(2)),
 ];
 
-/// The operations of a plan, if they are written down.
+/// Returns the plan's script, if that is its only workload.
 pub(super) fn script_of(plan: &Scenario) -> Option<Script> {
     let [workload] = &plan.workloads[..] else {
         return None;
@@ -43,12 +44,12 @@ pub(super) fn script_of(plan: &Scenario) -> Option<Script> {
     workload.as_any().downcast_ref::<Script>().cloned()
 }
 
-/// The plan with these operations, by this many clients.
+/// Returns the plan with its workloads replaced by a script of `ops` for `clients` clients.
 pub(super) fn with_script(plan: &Scenario, clients: u32, ops: Vec<Line>) -> Scenario {
     let lines = plan
         .service
-        .lines()
-        .expect("only what can be written down is");
+        .script_syntax()
+        .expect("the system supports scripts");
     let workloads: Vec<Box<dyn Workload>> = vec![Box::new(Script::of(lines, clients, ops))];
     Scenario {
         workloads,
@@ -56,11 +57,12 @@ pub(super) fn with_script(plan: &Scenario, clients: u32, ops: Vec<Line>) -> Scen
     }
 }
 
-/// The scenario, if everything in it goes together.
-pub(super) fn sound(mut candidate: Scenario) -> Option<Scenario> {
+/// Returns the candidate if it is still valid after an edit. Nodes that it no longer has are
+/// removed from its zones.
+pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
     prune_zones(&mut candidate);
     let growth = Growth::of(&candidate);
-    let bounds = Bounds {
+    let bounds = RunBounds {
         clients: Some(candidate.clients()),
         end: Some(candidate.duration),
     };
@@ -79,34 +81,39 @@ pub(super) fn sound(mut candidate: Scenario) -> Option<Scenario> {
     let fits = candidate.faults.iter().all(|scheduled| {
         let fault = &*scheduled.fault;
         let is_possible =
-            scheduled.misfit(bounds).is_none() && growth.missing(scheduled, true).is_none();
+            scheduled.bounds_error(bounds).is_none() && growth.missing(scheduled, true).is_none();
         fault.is_sound() && is_possible && faults::targets(fault).iter().all(is_bound)
     });
-    let heeded = candidate
+    let is_supported = candidate
         .cluster
-        .unheeded(candidate.service.gives)
+        .unsupported_keys(candidate.service.gives)
         .next()
         .is_none();
-    (fits && heeded && is_sound(&candidate.cluster)).then_some(candidate)
+    (fits && is_supported && is_sound(&candidate.cluster)).then_some(candidate)
 }
 
-/// The same plan with some of its faults, by their places. `None`: one of them needs another.
+/// Returns the plan with only the faults whose index satisfies `keep`, or `None` if a remaining
+/// fault depends on a removed one.
 pub fn with_faults(plan: &Plan, keep: impl Fn(usize) -> bool) -> Option<Plan> {
     let mut scenario = plan.clone().into_scenario();
-    let mut places = 0..;
-    scenario.faults.retain(|_| places.next().is_some_and(&keep));
-    Plan::try_from(sound(scenario)?).ok()
+    let mut indices = 0..;
+    scenario
+        .faults
+        .retain(|_| indices.next().is_some_and(&keep));
+    Plan::try_from(validated(scenario)?).ok()
 }
 
-/// The plan with only the first `few` of its initial nodes. Nodes that join later are renumbered to follow them.
+/// Returns the plan with only the first `count` of its initial nodes. Nodes that join later are
+/// renumbered to follow them.
 ///
-/// A fault on a single removed node moves to the last remaining one. Other faults lose the removed nodes, and are dropped if none is left.
-pub(super) fn with_nodes(plan: &Scenario, few: u32) -> Scenario {
-    let initial = plan.cluster.smallest().max(few);
+/// A fault on a single removed node moves to the last remaining one. Other faults lose the removed
+/// nodes, and are dropped if none is left.
+pub(super) fn with_nodes(plan: &Scenario, count: u32) -> Scenario {
+    let initial = plan.cluster.smallest().max(count);
     let keep = |id: &mut NodeId| {
-        let is_kept = id.0 <= few || id.0 > initial;
+        let is_kept = id.0 <= count || id.0 > initial;
         if id.0 > initial {
-            id.0 -= initial - few;
+            id.0 -= initial - count;
         }
         is_kept
     };
@@ -118,9 +125,9 @@ pub(super) fn with_nodes(plan: &Scenario, few: u32) -> Scenario {
         }
     };
     let mut candidate = plan.clone();
-    candidate.cluster.nodes = Nodes(vec![few]);
+    candidate.cluster.nodes = Nodes(vec![count]);
     if let Some(Sticky::To(node)) = &mut candidate.client_options.sticky {
-        node.0 = node.0.min(few);
+        node.0 = node.0.min(count);
     }
     if let Some(zones) = &mut candidate.cluster.network.zones {
         zones
@@ -135,7 +142,7 @@ pub(super) fn with_nodes(plan: &Scenario, few: u32) -> Scenario {
             Part::Target(Target::Chosen(Chosen::Named(parties))) => match &mut parties[..] {
                 [Party::Node(one)] => {
                     if !keep(one) {
-                        *one = NodeId(few);
+                        *one = NodeId(count);
                     }
                 }
                 _ => {
@@ -159,24 +166,24 @@ pub(super) fn with_nodes(plan: &Scenario, few: u32) -> Scenario {
     candidate
 }
 
-/// The plan with no more than this many clients for each workload that is generated.
-pub(super) fn with_clients(plan: &Scenario, few: u32) -> Scenario {
+/// Returns the plan with at most `count` clients in each workload.
+pub(super) fn with_clients(plan: &Scenario, count: u32) -> Scenario {
     let workloads = plan
         .workloads
         .iter()
-        .map(|workload| with_number(&**workload, "clients", |many| many.min(few.into())));
+        .map(|workload| with_number(&**workload, "clients", |many| many.min(count.into())));
     Scenario {
         workloads: workloads.collect(),
         ..plan.clone()
     }
 }
 
-/// Every argument of a fault that it can do without, one by one.
+/// Returns copies of the plan, each with one argument of fault `i` reset to its default.
 pub(super) fn optional_arguments(plan: &Scenario, i: usize) -> Vec<Scenario> {
     let with = |fault| {
         let mut candidate = plan.clone();
         candidate.faults[i].fault = fault;
-        sound(candidate)
+        validated(candidate)
     };
     plan.faults[i]
         .fault
@@ -186,8 +193,8 @@ pub(super) fn optional_arguments(plan: &Scenario, i: usize) -> Vec<Scenario> {
         .collect()
 }
 
-/// The plan with clients that ask as they do where nothing is said.
-pub(super) fn usual_clients(plan: &Scenario) -> Option<Scenario> {
+/// Returns the plan with the default client options, or `None` if it already has them.
+pub(super) fn with_default_client_options(plan: &Scenario) -> Option<Scenario> {
     let client_options = ClientOptions::default();
     (plan.client_options != client_options).then(|| Scenario {
         client_options,
@@ -195,7 +202,7 @@ pub(super) fn usual_clients(plan: &Scenario) -> Option<Scenario> {
     })
 }
 
-/// `v1`, `v2` instead of `c3-117~0.1.2`.
+/// Returns the plan with short values in its script, such as `v1` instead of `c3-117~0.1.2`.
 pub(super) fn shorter_values(plan: &Scenario) -> Option<Scenario> {
     let mut script = script_of(plan)?;
     let mut names: BTreeMap<String, String> = BTreeMap::new();
@@ -220,10 +227,13 @@ mod tests {
 
     #[test]
     fn joining_nodes_are_renumbered_when_initial_nodes_are_removed() {
-        let source = "format: 1\nname: x\ncluster: { nodes: 5, network: { zones: { groups: [[n4, n7]], between: 9ms } } }\n\
-                      workloads: [notes: {}]\nduration: 9s\nfaults:\n- { at: 1s, grow: { nodes: 2 } }\n\
-                      - { at: 3s, kill: { target: n7 } }\n- { at: 4s, restart: { target: [n1, n5, n6] } }\n";
-        let smaller = sound(with_nodes(&plan(&parse("x", source).unwrap(), 0), 3))
+        let source = "format: 1\nname: x\ncluster: { nodes: 5, network: { zones: { groups: [[n4, \
+             n7]], between: 9ms } } }\n\
+                      workloads: [notes: {}]\nduration: 9s\nfaults:\n\
+                      - { at: 1s, grow: { nodes: 2 } }\n\
+                      - { at: 3s, kill: { target: n7 } }\n\
+                      - { at: 4s, restart: { target: [n1, n5, n6] } }\n";
+        let smaller = validated(with_nodes(&plan(&parse("x", source).unwrap(), 0), 3))
             .unwrap()
             .to_yaml_text();
         for part in [

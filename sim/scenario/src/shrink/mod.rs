@@ -1,26 +1,25 @@
-//! Shrinking: the smallest plan that still fails, by delta debugging (Zeller and Hildebrandt 2002).
+//! Searches for the smallest plan that still fails, by delta debugging (Zeller and Hildebrandt
+//! 2002). The entry point is [`shrink`].
 //!
-//! ```text
-//!   plan + history ─► from the small end: a few faults and operations ([`sketch`])
-//!        │            or, if none of these fails: fewer clients and faults while operations are generated; then each
-//!        │            operation of what is left is written down (a script)
-//!        │  faults ─► operations ─► clients ─► nodes ─► again, until nothing more goes
-//!        ▼  then simpler values: defaults, rounder times, shorter names
-//!   a plan that a person reads
-//! ```
+//! 1. Try small plans first, with a few faults and operations from the failing run (`sketch`).
+//!    If none fails, remove clients and faults while the operations are still generated, and then
+//!    convert the remaining operations into a script.
+//! 2. Remove faults, operations, clients and nodes, until a round removes nothing.
+//! 3. Simplify the values: restore defaults, round times and shorten names.
 //!
-//! A plan that fails by the luck of one world seed is worth little: between the passes it is made *steadier* (`steadier`): whom a fault
-//! hits is said by role instead of by name, windows are widened, and what fails under more world seeds is kept.
+//! A plan that fails under only one timing seed is of little use. Between passes, the shrinker
+//! therefore tries variations that may fail more reliably (`reliability`), such as targeting a
+//! role instead of a named node.
 //!
-//! What fails is the oracle's business: it runs candidates and says which one it takes. So this is pure, and as fast as what it is given. A
-//! fault's start and its stop are one thing here: they go together.
+//! The shrinker runs nothing itself: an [`Oracle`] runs the candidates and accepts those that
+//! fail. A fault's start and end are always removed together.
 
 mod edits;
-mod leaner;
 mod oracle;
-mod simpler;
+mod reliability;
+mod scripts;
+mod simplify;
 mod sketch;
-mod steadier;
 mod times;
 
 use crate::{
@@ -31,52 +30,53 @@ use crate::{
     workloads::Line,
 };
 pub use edits::with_faults;
-use edits::{script_of, sound, with_clients, with_nodes, with_script};
+use edits::{script_of, validated, with_clients, with_nodes, with_script};
 pub use oracle::{Oracle, Weight};
 use squall_history::{ClientId, Entry, EntryKind, SimTime};
 use std::time::Duration;
 pub use times::cut_off;
-use times::{closer, cut, earlier, first_event, up};
+use times::{cut, earlier, first_event, halve_gaps, round_up};
 
-/// The smallest plan that the oracle takes, from a plan that it would take. `history` is the plan's run,
-/// `violated` when it became certain that it fails.
+/// Returns the smallest plan found that the oracle accepts, starting from a failing `plan`.
+/// `history` is that plan's run, and `violated` is the time at which its failure became certain.
 pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dyn Oracle) -> Plan {
-    // What only a sweep looks at says nothing of one plan.
-    let told = Scenario {
+    // `sometimes` and `about` describe the scenario as a whole, not the shrunk plan.
+    let stripped = Scenario {
         sometimes: vec![],
         about: String::new(),
         ..plan.clone().into_scenario()
     };
-    let best = Plan::try_from(told).unwrap_or_else(|_| plan.clone());
+    let best = Plan::try_from(stripped).unwrap_or_else(|_| plan.clone());
     let mut shrinker = Shrinker {
         best,
         oracle,
-        leanest: None,
+        size_at_last_drop: None,
     };
     if !shrinker.sketch(history, violated) {
-        // What is generated hangs on no single operation, so it may go on failing while most of it goes.
+        // A generated workload depends on no single operation, so it may keep failing when most of
+        // the plan is removed.
         shrinker.cut_off(violated);
         shrinker.fewer_clients();
         shrinker.drop_faults();
-        shrinker.shorter();
-        let less = shrinker.oracle.run_of(&shrinker.best);
-        let (history, violated) = less
+        shrinker.shorten();
+        let reduced = shrinker.oracle.run_of(&shrinker.best);
+        let (history, violated) = reduced
             .as_ref()
             .map_or((history, violated), |(history, violated)| {
                 (&history[..], *violated)
             });
         if !shrinker.sketch(history, violated) {
-            shrinker.write_down(history);
+            shrinker.convert_to_script(history);
             shrinker.cut_off(violated);
         }
     }
-    // Whatever fails at all, as long as that is cheap to know: what is lucky is made steadier then.
+    // First accept any failure, which is cheap to test. Then make it more reliable.
     shrinker.drop_faults();
     shrinker.fewer_nodes();
     shrinker.drop_ops();
     shrinker.merge_clients();
-    shrinker.shorter();
-    shrinker.steady();
+    shrinker.shorten();
+    shrinker.stabilize();
     loop {
         let before = Weight::of(&shrinker.best);
         shrinker.drop_faults();
@@ -84,13 +84,13 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
         shrinker.merge_clients();
         shrinker.fewer_clients();
         shrinker.fewer_nodes();
-        shrinker.shorter();
+        shrinker.shorten();
         if Weight::of(&shrinker.best) == before || shrinker.oracle.is_spent() {
             break;
         }
     }
-    shrinker.steady();
-    shrinker.simpler();
+    shrinker.stabilize();
+    shrinker.simplify();
     shrinker.drop_faults();
     shrinker.drop_ops();
     shrinker.merge_clients();
@@ -101,12 +101,12 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
 struct Shrinker<'o> {
     best: Plan,
     oracle: &'o mut dyn Oracle,
-    /// How many faults, operations and nodes there were when no operation could go.
-    leanest: Option<(usize, Option<usize>, u32)>,
+    /// The numbers of faults, operations and nodes when no more operations could be removed.
+    size_at_last_drop: Option<(usize, Option<usize>, u32)>,
 }
 
 impl Shrinker<'_> {
-    /// Takes a candidate if the oracle does.
+    /// Adopts the candidate if the oracle accepts it. Returns whether it did.
     fn offer(&mut self, candidate: Scenario) -> bool {
         self.offer_first(vec![candidate])
     }
@@ -125,8 +125,9 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Makes it fail under more world seeds, then holds it there.
-    fn steady(&mut self) {
+    /// Looks for variations that fail under more timing seeds, and then requires later candidates
+    /// to be as reliable.
+    fn stabilize(&mut self) {
         if self.oracle.is_spent() {
             return;
         }
@@ -136,16 +137,17 @@ impl Shrinker<'_> {
             if score + 1 >= trials || self.oracle.is_spent() {
                 break;
             }
-            let variations = steadier::steadier(&self.best).into_iter();
+            let variations = reliability::variations(&self.best).into_iter();
             let candidates: Vec<Plan> = variations.filter_map(|c| Plan::try_from(c).ok()).collect();
             let Some((at, better)) = self.oracle.steadier(&self.best, &candidates) else {
                 break;
             };
             self.best = candidates[at].clone();
-            self.leanest = None;
+            self.size_at_last_drop = None;
             score = better;
         }
-        // To refuse what need not fail often takes as many runs as there are worlds.
+        // For a rare failure, require only one failing seed. A low threshold is expensive, because
+        // rejecting a candidate then takes a run with almost every seed.
         self.oracle.demand(if score * 3 < trials {
             1
         } else {
@@ -153,11 +155,16 @@ impl Shrinker<'_> {
         });
     }
 
-    /// Every operation of the run, as a script; `None` if there is no way to write one down.
-    fn written_down(&self, history: &[Entry]) -> Option<Scenario> {
-        let lines = self.best.service.lines()?;
-        // What has numbers that are the run's own cannot be written down.
-        if history.iter().any(|entry| matches!(&entry.what, EntryKind::Invoke { ask, .. } if (lines.write)(ask).is_none())) {
+    /// Returns the best plan with the operations of `history` as a script, or `None` if a script
+    /// cannot express them.
+    fn as_script(&self, history: &[Entry]) -> Option<Scenario> {
+        let lines = self.best.service.script_syntax()?;
+        // A script cannot express operations with values that are specific to this run.
+        let is_inexpressible = |entry: &Entry| match &entry.what {
+            EntryKind::Invoke { ask: request, .. } => (lines.write)(request).is_none(),
+            _ => false,
+        };
+        if history.iter().any(is_inexpressible) {
             return None;
         }
         let mut ops = Vec::new();
@@ -165,21 +172,21 @@ impl Shrinker<'_> {
             match &entry.what {
                 EntryKind::Invoke {
                     client: ClientId(client),
-                    ask,
+                    ask: request,
                     ..
                 } => {
                     let at = Duration::from_micros(entry.t.0 / 1000);
                     ops.push(Line {
                         client: *client,
                         at,
-                        op: ask.clone(),
+                        op: request.clone(),
                     });
                 }
                 EntryKind::Healed { .. } => break,
                 _ => {}
             }
         }
-        // The history may be from before some clients went.
+        // The history may come from a plan that had more clients.
         let clients = ops
             .iter()
             .map(|line| line.client)
@@ -187,20 +194,21 @@ impl Shrinker<'_> {
         Some(with_script(&self.best, clients, ops))
     }
 
-    fn write_down(&mut self, history: &[Entry]) {
+    fn convert_to_script(&mut self, history: &[Entry]) {
         if script_of(&self.best).is_none()
-            && let Some(candidate) = self.written_down(history)
+            && let Some(candidate) = self.as_script(history)
         {
             self.offer(candidate);
         }
     }
 
-    /// Looks for a plan that is small from the beginning: the smallest ones at last in more worlds.
+    /// Tries small plans built from the failing run, and then the smallest of them with more timing
+    /// seeds. Returns whether one was accepted.
     fn sketch(&mut self, history: &[Entry], violated: SimTime) -> bool {
         let whole = if script_of(&self.best).is_some() {
             Some((*self.best).clone())
         } else {
-            self.written_down(history)
+            self.as_script(history)
         };
         let Some(whole) = whole else { return false };
         let sketches =
@@ -214,7 +222,7 @@ impl Shrinker<'_> {
         found
     }
 
-    /// What comes after the violation has no part in it.
+    /// Ends the plan soon after the violation, which later events cannot have caused.
     fn cut_off(&mut self, violated: SimTime) {
         let whole = self.best.duration;
         let at = Duration::from_nanos(violated.0);
@@ -224,9 +232,9 @@ impl Shrinker<'_> {
             at + Duration::from_secs(1),
         ]
         .into_iter()
-        .map(up)
+        .map(round_up)
         .collect();
-        ends.extend([whole / 8, whole / 4, whole / 2, whole * 3 / 4].map(up));
+        ends.extend([whole / 8, whole / 4, whole / 2, whole * 3 / 4].map(round_up));
         ends.retain(|end| *end < whole && !end.is_zero());
         ends.sort_unstable();
         for end in ends {
@@ -237,16 +245,17 @@ impl Shrinker<'_> {
         }
     }
 
-    fn shorter(&mut self) {
+    fn shorten(&mut self) {
         for parts in [(1, 2), (3, 4), (9, 10)] {
             loop {
-                let end = up(self.best.duration * parts.0 / parts.1);
+                let end = round_up(self.best.duration * parts.0 / parts.1);
                 if end >= self.best.duration || end.is_zero() || !self.offer(cut(&self.best, end)) {
                     break;
                 }
             }
         }
-        // And what comes before the first thing that happens: mostly that is the first election, which takes a second.
+        // Shorten the time before the first fault or operation. It may be needed for the first
+        // election, which takes a second.
         let Some(first) = first_event(&self.best) else {
             return;
         };
@@ -258,15 +267,16 @@ impl Shrinker<'_> {
                 }
             }
         }
-        // And half of each pause between what happens.
-        while let Some(candidate) = closer(&self.best) {
+        // Halve the gaps between faults and operations.
+        while let Some(candidate) = halve_gaps(&self.best) {
             if !self.offer(candidate) {
                 break;
             }
         }
     }
 
-    /// Delta debugging of a list: ever smaller pieces are left out, as long as that is taken.
+    /// Minimizes a list by delta debugging: removes ever smaller chunks while the oracle accepts
+    /// the plans that `build` makes of the rest.
     fn minimize<T: Clone>(&mut self, all: Vec<T>, build: impl Fn(&Scenario, Vec<T>) -> Scenario) {
         let mut left = all;
         if left.is_empty() {
@@ -281,7 +291,7 @@ impl Shrinker<'_> {
             let mut at = 0;
             let mut any = false;
             while at < left.len() {
-                // Several pieces side by side: the first whose absence is taken goes.
+                // Offer several removals at once, and apply the first that is accepted.
                 let width = self.oracle.width().max(1);
                 let starts: Vec<usize> = (0..width)
                     .map(|i| at + i * piece)
@@ -326,10 +336,10 @@ impl Shrinker<'_> {
     fn drop_faults(&mut self) {
         let faults = self.best.faults.clone();
         self.minimize(faults, |best, mut faults| {
-            // Whom a fault is about that is about the same ones as another goes with that one.
+            // Also remove faults that target the `as` name of a removed fault.
             loop {
                 let bound: Vec<String> = faults.iter().filter_map(|f| f.bind.clone()).collect();
-                let is_sound = |target: &Target| {
+                let is_bound = |target: &Target| {
                     if let Target::Chosen(Chosen::Bound(name)) = target {
                         bound.contains(name)
                     } else {
@@ -337,7 +347,7 @@ impl Shrinker<'_> {
                     }
                 };
                 let before = faults.len();
-                faults.retain(|f| faults::targets(&*f.fault).iter().all(is_sound));
+                faults.retain(|f| faults::targets(&*f.fault).iter().all(is_bound));
                 if faults.len() == before {
                     break;
                 }
@@ -350,28 +360,29 @@ impl Shrinker<'_> {
     }
 
     fn drop_ops(&mut self) {
-        self.offer_first(leaner::sooner_snapshots(&self.best));
+        self.offer_first(scripts::sooner_snapshots(&self.best));
         let Some(script) = script_of(&self.best) else {
             return;
         };
         let clients = script.count();
         let size = |best: &Plan| (best.faults.len(), Weight::of(best).ops, best.nodes());
-        // Where nothing more could go, nothing can for a later end or shorter names.
-        if self.leanest == Some(size(&self.best)) {
+        // Skip the search if it already failed at this size. Changes of times or names are unlikely
+        // to help it.
+        if self.size_at_last_drop == Some(size(&self.best)) {
             return;
         }
         self.minimize(script.ops.all, |best, ops| with_script(best, clients, ops));
-        self.leanest = Some(size(&self.best));
+        self.size_at_last_drop = Some(size(&self.best));
     }
 
-    /// Fewer clients whose operations are generated.
+    /// Reduces the number of clients in generated workloads.
     fn fewer_clients(&mut self) {
-        for few in [1, 2, 3] {
-            if script_of(&self.best).is_some() || few >= self.best.clients() {
+        for count in [1, 2, 3] {
+            if script_of(&self.best).is_some() || count >= self.best.clients() {
                 return;
             }
-            let candidate = with_clients(&self.best, few);
-            if let Some(candidate) = sound(candidate)
+            let candidate = with_clients(&self.best, count);
+            if let Some(candidate) = validated(candidate)
                 && self.offer(candidate)
             {
                 return;
@@ -379,23 +390,24 @@ impl Shrinker<'_> {
         }
     }
 
-    /// The same operations by fewer clients.
+    /// Reassigns the script's operations to fewer clients.
     fn merge_clients(&mut self) {
-        self.offer_first(leaner::merged(&self.best));
+        self.offer_first(scripts::merged(&self.best));
     }
 
-    /// Two clients or one, if that fails in at least two thirds as many worlds. Other clients have other luck: to ask for all of them would
-    /// refuse every other plan that is just as good.
+    /// Reduces the script to two clients or one, if that fails under at least two thirds as many
+    /// timing seeds. Changing the clients changes the timing, so requiring the same score would
+    /// reject half of the equally good plans.
     fn fewest_clients(&mut self) {
         let (score, before) = (self.oracle.score(&self.best), self.best.clients());
         let least = (2 * score / 3).max(2);
         if score < least {
             return;
         }
-        // Most fail nowhere, which a glance tells.
+        // Most candidates never fail, so filter them with the cheap test first.
         self.oracle.demand(1);
         for clients in [2, 1] {
-            let mut left: Vec<Plan> = leaner::by_fewer(&self.best, clients)
+            let mut left: Vec<Plan> = scripts::variations_with_clients(&self.best, clients)
                 .into_iter()
                 .filter_map(|c| Plan::try_from(c).ok())
                 .collect();
@@ -415,19 +427,19 @@ impl Shrinker<'_> {
         }
         self.oracle.demand(least);
         if self.best.clients() < before {
-            self.leanest = None;
+            self.size_at_last_drop = None;
             self.drop_ops();
         }
     }
 
-    /// A smaller cluster; faults forget the nodes that are gone.
+    /// Reduces the cluster size, and removes the deleted nodes from the faults.
     fn fewer_nodes(&mut self) {
-        for few in [1, 2, 3, 5] {
-            if few >= self.best.nodes() {
+        for count in [1, 2, 3, 5] {
+            if count >= self.best.nodes() {
                 return;
             }
-            let candidate = with_nodes(&self.best, few);
-            if let Some(candidate) = sound(candidate)
+            let candidate = with_nodes(&self.best, count);
+            if let Some(candidate) = validated(candidate)
                 && self.offer(candidate)
             {
                 return;

@@ -1,59 +1,63 @@
-//! Who judges candidates, and how large they are.
+//! The oracle that tests candidates, and the measure of a plan's size.
 
 use super::edits::script_of;
 use crate::plan::Plan;
 use squall_history::{Entry, SimTime};
 use std::time::Duration;
 
-/// Judges candidates.
+/// Runs the shrinker's candidates and decides which of them still fail.
 pub trait Oracle {
-    /// The first of these, in order, that still fails in the same way; `None` when none does, or nothing more may be tried.
+    /// Returns the index of the first candidate that fails in the same way. Returns `None` if none
+    /// does, or if the budget is exhausted.
     fn first(&mut self, candidates: &[Plan]) -> Option<usize>;
 
-    /// The run of the plan that was taken last, in a world where it fails, and when that became certain; `None` if nobody can tell.
+    /// Returns the history of a failing run of the last accepted plan, and the time at which the
+    /// failure became certain. Returns `None` if they are not available.
     fn run_of(&mut self, _taken: &Plan) -> Option<(Vec<Entry>, SimTime)> {
         None
     }
 
-    /// How many candidates it likes to be given at once.
+    /// Returns the preferred number of candidates per call.
     fn width(&self) -> usize;
 
-    /// Whether nothing more may be tried.
+    /// Returns whether the budget is exhausted.
     fn is_spent(&self) -> bool;
 
-    /// Whether candidates are tried in more worlds while one in which they fail is enough.
+    /// Sets whether candidates are tried with more timing seeds while a single failing seed is
+    /// enough to accept them.
     fn persist(&mut self, persist: bool);
 
-    /// Under how many of [`Oracle::trials`] world seeds this plan fails.
+    /// Returns the number of timing seeds, out of [`Oracle::trials`], under which the plan fails.
     fn score(&mut self, plan: &Plan) -> usize;
 
-    /// One of these that fails under more world seeds than the plan that they vary, and under how many. Of two that are as good, the first.
+    /// Returns the index and score of a candidate that fails under more timing seeds than `than`.
+    /// Ties go to the earlier candidate.
     fn steadier(&mut self, than: &Plan, candidates: &[Plan]) -> Option<(usize, usize)>;
 
-    /// The highest score.
+    /// Returns the number of timing seeds that [`Oracle::score`] tries.
     fn trials(&self) -> usize;
 
-    /// From now on, only what fails under this many world seeds is taken.
+    /// Requires later candidates to fail under at least `score` timing seeds.
     fn demand(&mut self, score: usize);
 }
 
-/// How large a plan is: what a person has to read.
+/// The size of a plan. Sizes are compared field by field, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Weight {
-    /// Faults.
+    /// The number of faults.
     pub faults: usize,
-    /// Operations that are written down; `None`: they are generated.
+    /// The number of scripted operations, or `None` if the operations are generated.
     pub ops: Option<usize>,
-    /// Clients.
+    /// The number of clients.
     pub clients: u32,
-    /// Nodes.
+    /// The initial number of nodes.
     pub nodes: u32,
-    /// Duration.
+    /// The length of the period with faults and load.
     pub duration: Duration,
 }
 
 impl Weight {
-    /// The weight of a plan.
+    /// Returns the size of a plan.
     pub fn of(plan: &Plan) -> Weight {
         let ops = script_of(plan).map(|script| script.ops.all.len());
         Weight {

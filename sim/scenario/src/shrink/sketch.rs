@@ -1,10 +1,11 @@
-//! From the small end: plans with the last few faults before the violation and a few operations, in order of their size.
+//! Sketches: small plans with the last few faults before the violation and a few operations.
 //!
-//! A small run costs a hundredth of a large one: to try them all costs less than one pass over a large plan.
+//! A small run costs about a hundredth of a large one, so trying all sketches is cheaper than one
+//! pass over a large plan.
 
 use super::{
-    edits::{script_of, sound, with_script},
-    times::{cut, earlier, up},
+    edits::{script_of, validated, with_script},
+    times::{cut, earlier, round_up},
 };
 use crate::{
     model::{Scenario, ScheduledFault, When},
@@ -13,30 +14,33 @@ use crate::{
 };
 use std::{collections::BTreeMap, time::Duration};
 
-/// How many faults, and how many operations, are tried.
+/// The numbers of faults and of operations that are tried.
 const FAULTS: [usize; 4] = [0, 1, 2, 4];
 const OPS: [usize; 7] = [0, 1, 2, 4, 8, 16, 32];
 
-/// The size of a sketch: the places of its numbers among those. What is larger is sooner found from the large end.
+/// The largest sketch to try. A sketch's size is the sum of its indices in `FAULTS` and `OPS`.
+/// Larger plans are found faster by reducing the original one.
 pub(super) const LARGEST: usize = 6;
 
-/// Up to here they are cheap enough to be tried in more worlds.
+/// The largest sketch that is cheap enough to try with more timing seeds.
 pub(super) const SMALL: usize = 3;
 
-/// What comes so long before the first fault has no part in it.
-const BEFORE: Duration = Duration::from_millis(300);
+/// The time before the first fault from which operations are considered.
+const LEAD_TIME: Duration = Duration::from_millis(300);
 
-/// The first election takes so long.
+/// The time to allow for the first election.
 const ELECTION: Duration = Duration::from_millis(1_000);
 
-/// On slow links a new client takes so long to find the leader. No more than so many operations are tried there, one after the other, by
-/// so many clients in turn.
-const FINDS: Duration = Duration::from_millis(220);
+/// The time that a new client needs to find the leader on slow links.
+const LEADER_DISCOVERY: Duration = Duration::from_millis(220);
+/// The maximum number of operations in a sketch with slow links.
 const SLOW_OPS: usize = 8;
+/// The number of clients that take turns in a sketch with slow links.
 const SLOW_CLIENTS: u32 = 2;
-const APART: Duration = Duration::from_millis(15);
+const SLOW_OP_INTERVAL: Duration = Duration::from_millis(15);
 
-/// The smallest first, none larger than `size_max`. The plan must have a script.
+/// Returns the sketches up to `size_max`, the smallest first. Returns none unless the plan has a
+/// script.
 pub(super) fn sketches(plan: &Scenario, violated: Duration, size_max: usize) -> Vec<Scenario> {
     let Some(script) = script_of(plan) else {
         return vec![];
@@ -44,26 +48,26 @@ pub(super) fn sketches(plan: &Scenario, violated: Duration, size_max: usize) -> 
     let happened = |fault: &&ScheduledFault| !matches!(fault.when, When::At(at) if at >= violated);
     let faults: Vec<ScheduledFault> = plan.faults.iter().filter(happened).cloned().collect();
     let mut all: Vec<(usize, Scenario)> = Vec::new();
-    for (size, few) in FAULTS
+    for (size, count) in FAULTS
         .into_iter()
         .enumerate()
-        .take_while(|(_, few)| *few <= faults.len())
+        .take_while(|(_, count)| *count <= faults.len())
     {
-        let last = &faults[faults.len() - few..];
-        let first = first_of(last);
+        let last = &faults[faults.len() - count..];
+        let first = earliest_start(last);
         let from = first
             .unwrap_or(violated.saturating_sub(ELECTION))
-            .saturating_sub(BEFORE);
+            .saturating_sub(LEAD_TIME);
         let near: Vec<&Line> = script
             .ops
             .all
             .iter()
             .filter(|line| line.at >= from && line.at <= violated)
             .collect();
-        for (more, ops) in as_they_were(&near, first) {
+        for (more, ops) in original_op_samples(&near, first) {
             all.extend(sketch(plan, last, ops, violated).map(|sketch| (size + more, sketch)));
         }
-        for (more, ops) in plainest(&script, &near, first.unwrap_or(violated)) {
+        for (more, ops) in simplest_writes(&script, &near, first.unwrap_or(violated)) {
             let slow = sketch(plan, last, ops, violated).map(slower);
             all.extend(
                 slow.iter()
@@ -80,7 +84,7 @@ pub(super) fn sketches(plan: &Scenario, violated: Duration, size_max: usize) -> 
         .collect()
 }
 
-fn first_of(faults: &[ScheduledFault]) -> Option<Duration> {
+fn earliest_start(faults: &[ScheduledFault]) -> Option<Duration> {
     faults
         .iter()
         .filter_map(|fault| {
@@ -93,8 +97,9 @@ fn first_of(faults: &[ScheduledFault]) -> Option<Duration> {
         .min()
 }
 
-/// Some operations from everywhere, those around the first fault, and the last ones: each with its size.
-fn as_they_were(near: &[&Line], first_fault: Option<Duration>) -> Vec<(usize, Vec<Line>)> {
+/// Returns samples of the operations, each with its index in `OPS`: evenly spaced ones, those
+/// around the first fault, and the last ones.
+fn original_op_samples(near: &[&Line], first_fault: Option<Duration>) -> Vec<(usize, Vec<Line>)> {
     let hit = near
         .iter()
         .position(|line| Some(line.at) >= first_fault)
@@ -105,10 +110,10 @@ fn as_they_were(near: &[&Line], first_fault: Option<Duration>) -> Vec<(usize, Ve
         .enumerate()
         .take_while(|(_, many)| *many <= near.len())
     {
-        let mut choose = |places: &mut dyn Iterator<Item = usize>| {
+        let mut choose = |indices: &mut dyn Iterator<Item = usize>| {
             all.push((
                 size,
-                places
+                indices
                     .filter_map(|at| near.get(at))
                     .map(|line| (*line).clone())
                     .collect(),
@@ -124,9 +129,12 @@ fn as_they_were(near: &[&Line], first_fault: Option<Duration>) -> Vec<(usize, Ve
     all
 }
 
-/// The writes that say the least, one soon after the other until then. Reads leave nothing behind that a fault could hit; and what says much
-/// may ask for what is not there so early.
-fn plainest(script: &Script, near: &[&Line], until: Duration) -> Vec<(usize, Vec<Line>)> {
+/// Returns samples of the shortest writes, rescheduled in quick succession up to `until`, each with
+/// its index in `OPS`.
+///
+/// Reads leave no state for a fault to damage, and complex writes may depend on state that does not
+/// exist so early.
+fn simplest_writes(script: &Script, near: &[&Line], until: Duration) -> Vec<(usize, Vec<Line>)> {
     let length = |line: &Line| {
         (script.ops.lines.write)(&line.op)
             .map_or(usize::MAX, |(_, value)| format!("{value:?}").len())
@@ -143,7 +151,7 @@ fn plainest(script: &Script, near: &[&Line], until: Duration) -> Vec<(usize, Vec
         .skip(1)
         .take_while(|(_, many)| *many <= writes.len().min(SLOW_OPS));
     let in_turn = |many: usize| {
-        let at = |i: usize| until.saturating_sub(APART * (many - 1 - i) as u32);
+        let at = |i: usize| until.saturating_sub(SLOW_OP_INTERVAL * (many - 1 - i) as u32);
         let lines = writes[..many].iter().enumerate();
         lines
             .map(|(i, line)| Line {
@@ -156,7 +164,8 @@ fn plainest(script: &Script, near: &[&Line], until: Duration) -> Vec<(usize, Vec
     sizes.map(|(size, many)| (size, in_turn(many))).collect()
 }
 
-/// The plan with these faults and operations alone, by no more clients than they need, soon after the first election.
+/// Returns the plan with only these faults and operations and the clients that they need, moved to
+/// soon after the first election.
 fn sketch(
     plan: &Scenario,
     faults: &[ScheduledFault],
@@ -168,7 +177,7 @@ fn sketch(
         let next = names.len() as u32 + 1;
         line.client = *names.entry(line.client).or_insert(next);
     }
-    let first = first_of(faults)
+    let first = earliest_start(faults)
         .into_iter()
         .chain(ops.iter().map(|line| line.at).min())
         .min();
@@ -176,15 +185,15 @@ fn sketch(
         faults: faults.to_vec(),
         ..with_script(plan, names.len().max(1) as u32, ops)
     };
-    let some = cut(&some, up(violated + Duration::from_millis(100)));
-    sound(match first {
+    let some = cut(&some, round_up(violated + Duration::from_millis(100)));
+    validated(match first {
         Some(first) if first > ELECTION => earlier(&some, first - ELECTION),
         Some(_) => some,
         None => cut(&some, ELECTION.min(some.duration)),
     })
 }
 
-/// The same where disks and links are slow: what must be hit lasts longer.
+/// Slows down the plan's disks and links, which widens the window that a fault must hit.
 fn slower(mut plan: Scenario) -> Scenario {
     if plan.service.gives.durable {
         plan.cluster.disk.sync = Each(Span::millis(20, 60));
@@ -192,14 +201,14 @@ fn slower(mut plan: Scenario) -> Scenario {
     plan.cluster.network.latency = Each(Span::millis(10, 50));
     for fault in &mut plan.faults {
         if let When::At(at) = &mut fault.when {
-            *at += FINDS;
+            *at += LEADER_DISCOVERY;
         }
     }
-    plan.duration += up(FINDS);
+    plan.duration += round_up(LEADER_DISCOVERY);
     plan
 }
 
-/// The same, where its one fault hits somebody by role.
+/// Returns variations of a plan with a single fault, in which that fault targets a role.
 fn by_role(plan: &Scenario) -> Vec<Scenario> {
     let [only] = &plan.faults[..] else {
         return vec![];
@@ -212,7 +221,7 @@ fn by_role(plan: &Scenario) -> Vec<Scenario> {
     let with = |fault| {
         let mut candidate = plan.clone();
         candidate.faults[0].fault = fault;
-        sound(candidate)
+        validated(candidate)
     };
     others.filter_map(with).collect()
 }

@@ -1,4 +1,4 @@
-//! Shrinking, with oracles that know what matters.
+//! Tests of the shrinker, with oracles that inspect the plan instead of running it.
 
 use super::*;
 use crate::{
@@ -21,18 +21,18 @@ faults:
     partition: { isolate: leader, direction: from, for: 1s..2s }
 ";
 
-struct Knows<F> {
+struct PredicateOracle<F> {
     fails: F,
-    asked: usize,
-    most: usize,
-    /// The run of a smaller plan, if it is asked for one.
+    calls: usize,
+    calls_max: usize,
+    /// The history that `run_of` returns.
     smaller: Vec<Entry>,
 }
 
-impl<F: Fn(&Plan) -> bool> Oracle for Knows<F> {
+impl<F: Fn(&Plan) -> bool> Oracle for PredicateOracle<F> {
     fn first(&mut self, candidates: &[Plan]) -> Option<usize> {
         candidates.iter().position(|candidate| {
-            self.asked += usize::from(!self.is_spent());
+            self.calls += usize::from(!self.is_spent());
             !self.is_spent() && (self.fails)(candidate)
         })
     }
@@ -40,7 +40,7 @@ impl<F: Fn(&Plan) -> bool> Oracle for Knows<F> {
         2
     }
     fn is_spent(&self) -> bool {
-        self.asked >= self.most
+        self.calls >= self.calls_max
     }
     fn run_of(&mut self, taken: &Plan) -> Option<(Vec<Entry>, SimTime)> {
         assert!(
@@ -52,7 +52,7 @@ impl<F: Fn(&Plan) -> bool> Oracle for Knows<F> {
     }
     fn persist(&mut self, _persist: bool) {}
     fn score(&mut self, plan: &Plan) -> usize {
-        self.asked += 1;
+        self.calls += 1;
         if (self.fails)(plan) { self.trials() } else { 0 }
     }
     fn steadier(&mut self, _than: &Plan, _candidates: &[Plan]) -> Option<(usize, usize)> {
@@ -85,17 +85,17 @@ fn history() -> Vec<Entry> {
 fn shrunk(fails: impl Fn(&Plan) -> bool, most: usize) -> (Plan, usize) {
     let plan = plan(&parse("big", SCENARIO).unwrap(), 3);
     assert!(fails(&plan), "the plan itself fails");
-    let mut oracle = Knows {
+    let mut oracle = PredicateOracle {
         fails,
-        asked: 0,
-        most,
+        calls: 0,
+        calls_max: most,
         smaller: vec![],
     };
     let small = shrink(&plan, &history(), SimTime(9_000_000_000), &mut oracle);
     let text = small.to_yaml_text();
     let back = parse("small", &text).unwrap_or_else(|e| panic!("{e}\n{text}"));
     assert!(back.to_yaml_text() == text && Plan::try_from(back).is_ok());
-    (small, oracle.asked)
+    (small, oracle.calls)
 }
 
 fn kinds(plan: &Plan) -> Vec<&'static str> {
@@ -112,7 +112,7 @@ fn one_fault_and_two_operations_are_found_among_hundreds() {
         });
         enough && kinds(plan).contains(&"partition")
     };
-    let (small, asked) = shrunk(needs, 10_000);
+    let (small, calls) = shrunk(needs, 10_000);
     let weight = Weight::of(&small);
     assert_eq!(
         (weight.faults, weight.ops, weight.clients),
@@ -120,7 +120,7 @@ fn one_fault_and_two_operations_are_found_among_hundreds() {
         "{}",
         small.to_yaml_text()
     );
-    assert!(asked < 200, "{asked} candidates");
+    assert!(calls < 200, "{calls} candidates");
     let text = small.to_yaml_text();
     assert!(text.contains("put: v1"), "{text}");
     assert!(
@@ -132,7 +132,7 @@ fn one_fault_and_two_operations_are_found_among_hundreds() {
 }
 
 #[test]
-fn what_a_small_plan_shows_is_never_looked_for_in_a_large_one() {
+fn large_scripts_are_not_tried_if_a_small_one_fails() {
     let largest = std::cell::Cell::new(0);
     let needs = |plan: &Plan| {
         let Some(script) = script_of(plan) else {
@@ -152,7 +152,7 @@ fn what_a_small_plan_shows_is_never_looked_for_in_a_large_one() {
 }
 
 #[test]
-fn what_happens_late_and_far_apart_happens_soon_and_at_once() {
+fn faults_move_earlier_and_closer_together() {
     let (small, _) = shrunk(
         |plan: &Plan| kinds(plan).iter().filter(|k| **k == "kill").count() >= 2,
         10_000,
@@ -165,7 +165,7 @@ fn what_happens_late_and_far_apart_happens_soon_and_at_once() {
 }
 
 #[test]
-fn a_fault_that_names_a_node_lives_in_a_smaller_cluster() {
+fn named_targets_are_remapped_in_a_smaller_cluster() {
     let needs = |plan: &Plan| {
         kinds(plan).iter().filter(|k| **k == "kill").count() >= 2 && plan.nodes() >= 3
     };
@@ -185,15 +185,15 @@ fn a_fault_that_names_a_node_lives_in_a_smaller_cluster() {
 }
 
 #[test]
-fn a_spent_oracle_ends_it_with_the_best_so_far() {
+fn exhausted_oracle_yields_the_best_plan_so_far() {
     let needs = |plan: &Plan| !plan.faults.is_empty();
-    let (small, asked) = shrunk(needs, 12);
-    assert!(asked <= 14, "{asked}");
+    let (small, calls) = shrunk(needs, 12);
+    assert!(calls <= 14, "{calls}");
     assert!(!small.faults.is_empty());
 }
 
 #[test]
-fn what_is_generated_and_cannot_be_written_down_stays_generated() {
+fn workload_stays_generated_if_no_script_fails() {
     let needs = |plan: &Plan| script_of(plan).is_none() && !plan.faults.is_empty();
     let (small, _) = shrunk(needs, 10_000);
     assert_eq!(
@@ -203,26 +203,26 @@ fn what_is_generated_and_cannot_be_written_down_stays_generated() {
 }
 
 #[test]
-fn what_is_written_down_is_the_run_of_a_plan_that_is_smaller_already() {
-    // Of what was asked in the large run nothing fails by itself.
+fn script_is_taken_from_the_run_of_the_reduced_plan() {
+    // No script taken from the large run fails.
     let plan = plan(&parse("big", SCENARIO).unwrap(), 3);
     let fails = |plan: &Plan| {
         !plan.faults.is_empty()
             && script_of(plan).is_none_or(|_| plan.to_yaml_text().contains("small-run"))
     };
-    let ask = EntryKind::Invoke {
+    let request = EntryKind::Invoke {
         client: ClientId(1),
         op: OpId(0),
         ask: Op::new(Note::Put("small-run".into())),
     };
     let smaller = vec![Entry {
         t: SimTime(1_900_000_000),
-        what: ask,
+        what: request,
     }];
-    let mut oracle = Knows {
+    let mut oracle = PredicateOracle {
         fails,
-        asked: 0,
-        most: 10_000,
+        calls: 0,
+        calls_max: 10_000,
         smaller,
     };
     let small = shrink(&plan, &history(), SimTime(9_000_000_000), &mut oracle);
@@ -234,10 +234,11 @@ fn what_is_written_down_is_the_run_of_a_plan_that_is_smaller_already() {
     );
 }
 
-/// An oracle that tells under how many of eight world seeds a plan fails; and how many are demanded.
-struct Luck<F>(F, usize);
+/// An oracle that gets a plan's score, out of eight, from a function. The second field is the
+/// required score.
+struct ScoreOracle<F>(F, usize);
 
-impl<F: Fn(&Plan) -> usize> Oracle for Luck<F> {
+impl<F: Fn(&Plan) -> usize> Oracle for ScoreOracle<F> {
     fn first(&mut self, candidates: &[Plan]) -> Option<usize> {
         candidates.iter().position(|c| (self.0)(c) >= self.1)
     }
@@ -270,8 +271,8 @@ fn kills(plan: &Plan) -> usize {
 }
 
 #[test]
-fn whom_a_fault_hits_is_said_by_role_if_that_is_steadier() {
-    // A kill matters; that of the leader does always.
+fn target_becomes_a_role_if_that_fails_more_often() {
+    // Any kill sometimes causes the failure, and killing the leader always does.
     let score = |plan: &Plan| match kills(plan) {
         0 => 0,
         _ if plan.to_yaml_text().contains("target: leader") => 8,
@@ -282,7 +283,7 @@ fn whom_a_fault_hits_is_said_by_role_if_that_is_steadier() {
         &plan,
         &history(),
         SimTime(9_000_000_000),
-        &mut Luck(score, 1),
+        &mut ScoreOracle(score, 1),
     );
     let text = small.to_yaml_text();
     assert_eq!(kinds(&small), ["kill"]);
@@ -294,14 +295,14 @@ fn whom_a_fault_hits_is_said_by_role_if_that_is_steadier() {
 }
 
 #[test]
-fn a_fault_comes_twice_if_that_is_steadier() {
-    // Each kill fails under a third of the world seeds.
+fn fault_is_repeated_if_that_fails_more_often() {
+    // Each kill adds three failing timing seeds, out of eight.
     let plan = plan(&parse("big", SCENARIO).unwrap(), 3);
     let small = shrink(
         &plan,
         &history(),
         SimTime(9_000_000_000),
-        &mut Luck(|plan: &Plan| (3 * kills(plan)).min(7), 1),
+        &mut ScoreOracle(|plan: &Plan| (3 * kills(plan)).min(7), 1),
     );
     assert!(kills(&small) >= 2, "{}", small.to_yaml_text());
     let back = parse("small", &small.to_yaml_text()).unwrap_or_else(|e| panic!("{e}"));
@@ -309,8 +310,8 @@ fn a_fault_comes_twice_if_that_is_steadier() {
 }
 
 #[test]
-fn what_the_system_does_not_heed_is_not_varied() {
-    // With slow disks it would fail more often; it has none.
+fn unsupported_settings_are_not_varied() {
+    // Slow disks would raise the score, but this system has no disk.
     let gives = Gives {
         durable: false,
         tuning: false,
@@ -326,7 +327,7 @@ fn what_the_system_does_not_heed_is_not_varied() {
         _ => {
             2 + 2 * ["disk:", "snapshot_every:", "latency: 10ms"]
                 .iter()
-                .filter(|said| plan.to_yaml_text().contains(**said))
+                .filter(|setting| plan.to_yaml_text().contains(**setting))
                 .count()
         }
     };
@@ -335,7 +336,7 @@ fn what_the_system_does_not_heed_is_not_varied() {
         &plan,
         &history(),
         SimTime(9_000_000_000),
-        &mut Luck(score, 1),
+        &mut ScoreOracle(score, 1),
     )
     .to_yaml_text();
     parse(&small);
@@ -343,7 +344,7 @@ fn what_the_system_does_not_heed_is_not_varied() {
 }
 
 #[test]
-fn a_client_that_must_ask_the_third_node_needs_no_more_than_two_others() {
+fn merging_clients_can_keep_each_operation_on_its_node() {
     let whole = plan(
         &parse("big", &SCENARIO.replace("nodes: 5", "nodes: 3")).unwrap(),
         3,
@@ -353,7 +354,7 @@ fn a_client_that_must_ask_the_third_node_needs_no_more_than_two_others() {
         at: Duration::ZERO,
         op: Op::new(Note::Get("k".into())),
     };
-    let merged = leaner::merged(&with_script(&whole, 8, vec![line(6), line(4)]));
+    let merged = scripts::merged(&with_script(&whole, 8, vec![line(6), line(4)]));
     let clients = |plan: &Scenario| {
         (
             plan.clients(),
@@ -373,7 +374,7 @@ fn a_client_that_must_ask_the_third_node_needs_no_more_than_two_others() {
 }
 
 #[test]
-fn operations_that_only_fill_the_log_go_with_sooner_snapshots() {
+fn earlier_snapshots_replace_operations_that_only_fill_the_log() {
     let is_filled = |plan: &Plan| {
         script_of(plan).is_none_or(|s| 2 * s.ops.all.len() as u64 >= plan.cluster.snapshot_every.0)
     };
@@ -390,7 +391,7 @@ fn operations_that_only_fill_the_log_go_with_sooner_snapshots() {
 }
 
 #[test]
-fn one_client_does_where_the_fault_hits_another_node() {
+fn retargeting_a_fault_allows_a_single_client() {
     let needs = |plan: &Plan| {
         let hits_a_follower = plan.to_yaml_text().contains("follower: 1");
         plan.nodes() >= 3

@@ -1,6 +1,6 @@
-//! Changes of a plan's times: an earlier end, an earlier beginning, rounder ones.
+//! Edits of a plan's times: an earlier end, an earlier start, shorter gaps and rounded values.
 
-use super::edits::{script_of, sound, with_script};
+use super::edits::{script_of, validated, with_script};
 use crate::{
     faults::Fault,
     language::Part,
@@ -10,19 +10,19 @@ use crate::{
 };
 use std::time::Duration;
 
-/// Up to the next tenth of a second.
-pub(super) fn up(d: Duration) -> Duration {
+/// Rounds up to a multiple of 100 ms.
+pub(super) fn round_up(d: Duration) -> Duration {
     let step = 100_000_000;
     Duration::from_nanos((d.as_nanos() as u64).div_ceil(step) * step)
 }
 
-/// To the nearest multiple.
+/// Rounds to the nearest multiple of `step`.
 pub(super) fn round(d: Duration, step: Duration) -> Duration {
     let step = step.as_nanos() as u64;
     Duration::from_nanos((d.as_nanos() as u64 + step / 2) / step * step)
 }
 
-/// The plan with its operations changed, if they are written down.
+/// Applies `change` to the plan's operations, if it has a script.
 fn with_ops(plan: Scenario, change: impl FnOnce(&mut Vec<Line>)) -> Scenario {
     match script_of(&plan) {
         None => plan,
@@ -34,7 +34,8 @@ fn with_ops(plan: Scenario, change: impl FnOnce(&mut Vec<Line>)) -> Scenario {
     }
 }
 
-/// The plan as if it had ended then.
+/// Returns the plan ending at `end`, without the faults and operations that would start then or
+/// later.
 pub(super) fn cut(plan: &Scenario, end: Duration) -> Scenario {
     let mut plan = plan.clone();
     plan.duration = end;
@@ -43,15 +44,15 @@ pub(super) fn cut(plan: &Scenario, end: Duration) -> Scenario {
     with_ops(plan, |ops| ops.retain(|line| line.at < end))
 }
 
-/// The same plan, which ends at this moment: its faults are over then.
+/// Returns the plan with its faults and load ending at `end`, or `None` if that makes it invalid.
 pub fn cut_off(plan: &Plan, end: Duration) -> Option<Plan> {
-    Plan::try_from(sound(cut(&plan.clone().into_scenario(), end))?).ok()
+    Plan::try_from(validated(cut(&plan.clone().into_scenario(), end))?).ok()
 }
 
-/// Everything earlier, by this much.
+/// Returns the plan with all faults and operations, and its end, moved earlier by `by`.
 pub(super) fn earlier(plan: &Scenario, by: Duration) -> Scenario {
     let mut plan = plan.clone();
-    plan.duration = up(plan.duration.saturating_sub(by));
+    plan.duration = round_up(plan.duration.saturating_sub(by));
     for fault in &mut plan.faults {
         if let When::At(at) = &mut fault.when {
             *at = at.saturating_sub(by);
@@ -63,7 +64,7 @@ pub(super) fn earlier(plan: &Scenario, by: Duration) -> Scenario {
     })
 }
 
-/// When the first fault or operation comes.
+/// Returns the time of the first scheduled fault or scripted operation.
 pub(super) fn first_event(plan: &Scenario) -> Option<Duration> {
     let faults = plan.faults.iter().filter_map(|f| {
         if let When::At(at) = f.when {
@@ -82,13 +83,14 @@ pub(super) fn first_event(plan: &Scenario) -> Option<Duration> {
         .min()
 }
 
-/// Everything in half the time, from the first event on. `None`: it ends a tenth of a second later already.
-pub(super) fn closer(plan: &Scenario) -> Option<Scenario> {
+/// Halves all times after the first fault or operation. Returns `None` if that does not shorten the
+/// plan.
+pub(super) fn halve_gaps(plan: &Scenario) -> Option<Scenario> {
     let first = first_event(plan)?;
     let half = |at: Duration| first + at.saturating_sub(first) / 2;
     let mut plan = plan.clone();
     let before = plan.duration;
-    plan.duration = up(half(before) + Duration::from_millis(1));
+    plan.duration = round_up(half(before) + Duration::from_millis(1));
     for fault in &mut plan.faults {
         if let When::At(at) = &mut fault.when {
             *at = half(*at);
@@ -101,8 +103,8 @@ pub(super) fn closer(plan: &Scenario) -> Option<Scenario> {
     })
 }
 
-/// Every time of the plan, rounded.
-pub(super) fn rounder(plan: &Scenario, step: Duration) -> Scenario {
+/// Rounds the start of every fault and operation to a multiple of `step`.
+pub(super) fn round_times(plan: &Scenario, step: Duration) -> Scenario {
     let mut plan = plan.clone();
     for fault in &mut plan.faults {
         if let When::At(at) = &mut fault.when {
@@ -116,7 +118,7 @@ pub(super) fn rounder(plan: &Scenario, step: Duration) -> Scenario {
             Duration::ZERO
         }
     });
-    // What is rounded up must still lie before the end.
+    // Times that were rounded up must still be before the end.
     let faults = plan.faults.iter().filter_map(|f| {
         if let When::At(at) = f.when {
             Some(at)
@@ -129,14 +131,14 @@ pub(super) fn rounder(plan: &Scenario, step: Duration) -> Scenario {
         .flat_map(|script| script.ops.all)
         .map(|line| round(line.at, step));
     let last = faults.chain(ops).max().unwrap_or_default();
-    plan.duration = up(plan.duration.max(last + Duration::from_millis(1)));
+    plan.duration = round_up(plan.duration.max(last + Duration::from_millis(1)));
     with_ops(plan, |ops| {
         ops.iter_mut()
             .for_each(|line| line.at = round(line.at, step))
     })
 }
 
-/// Rounds the times among a fault's arguments, those that are no shorter than a step.
+/// Rounds the durations in a fault's arguments, except those shorter than `step`.
 pub(super) fn round_fault(fault: &mut dyn Fault, step: Duration) {
     fault.parts(&mut |_, part| match part {
         Part::Time(time) if *time >= step => *time = round(*time, step),

@@ -1,9 +1,9 @@
-//! Whom a fault is about.
+//! Targets: the nodes and clients that a fault applies to.
 
 mod parties;
-mod whom;
-mod words;
+mod resolve;
+mod syntax;
 
-pub use whom::{Chosen, Target};
-pub(crate) use words::OfNodes;
-pub use words::TARGET_WORDS;
+pub use resolve::{Chosen, Target};
+pub(crate) use syntax::NodeTarget;
+pub use syntax::TARGET_WORDS;

@@ -1,4 +1,4 @@
-//! Nodes and clients by name, as they are written: `n1`, `[n1, c3]`, `[[n1, n2], [n3]]`.
+//! Decodes the names of nodes and clients, and lists of them: `n1`, `[n1, c3]`, `[[n1, n2], [n3]]`.
 
 use crate::{
     Decoder, Vocabulary,
@@ -25,7 +25,7 @@ fn node_id(text: &str) -> Option<NodeId> {
     numbered(text, 'n').map(NodeId)
 }
 
-/// A node or a client, by name.
+/// Parses the name of a node or a client, such as `n1` or `c3`.
 pub(super) fn party(text: &str) -> Option<Party> {
     node_id(text)
         .map(Party::Node)
@@ -49,7 +49,12 @@ impl Value for Vec<NodeId> {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        json!({ "type": "array", "minItems": 1, "uniqueItems": true, "items": schema::pattern("^[nN][1-9][0-9]*$") })
+        json!({
+            "type": "array",
+            "minItems": 1,
+            "uniqueItems": true,
+            "items": schema::pattern("^[nN][1-9][0-9]*$"),
+        })
     }
 
     fn parts(&mut self, key: &'static str, visit: &mut Visit<'_>) {
@@ -110,7 +115,12 @@ impl Value for Vec<Party> {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        json!({ "type": "array", "minItems": 1, "uniqueItems": true, "items": schema::pattern(HOST) })
+        json!({
+            "type": "array",
+            "minItems": 1,
+            "uniqueItems": true,
+            "items": schema::pattern(HOST),
+        })
     }
 }
 
@@ -138,7 +148,7 @@ fn list<T: PartialEq + std::fmt::Display>(
     Some(ids)
 }
 
-/// A list of nodes and clients: `[n1, c3]`.
+/// Decodes a list of nodes and clients, such as `[n1, c3]`.
 pub(super) fn parties(decoder: &mut Decoder, node: &Node) -> Option<Vec<Party>> {
     list(
         decoder,

@@ -1,4 +1,4 @@
-//! Numbers of bytes.
+//! Sizes and transfer rates, in bytes.
 
 use super::patterns::NUMBER;
 use crate::{
@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_input::units;
 
-/// The largest unit that leaves them whole.
+/// Formats a size in the largest unit that divides it exactly.
 fn format(bytes: u64) -> String {
     match bytes {
         n if n > 0 && n.is_multiple_of(1 << 20) => format!("{}MiB", n >> 20),
@@ -44,11 +44,12 @@ impl Value for Bytes {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        json!({ "anyOf": [schema::pattern(&format!(r"^\s*{NUMBER}\s*([BKMGTbkmgt][A-Za-z]*)?\s*$")), { "type": "integer", "minimum": 0 }] })
+        let text = schema::pattern(&format!(r"^\s*{NUMBER}\s*([BKMGTbkmgt][A-Za-z]*)?\s*$"));
+        json!({ "anyOf": [text, { "type": "integer", "minimum": 0 }] })
     }
 }
 
-/// A number of bytes a second, above zero.
+/// A positive rate in bytes per second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ByteRate(pub(crate) u64);
 

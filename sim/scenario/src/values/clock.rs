@@ -1,4 +1,4 @@
-//! How far a clock goes, and how much too fast.
+//! Clock offsets and clock rate errors.
 
 use super::{
     Span, format_duration,
@@ -15,7 +15,7 @@ use squall_history::SeededStream;
 use squall_input::units::{self, Decimal};
 use std::time::Duration;
 
-/// A closed range of numbers that a plan draws one from.
+/// An inclusive range of integers, from which planning draws one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Range {
     pub(crate) min: i64,
@@ -27,13 +27,13 @@ impl Range {
         Range { min: n, max: n }
     }
 
-    /// One out of it, in whole steps.
-    fn draw(self, draws: &mut SeededStream, step: i64) -> i64 {
+    /// Draws `min` plus a random multiple of `step` from the range.
+    fn draw(self, rng: &mut SeededStream, step: i64) -> i64 {
         if self.min == self.max {
             return self.min;
         }
         let steps = (self.max - self.min) / step;
-        self.min + step * draws.in_range(0..=steps.unsigned_abs()) as i64
+        self.min + step * rng.in_range(0..=steps.unsigned_abs()) as i64
     }
 
     fn planned(self) -> Option<i64> {
@@ -82,13 +82,13 @@ impl Range {
     }
 }
 
-/// The schema of what [`Range::read`] accepts, given the pattern of a magnitude.
+/// Returns the schema of the text that [`Range::read`] accepts, given the pattern of a magnitude.
 fn signed_range_schema(magnitude: &str) -> Json {
     let end = format!(r"\s*([-−]\s*)?{magnitude}");
     patterns::or_zero(&format!(r"^{end}((\.\.|to){end})?$"))
 }
 
-/// Nanoseconds, ahead or back: `-6s..6s`.
+/// A clock offset in nanoseconds, or a range of offsets such as `-6s..6s`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Shift(pub(crate) Range);
 
@@ -125,9 +125,9 @@ impl Value for Shift {
         signed_range_schema(&patterns::time())
     }
 
-    /// To the microsecond.
-    fn plan(&self, draws: &Draws) -> i64 {
-        self.0.draw(&mut draws.stream(), 1_000)
+    /// Draws an offset in steps of one microsecond.
+    fn plan(&self, rng: &Draws) -> i64 {
+        self.0.draw(&mut rng.stream(), 1_000)
     }
 
     fn planned(&self) -> Option<i64> {
@@ -139,7 +139,8 @@ impl Value for Shift {
     }
 }
 
-/// Parts per million too fast: `-1%..1%`.
+/// A clock rate error in parts per million, or a range such as `-1%..1%`. A positive error makes
+/// the clock fast.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RateError(pub(crate) Range);
 
@@ -182,8 +183,8 @@ impl Value for RateError {
         signed_range_schema(&format!(r"({NUMBER}\s*(%|[Pp][Pp][Mm])|\+?[0.]+)\s*"))
     }
 
-    fn plan(&self, draws: &Draws) -> i64 {
-        self.0.draw(&mut draws.stream(), 1)
+    fn plan(&self, rng: &Draws) -> i64 {
+        self.0.draw(&mut rng.stream(), 1)
     }
 
     fn planned(&self) -> Option<i64> {

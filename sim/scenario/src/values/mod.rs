@@ -1,4 +1,4 @@
-//! The small values of the language: durations, numbers, rates, names.
+//! The basic values of the scenario language: durations, numbers, rates and names.
 
 mod bytes;
 mod clock;
@@ -12,9 +12,9 @@ pub(crate) use bytes::{ByteRate, Bytes};
 pub(crate) use clock::{Range, RateError, Shift};
 pub use number::Number;
 pub use number::Seed;
-pub(crate) use number::{whole_range, whole_range_schema};
+pub(crate) use number::{integer_range_schema, parse_integer_range};
 pub use ratio::PerSecond;
 pub use squall_effect::{Probability, Span, format_duration, parse_duration};
 pub use text::{AnyKey, Prefix};
-pub(crate) use text::{PathPrefix, Set, is_plain};
+pub(crate) use text::{PathPrefix, Set, is_valid_name};
 pub use time::{Each, Seconds};

@@ -1,4 +1,4 @@
-//! Whole numbers, flags, and values that may be left out.
+//! Integers, booleans, optional values and seeds.
 
 use super::patterns::NUMBER;
 use crate::{
@@ -10,8 +10,9 @@ use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_input::units::Decimal;
 
-/// Parses a whole number: `1000`, `1_000`, `1e3` or `1000.0`. The error is a hint, which may be empty.
-pub(super) fn whole(text: &str) -> Result<u64, String> {
+/// Parses a whole number: `1000`, `1_000`, `1e3` or `1000.0`. The error is a hint, which may be
+/// empty.
+pub(super) fn parse_integer(text: &str) -> Result<u64, String> {
     if !text.contains(|c: char| c.is_ascii_digit()) {
         return Err(String::new());
     }
@@ -32,19 +33,19 @@ pub(super) fn whole(text: &str) -> Result<u64, String> {
 }
 
 /// Parses a whole number, or an ascending range of them: `3..7`, `3 .. 7`, `3-7` or `3 to 7`.
-pub(crate) fn whole_range(text: &str) -> Option<(u32, u32)> {
+pub(crate) fn parse_integer_range(text: &str) -> Option<(u32, u32)> {
     let ends = ["..", "-", "\u{2013}", " to "]
         .iter()
         .find_map(|separator| text.split_once(separator));
     let (low, high) = ends
         .filter(|_| !text.contains("..."))
         .unwrap_or((text, text));
-    let end = |text: &str| u32::try_from(whole(text).ok()?).ok();
+    let end = |text: &str| u32::try_from(parse_integer(text).ok()?).ok();
     Some((end(low)?, end(high)?)).filter(|(low, high)| low <= high)
 }
 
-/// The schema of the text that [`whole_range`] accepts as a range.
-pub(crate) fn whole_range_schema() -> Json {
+/// Returns the schema of the ranges that [`parse_integer_range`] accepts.
+pub(crate) fn integer_range_schema() -> Json {
     schema::pattern(&format!(r"^\s*{NUMBER}\s*(\.\.|-|–|to)\s*{NUMBER}\s*$"))
 }
 
@@ -53,21 +54,21 @@ pub(crate) fn whole_range_schema() -> Json {
 pub struct Number<const MIN: u64, const MAX: u64>(pub u64);
 
 impl<const MIN: u64, const MAX: u64> Number<MIN, MAX> {
-    /// As a smaller type, for whose range `MAX` is small enough.
+    /// Returns the number as a `u32`, saturating at `u32::MAX`.
     pub fn small(self) -> u32 {
         u32::try_from(self.0).unwrap_or(u32::MAX)
     }
 }
 
-/// From here on a bound says nothing to a reader.
-const MANY: u64 = 1_000_000;
+/// The maximum from which a number's bounds are left out of its description.
+const SHOWN_BOUND_MAX: u64 = 1_000_000;
 
 impl<const MIN: u64, const MAX: u64> Value for Number<MIN, MAX> {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let read = |text: &str| {
-            Some(whole(text)?)
+            Some(parse_integer(text)?)
                 .filter(|n| (MIN..=MAX).contains(n))
                 .map(Number)
                 .ok_or_else(String::new)
@@ -80,7 +81,7 @@ impl<const MIN: u64, const MAX: u64> Value for Number<MIN, MAX> {
     }
 
     fn form() -> String {
-        if MAX >= MANY {
+        if MAX >= SHOWN_BOUND_MAX {
             "a number".to_string()
         } else {
             format!("{MIN} to {MAX}")
@@ -143,8 +144,8 @@ impl<V: Value> Value for Option<V> {
         V::schema(vocabulary)
     }
 
-    fn plan(&self, draws: &Draws) -> Self::Planned {
-        self.as_ref().map(|value| value.plan(draws))
+    fn plan(&self, rng: &Draws) -> Self::Planned {
+        self.as_ref().map(|value| value.plan(rng))
     }
 
     fn planned(&self) -> Option<Self::Planned> {
@@ -165,7 +166,7 @@ impl<V: Value> Value for Option<V> {
     }
 }
 
-/// The seed of something that is generated: a plan has it.
+/// An optional seed for generated content. Planning draws one if it is omitted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Seed(pub(crate) Option<u64>);
 
@@ -192,8 +193,8 @@ impl Value for Seed {
         schema::integer(0, u64::MAX)
     }
 
-    fn plan(&self, draws: &Draws) -> u64 {
-        self.0.unwrap_or_else(|| draws.stream().bits() >> 1)
+    fn plan(&self, rng: &Draws) -> u64 {
+        self.0.unwrap_or_else(|| rng.stream().bits() >> 1)
     }
 
     fn planned(&self) -> Option<u64> {

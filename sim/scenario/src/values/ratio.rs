@@ -1,6 +1,6 @@
-//! How often something happens.
+//! Probabilities and operation rates.
 
-use super::{number::whole, patterns::NUMBER};
+use super::{number::parse_integer, patterns::NUMBER};
 use crate::{
     Decoder, Vocabulary,
     language::{Value, as_written, schema},
@@ -11,15 +11,15 @@ use serde_yaml::Value as Yaml;
 use squall_effect::Probability;
 use squall_input::units::{self, Decimal};
 
-/// Parses `3%`, `0.03` or `3/100`. A fraction is kept as written. Any other spelling becomes whole percent if possible, and else a
-/// fraction in lowest terms, so that equal values give equal plans.
+/// Parses `3%`, `0.03` or `3/100`. A fraction is kept as written. Any other spelling becomes whole
+/// percent if possible, and else a fraction in lowest terms, so that equal values give equal plans.
 fn probability(text: &str) -> Result<Probability, String> {
     let too_fine = || "the denominator must fit into 32 bits: use fewer digits".to_string();
     let too_large = || "a probability can be at most 100%".to_string();
     if let Some((above, below)) = text.split_once('/') {
         let (numerator, denominator) = (
-            whole(above)?,
-            u32::try_from(whole(below)?).map_err(|_| too_fine())?,
+            parse_integer(above)?,
+            u32::try_from(parse_integer(below)?).map_err(|_| too_fine())?,
         );
         let numerator = u32::try_from(numerator)
             .ok()
@@ -70,10 +70,12 @@ fn probability(text: &str) -> Result<Probability, String> {
 /// Parses `200/s`, `200 ops/sec` or `600/min`.
 fn per_second(text: &str) -> Result<PerSecond, String> {
     let Some((count, unit)) = text.split_once('/') else {
-        return Err(whole(text).map_or(String::new(), |count| format!("add the unit: `{count}/s`")));
+        return Err(
+            parse_integer(text).map_or(String::new(), |count| format!("add the unit: `{count}/s`"))
+        );
     };
     let count = count.trim_end();
-    let count = whole(count.strip_suffix("ops").unwrap_or(count))?;
+    let count = parse_integer(count.strip_suffix("ops").unwrap_or(count))?;
     let period = Some(unit.trim())
         .filter(|unit| unit.chars().all(char::is_alphabetic))
         .and_then(|unit| units::duration(&format!("1{unit}")).ok());
@@ -106,11 +108,16 @@ impl Value for Probability {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        json!({ "type": ["string", "number"], "pattern": format!(r"^\s*{NUMBER}\s*(%|/\s*{NUMBER})?\s*$"), "minimum": 0, "maximum": 1 })
+        json!({
+            "type": ["string", "number"],
+            "pattern": format!(r"^\s*{NUMBER}\s*(%|/\s*{NUMBER})?\s*$"),
+            "minimum": 0,
+            "maximum": 1,
+        })
     }
 }
 
-/// How many times a second, over all clients.
+/// A number of operations per second, across all clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PerSecond(pub u32);
 

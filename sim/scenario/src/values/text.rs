@@ -8,8 +8,8 @@ use crate::{
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 
-/// Whether it is a name: letters, digits, dashes.
-pub(crate) fn is_plain(text: &str) -> bool {
+/// Returns whether the text is a valid name: 1 to 80 ASCII letters, digits, dashes or underscores.
+pub(crate) fn is_valid_name(text: &str) -> bool {
     !text.is_empty()
         && text.len() <= 80
         && text
@@ -17,7 +17,7 @@ pub(crate) fn is_plain(text: &str) -> bool {
             .all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_')
 }
 
-/// The beginning of something: of keys, or of paths.
+/// A prefix of keys or paths.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Prefix(pub String);
 
@@ -43,7 +43,7 @@ impl Value for Prefix {
     }
 }
 
-/// A key of the service.
+/// A key in the service's store, of 1 to 200 bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AnyKey(pub String);
 
@@ -64,13 +64,13 @@ impl Value for AnyKey {
         "a key".to_string()
     }
 
-    /// A YAML reader may take a plain scalar for a number.
+    /// Also accepts numbers and booleans, because a YAML parser may read an unquoted key as one.
     fn schema(_vocabulary: &Vocabulary) -> Json {
         json!({ "type": ["string", "number", "boolean"], "minLength": 1, "maxLength": 200 })
     }
 }
 
-/// The beginning of a path.
+/// A prefix of file paths.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct PathPrefix(pub(crate) String);
 
@@ -93,7 +93,7 @@ impl Value for PathPrefix {
     }
 
     fn form() -> String {
-        "the beginning of a path".to_string()
+        "a path prefix".to_string()
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
@@ -101,7 +101,7 @@ impl Value for PathPrefix {
     }
 }
 
-/// Several words, each once.
+/// A list of keywords without duplicates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Set<W>(pub(crate) Vec<W>);
 
@@ -137,10 +137,15 @@ impl<W: Value<Planned = W>> Value for Set<W> {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        json!({ "type": "array", "minItems": 1, "uniqueItems": true, "items": W::schema(vocabulary) })
+        json!({
+            "type": "array",
+            "minItems": 1,
+            "uniqueItems": true,
+            "items": W::schema(vocabulary),
+        })
     }
 
-    fn plan(&self, _draws: &Draws) -> Vec<W> {
+    fn plan(&self, _rng: &Draws) -> Vec<W> {
         self.0.clone()
     }
 

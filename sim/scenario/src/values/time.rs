@@ -1,4 +1,4 @@
-//! Durations, and ranges of them, as values of the language.
+//! Durations and ranges of durations.
 
 use super::patterns::{self, NUMBER};
 use crate::{
@@ -70,8 +70,8 @@ impl Value for Span {
         ))
     }
 
-    fn plan(&self, draws: &Draws) -> Duration {
-        self.draw(&mut draws.stream())
+    fn plan(&self, rng: &Draws) -> Duration {
+        self.draw(&mut rng.stream())
     }
 
     fn planned(&self) -> Option<Duration> {
@@ -87,7 +87,8 @@ impl Value for Span {
     }
 }
 
-/// A duration or a range that the run draws from, again and again: a plan keeps it.
+/// A duration, or a range that the run samples on each use. Unlike a [`Span`], it is not resolved
+/// by planning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Each(pub Span);
 
@@ -144,7 +145,10 @@ impl<const MIN: u64, const MAX: u64> Value for Seconds<MIN, MAX> {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        serde_json::json!({ "anyOf": [crate::language::schema::integer(MIN, MAX), Duration::schema(vocabulary)] })
+        serde_json::json!({ "anyOf": [
+            crate::language::schema::integer(MIN, MAX),
+            Duration::schema(vocabulary),
+        ] })
     }
 
     fn parts(&mut self, key: &'static str, visit: &mut Visit<'_>) {

@@ -1,11 +1,11 @@
-//! Decoding names: one that another system has is told as that.
+//! Decodes system-specific names, with a hint if a name belongs to another system.
 
 use super::system::{Decoder, Service};
 use crate::yaml::{Kind, Node};
 use std::sync::Arc;
 
 impl Decoder {
-    /// The system whose scenario it is; all that there are, while that is not known.
+    /// Returns the scenario's system, or all systems if it is not known.
     pub fn services(&self) -> &[Arc<Service>] {
         self.scope
             .service
@@ -13,30 +13,33 @@ impl Decoder {
             .map_or(&self.scope.vocabulary.services[..], std::slice::from_ref)
     }
 
-    /// One of the words that a system has. Who means another system's is told so.
+    /// Reads one of `words`. If the text is instead a name that `select` lists for another system,
+    /// the error says so.
     pub(crate) fn word_of_service<T: Copy>(
         &mut self,
         node: &Node,
         what: &str,
         words: &[(&str, T)],
-        of: impl Fn(&Service) -> Vec<&'static str>,
+        select: impl Fn(&Service) -> Vec<&'static str>,
     ) -> Option<T> {
-        let known = self.mistakes.len();
+        let errors_before = self.mistakes.len();
         let read = self.word(node, what, words);
-        if let (Kind::Scalar(text), Some(mistake)) = (&node.kind, self.mistakes.get(known).cloned())
-            && let Some(help) = self.elsewhere(text, words.is_empty(), of)
+        if let (Kind::Scalar(text), Some(error)) =
+            (&node.kind, self.mistakes.get(errors_before).cloned())
+            && let Some(help) = self.other_system_hint(text, words.is_empty(), select)
         {
-            self.mistakes[known] = mistake.help(help);
+            self.mistakes[errors_before] = error.help(help);
         }
         read
     }
 
-    /// Which other system has this name; or that this one has none at all.
-    pub(crate) fn elsewhere(
+    /// Returns a hint that another system has `name`, or else, if `has_none` is true, that this
+    /// system has no names of that kind.
+    pub(crate) fn other_system_hint(
         &self,
         name: &str,
         has_none: bool,
-        of: impl Fn(&Service) -> Vec<&'static str>,
+        select: impl Fn(&Service) -> Vec<&'static str>,
     ) -> Option<String> {
         let service = self.scope.service.as_ref()?;
         let other = self
@@ -44,10 +47,10 @@ impl Decoder {
             .vocabulary
             .services
             .iter()
-            .find(|other| of(other).contains(&name));
+            .find(|other| select(other).contains(&name));
         match other {
             Some(other) => Some(format!(
-                "the system `{}` has it; this is a scenario of `{}`",
+                "it belongs to the system `{}`, but this scenario tests `{}`",
                 other.name, service.name
             )),
             None => has_none.then(|| format!("the system `{}` has none", service.name)),

@@ -1,4 +1,5 @@
-//! The names that a scenario may use, where they are not this crate's own: what systems under test have.
+//! The names that systems under test add to the scenario language: workloads, events, bugs,
+//! failpoints and checkers.
 
 mod decode;
 mod named;
@@ -6,4 +7,4 @@ mod system;
 
 pub use named::{EventInfo, Failpoint, Gives, Holder, Named};
 pub use system::{Argument, Decoder, Lines, Probe, Rename, Service, Vocabulary, WorkloadKind};
-pub(crate) use system::{Scope, every, joined};
+pub(crate) use system::{Scope, collect_distinct, join_doc_lines};

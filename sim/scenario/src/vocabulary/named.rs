@@ -1,30 +1,31 @@
-//! What a system has that a scenario can name, one by one.
+//! Descriptions of a system's capabilities, events, targets and failpoints.
 
 use squall_history::{Event, Op};
 
-/// What a system has, besides clients that are answered.
+/// The optional features that a system under test supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Gives {
-    /// Nodes tell who leads.
+    /// Whether nodes report leader changes.
     pub leaders: bool,
-    /// It takes an administrator's requests, and members may come and go.
+    /// Whether the system accepts administrative requests, including membership changes.
     pub admin: bool,
-    /// It writes to its disk.
+    /// Whether nodes write to disk.
     pub durable: bool,
-    /// Nodes tell of a log and snapshots.
+    /// Whether nodes report their log and snapshots.
     pub log: bool,
-    /// Its consensus heeds `heartbeat`, `election_timeout`, `prompt_elections`, `pre_vote` and `snapshot_every`.
+    /// Whether the system honours `heartbeat`, `election_timeout`, `eager_elections`, `pre_vote`
+    /// and `snapshot_every`.
     pub tuning: bool,
-    /// Its clients go on to the next node by themselves, and heed how often they may.
+    /// Whether clients fail over to the next node by themselves, and honour `retries`.
     pub retries: bool,
-    /// Its data can be spread over several groups of replicas: it heeds `shards`.
+    /// Whether the data can be split across replica groups, as `shards` requests.
     pub shards: bool,
-    /// Its nodes and clients speak HTTP/2 by `squall-rpc`.
+    /// Whether nodes and clients use HTTP/2 through `squall-rpc`.
     pub http2: bool,
 }
 
 impl Gives {
-    /// All of it.
+    /// All capabilities.
     pub const EVERYTHING: Gives = Gives {
         leaders: true,
         admin: true,
@@ -35,7 +36,7 @@ impl Gives {
         shards: true,
         http2: true,
     };
-    /// Nothing of it.
+    /// No capabilities.
     pub const NOTHING: Gives = Gives {
         leaders: false,
         admin: false,
@@ -48,46 +49,48 @@ impl Gives {
     };
 }
 
-/// A name, and what it stands for in one sentence.
+/// A name with a one-sentence description.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Named {
-    /// The name.
+    /// The name, as written in scenarios.
     pub name: &'static str,
-    /// What it is.
+    /// The description.
     pub about: &'static str,
 }
 
-/// An event of a system.
+/// An event that is specific to a system.
 #[derive(Clone, Copy, Debug)]
 pub struct EventInfo {
     /// The event.
     pub event: Event,
-    /// Why it can never happen where clients ask only such operations; `None` where it may.
+    /// Returns the reason why the event cannot occur if clients invoke only these kinds of
+    /// operation, or `None` if it can.
     pub never: fn(&[Op]) -> Option<&'static str>,
 }
 
-/// The client that has what only one of them can have.
+/// A fault target that means the client holding an exclusive resource, such as a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Holder {
     /// The target's name.
     pub name: &'static str,
-    /// Who that is.
+    /// A description of the target, for the reference manual.
     pub about: &'static str,
-    /// The event by which a client comes to be it.
+    /// The event that makes a client the holder.
     pub comes: Event,
 }
 
-/// A seam of a system's code, at which a fault may strike.
+/// A named location in a system's code at which a fault can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Failpoint {
-    /// Its name.
+    /// The name, as written in scenarios.
     pub name: &'static str,
-    /// Where it is.
+    /// A description of the location.
     pub about: &'static str,
-    /// Whether what comes next can fail, so that `action: error` is possible.
+    /// Whether the step after the failpoint can fail, which `action: error` requires.
     pub can_fail: bool,
-    /// Whether a swarm only makes it late: who dies there dies as elsewhere.
+    /// Whether a swarm injects only delays here, because a crash here is no different from a crash
+    /// elsewhere.
     pub only_late: bool,
-    /// Whether nobody comes there but where shards move.
+    /// Whether the failpoint is reached only while a shard moves. Swarms skip such failpoints.
     pub only_moves: bool,
 }

@@ -1,5 +1,7 @@
-//! The systems under test, and how what they have of their own is read. A kind of workload reads itself in a scope that has all kinds of
-//! workloads: so these types stand together.
+//! Systems under test and their kinds of workload.
+//!
+//! These types share a module because they refer to each other: a workload kind is decoded in a
+//! scope that lists all workload kinds.
 
 use super::named::{EventInfo, Failpoint, Gives, Holder, Named};
 use crate::{
@@ -11,32 +13,35 @@ use serde_yaml::Value as Yaml;
 use squall_history::Op;
 use std::{fmt::Debug, sync::Arc};
 
-/// What there is to test.
+/// The systems that a scenario can test, with the names that each of them defines.
 #[derive(Clone, Debug, Default)]
 pub struct Vocabulary {
-    /// The systems under test; the first is that of a scenario which names none.
+    /// The systems under test. The first is the default.
     pub services: Vec<Arc<Service>>,
 }
 
 impl Vocabulary {
-    /// Every system under test, by name.
+    /// Returns the names of all systems.
     pub(crate) fn systems(&self) -> Vec<&'static str> {
         self.services.iter().map(|service| service.name).collect()
     }
 
-    /// Whatever they have of this kind, each once.
-    pub(crate) fn all<T: PartialEq>(&self, of: impl Fn(&Service) -> Vec<T>) -> Vec<T> {
-        every(&self.services, of)
+    /// Returns the items that `select` lists for any system, without duplicates.
+    pub(crate) fn collect_distinct<T: PartialEq>(
+        &self,
+        select: impl Fn(&Service) -> Vec<T>,
+    ) -> Vec<T> {
+        collect_distinct(&self.services, select)
     }
 }
 
-/// Whatever these have, each once.
-pub(crate) fn every<T: PartialEq>(
+/// Returns the items that `select` lists for any of `services`, without duplicates.
+pub(crate) fn collect_distinct<T: PartialEq>(
     services: &[Arc<Service>],
-    of: impl Fn(&Service) -> Vec<T>,
+    select: impl Fn(&Service) -> Vec<T>,
 ) -> Vec<T> {
     let mut all = Vec::new();
-    for one in services.iter().flat_map(|service| of(service)) {
+    for one in services.iter().flat_map(|service| select(service)) {
         if !all.contains(&one) {
             all.push(one);
         }
@@ -44,29 +49,29 @@ pub(crate) fn every<T: PartialEq>(
     all
 }
 
-/// What a system under test has, as far as a scenario can name it.
+/// A system under test, as the scenario language sees it.
 #[derive(Clone, Debug)]
 pub struct Service {
-    /// Its name.
+    /// The name by which a scenario's `system` key selects it.
     pub name: &'static str,
-    /// What it has besides clients that are answered.
+    /// The optional features that the system supports.
     pub gives: Gives,
-    /// What its clients may ask.
+    /// The kinds of workload that it offers.
     pub workloads: &'static [WorkloadKind],
-    /// What may happen in it, beside what may happen in any.
+    /// The events that it defines, in addition to the built-in ones.
     pub events: &'static [EventInfo],
-    /// The client that has what only one of them can have, where there is such a thing.
+    /// The target for the client holding an exclusive resource, if the system has such a resource.
     pub holder: Option<&'static Holder>,
-    /// The bugs that can be planted in it.
+    /// The planted bugs that can be enabled.
     pub bugs: Vec<Named>,
-    /// The seams of its code.
+    /// The failpoints in its code.
     pub failpoints: &'static [Failpoint],
-    /// Who judges it.
+    /// The names of the checkers that apply to it.
     pub checkers: Vec<&'static str>,
 }
 
 impl Service {
-    /// One of which nothing is known.
+    /// Returns a placeholder for an unknown system. It has all capabilities and defines no names.
     pub(crate) fn unknown() -> Service {
         Service {
             name: "",
@@ -80,41 +85,41 @@ impl Service {
         }
     }
 
-    /// How its operations are written down, if they can be.
-    pub(crate) fn lines(&self) -> Option<&'static Lines> {
-        self.workloads.iter().find_map(|kind| kind.lines)
+    /// Returns the syntax of scripted operations, or `None` if the system does not support scripts.
+    pub(crate) fn script_syntax(&self) -> Option<&'static Lines> {
+        self.workloads.iter().find_map(|kind| kind.script_syntax)
     }
 }
 
-/// The names that may be used in a scenario. Where there are none at all, any may be.
+/// The names that a scenario may use. If no system is registered, any name is accepted.
 #[derive(Clone, Debug, Default)]
 pub struct Scope {
-    /// What there is to test.
+    /// All registered systems.
     pub(crate) vocabulary: Vocabulary,
-    /// The system whose scenario it is, once that is known.
+    /// The scenario's system, once it is known.
     pub(crate) service: Option<Arc<Service>>,
 }
 
-/// Takes values out of the tree of a scenario.
+/// A decoder for the YAML tree of a scenario.
 pub type Decoder = yaml::Decoder<Scope>;
 
 /// Reads the arguments of a workload.
 pub(crate) type ReadWorkload =
     dyn Fn(&mut Decoder, &Node) -> Option<Box<dyn Workload>> + Send + Sync;
 
-/// A kind of workload, in the registry.
+/// A registry entry for one kind of workload.
 #[derive(Clone, Copy)]
 pub struct WorkloadKind {
-    /// The key under which it is written.
+    /// The key that selects this kind in a scenario.
     pub name: &'static str,
-    /// A use of it, as YAML.
+    /// An example, in YAML.
     pub example: &'static str,
     pub(crate) about: &'static [&'static str],
     pub(crate) arguments: fn() -> Vec<Argument>,
     pub(crate) schema: fn(&Vocabulary) -> Json,
     pub(crate) read: &'static ReadWorkload,
-    /// How operations are written down, of a script.
-    pub(crate) lines: Option<&'static Lines>,
+    /// The syntax of operations, if this kind is `script`.
+    pub(crate) script_syntax: Option<&'static Lines>,
 }
 
 impl Debug for WorkloadKind {
@@ -124,16 +129,16 @@ impl Debug for WorkloadKind {
 }
 
 impl WorkloadKind {
-    /// One sentence.
+    /// Returns a one-sentence description.
     pub fn about(&self) -> String {
-        joined(self.about)
+        join_doc_lines(self.about)
     }
 
-    /// Its arguments.
+    /// Returns the descriptions of the kind's arguments.
     pub fn arguments(&self) -> Vec<Argument> {
         let mut all = (self.arguments)();
         if let (Some(lines), Some(ops)) = (
-            self.lines,
+            self.script_syntax,
             all.iter_mut().find(|argument| argument.name == "ops"),
         ) {
             ops.about = format!("{} {}", ops.about, lines.about);
@@ -142,57 +147,61 @@ impl WorkloadKind {
     }
 }
 
-/// What a client asks, to show that it is served, beside these operations: it changes nothing.
+/// A function that builds a read-only operation to test whether a client is being served. It
+/// receives the operations of the script.
 pub type Probe = dyn Fn(&[&Op]) -> Op + Send + Sync;
 
-/// How the operations of a system are written down: each stands under a key.
+/// The syntax of a system's operations in a `script` workload. Each operation is written under a
+/// key, such as `get`.
 pub struct Lines {
-    /// A use of it, as YAML.
+    /// An example of a script, in YAML.
     pub example: &'static str,
-    /// The keys, and what stands there, for people.
+    /// A description of the keys and their values, for the reference manual.
     pub about: &'static str,
-    /// The keys of which an operation has one.
+    /// The keys that select an operation. Each item of a script has exactly one of them.
     pub keys: &'static [&'static str],
-    /// Reads an operation that stands under this key.
+    /// Decodes the operation that is written under a key.
     pub read: fn(&mut Decoder, &str, &Node) -> Option<Op>,
-    /// Writes an operation, and the key that it stands under; `None` for one that cannot be written down.
+    /// Encodes an operation as its key and value, or returns `None` if a script cannot express it.
     pub write: fn(&Op) -> Option<(&'static str, Yaml)>,
-    /// The schema of each operation, by its key.
+    /// Returns the JSON Schema of each operation, by key.
     pub schemas: fn(&Vocabulary) -> Map<String, Json>,
-    /// What a client asks, to show that it is served, beside these operations: it changes nothing.
+    /// Builds a read-only operation to test whether a client is being served.
     pub probe: &'static Probe,
-    /// The operation with other values.
+    /// Returns a copy of an operation with its values renamed. The shrinker uses it to shorten
+    /// them.
     pub renamed: fn(&Op, &mut Rename<'_>) -> Op,
 }
 
-/// Gives a value another name.
+/// A function that replaces a value in an operation with another one.
 pub type Rename<'r> = dyn FnMut(&mut String) + 'r;
 
 impl Debug for Lines {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("the lines of a script")
+        f.write_str("script syntax")
     }
 }
 
-/// An argument, for its documentation and its schema.
+/// The description of one key of a mapping, for the reference manual and the schema.
 #[derive(Clone, Debug)]
 pub struct Argument {
-    /// Its key.
+    /// The key, in its standard spelling.
     pub name: &'static str,
-    /// What is written there.
+    /// A short description of the accepted values, such as `a duration`.
     pub form: String,
-    /// What it means, and its default.
+    /// The meaning of the key, and its default.
     pub about: String,
-    /// Whether it must be given.
+    /// Whether the key is required.
     pub needed: bool,
-    /// Whether people write it; only plans have the others.
+    /// Whether the key appears in suggestions and the reference. It is false for keys that only
+    /// plans have.
     pub offered: bool,
-    /// The JSON Schema of its value.
+    /// Returns the JSON Schema of the value.
     pub schema: fn(&Vocabulary) -> Json,
 }
 
-/// Lines of a doc comment, as one.
-pub(crate) fn joined(lines: &[&str]) -> String {
+/// Joins the lines of a doc comment into one line.
+pub(crate) fn join_doc_lines(lines: &[&str]) -> String {
     lines
         .iter()
         .map(|line| line.trim())

@@ -1,4 +1,4 @@
-//! What a kind of workload is, as its author writes it: its arguments, and what its clients ask.
+//! The traits that define a kind of workload.
 
 use super::{
     source::OpSource,
@@ -12,36 +12,38 @@ use serde_yaml::Value as Yaml;
 use squall_history::Op;
 use std::{any::Any, fmt::Debug, time::Duration};
 
-/// A kind of workload, as its author writes it: a struct of arguments.
+/// A kind of workload. Implement it for the struct of the workload's arguments.
 pub trait Kind: Arguments<Planned: Asks> {
-    /// The key under which it is written.
+    /// The key that selects this kind in a scenario.
     const NAME: &'static str;
-    /// A use of it, as YAML.
+    /// An example, in YAML.
     const EXAMPLE: &'static str;
 
-    /// How many clients it has.
+    /// Returns the number of clients.
     fn clients(&self) -> u32;
 
-    /// An operation of each kind that it may ask, so that a system can say whether it takes them.
+    /// Returns a sample of each kind of operation that the workload may invoke. Validation uses it
+    /// to determine which events can occur.
     fn asks(&self) -> Vec<Op>;
 
-    /// When its last operation is due, if that is written down.
+    /// Returns the time of the last operation, if the workload fixes it in advance.
     fn last_at(&self) -> Option<Duration> {
         None
     }
 }
 
-/// What the clients of a plan's workload ask: its planned arguments.
+/// The planned arguments of a workload, from which its clients' operations are generated.
 pub trait Asks {
-    /// The operations of its `client`th client (from 1). `name` makes written values unique.
+    /// Returns the operations of `client`, counted from 1. Include `name` in written values to make
+    /// them unique.
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource>;
 }
 
 impl WorkloadKind {
-    /// This kind.
+    /// Returns the registry entry for the kind `K`.
     pub const fn of<K: Kind>() -> WorkloadKind {
         WorkloadKind {
-            lines: None,
+            script_syntax: None,
             name: K::NAME,
             example: K::EXAMPLE,
             about: K::ABOUT,
@@ -73,8 +75,8 @@ impl<K: Kind> Workload for K {
         Kind::last_at(self)
     }
 
-    fn plan(&self, draws: &Draws) -> Box<dyn PlannedLoad> {
-        Box::new(Planned::<K>(self.resolve(draws)))
+    fn plan(&self, rng: &Draws) -> Box<dyn PlannedLoad> {
+        Box::new(Planned::<K>(self.resolve(rng)))
     }
 
     fn planned(&self) -> Option<Box<dyn PlannedLoad>> {

@@ -1,14 +1,16 @@
-//! `script`: operations that are written down, each with its client and its time. What the shrinker
-//! makes of a workload, and what a person writes to tell a story.
+//! The `script` workload: an explicit list of operations, each with its client and time.
+//!
+//! The shrinker turns generated workloads into scripts. People write them to reproduce a specific
+//! sequence of events.
 
 use super::{
+    common::Clients,
     kind::{Asks, Kind},
-    load::Clients,
     source::{OpSource, Pace},
 };
 use crate::{
     Decoder, Vocabulary,
-    language::{Value, arguments, as_written, schema},
+    language::{Check, Value, arguments, as_written, schema},
     values::Number,
     vocabulary::{Lines, WorkloadKind},
     yaml::{Diagnostic, Node},
@@ -19,38 +21,54 @@ use squall_history::{Answer, Op};
 use std::{fmt::Debug, time::Duration};
 
 arguments! {
-    /// Operations that are written down, one by one, each with its client and its time.
+    /// Runs an explicit list of operations, each with its client and time.
     pub struct Script => Scripted, "a script" {
-        /// how many clients; without it, the highest that an operation names
+        /// the number of clients. If omitted, the highest `client` of any operation
         clients: Option<Clients>,
-        /// each has `client` (default 1), `at` (from the start; at once when an earlier one of that client ends later) and one of
+        /// the operations. Each has `client` (default 1), `at` (the time from the start, or later
+        /// if the client is still busy) and one of
         ops: Ops,
     }
-    check |it, check| {
-        let highest = it.ops.all.iter().map(|line| line.client).max().unwrap_or(1);
-        if let Some(clients) = it.clients.map(Number::small).filter(|clients| highest > *clients) {
-            check.wrong("", format!("an operation names client {highest}, but `clients` is {clients}"));
-        }
+    check check_script
+}
+
+fn check_script(args: &Script, check: &mut Check<'_>) {
+    let highest = args
+        .ops
+        .all
+        .iter()
+        .map(|line| line.client)
+        .max()
+        .unwrap_or(1);
+    if let Some(clients) = args
+        .clients
+        .map(Number::small)
+        .filter(|clients| highest > *clients)
+    {
+        check.wrong(
+            "",
+            format!("an operation names client {highest}, but `clients` is {clients}"),
+        );
     }
 }
 
 /// One operation of a script.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Line {
-    /// Whose, from 1.
+    /// The client that invokes the operation, counted from 1.
     pub client: u32,
-    /// When it is due, from the client's start.
+    /// The time at which the operation is due, counted from the client's start.
     pub at: Duration,
-    /// What is asked.
+    /// The operation.
     pub op: Op,
 }
 
 /// The operations of a script.
 #[derive(Clone, Debug)]
 pub struct Ops {
-    /// How they are written down.
+    /// The syntax in which the operations are written.
     pub lines: &'static Lines,
-    /// They, in any order.
+    /// The operations, in any order.
     pub all: Vec<Line>,
 }
 
@@ -61,7 +79,7 @@ impl PartialEq for Ops {
 }
 
 impl Script {
-    /// These operations, by this many clients.
+    /// Creates a script of these operations for `clients` clients.
     pub fn of(lines: &'static Lines, clients: u32, all: Vec<Line>) -> Script {
         Script {
             clients: Some(Number(clients.into())),
@@ -69,7 +87,7 @@ impl Script {
         }
     }
 
-    /// How many clients.
+    /// Returns the number of clients.
     pub fn count(&self) -> u32 {
         let highest = || {
             self.ops
@@ -83,7 +101,7 @@ impl Script {
     }
 }
 
-fn read_line(decoder: &mut Decoder, lines: &'static Lines, node: &Node) -> Option<Line> {
+fn read_script_op(decoder: &mut Decoder, lines: &'static Lines, node: &Node) -> Option<Line> {
     let mut fields = decoder.fields(node, "an operation")?;
     let client = fields
         .optional("client")
@@ -109,7 +127,7 @@ impl Value for Ops {
         let Some(lines) = decoder
             .services()
             .iter()
-            .find_map(|service| service.lines())
+            .find_map(|service| service.script_syntax())
         else {
             return decoder.wrong(Diagnostic::new(
                 node.place,
@@ -119,7 +137,7 @@ impl Value for Ops {
         let all: Vec<Option<Line>> = decoder
             .list(node, "`ops`")?
             .iter()
-            .map(|item| read_line(decoder, lines, item))
+            .map(|item| read_script_op(decoder, lines, item))
             .collect();
         Some(Ops {
             lines,
@@ -129,8 +147,8 @@ impl Value for Ops {
 
     fn write(&self) -> Yaml {
         let line = |line: &Line| {
-            let (key, op) =
-                (self.lines.write)(&line.op).expect("only what can be written down becomes a line");
+            let (key, op) = (self.lines.write)(&line.op)
+                .expect("a script holds only operations that its syntax can express");
             let entries = [
                 ("client", line.client.into()),
                 ("at", line.at.write()),
@@ -151,17 +169,20 @@ impl Value for Ops {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        let all =
-            vocabulary.all(|service| service.lines().map_or(vec![], |lines| lines.keys.to_vec()));
+        let all = vocabulary.collect_distinct(|service| {
+            service
+                .script_syntax()
+                .map_or(vec![], |lines| lines.keys.to_vec())
+        });
         let mut properties: Map<String, Json> = Map::new();
         for (key, one) in vocabulary
             .services
             .iter()
-            .filter_map(|service| service.lines())
+            .filter_map(|service| service.script_syntax())
             .flat_map(|lines| (lines.schemas)(vocabulary))
         {
             match properties.get_mut(&key) {
-                // Two systems have one of this name.
+                // Two systems have an operation with this name.
                 Some(other) => *other = serde_json::json!({ "anyOf": [other.take(), one] }),
                 None => _ = properties.insert(key, one),
             }
@@ -175,11 +196,11 @@ impl Value for Ops {
 }
 
 impl WorkloadKind {
-    /// The operations of a system, written down one by one.
+    /// Returns the registry entry for scripts with this syntax.
     pub const fn script(lines: &'static Lines) -> WorkloadKind {
         WorkloadKind {
             example: lines.example,
-            lines: Some(lines),
+            script_syntax: Some(lines),
             ..WorkloadKind::of::<Script>()
         }
     }

@@ -1,70 +1,70 @@
-//! What a client asks, one operation after another, and when.
+//! Generators of a client's operations and their timing.
 
 use squall_history::{Answer, Ask, Body, Op, SeededStream, stream};
 use std::time::Duration;
 
-/// When the next operation comes.
+/// The time at which a client's next operation is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pace {
-    /// This long after the last one ended: closed loop.
+    /// This long after the previous operation completed (a closed loop).
     AfterLast(Duration),
-    /// This long after the last one *began*: open loop.
+    /// This long after the previous operation *started* (an open loop).
     AfterStart(Duration),
-    /// This long after the client's start; at once, when that is past.
+    /// This long after the client started, or immediately if that time has passed.
     At(Duration),
 }
 
-/// One client's operations, one after another.
+/// A generator of one client's operations.
 pub trait OpSource: Send {
-    /// The next operation, and when it is due; `None` once there is none. Each is drawn from a stream
-    /// of its own ordinal.
+    /// Returns the next operation and its timing, or `None` if there are no more. Each operation
+    /// should be drawn from its own random stream, labelled with its ordinal.
     fn next(&mut self) -> Option<(Pace, Op)>;
 
-    /// What a client asks whose operations are over, when the world wants to know whether it is served:
-    /// it changes nothing.
+    /// Returns a read-only operation. The run invokes it to test whether the client is served after
+    /// it has run out of operations.
     fn probe(&self) -> Op;
 
-    /// What the last operation answered, if it did.
+    /// Receives the response to an operation that succeeded.
     fn answered(&mut self, op: &Op, answer: &Answer);
 
-    /// The last operation was refused, or nobody knows what became of it.
+    /// Receives an operation that failed or whose outcome is unknown.
     fn unanswered(&mut self, _op: &Op) {}
 }
 
-/// One client's operations, by a pack that knows their types.
+/// A typed version of [`OpSource`]. Convert it with [`source`].
 pub trait Source: Send {
-    /// What is asked.
+    /// The type of an operation.
     type Ask: Ask;
-    /// What is answered.
+    /// The type of an operation's result.
     type Answer: Body + Clone;
 
-    /// As [`OpSource::next`].
+    /// Returns the next operation and its timing. See [`OpSource::next`].
     fn next(&mut self) -> Option<(Pace, Self::Ask)>;
 
-    /// As [`OpSource::probe`].
+    /// Returns a read-only operation. See [`OpSource::probe`].
     fn probe(&self) -> Self::Ask;
 
-    /// As [`OpSource::answered`].
+    /// Receives the response to an operation that succeeded.
     fn answered(&mut self, _op: &Self::Ask, _answer: &Answer<Self::Answer>) {}
 
-    /// As [`OpSource::unanswered`].
+    /// Receives an operation that failed or whose outcome is unknown.
     fn unanswered(&mut self, _op: &Self::Ask) {}
 }
 
-/// A source, as the harness takes it.
+/// Converts a typed [`Source`] into an [`OpSource`].
 pub fn source(typed: impl Source + 'static) -> Box<dyn OpSource> {
-    Box::new(Typed(typed))
+    Box::new(ErasedSource(typed))
 }
 
-/// A client's operations that no answer changes: each is drawn, with its pace, from a stream of its own. `probe` is asked when the
-/// operations are over ([`OpSource::probe`]).
+/// Returns a source of operations that do not depend on responses. `draw` generates each operation
+/// and its timing from a separate random stream. For `probe`, see [`OpSource::probe`].
 pub fn drawn<A: Ask + Clone>(
     seed: u64,
     client: u32,
     probe: A,
     draw: impl FnMut(&mut SeededStream) -> (Pace, A) + Send + 'static,
 ) -> Box<dyn OpSource> {
-    Box::new(Drawn {
+    Box::new(RandomSource {
         seed,
         client,
         ordinal: 0,
@@ -73,7 +73,7 @@ pub fn drawn<A: Ask + Clone>(
     })
 }
 
-struct Drawn<A, F> {
+struct RandomSource<A, F> {
     seed: u64,
     client: u32,
     ordinal: u64,
@@ -81,7 +81,9 @@ struct Drawn<A, F> {
     draw: F,
 }
 
-impl<A: Ask + Clone, F: FnMut(&mut SeededStream) -> (Pace, A) + Send> OpSource for Drawn<A, F> {
+impl<A: Ask + Clone, F: FnMut(&mut SeededStream) -> (Pace, A) + Send> OpSource
+    for RandomSource<A, F>
+{
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.ordinal += 1;
         let (pace, op) = (self.draw)(&mut stream(
@@ -98,14 +100,14 @@ impl<A: Ask + Clone, F: FnMut(&mut SeededStream) -> (Pace, A) + Send> OpSource f
     fn answered(&mut self, _op: &Op, _answer: &Answer) {}
 }
 
-/// These operations, as the harness takes them.
+/// Converts typed operations into type-erased ones.
 pub fn asks<O: Ask>(typed: impl IntoIterator<Item = O>) -> Vec<Op> {
     typed.into_iter().map(Op::new).collect()
 }
 
-struct Typed<S>(S);
+struct ErasedSource<S>(S);
 
-impl<S: Source> OpSource for Typed<S> {
+impl<S: Source> OpSource for ErasedSource<S> {
     fn next(&mut self) -> Option<(Pace, Op)> {
         self.0.next().map(|(pace, op)| (pace, Op::new(op)))
     }

@@ -1,4 +1,4 @@
-//! A workload of any kind: as written, and as planned.
+//! Type-erased workloads, in scenarios and in plans.
 
 use super::source::OpSource;
 use crate::language::{Draws, Part, Visit};
@@ -6,39 +6,40 @@ use serde_yaml::Value as Yaml;
 use squall_history::Op;
 use std::{any::Any, fmt::Debug, time::Duration};
 
-/// A workload, as written: how many clients there are and what each of them asks.
+/// A workload as written in a scenario: a group of clients and the operations that they invoke.
 pub trait Workload: Debug + Send + Sync {
-    /// The kind's name.
+    /// Returns the name of the workload's kind.
     fn kind(&self) -> &'static str;
 
-    /// Its arguments, as YAML.
+    /// Returns the arguments as YAML.
     fn to_yaml(&self) -> Yaml;
 
-    /// How many clients it has.
+    /// Returns the number of clients.
     fn clients(&self) -> u32;
 
-    /// An operation of each kind that it may ask, so that a system can say whether it takes them.
+    /// Returns a sample of each kind of operation that the workload may invoke. Validation uses it
+    /// to determine which events can occur.
     fn asks(&self) -> Vec<Op>;
 
-    /// When its last operation is due, if that is written down.
+    /// Returns the time of the last operation, if the workload fixes it in advance.
     fn last_at(&self) -> Option<Duration>;
 
-    /// Draws what is random: its seed.
-    fn plan(&self, draws: &Draws) -> Box<dyn PlannedLoad>;
+    /// Resolves the workload's random choices, such as its seed.
+    fn plan(&self, rng: &Draws) -> Box<dyn PlannedLoad>;
 
-    /// What its clients ask, if nothing of it is left to a seed.
+    /// Returns the planned form, or `None` if the workload contains a random choice.
     fn planned(&self) -> Option<Box<dyn PlannedLoad>>;
 
-    /// Shows what may be changed in it.
+    /// Calls `visit` with each part that the shrinker or a swarm may change.
     fn parts(&mut self, visit: &mut Visit<'_>);
 
-    /// Whether its arguments go together.
+    /// Returns whether the arguments are consistent with each other.
     fn is_sound(&self) -> bool;
 
-    /// Itself, for who knows its type.
+    /// Returns `self` for downcasting.
     fn as_any(&self) -> &dyn Any;
 
-    /// A copy.
+    /// Returns a boxed clone.
     fn boxed(&self) -> Box<dyn Workload>;
 }
 
@@ -54,18 +55,19 @@ impl PartialEq for dyn Workload {
     }
 }
 
-/// A workload of a plan.
+/// A workload in a plan, with its random choices resolved.
 pub trait PlannedLoad: Debug + Send + Sync {
-    /// How many clients it has.
+    /// Returns the number of clients.
     fn clients(&self) -> u32;
 
-    /// The operations of its `client`th client (from 1). `name` makes written values unique.
+    /// Returns the operations of `client`, counted from 1. `name` is included in written values to
+    /// make them unique.
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource>;
 
-    /// As it is written.
+    /// Converts the workload back into its written form.
     fn written(&self) -> Box<dyn Workload>;
 
-    /// A copy.
+    /// Returns a boxed clone.
     fn boxed(&self) -> Box<dyn PlannedLoad>;
 }
 
@@ -75,7 +77,9 @@ impl Clone for Box<dyn PlannedLoad> {
     }
 }
 
-/// The same workload with another number under this key, if it has one there, and if that makes sense: fewer clients than it needs do not.
+/// Returns a copy of the workload with `change` applied to the number under `key`. The copy is
+/// unchanged if there is no such number or if the result would be invalid, for example with too few
+/// clients.
 pub(crate) fn with_number(
     workload: &dyn Workload,
     key: &str,

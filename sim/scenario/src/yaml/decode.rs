@@ -7,10 +7,12 @@ use super::{
 use squall_input::excerpt;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How the messages of [`invalid`] begin, until [`name_keys`] puts the key in its place.
+/// The placeholder that starts the messages of [`invalid`], until [`name_keys`] replaces it with
+/// the key.
 const UNNAMED: &str = "the value";
 
-/// The error for a value that is not what is expected. `what` is a phrase such as "a duration such as 250ms".
+/// Returns the error for a value of the wrong form. `what` is the expected form, such as "a
+/// duration such as 250ms".
 pub(crate) fn invalid(node: &Node, what: &str) -> Diagnostic {
     let found = match &node.kind {
         _ if node.is_empty() => "no value".to_string(),
@@ -26,7 +28,8 @@ pub(crate) fn invalid(node: &Node, what: &str) -> Diagnostic {
     .maybe_help(node.as_text().and_then(lookalike))
 }
 
-/// Names the key in each error that [`invalid`] made. Readers see only their value, so the key is looked up by position.
+/// Names the key in each error that [`invalid`] made. Readers see only their value, so the key is
+/// looked up by position.
 pub(crate) fn name_keys(errors: &mut [Diagnostic], tree: &Node) {
     fn collect<'n>(
         node: &'n Node,
@@ -46,7 +49,8 @@ pub(crate) fn name_keys(errors: &mut [Diagnostic], tree: &Node) {
             Kind::Map(entries) => {
                 for (key, value) in entries {
                     let key = key.as_text().map(|key| (key, false));
-                    // An empty value is positioned at its key, as is the mapping that starts with that key.
+                    // An empty value is positioned at its key, as is the mapping that starts with
+                    // that key.
                     if let Some(key) = key.filter(|_| value.is_empty()) {
                         names.insert((value.place.line, value.place.column), key);
                     }
@@ -71,12 +75,13 @@ pub(crate) fn name_keys(errors: &mut [Diagnostic], tree: &Node) {
     }
 }
 
-/// Collects mistakes while values are taken out of the tree. What names mean is the business of its scope.
+/// Decodes values from the tree and collects all errors. The scope `S` defines which names are
+/// valid.
 #[derive(Default)]
 pub struct Decoder<S> {
-    /// What was found wrong.
+    /// The errors found so far.
     pub mistakes: Vec<Diagnostic>,
-    /// The key whose value is read.
+    /// The key whose value is being decoded.
     pub(crate) key: &'static str,
     /// The names that may be used.
     pub(crate) scope: S,
@@ -84,17 +89,18 @@ pub struct Decoder<S> {
 
 impl<S> Decoder<S> {
     /// Records an error. Returns `None`, so that a decoding function can return the result.
-    pub fn wrong<T>(&mut self, mistake: Diagnostic) -> Option<T> {
-        self.mistakes.push(mistake);
+    pub fn wrong<T>(&mut self, error: Diagnostic) -> Option<T> {
+        self.mistakes.push(error);
         None
     }
 
-    /// The text of a scalar. `what` says what is expected: "a duration such as 250ms".
+    /// Returns the text of a scalar. `what` is the expected form, such as "a duration such as
+    /// 250ms".
     pub fn text<'n>(&mut self, node: &'n Node, what: &str) -> Option<&'n str> {
         node.as_text().or_else(|| self.wrong(invalid(node, what)))
     }
 
-    /// A scalar, converted by `read`.
+    /// Decodes a scalar with `read`, and records an error if that returns `None`.
     pub fn scalar<T>(
         &mut self,
         node: &Node,
@@ -104,7 +110,8 @@ impl<S> Decoder<S> {
         read(self.text(node, what)?).or_else(|| self.wrong(invalid(node, what)))
     }
 
-    /// Like [`Decoder::scalar`], but `read` returns how to fix the text. An empty hint is left out.
+    /// Like [`Decoder::scalar`], but the error of `read` is a hint on how to fix the text. An empty
+    /// hint is left out.
     pub(crate) fn parsed<T>(
         &mut self,
         node: &Node,
@@ -121,7 +128,7 @@ impl<S> Decoder<S> {
         }
     }
 
-    /// One of a few words. Letter case is ignored, and `_` may stand for `-`.
+    /// Decodes one of `words`. Letter case is ignored, and `_` matches `-`.
     pub fn word<T: Copy>(&mut self, node: &Node, what: &str, words: &[(&str, T)]) -> Option<T> {
         let text = self.text(node, what)?;
         let exact = words.iter().find(|(word, _)| *word == text);
@@ -134,12 +141,12 @@ impl<S> Decoder<S> {
         self.wrong(invalid(node, what).help(suggest(text, &names)))
     }
 
-    /// `true`, `yes` or `on`, or `false`, `no` or `off`, in any letter case.
+    /// Decodes a boolean: `true`, `yes`, `on`, `false`, `no` or `off`, in any letter case.
     pub fn flag(&mut self, node: &Node) -> Option<bool> {
         self.scalar(node, "true or false", boolean)
     }
 
-    /// A list's items. Null is an empty list.
+    /// Returns the items of a list. Null is an empty list.
     pub fn list<'n>(&mut self, node: &'n Node, what: &str) -> Option<&'n [Node]> {
         let help = match &node.kind {
             Kind::List(items) => return Some(items),
@@ -156,13 +163,13 @@ impl<S> Decoder<S> {
         self.wrong(Diagnostic::new(node.place, format!("{what} must be a list")).help(help))
     }
 
-    /// The items of the list that stands under the key whose value is read.
+    /// Like [`Decoder::list`], but errors name the key that is being decoded.
     pub fn items<'n>(&mut self, node: &'n Node) -> Option<&'n [Node]> {
         let what = format!("`{}`", self.key);
         self.list(node, &what)
     }
 
-    /// A mapping's fields. Null is an empty mapping, and a duplicate key is an error.
+    /// Returns the fields of a mapping. Null is an empty mapping, and a duplicate key is an error.
     pub fn fields<'n>(&mut self, node: &'n Node, what: &'static str) -> Option<Fields<'n>> {
         let entries = match &node.kind {
             Kind::Map(entries) => &entries[..],
@@ -214,7 +221,7 @@ impl<S> Decoder<S> {
     }
 }
 
-/// The boolean that a word stands for.
+/// Parses a boolean word, such as `true` or `off`.
 pub(super) fn boolean(text: &str) -> Option<bool> {
     let is_one_of = |words: [&str; 3]| words.iter().any(|word| word.eq_ignore_ascii_case(text));
     is_one_of(["true", "yes", "on"])
@@ -222,7 +229,7 @@ pub(super) fn boolean(text: &str) -> Option<bool> {
         .or(is_one_of(["false", "no", "off"]).then_some(false))
 }
 
-/// A hint may quote the value, which can be of any length.
+/// Shortens a hint that is too long because it quotes a long value.
 fn excerpt_of_hint(hint: &str) -> String {
     if hint.len() > 300 {
         excerpt(hint)
@@ -231,7 +238,8 @@ fn excerpt_of_hint(hint: &str) -> String {
     }
 }
 
-/// A mapping whose keys are taken one by one; what is left at the end is a mistake.
+/// A mapping whose keys are taken one by one. [`Fields::done`] reports those that remain as
+/// unknown.
 pub struct Fields<'n> {
     what: &'static str,
     pub(crate) place: Place,
@@ -297,7 +305,7 @@ impl<'n> Fields<'n> {
         })
     }
 
-    /// Takes a key's value, if the key is there.
+    /// Takes a key's value, if the key is present.
     pub fn take(&mut self, key: &'static str) -> Option<&'n Node> {
         self.known.push(self.standard(key));
         let at = self.index_of(key)?;
@@ -316,29 +324,29 @@ impl<'n> Fields<'n> {
         Some(node)
     }
 
-    /// The keys that were taken, and where their values stand.
+    /// Returns the keys taken so far, with the locations of their values.
     pub fn taken(&self) -> &[(&'static str, Place)] {
         &self.taken
     }
 
-    /// The same of a key that plans have and nobody writes: it is not offered.
+    /// Takes an optional key that only plans have. The key is left out of suggestions.
     pub fn take_of_plans(&mut self, key: &'static str) -> Option<&'n Node> {
         let found = self.optional(key);
         self.known.pop();
         found
     }
 
-    /// A key's value, without taking it.
+    /// Returns a key's value without taking it.
     pub fn peek(&self, key: &str) -> Option<&'n Node> {
         self.index_of(key).map(|index| self.left[index].2)
     }
 
-    /// Takes a key's value; its absence is a mistake.
+    /// Takes a required key's value, and records an error if the key is missing.
     pub fn need<S>(&mut self, decoder: &mut Decoder<S>, key: &'static str) -> Option<&'n Node> {
         let standard = self.standard(key);
         match self.take(key) {
             Some(node) => Some(node),
-            // A misspelt one is more likely than none.
+            // If a similar key is present, report it as a misspelling instead.
             None => match self
                 .left
                 .iter()
@@ -359,7 +367,8 @@ impl<'n> Fields<'n> {
         }
     }
 
-    /// Takes whichever one of these keys is there; none or several is a mistake.
+    /// Takes the one key of `keys` that is present. Records an error if there is none, or more than
+    /// one.
     pub fn one_of<S>(
         &mut self,
         decoder: &mut Decoder<S>,
@@ -393,7 +402,7 @@ impl<'n> Fields<'n> {
             self.place,
             format!("{} needs one of the keys {}", self.what, quoted(keys)),
         );
-        // What is there instead; a misspelt one is more likely than none.
+        // Point at an unknown key, which is probably a misspelling of one of `keys`.
         if let Some((_, place, _)) = self.left.first() {
             diagnostic.place = *place;
         }
@@ -404,7 +413,8 @@ impl<'n> Fields<'n> {
         {
             (diagnostic.place, diagnostic.help) = (place, Some(help));
         }
-        // The name under which lists have it, of a kind that stands below another key.
+        // Listings show a nested kind as `clock-jump`, but a scenario must write `clock: { jump:
+        // ... }`.
         let group = |name: &str| {
             Some(*keys.iter().find(|key| {
                 name.strip_prefix(**key)
@@ -426,17 +436,17 @@ impl<'n> Fields<'n> {
         diagnostic
     }
 
-    /// Drops a key that was complained of already.
+    /// Removes a key that has already been reported, so that it is not reported again.
     pub fn forget(&mut self, key: &str) {
         self.left.retain(|(name, ..)| *name != key);
     }
 
-    /// The first key that nobody took yet.
+    /// Returns the first key that has not been taken, and its location.
     pub fn first_left(&self) -> Option<(&'n str, Place)> {
         self.left.first().map(|(name, place, _)| (*name, *place))
     }
 
-    /// Every key that nobody took is a mistake.
+    /// Records an error for each key that has not been taken.
     pub fn done<S>(self, decoder: &mut Decoder<S>) {
         for (name, place, _) in &self.left {
             let help = match *name {
@@ -444,7 +454,8 @@ impl<'n> Fields<'n> {
                     if self.what == "a scenario" =>
                 {
                     format!(
-                        "to hold anchors, name it `x-{name}`: top-level keys that start with `x-` are ignored"
+                        "to hold anchors, name it `x-{name}`: top-level keys that start \
+                         with `x-` are ignored"
                     )
                 }
                 _ if name.starts_with(|c: char| c.is_ascii_digit()) => {
@@ -455,7 +466,8 @@ impl<'n> Fields<'n> {
                     match self.taken.iter().find(|(_, value)| {
                         value.column == place.column && value.line + 1 == place.line
                     }) {
-                        // An empty value is positioned at its key, so this is an empty key with the same indentation on the line above.
+                        // An empty value is positioned at its key, so this is an empty key with the
+                        // same indentation on the line above.
                         Some((above, _)) if self.suggestion(name, &self.known).is_none() => {
                             let above = self.standard(above);
                             format!("if it belongs to `{above}`, indent it further")

@@ -3,14 +3,14 @@
 use squall_input::{escape, needs_escape};
 use std::{collections::BTreeSet, fmt};
 
-/// Where a value stands: line and column count from 1; length in characters, on that line.
+/// The location of a value in a source file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Place {
     /// The line, from 1.
     pub line: usize,
     /// The column, in characters, from 1.
     pub column: usize,
-    /// How many characters it takes on that line.
+    /// The length in characters, within that line.
     pub length: usize,
 }
 
@@ -27,14 +27,14 @@ impl Place {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Diagnostic {
     pub(crate) place: Place,
-    /// What is wrong.
+    /// The error message.
     pub message: String,
-    /// What would be accepted.
+    /// A hint on how to fix the error.
     pub help: Option<String>,
 }
 
 impl Diagnostic {
-    /// An error at this position.
+    /// Creates an error at this location.
     pub fn new(place: Place, message: impl Into<String>) -> Diagnostic {
         Diagnostic {
             place,
@@ -58,12 +58,12 @@ impl Diagnostic {
         }
     }
 
-    /// How many characters are underlined.
+    /// Returns the number of characters to underline.
     pub fn length(&self) -> usize {
         self.place.length
     }
 
-    /// Line and column, counted from 1.
+    /// Returns the line and column, both counted from 1.
     pub fn position(&self) -> (usize, usize) {
         (self.place.line, self.place.column)
     }
@@ -95,7 +95,8 @@ impl Diagnostics {
 /// The most characters of a source line that are shown.
 const LINE_MAX: usize = 240;
 
-/// The part of a line around a column, and the column within that part. Each character stays one character, so that the marker lines up.
+/// Returns the part of a line around a column, and the column within that part. Characters are
+/// replaced one for one, so that the marker lines up.
 fn window(line: &str, column: usize) -> (String, usize) {
     let skipped = if column > LINE_MAX * 3 / 4 {
         column - LINE_MAX / 2

@@ -1,4 +1,4 @@
-//! YAML as a person would write it: what fits on a line stands on one.
+//! Prints compact YAML, in which any value that fits on one line is written in flow style.
 //!
 //! ```text
 //!   faults:
@@ -7,15 +7,15 @@
 //!       partition: { isolate: leader, for: 1s }
 //! ```
 //!
-//! serde_yaml prints every list of nodes over as many lines; a plan would be pages long. Strings that a
-//! YAML reader could take for something else are quoted.
+//! serde_yaml prints each list item on its own line, which would make plans pages long. Strings
+//! that a YAML parser could take for another type are quoted.
 
 use serde_yaml::Value;
 
-/// What fits into this many columns stands on one line.
+/// The maximum width of a line in flow style.
 const COLUMNS: usize = 120;
 
-/// A mapping as a document.
+/// Formats a mapping as a YAML document.
 pub(crate) fn emit(value: &Value) -> String {
     let mut out = String::new();
     block(value, 0, &mut out);
@@ -28,16 +28,18 @@ fn block(value: &Value, indent: usize, out: &mut String) {
         Value::Mapping(map) if !map.is_empty() => {
             for (key, value) in map {
                 let key = scalar(key);
-                // The top level is for looking over: its lists of mappings stand one below the other.
+                // For readability, top-level lists of mappings always use block style.
                 let spread = indent == 0
-                    && matches!(value, Value::Sequence(items) if items.iter().any(Value::is_mapping));
+                    && value
+                        .as_sequence()
+                        .is_some_and(|items| items.iter().any(Value::is_mapping));
                 entry(&format!("{pad}{key}:"), value, indent, spread, out);
             }
         }
         Value::Sequence(items) if !items.is_empty() => {
             for item in items {
                 let line = flow(item);
-                // A fault stands over several lines; an operation of a script on one.
+                // A fault uses block style, but an operation of a script stays on one line.
                 let is_fault = indent <= 2
                     && item
                         .as_mapping()
@@ -69,7 +71,7 @@ fn entry(head: &str, value: &Value, indent: usize, spread: bool, out: &mut Strin
     }
 }
 
-/// A value on one line.
+/// Formats a value on one line, in YAML's flow style.
 pub fn flow(value: &Value) -> String {
     match value {
         Value::Mapping(map) if map.is_empty() => "{}".to_string(),
@@ -101,7 +103,7 @@ fn scalar(value: &Value) -> String {
     }
 }
 
-/// Whether any YAML reader takes these bare characters for a string.
+/// Returns whether every YAML parser reads this text as a string even without quotes.
 fn is_plain(text: &str) -> bool {
     let safe =
         |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.' | '/' | ' ' | '%');
@@ -118,7 +120,7 @@ fn is_plain(text: &str) -> bool {
         && !words.contains(&text.to_ascii_lowercase().as_str())
 }
 
-/// Double quotes, with YAML's escapes.
+/// Returns the text in double quotes, with YAML's escapes.
 fn quoted(text: &str) -> String {
     let mut out = String::from("\"");
     for c in text.chars() {
@@ -145,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_what_a_plain_yaml_reader_reads() {
+    fn emitted_strings_round_trip() {
         let texts = [
             "n1",
             "1.5s",

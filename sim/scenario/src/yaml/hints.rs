@@ -2,7 +2,8 @@
 
 use super::Place;
 
-/// Words of other tools, and ours for the same thing. The first pair whose word is allowed at the position applies.
+/// Pairs of a word that other tools use and Squall's equivalent. The first pair whose equivalent is
+/// valid at the position applies.
 const SYNONYMS: &[(&str, &str)] = &[
     ("crash", "kill"),
     ("stop", "pause"),
@@ -35,7 +36,8 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("half", "minority"),
 ];
 
-/// Words that destroy data or hit many nodes. They are suggested only for an obvious typo, never for a merely similar word.
+/// Words that destroy data or hit many nodes. They are suggested only for an obvious typo, never
+/// for a merely similar word.
 const DRASTIC: &[&str] = &[
     "all",
     "majority",
@@ -50,7 +52,7 @@ const DRASTIC: &[&str] = &[
     "allow_data_loss",
 ];
 
-/// The word that was probably meant, or else the list of all words.
+/// Returns a hint that names the word that was probably meant, or else lists all words.
 pub fn suggest(text: &str, words: &[&str]) -> String {
     meant(text, words).unwrap_or_else(|| format!("use one of {}", quoted(words)))
 }
@@ -63,7 +65,7 @@ pub(super) fn quoted(words: &[&str]) -> String {
         .join(", ")
 }
 
-/// Whether two words differ only in letter case, or in `_` for `-`.
+/// Returns whether two words differ only in letter case, or in `_` for `-`.
 pub(crate) fn is_same_word(a: &str, b: &str) -> bool {
     let fold = |byte: u8| {
         if byte == b'_' {
@@ -75,7 +77,8 @@ pub(crate) fn is_same_word(a: &str, b: &str) -> bool {
     a.bytes().map(fold).eq(b.bytes().map(fold))
 }
 
-/// A hint for text that is not one of `words`, if its cause or the intended word can be guessed.
+/// Returns a hint for text that is not one of `words`, if the cause or the intended word can be
+/// guessed.
 pub(super) fn meant(text: &str, words: &[&str]) -> Option<String> {
     let lower = text.to_lowercase();
     let is_allowed = |ours: &str| {
@@ -108,7 +111,7 @@ pub(super) fn meant(text: &str, words: &[&str]) -> Option<String> {
     })
 }
 
-/// The word of which `text` is most likely a misspelling.
+/// Returns the word of which `text` is most likely a misspelling.
 pub(super) fn closest<'w>(text: &str, words: &[&'w str]) -> Option<&'w str> {
     let length = text.chars().count();
     if length > 80 {
@@ -132,7 +135,8 @@ pub(super) fn closest<'w>(text: &str, words: &[&'w str]) -> Option<&'w str> {
     .then_some(word)
 }
 
-/// A hint for a character that word processors and web pages put in place of an ASCII one, or that cannot be seen.
+/// Returns a hint if the text has an invisible character, or one that word processors substitute
+/// for an ASCII character.
 pub(crate) fn lookalike(text: &str) -> Option<String> {
     text.chars().find_map(|c| {
         let (name, ascii) = match c {
@@ -157,7 +161,8 @@ pub(crate) fn lookalike(text: &str) -> Option<String> {
     })
 }
 
-/// The likely cause of a syntax error. The parser often notices an error one line late.
+/// Returns the likely cause of a syntax error. It also examines the previous line, because the
+/// parser often notices an error one line late.
 pub(super) fn syntax(source: &str, Place { line, column, .. }: Place) -> String {
     let mut nearby: Vec<(usize, &str)> = (1..)
         .zip(source.lines())

@@ -1,4 +1,5 @@
-//! A YAML tree in which every value has its source position, and a decoder that collects all errors of a file.
+//! A YAML tree in which every value has its source position, and a decoder that collects all errors
+//! of a file.
 //!
 //! Scalars stay text until the decoder expects a type, so `no` never becomes a boolean by accident.
 

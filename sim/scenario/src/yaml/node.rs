@@ -2,17 +2,17 @@
 
 use super::Place;
 
-/// How YAML spells null.
+/// The spellings of null in YAML.
 pub(super) const NULLS: [&str; 5] = ["", "~", "null", "Null", "NULL"];
 
-/// What a value is.
+/// The content of a [`Node`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Kind {
-    /// Text, whatever it looks like.
+    /// A scalar, kept as text even if it looks like a number or a boolean.
     Scalar(String),
-    /// Values in order.
+    /// A sequence.
     List(Vec<Node>),
-    /// Keys and their values, in order.
+    /// A mapping, with its entries in source order.
     Map(Vec<(Node, Node)>),
 }
 
@@ -26,7 +26,7 @@ pub struct Node {
 }
 
 impl Node {
-    /// The text of a scalar.
+    /// Returns the text of a scalar.
     pub(crate) fn as_text(&self) -> Option<&str> {
         if let Kind::Scalar(text) = &self.kind {
             Some(text)
@@ -35,7 +35,7 @@ impl Node {
         }
     }
 
-    /// The value of a key, if this is a mapping that has the key.
+    /// Returns the value of a key, if this is a mapping that has the key.
     pub(crate) fn get(&self, key: &str) -> Option<&Node> {
         let Kind::Map(entries) = &self.kind else {
             return None;
@@ -56,24 +56,27 @@ impl Node {
             .find(|(name, _)| name.as_text() == Some(key))
     }
 
-    /// Whether this is YAML's null: nothing at all, or an unquoted `~` or `null`. A quoted scalar is longer in the source than its text.
+    /// Returns whether this is YAML's null: an empty value, or an unquoted `~` or `null`. A quoted
+    /// scalar is recognized by being longer in the source than its text.
     pub(crate) fn is_null(&self) -> bool {
         self.as_text()
             .is_some_and(|text| NULLS.contains(&text) && self.place.length <= text.len().max(1))
     }
 
-    /// Whether nothing is written here, as after `faults:`.
+    /// Returns whether the value is empty, as after `faults:`.
     pub(crate) fn is_empty(&self) -> bool {
         self.is_null() && self.as_text() == Some("")
     }
 
-    /// Whether this is `~` or `null`, which asks for a key's default. An empty value does not: it may have been forgotten.
+    /// Returns whether this is `~` or `null`, which selects a key's default. An empty value does
+    /// not, because the author may have forgotten it.
     pub(crate) fn is_explicit_null(&self) -> bool {
         self.is_null() && !self.is_empty()
     }
 }
 
-/// Applies `from` to `into`: mappings are merged recursively, and any other value replaces the existing one.
+/// Applies `from` to `into`: mappings are merged recursively, and any other value replaces the
+/// existing one.
 pub(crate) fn merged(into: &Node, from: &Node) -> Node {
     let (there, new) = match (&into.kind, &from.kind) {
         (Kind::Map(there), Kind::Map(new)) => (there, new),

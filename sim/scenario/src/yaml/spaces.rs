@@ -5,7 +5,8 @@ use std::borrow::Cow;
 /// A line, from 1, and a column in characters, from 0.
 pub(super) type Position = (usize, usize);
 
-/// Replaces unusual white space with spaces: always in indentation, and elsewhere if `replace` returns true for its position.
+/// Replaces unusual white space with spaces: always in indentation, and elsewhere if `replace`
+/// returns true for its position.
 pub(super) fn with_spaces(source: &str, replace: impl Fn(Position) -> bool) -> Cow<'_, str> {
     let is_wide = |c: char| {
         matches!(

@@ -1,4 +1,5 @@
-//! Parses YAML into a tree. Aliases and merge keys are expanded here, and depth and size are bounded.
+//! Parses YAML into a tree. Aliases and merge keys are expanded here, and depth and size are
+//! bounded.
 
 use super::{
     Diagnostic, Place, hints,
@@ -26,7 +27,7 @@ const EXPANDED_BYTES_MAX: usize = 16 << 20;
 /// The most values in a scenario.
 const NODES_MAX: usize = 4_000_000;
 
-/// An event and its position.
+/// A parser event and its position.
 type Token = (Event<'static>, Span);
 
 fn place(span: &Span) -> Place {
@@ -42,7 +43,8 @@ fn place(span: &Span) -> Place {
     }
 }
 
-/// Parses the one document of a file. Empty documents, such as the one that a trailing `---` starts, are ignored.
+/// Parses the one document of a file. Empty documents, such as the one that a trailing `---`
+/// starts, are ignored.
 pub(crate) fn parse_tree(source: &str) -> Result<Node, Diagnostic> {
     if source.len() > SOURCE_MAX {
         let text = format!(
@@ -80,10 +82,11 @@ pub(crate) fn parse_tree(source: &str) -> Result<Node, Diagnostic> {
     document.ok_or_else(|| Diagnostic::new(Place::START, "the file is empty"))
 }
 
-/// The events of a file.
+/// Parses a file into events.
 ///
-/// A tab after a colon, a non-breaking space and similar characters count as spaces between tokens, and are kept inside scalars. To tell
-/// the two apart, the file is parsed with all of them replaced, and again with those inside scalars restored. Positions do not change.
+/// A tab after a colon, a non-breaking space and similar characters count as spaces between tokens,
+/// and are kept inside scalars. To tell the two apart, the file is parsed with all of them
+/// replaced, and again with those inside scalars restored. Positions do not change.
 fn events(source: &str) -> Result<Vec<Token>, Diagnostic> {
     let all_replaced = with_spaces(source, |_| true);
     if all_replaced == source {
@@ -107,7 +110,7 @@ fn events(source: &str) -> Result<Vec<Token>, Diagnostic> {
     Ok(scan(&with_spaces(source, is_between_tokens)).unwrap_or(tokens))
 }
 
-/// The start and end of a scalar.
+/// Returns the start and end of a scalar.
 fn extent((event, span): &Token, lines: &[&str]) -> Option<(Position, Position)> {
     let Event::Scalar(text, style, ..) = event else {
         return None;
@@ -132,7 +135,8 @@ fn extent((event, span): &Token, lines: &[&str]) -> Option<(Position, Position)>
     Some((start, (line, column)))
 }
 
-/// Parses the text. Stops early, without an error, when there are more values than the tree accepts.
+/// Parses the text. Stops early, without an error, when there are more values than the tree
+/// accepts.
 fn scan(source: &str) -> Result<Vec<Token>, ScanError> {
     let mut tokens = Vec::new();
     let mut nodes = 0;
@@ -167,7 +171,7 @@ fn scan(source: &str) -> Result<Vec<Token>, ScanError> {
     Ok(tokens)
 }
 
-/// A syntax error, with its likely cause.
+/// Converts a syntax error into a diagnostic with its likely cause.
 fn explain(error: &ScanError, source: &str) -> Diagnostic {
     let at = error.marker();
     let place = Place {
@@ -268,7 +272,8 @@ impl Builder<'_> {
         if self.expanded_nodes > EXPANDED_NODES_MAX || self.expanded_bytes > EXPANDED_BYTES_MAX {
             let mebibytes = EXPANDED_BYTES_MAX >> 20;
             let text = format!(
-                "aliases can expand to at most {EXPANDED_NODES_MAX} values and {mebibytes} MiB of text in total"
+                "aliases can expand to at most {EXPANDED_NODES_MAX} values and {mebibytes} \
+                 MiB of text in total"
             );
             return Err(Diagnostic::new(alias, text)
                 .help("use fewer aliases inside anchored values; `every` repeats a fault"));
@@ -276,7 +281,8 @@ impl Builder<'_> {
         Ok(())
     }
 
-    /// A copy of an anchored value. The copy is positioned at the alias, and its parts at the anchor, where they can be edited.
+    /// Returns a copy of an anchored value. The copy is positioned at the alias, and its parts at
+    /// the anchor, where they can be edited.
     fn expand(&mut self, anchor: usize, here: Place, depth: usize) -> Result<Node, Diagnostic> {
         let Some(mut first) = self.anchors.get(&anchor).copied() else {
             return Err(Diagnostic::new(
@@ -302,15 +308,20 @@ impl Builder<'_> {
         })
     }
 
-    /// The entries of a mapping. Its own keys override those that `<<` merges in, and an earlier merged mapping overrides a later one.
+    /// Builds the entries of a mapping. Its own keys override those that `<<` merges in, and an
+    /// earlier merged mapping overrides a later one.
     fn entries(&mut self, at: &mut usize, depth: usize) -> Result<Vec<(Node, Node)>, Diagnostic> {
         let (mut entries, mut merges) = (Vec::new(), Vec::new());
         while !matches!(self.tokens[*at].0, Event::MappingEnd) {
-            let is_merge = matches!(&self.tokens[*at].0, Event::Scalar(text, ScalarStyle::Plain, ..) if text == "<<");
+            let is_merge = matches!(
+                &self.tokens[*at].0,
+                Event::Scalar(text, ScalarStyle::Plain, ..) if text == "<<"
+            );
             let key = self.node(at, depth + 1)?;
             let mut value = self.node(at, depth + 1)?;
             if value.is_empty() {
-                // The parser positions an empty value at the next token, which may be on another line.
+                // The parser positions an empty value at the next token, which may be on another
+                // line.
                 value.place = Place {
                     length: 1,
                     ..key.place
@@ -387,7 +398,8 @@ mod tests {
                 "{a=x,b={c=3},d=e:\tf}",
             ),
             (
-                "a:\u{a0}x\u{a0}\nb:\n\u{a0}\u{a0}-\u{a0}c:\u{a0}1\n\u{a0}\u{a0}\u{a0}\u{a0}d:\u{2003}2\n",
+                "a:\u{a0}x\u{a0}\nb:\n\u{a0}\u{a0}-\u{a0}c:\u{a0}1\n\
+                 \u{a0}\u{a0}\u{a0}\u{a0}d:\u{2003}2\n",
                 "{a=x,b=[{c=1,d=2}]}",
             ),
             (
@@ -432,7 +444,8 @@ mod tests {
 
     #[test]
     fn own_keys_override_merged_ones_and_earlier_merges_override_later_ones() {
-        let source = "- &a { x: 1, y: 1 }\n- &b { <<: *a, y: 2, z: 2 }\n- { x: 3, <<: [*b, *a], '<<': q }\n- &a 4\n- *a\n";
+        let source = "- &a { x: 1, y: 1 }\n- &b { <<: *a, y: 2, z: 2 }\n\
+             - { x: 3, <<: [*b, *a], '<<': q }\n- &a 4\n- *a\n";
         assert_eq!(
             read(source),
             "[{x=1,y=1},{y=2,z=2,x=1},{x=3,<<=q,y=2,z=2},4,4]"

@@ -1,4 +1,5 @@
-//! A value of the tree as a type of serde's. Scalars are text until somebody asks for a number; a mistake has its place.
+//! A serde deserializer for the YAML tree. Scalars are parsed as the target type requires, and
+//! errors have a source location.
 
 use super::{
     decode::{Decoder, boolean},
@@ -20,53 +21,54 @@ use squall_input::{excerpt, units::Decimal};
 use std::fmt::{self, Display};
 
 impl<S> Decoder<S> {
-    /// A value of this type, as serde reads it. Numbers, truth values and nothing (`null`) are read where the type asks for them; where it
-    /// asks for anything, text that looks like one of them is one.
+    /// Decodes a value with serde. A scalar is parsed as a number, a boolean or null if the target
+    /// type requires one. If the type accepts any value, the scalar's text determines its type.
     pub fn typed<T: DeserializeOwned>(&mut self, node: &Node) -> Option<T> {
-        match T::deserialize(Of(node)) {
+        match T::deserialize(NodeDeserializer(node)) {
             Ok(value) => Some(value),
-            Err(wrong) => self.wrong(Diagnostic::new(
-                wrong.place.unwrap_or(node.place),
-                wrong.text,
+            Err(error) => self.wrong(Diagnostic::new(
+                error.place.unwrap_or(node.place),
+                error.text,
             )),
         }
     }
 }
 
-/// A value as a script has it; `None` where it could not be read again.
+/// Serializes a value for a script. Returns `None` if the YAML would not be read back as an equal
+/// value.
 pub fn as_written<T: Serialize + DeserializeOwned + PartialEq>(value: &T) -> Option<Yaml> {
     let yaml = serde_yaml::to_value(serde_json::to_value(value).ok()?).ok()?;
-    let again = T::deserialize(Of(&parse_tree(&emit(&yaml)).ok()?)).ok()?;
+    let again = T::deserialize(NodeDeserializer(&parse_tree(&emit(&yaml)).ok()?)).ok()?;
     (again == *value).then_some(yaml)
 }
 
-/// What is wrong, and where.
+/// A deserialization error, with its location once that is known.
 #[derive(Debug)]
-struct Wrong {
+struct DeserializeError {
     place: Option<Place>,
     text: String,
 }
 
-impl Wrong {
-    fn at(place: Place) -> impl FnOnce(Wrong) -> Wrong {
-        move |wrong| Wrong {
-            place: wrong.place.or(Some(place)),
-            ..wrong
+impl DeserializeError {
+    fn at(place: Place) -> impl FnOnce(DeserializeError) -> DeserializeError {
+        move |error| DeserializeError {
+            place: error.place.or(Some(place)),
+            ..error
         }
     }
 }
 
-impl Display for Wrong {
+impl Display for DeserializeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)
     }
 }
 
-impl std::error::Error for Wrong {}
+impl std::error::Error for DeserializeError {}
 
-impl de::Error for Wrong {
-    fn custom<T: Display>(text: T) -> Wrong {
-        Wrong {
+impl de::Error for DeserializeError {
+    fn custom<T: Display>(text: T) -> DeserializeError {
+        DeserializeError {
             place: None,
             text: text.to_string(),
         }
@@ -74,13 +76,13 @@ impl de::Error for Wrong {
 }
 
 #[derive(Clone, Copy)]
-struct Of<'n>(&'n Node);
+struct NodeDeserializer<'n>(&'n Node);
 
-fn is_nothing(node: &Node) -> bool {
+fn is_null(node: &Node) -> bool {
     matches!(&node.kind, Kind::Scalar(text) if matches!(text.as_str(), "" | "~" | "null"))
 }
 
-impl<'n> Of<'n> {
+impl<'n> NodeDeserializer<'n> {
     fn scalar(self) -> Option<&'n str> {
         if let Kind::Scalar(text) = &self.0.kind {
             Some(text)
@@ -89,14 +91,14 @@ impl<'n> Of<'n> {
         }
     }
 
-    fn wrong(self, text: String) -> Wrong {
-        Wrong {
+    fn error(self, text: String) -> DeserializeError {
+        DeserializeError {
             place: Some(self.0.place),
             text,
         }
     }
 
-    fn what(self) -> String {
+    fn describe(self) -> String {
         match &self.0.kind {
             Kind::Scalar(text) => format!("`{}`", excerpt(text)),
             Kind::List(_) => "a list".to_string(),
@@ -104,7 +106,7 @@ impl<'n> Of<'n> {
         }
     }
 
-    fn parsed<T: std::str::FromStr>(self, what: &str) -> Result<T, Wrong> {
+    fn parsed<T: std::str::FromStr>(self, what: &str) -> Result<T, DeserializeError> {
         let grouped = |text: &str| {
             Some(
                 Decimal::split(text)
@@ -118,24 +120,24 @@ impl<'n> Of<'n> {
         let parsed = self
             .scalar()
             .and_then(|text| text.parse().ok().or_else(|| grouped(text)?.parse().ok()));
-        parsed.ok_or_else(|| self.wrong(format!("{} is not {what}", self.what())))
+        parsed.ok_or_else(|| self.error(format!("{} is not {what}", self.describe())))
     }
 }
 
 macro_rules! numbers {
     ($($method:ident, $visit:ident, $what:literal;)*) => {$(
-        fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
-            visitor.$visit(self.parsed($what)?).map_err(Wrong::at(self.0.place))
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
+            visitor.$visit(self.parsed($what)?).map_err(DeserializeError::at(self.0.place))
         }
     )*};
 }
 
-impl<'de> de::Deserializer<'de> for Of<'_> {
-    type Error = Wrong;
+impl<'de> de::Deserializer<'de> for NodeDeserializer<'_> {
+    type Error = DeserializeError;
 
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
         let found = match &self.0.kind {
-            _ if is_nothing(self.0) => visitor.visit_unit(),
+            _ if is_null(self.0) => visitor.visit_unit(),
             Kind::List(items) => visitor.visit_seq(Items(items.iter())),
             Kind::Map(entries) => visitor.visit_map(Entries {
                 entries: entries.iter(),
@@ -161,42 +163,47 @@ impl<'de> de::Deserializer<'de> for Of<'_> {
                 (text, ..) => visitor.visit_str(text),
             },
         };
-        found.map_err(Wrong::at(self.0.place))
+        found.map_err(DeserializeError::at(self.0.place))
     }
 
     numbers! {
         deserialize_i8, visit_i8, "a number from -128 to 127";
-        deserialize_i16, visit_i16, "a number of 16 bits";
-        deserialize_i32, visit_i32, "a number of 32 bits";
-        deserialize_i64, visit_i64, "a number of 64 bits";
+        deserialize_i16, visit_i16, "a 16-bit integer";
+        deserialize_i32, visit_i32, "a 32-bit integer";
+        deserialize_i64, visit_i64, "a 64-bit integer";
         deserialize_u8, visit_u8, "a number from 0 to 255";
-        deserialize_u16, visit_u16, "a number from 0, of 16 bits";
-        deserialize_u32, visit_u32, "a number from 0, of 32 bits";
-        deserialize_u64, visit_u64, "a number from 0, of 64 bits";
+        deserialize_u16, visit_u16, "an unsigned 16-bit integer";
+        deserialize_u32, visit_u32, "an unsigned 32-bit integer";
+        deserialize_u64, visit_u64, "an unsigned 64-bit integer";
         deserialize_f32, visit_f32, "a number";
         deserialize_f64, visit_f64, "a number";
         deserialize_char, visit_char, "one character";
         deserialize_string, visit_string, "text";
     }
 
-    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
         let value = self
             .scalar()
             .and_then(boolean)
-            .ok_or_else(|| self.wrong(format!("{} is not true or false", self.what())))?;
-        visitor.visit_bool(value).map_err(Wrong::at(self.0.place))
+            .ok_or_else(|| self.error(format!("{} is not true or false", self.describe())))?;
+        visitor
+            .visit_bool(value)
+            .map_err(DeserializeError::at(self.0.place))
     }
 
-    fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
         self.deserialize_string(visitor)
     }
 
-    fn deserialize_identifier<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_identifier<V: Visitor<'de>>(
+        self,
+        visitor: V,
+    ) -> Result<V::Value, DeserializeError> {
         self.deserialize_string(visitor)
     }
 
-    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
-        if is_nothing(self.0) {
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
+        if is_null(self.0) {
             visitor.visit_none()
         } else {
             visitor.visit_some(self)
@@ -207,7 +214,7 @@ impl<'de> de::Deserializer<'de> for Of<'_> {
         self,
         _name: &'static str,
         visitor: V,
-    ) -> Result<V::Value, Wrong> {
+    ) -> Result<V::Value, DeserializeError> {
         visitor.visit_newtype_struct(self)
     }
 
@@ -216,21 +223,21 @@ impl<'de> de::Deserializer<'de> for Of<'_> {
         _name: &'static str,
         known: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, Wrong> {
+    ) -> Result<V::Value, DeserializeError> {
         let (name, value) = match &self.0.kind {
             Kind::Scalar(_) => (self.0, None),
             Kind::Map(entries) if entries.len() == 1 => (&entries[0].0, Some(&entries[0].1)),
             _ => {
-                return Err(self.wrong(format!(
+                return Err(self.error(format!(
                     "{} is not one of {}",
-                    self.what(),
+                    self.describe(),
                     known.join(", ")
                 )));
             }
         };
         visitor
             .visit_enum(Variant { name, value })
-            .map_err(Wrong::at(name.place))
+            .map_err(DeserializeError::at(name.place))
     }
 
     forward_to_deserialize_any! {
@@ -241,15 +248,15 @@ impl<'de> de::Deserializer<'de> for Of<'_> {
 struct Items<'n>(std::slice::Iter<'n, Node>);
 
 impl<'de> SeqAccess<'de> for Items<'_> {
-    type Error = Wrong;
+    type Error = DeserializeError;
 
     fn next_element_seed<T: DeserializeSeed<'de>>(
         &mut self,
         seed: T,
-    ) -> Result<Option<T::Value>, Wrong> {
+    ) -> Result<Option<T::Value>, DeserializeError> {
         self.0
             .next()
-            .map(|node| seed.deserialize(Of(node)))
+            .map(|node| seed.deserialize(NodeDeserializer(node)))
             .transpose()
     }
 }
@@ -260,26 +267,30 @@ struct Entries<'n> {
 }
 
 impl<'de> MapAccess<'de> for Entries<'_> {
-    type Error = Wrong;
+    type Error = DeserializeError;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(
         &mut self,
         seed: K,
-    ) -> Result<Option<K::Value>, Wrong> {
+    ) -> Result<Option<K::Value>, DeserializeError> {
         let Some((key, value)) = self.entries.next() else {
             return Ok(None);
         };
         self.value = Some(value);
-        seed.deserialize(Of(key))
+        seed.deserialize(NodeDeserializer(key))
             .map(Some)
-            .map_err(Wrong::at(key.place))
+            .map_err(DeserializeError::at(key.place))
     }
 
-    fn next_value_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<T::Value, Wrong> {
-        seed.deserialize(Of(self
-            .value
-            .take()
-            .expect("a value is asked for after its key")))
+    fn next_value_seed<T: DeserializeSeed<'de>>(
+        &mut self,
+        seed: T,
+    ) -> Result<T::Value, DeserializeError> {
+        seed.deserialize(NodeDeserializer(
+            self.value
+                .take()
+                .expect("serde requests a key before its value"),
+        ))
     }
 }
 
@@ -289,42 +300,56 @@ struct Variant<'n> {
 }
 
 impl<'de> EnumAccess<'de> for Variant<'_> {
-    type Error = Wrong;
+    type Error = DeserializeError;
     type Variant = Self;
 
-    fn variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<(T::Value, Self), Wrong> {
-        let name = Of(self.name)
-            .scalar()
-            .ok_or_else(|| Of(self.name).wrong("a name is expected here".to_string()))?;
-        let name: StrDeserializer<'_, Wrong> = name.into_deserializer();
+    fn variant_seed<T: DeserializeSeed<'de>>(
+        self,
+        seed: T,
+    ) -> Result<(T::Value, Self), DeserializeError> {
+        let name = NodeDeserializer(self.name).scalar().ok_or_else(|| {
+            NodeDeserializer(self.name).error("a name is expected here".to_string())
+        })?;
+        let name: StrDeserializer<'_, DeserializeError> = name.into_deserializer();
         Ok((
-            seed.deserialize(name).map_err(Wrong::at(self.name.place))?,
+            seed.deserialize(name)
+                .map_err(DeserializeError::at(self.name.place))?,
             self,
         ))
     }
 }
 
 impl Variant<'_> {
-    fn value(&self) -> Result<Of<'_>, Wrong> {
-        self.value
-            .map(Of)
-            .ok_or_else(|| Of(self.name).wrong(format!("{} has arguments", Of(self.name).what())))
+    fn value(&self) -> Result<NodeDeserializer<'_>, DeserializeError> {
+        self.value.map(NodeDeserializer).ok_or_else(|| {
+            NodeDeserializer(self.name).error(format!(
+                "{} needs arguments",
+                NodeDeserializer(self.name).describe()
+            ))
+        })
     }
 }
 
 impl<'de> VariantAccess<'de> for Variant<'_> {
-    type Error = Wrong;
+    type Error = DeserializeError;
 
-    fn unit_variant(self) -> Result<(), Wrong> {
+    fn unit_variant(self) -> Result<(), DeserializeError> {
         self.value
-            .map_or(Ok(()), |node| <()>::deserialize(Of(node)))
+            .map_or(Ok(()), |node| <()>::deserialize(NodeDeserializer(node)))
     }
 
-    fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, Wrong> {
+    fn newtype_variant_seed<T: DeserializeSeed<'de>>(
+        self,
+        seed: T,
+    ) -> Result<T::Value, DeserializeError> {
         seed.deserialize(self.value()?)
     }
 
-    fn tuple_variant<V: Visitor<'de>>(self, _len: usize, visitor: V) -> Result<V::Value, Wrong> {
+    fn tuple_variant<V: Visitor<'de>>(
+        self,
+        _len: usize,
+        visitor: V,
+    ) -> Result<V::Value, DeserializeError> {
         de::Deserializer::deserialize_any(self.value()?, visitor)
     }
 
@@ -332,7 +357,7 @@ impl<'de> VariantAccess<'de> for Variant<'_> {
         self,
         _fields: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, Wrong> {
+    ) -> Result<V::Value, DeserializeError> {
         de::Deserializer::deserialize_any(self.value()?, visitor)
     }
 }
@@ -344,7 +369,7 @@ mod tests {
 
     #[derive(Debug, PartialEq, Serialize, serde::Deserialize)]
     #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-    enum Ask {
+    enum Request {
         Look,
         Get(String),
         Put { key: String, value: Option<i32> },
@@ -352,44 +377,44 @@ mod tests {
         Many(BTreeMap<String, Vec<f64>>),
     }
 
-    fn read(text: &str) -> Result<Ask, (usize, usize, String)> {
+    fn read(text: &str) -> Result<Request, (usize, usize, String)> {
         let node = parse_tree(text).expect("YAML");
-        Ask::deserialize(Of(&node)).map_err(|wrong| {
-            let place = wrong.place.expect("it has a place");
-            (place.line, place.column, wrong.text)
+        Request::deserialize(NodeDeserializer(&node)).map_err(|error| {
+            let place = error.place.expect("the error has a location");
+            (place.line, place.column, error.text)
         })
     }
 
     #[test]
-    fn whatever_serde_writes_is_read_again() {
-        for ask in [
-            Ask::Look,
-            Ask::Get("5".to_string()),
-            Ask::Put {
+    fn serialized_values_round_trip() {
+        for request in [
+            Request::Look,
+            Request::Get("5".to_string()),
+            Request::Put {
                 key: "true".to_string(),
                 value: None,
             },
-            Ask::Put {
+            Request::Put {
                 key: "k".to_string(),
                 value: Some(-3),
             },
-            Ask::Move(7, true),
-            Ask::Many([("a".to_string(), vec![1.0, -0.5])].into()),
+            Request::Move(7, true),
+            Request::Many([("a".to_string(), vec![1.0, -0.5])].into()),
         ] {
-            let text =
-                serde_yaml::to_string(&serde_json::to_value(&ask).expect("JSON")).expect("YAML");
-            assert_eq!(read(&text), Ok(ask), "{text}");
+            let text = serde_yaml::to_string(&serde_json::to_value(&request).expect("JSON"))
+                .expect("YAML");
+            assert_eq!(read(&text), Ok(request), "{text}");
         }
     }
 
     #[test]
-    fn a_mistake_is_told_with_its_place() {
+    fn errors_have_a_location() {
         for (text, line, column, part) in [
             (
                 "put: { key: k, value: x }",
                 1,
                 23,
-                "`x` is not a number of 32 bits",
+                "`x` is not a 32-bit integer",
             ),
             (
                 "put:\n  key: k\n  colour: red",
@@ -405,7 +430,7 @@ mod tests {
                 1,
                 "a list is not one of look, get, put, move, many",
             ),
-            ("put", 1, 1, "`put` has arguments"),
+            ("put", 1, 1, "`put` needs arguments"),
             (
                 "move: [300, true]",
                 1,
@@ -413,9 +438,9 @@ mod tests {
                 "`300` is not a number from 0 to 255",
             ),
         ] {
-            let (at_line, at_column, said) = read(text).expect_err(text);
-            assert_eq!((at_line, at_column), (line, column), "{text}: {said}");
-            assert!(said.contains(part), "{text}: {said}");
+            let (at_line, at_column, message) = read(text).expect_err(text);
+            assert_eq!((at_line, at_column), (line, column), "{text}: {message}");
+            assert!(message.contains(part), "{text}: {message}");
         }
     }
 }

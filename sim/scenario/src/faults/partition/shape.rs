@@ -1,4 +1,4 @@
-//! What a partition cuts: a mapping has one of four keys.
+//! The shape of a partition, which one of four keys specifies.
 
 use crate::{
     Decoder, Vocabulary,
@@ -11,37 +11,37 @@ use serde_json::{Value as Json, json};
 use serde_yaml::{Mapping, Value as Yaml};
 use squall_history::NodeId;
 
-/// The keys of which a partition has one.
-pub(crate) const CUTS: [&str; 4] = ["isolate", "shape", "groups", "cut"];
+/// The keys that specify a shape. A partition has exactly one of them.
+pub(crate) const SHAPE_KEYS: [&str; 4] = ["isolate", "shape", "groups", "cut"];
 
-/// What is cut.
+/// The links that a partition cuts, as written in a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Shape {
     Isolate(Target),
-    Word(Word),
+    NamedShape(Word),
     Groups(Vec<Vec<NodeId>>),
     Cut(Vec<[Target; 2]>),
 }
 
 words! {
-    /// Shapes that have a name.
+    /// A predefined partition shape.
     pub(crate) enum Word, "a partition shape" {
-        /// n1 to the middle against the rest.
+        /// Separates the first half of the nodes from the rest.
         Halves = "halves",
-        /// A random half against the rest.
+        /// Separates a random half from the rest.
         RandomHalves = "random-halves",
-        /// A random majority against the rest.
+        /// Separates a random majority from the rest.
         Majority = "majority",
-        /// A random third against the rest.
+        /// Separates a random third from the rest.
         MinorityThird = "minority-third",
-        /// Each node sees another majority.
+        /// Lets each node reach a different majority.
         MajoritiesRing = "majorities-ring",
-        /// Two halves that only one node connects.
+        /// Leaves two halves connected through only one node.
         Bridge = "bridge",
     }
 }
 
-/// What a plan cuts.
+/// The planned form of [`Shape`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum PlannedShape {
     Isolate(Chosen),
@@ -50,9 +50,9 @@ pub(crate) enum PlannedShape {
     Cut(Vec<[Chosen; 2]>),
 }
 
-/// Whom to isolate: not everybody, and no client.
+/// Decodes the target of `isolate`, which must not be `all` or include clients.
 fn read_isolated(decoder: &mut Decoder, node: &Node) -> Option<Target> {
-    match crate::target::OfNodes::read(decoder, node)?.0 {
+    match crate::target::NodeTarget::read(decoder, node)?.0 {
         Target::All => decoder.wrong(Diagnostic::new(
             node.place,
             "`isolate` cannot be `all`: no node would be on the other side",
@@ -61,7 +61,7 @@ fn read_isolated(decoder: &mut Decoder, node: &Node) -> Option<Target> {
     }
 }
 
-/// Why there are no links between these two.
+/// Returns an error message if there are no links between the two targets.
 fn no_links([a, b]: &[Target; 2]) -> Option<&'static str> {
     let is_one = matches!(a, Target::Chosen(Chosen::Named(parties)) if parties.len() == 1);
     match (a.is_only_clients() && b.is_only_clients(), is_one && a == b) {
@@ -78,8 +78,8 @@ fn read_cut(decoder: &mut Decoder, node: &Node) -> Option<Vec<[Target; 2]>> {
             [a, b] => {
                 let (a, b) = (Target::read(decoder, a), Target::read(decoder, b));
                 let pair = [a?, b?];
-                if let Some(why) = no_links(&pair) {
-                    return decoder.wrong(Diagnostic::new(item.place, why));
+                if let Some(message) = no_links(&pair) {
+                    return decoder.wrong(Diagnostic::new(item.place, message));
                 }
                 pairs.push(pair);
             }
@@ -101,7 +101,12 @@ fn read_cut(decoder: &mut Decoder, node: &Node) -> Option<Vec<[Target; 2]>> {
 }
 
 fn cut_schema(vocabulary: &Vocabulary) -> Json {
-    let pair = json!({ "type": "array", "minItems": 2, "maxItems": 2, "items": Target::schema(vocabulary) });
+    let pair = json!({
+        "type": "array",
+        "minItems": 2,
+        "maxItems": 2,
+        "items": Target::schema(vocabulary),
+    });
     json!({ "type": "array", "minItems": 1, "items": pair })
 }
 
@@ -112,10 +117,10 @@ impl Arguments for Shape {
 
     fn take(decoder: &mut Decoder, fields: &mut Fields<'_>) -> Option<Self> {
         fields
-            .one_of(decoder, &CUTS)
+            .one_of(decoder, &SHAPE_KEYS)
             .and_then(|(key, node)| match key {
                 "isolate" => read_isolated(decoder, node).map(Shape::Isolate),
-                "shape" => Word::read(decoder, node).map(Shape::Word),
+                "shape" => Word::read(decoder, node).map(Shape::NamedShape),
                 "groups" => Value::read(decoder, node).map(Shape::Groups),
                 _ => read_cut(decoder, node).map(Shape::Cut),
             })
@@ -124,7 +129,7 @@ impl Arguments for Shape {
     fn put(&self, into: &mut Mapping) {
         let (key, value): (_, Yaml) = match self {
             Shape::Isolate(target) => ("isolate", target.write()),
-            Shape::Word(word) => ("shape", word.write()),
+            Shape::NamedShape(word) => ("shape", word.write()),
             Shape::Groups(groups) => ("groups", groups.write()),
             Shape::Cut(pairs) => (
                 "cut",
@@ -150,36 +155,41 @@ impl Arguments for Shape {
             argument(
                 "isolate",
                 Target::form(),
-                "this shape: the target on one side, everybody else on the other",
+                "separates the target from all other nodes. Give exactly one of `isolate`, \
+                 `shape`, `groups` and `cut`",
                 Target::schema as fn(&Vocabulary) -> Json,
             ),
             argument(
                 "shape",
                 Word::form(),
-                "this shape: n1 to the middle against the rest; a random half; a random majority; a random third; each node sees \
-                 another majority; two halves that only one node connects",
+                "a predefined shape. `halves` separates the first half of the nodes from \
+                 the rest; `random-halves`, `majority` and `minority-third` separate a \
+                 random half, majority or third; in `majorities-ring` each node reaches a \
+                 different majority; in `bridge` only one node connects two halves",
                 Word::schema,
             ),
             argument(
                 "groups",
                 Vec::<Vec<NodeId>>::form(),
-                "this shape: nodes that share no group are cut; a node in no group is alone",
+                "cuts the links between nodes that share no group. Unlisted nodes are \
+                 isolated, unless there is only one group: then they form the other side",
                 Vec::<Vec<NodeId>>::schema,
             ),
             argument(
                 "cut",
                 "[[leader, one-follower], [c1, n2]]".to_string(),
-                "this shape: the links between the two targets of each pair; `links` has no say",
+                "cuts the links between the two targets of each pair. It cannot be combined \
+                 with `links`",
                 cut_schema,
             ),
         ]);
     }
 
-    fn resolve(&self, draws: &Draws) -> PlannedShape {
-        let nodes = draws.size.nodes;
+    fn resolve(&self, rng: &Draws) -> PlannedShape {
+        let nodes = rng.size.nodes;
         let shuffled = || {
             let mut ids: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
-            draws.at("shape").stream().shuffle(&mut ids);
+            rng.at("shape").stream().shuffle(&mut ids);
             ids
         };
         let sorted = |mut ids: Vec<NodeId>| {
@@ -192,11 +202,11 @@ impl Arguments for Shape {
             PlannedShape::Groups(vec![sorted(ids), sorted(rest)])
         };
         match self {
-            Shape::Isolate(target) => PlannedShape::Isolate(target.plan(&draws.at("isolate"))),
+            Shape::Isolate(target) => PlannedShape::Isolate(target.plan(&rng.at("isolate"))),
             Shape::Groups(groups) => PlannedShape::Groups(groups.clone()),
             Shape::Cut(pairs) => {
                 let side = |target: &Target, i: usize, side: &str| {
-                    target.plan(&draws.at(&format!("cut {i} {side}")))
+                    target.plan(&rng.at(&format!("cut {i} {side}")))
                 };
                 let pairs = pairs.iter().enumerate();
                 PlannedShape::Cut(
@@ -205,12 +215,12 @@ impl Arguments for Shape {
                         .collect(),
                 )
             }
-            Shape::Word(Word::Halves) => PlannedShape::Halves,
-            Shape::Word(Word::RandomHalves) => split(nodes / 2),
-            Shape::Word(Word::Majority) => split(nodes / 2 + 1),
-            Shape::Word(Word::MinorityThird) => split((nodes / 3).max(1)),
-            Shape::Word(Word::MajoritiesRing) => PlannedShape::Cut(ring(&shuffled())),
-            Shape::Word(Word::Bridge) => {
+            Shape::NamedShape(Word::Halves) => PlannedShape::Halves,
+            Shape::NamedShape(Word::RandomHalves) => split(nodes / 2),
+            Shape::NamedShape(Word::Majority) => split(nodes / 2 + 1),
+            Shape::NamedShape(Word::MinorityThird) => split((nodes / 3).max(1)),
+            Shape::NamedShape(Word::MajoritiesRing) => PlannedShape::Cut(ring(&shuffled())),
+            Shape::NamedShape(Word::Bridge) => {
                 let mut left = shuffled();
                 let bridge = left.pop().expect("a cluster has nodes");
                 let mut right = left.split_off(left.len() / 2);
@@ -233,15 +243,15 @@ impl Arguments for Shape {
                     .collect::<Option<Vec<_>>>()
                     .map(PlannedShape::Cut)
             }
-            Shape::Word(Word::Halves) => Some(PlannedShape::Halves),
-            Shape::Word(_) => None,
+            Shape::NamedShape(Word::Halves) => Some(PlannedShape::Halves),
+            Shape::NamedShape(_) => None,
         }
     }
 
     fn unfix(planned: &PlannedShape) -> Self {
         match planned {
             PlannedShape::Isolate(target) => Shape::Isolate(Target::unplanned(target)),
-            PlannedShape::Halves => Shape::Word(Word::Halves),
+            PlannedShape::Halves => Shape::NamedShape(Word::Halves),
             PlannedShape::Groups(groups) => Shape::Groups(groups.clone()),
             PlannedShape::Cut(pairs) => Shape::Cut(
                 pairs
@@ -260,7 +270,7 @@ impl Arguments for Shape {
                 .iter_mut()
                 .flatten()
                 .for_each(|target| target.parts("cut", visit)),
-            Shape::Word(_) => {}
+            Shape::NamedShape(_) => {}
         }
     }
 
@@ -279,13 +289,14 @@ impl Arguments for Shape {
             Shape::Cut(pairs) => pairs
                 .iter()
                 .filter_map(no_links)
-                .for_each(|why| _ = check.wrong("cut", why)),
+                .for_each(|message| _ = check.wrong("cut", message)),
             _ => {}
         }
     }
 }
 
-/// Each node sees a majority, and no two see the same: a ring in which one hears from its neighbours.
+/// Returns the links to cut so that each node reaches only its neighbours in a ring. Each node then
+/// reaches a different majority.
 fn ring(ids: &[NodeId]) -> Vec<[Chosen; 2]> {
     let n = ids.len();
     let near = (n / 2).div_ceil(2);

@@ -1,5 +1,5 @@
-//! What can never happen: an event that nothing in a scenario brings about, a target that nobody is. It would be waited for in
-//! vain, and the run be called valid.
+//! Rejects scenarios that wait for an event that cannot occur, or that have a fault that cannot
+//! match or affect anything. Their runs would pass without testing what the author intended.
 
 use crate::{
     Decoder, Service,
@@ -11,19 +11,19 @@ use crate::{
 use squall_history::{Event, Op};
 use std::{collections::BTreeSet, sync::Arc};
 
-/// What a scenario may do, and ask.
-struct Possible {
+/// A summary of the faults and operations that a scenario can produce.
+struct Reachability {
     service: Arc<Service>,
     families: BTreeSet<Family>,
     kinds: BTreeSet<String>,
-    asks: Vec<Op>,
+    ops: Vec<Op>,
     bugs: bool,
-    /// Whether the data is in several groups of replicas.
+    /// Whether the data is split across several replica groups.
     sharded: bool,
 }
 
-impl Possible {
-    fn of(scenario: &Scenario) -> Possible {
+impl Reachability {
+    fn of(scenario: &Scenario) -> Reachability {
         let mut kinds: BTreeSet<String> = scenario
             .faults
             .iter()
@@ -41,23 +41,23 @@ impl Possible {
             .filter(|kind| kinds.contains(kind.name))
             .map(|kind| kind.family)
             .collect();
-        let asks = scenario
+        let ops = scenario
             .workloads
             .iter()
             .flat_map(|workload| workload.asks())
             .collect();
         let bugs = !scenario.bugs.is_empty() || scenario.bites.is_some();
-        Possible {
+        Reachability {
             service: scenario.service.clone(),
             families,
             kinds,
-            asks,
+            ops,
             bugs,
             sharded: is_sharded(scenario),
         }
     }
 
-    fn fault_of(&self, families: &[Family], kinds: &[&str]) -> bool {
+    fn has_fault(&self, families: &[Family], kinds: &[&str]) -> bool {
         families.iter().any(|family| self.families.contains(family))
             || kinds.iter().any(|kind| self.kinds.contains(*kind))
     }
@@ -69,13 +69,13 @@ impl Possible {
     }
 
     fn writes(&self) -> bool {
-        self.asks.iter().any(Op::may_write)
+        self.ops.iter().any(Op::may_write)
     }
 
-    /// Why this event can never happen; `None` where it may.
-    fn never(&self, event: Event) -> Option<&'static str> {
+    /// Returns the reason why the event cannot occur, or `None` if it can.
+    fn why_impossible(&self, event: Event) -> Option<&'static str> {
         use Family::{Admin, Disk, Failpoint, Membership, Network, Shards};
-        let (holds, why) = match event {
+        let (is_possible, reason) = match event {
             Event::LeaderChanged | Event::ElectionStarted => (
                 self.service.gives.leaders,
                 "this system does not report leaders",
@@ -95,29 +95,29 @@ impl Possible {
             | Event::MemberRemoved
             | Event::MembershipProposed
             | Event::MembershipTruncated => {
-                let changes = self.fault_of(&[Membership, Admin], &[])
-                    || self.asks.iter().any(Op::may_change_members);
+                let changes = self.has_fault(&[Membership, Admin], &[])
+                    || self.ops.iter().any(Op::may_change_members);
                 (
                     self.service.gives.admin && changes,
-                    "nothing changes the members of the cluster: `grow`, `shrink`, `replace`, or a workload that does",
+                    "no fault (`grow`, `shrink`, `replace`) or workload changes the membership",
                 )
             }
             Event::WriteDuringPartition if !self.writes() => (false, "no workload writes"),
             Event::WriteDuringPartition => {
-                (self.fault_of(&[Network], &[]), "no fault cuts the network")
+                (self.has_fault(&[Network], &[]), "no fault cuts the network")
             }
             Event::WriteAcknowledged => (self.writes(), "no workload writes"),
             Event::SpaceExceeded if !self.writes() => (false, "no workload writes"),
             Event::SpaceExceeded => (
-                self.service.gives.durable && self.fault_of(&[Disk, Failpoint], &[]),
+                self.service.gives.durable && self.has_fault(&[Disk, Failpoint], &[]),
                 "no fault fills a disk",
             ),
             Event::FailpointHit => (
-                !self.service.failpoints.is_empty() && self.fault_of(&[Failpoint], &[]),
+                !self.service.failpoints.is_empty() && self.has_fault(&[Failpoint], &[]),
                 "no fault arms a failpoint",
             ),
             Event::DiskDamaged => (
-                self.service.gives.durable && self.fault_of(&[Disk, Membership], &["wipe"]),
+                self.service.gives.durable && self.has_fault(&[Disk, Membership], &["wipe"]),
                 "no fault damages a disk",
             ),
             Event::NodeRefused => (
@@ -127,20 +127,20 @@ impl Possible {
             Event::Own(_) => {
                 let own = self.service.events.iter().find(|own| own.event == event);
                 return own.map_or(Some("this system has no such event"), |own| {
-                    (own.never)(&self.asks)
+                    (own.never)(&self.ops)
                 });
             }
             Event::ShardMoving | Event::ShardMoved => (
-                self.service.gives.shards && self.sharded && self.fault_of(&[Shards], &[]),
+                self.service.gives.shards && self.sharded && self.has_fault(&[Shards], &[]),
                 "no fault moves a shard",
             ),
             Event::OutcomeUnknown => (true, ""),
         };
-        (!holds).then_some(why)
+        (!is_possible).then_some(reason)
     }
 
-    /// Why nobody is ever meant by this target.
-    fn nobody(&self, target: &Target) -> Option<&'static str> {
+    /// Returns the reason why the target can never match, or `None` if it can.
+    fn why_unmatched(&self, target: &Target) -> Option<&'static str> {
         match target {
             Target::OneFollower
             | Target::Chosen(Chosen::Leader | Chosen::Followers | Chosen::Follower(_))
@@ -149,76 +149,85 @@ impl Possible {
                 Some("this system does not report leaders")
             }
             Target::Chosen(Chosen::Holder(_)) => match self.service.holder {
-                Some(holder) => self.never(holder.comes),
-                None => Some("this system has nothing that only one client can have"),
+                Some(holder) => self.why_impossible(holder.comes),
+                None => Some("this system has no exclusive resource that a client can hold"),
             },
             _ => None,
         }
     }
 }
 
-/// Whether there are shards that can move.
+/// Returns whether the cluster has more than one replica group.
 pub(crate) fn is_sharded(scenario: &Scenario) -> bool {
     scenario.cluster.shards.0 > 1
 }
 
 impl Scenario {
-    /// Returns the fault kinds that the swarm picks from, without those that cannot affect this system or cluster.
+    /// Returns the fault kinds that the swarm picks from, without those that cannot affect this
+    /// system or cluster.
     pub fn applicable_swarm_kinds(&self) -> Vec<&'static str> {
         let candidates = self.swarm.iter().flat_map(|swarm| swarm.candidates());
         candidates
-            .filter(|kind| idle(kind.family, &self.service, is_sharded(self)).is_none())
+            .filter(|kind| why_inapplicable(kind.family, &self.service, is_sharded(self)).is_none())
             .map(|kind| kind.name)
             .collect()
     }
 }
 
-/// Why faults of this family can do nothing to a system.
-pub(crate) fn idle(family: Family, service: &Service, sharded: bool) -> Option<&'static str> {
+/// Returns the reason why faults of this family cannot affect the system, or `None` if they can.
+pub(crate) fn why_inapplicable(
+    family: Family,
+    service: &Service,
+    sharded: bool,
+) -> Option<&'static str> {
     match family {
         Family::Shards if !service.gives.shards => Some("this system has no shards"),
         Family::Shards if !sharded => {
-            Some("the data is in one group: set `cluster: { shards: 2 }`, or more")
+            Some("there is only one replica group; set `cluster.shards` to 2 or more")
         }
         Family::Admin | Family::Membership if !service.gives.admin => {
-            Some("this system has no administration")
+            Some("this system does not accept administrative requests")
         }
         Family::Failpoint if service.failpoints.is_empty() => Some("this system has no failpoints"),
         Family::Http2 if !service.gives.http2 => {
-            Some("this system does not speak HTTP/2 by `squall-rpc`")
+            Some("this system does not use HTTP/2 through `squall-rpc`")
         }
         Family::Disk if !service.gives.durable => Some("this system writes nothing to its disk"),
         _ => None,
     }
 }
 
-/// What is waited for, or aimed at, and can never be.
-pub(crate) fn in_vain(
+/// Reports events that cannot occur, and faults that cannot match or affect anything.
+///
+/// `swarm`, `sometimes` and `places` are the source locations of the swarm, the `sometimes` events
+/// and the faults.
+pub(crate) fn check_reachability(
     d: &mut Decoder,
     scenario: &Scenario,
     swarm: Option<Place>,
     sometimes: &[Place],
     places: &[Place],
 ) {
-    let possible = Possible::of(scenario);
-    let mut wrong = |place: &Place, what: String, why: &str| {
+    let possible = Reachability::of(scenario);
+    let mut report = |place: &Place, what: String, reason: &str| {
         d.mistakes.push(
-            Diagnostic::new(*place, format!("{what}: {why}"))
+            Diagnostic::new(*place, format!("{what}: {reason}"))
                 .help("remove it, or add what it needs"),
         );
     };
-    // Of a plan these are what is asked of all seeds of the scenario that it is one of.
+    // A plan inherits `sometimes` from its scenario, where it applies to all seeds together. One
+    // plan need not be able to produce those events.
     let is_plan = scenario.world_seed.is_some();
     for (node, event) in sometimes
         .iter()
         .zip(&scenario.sometimes)
         .filter(|_| !is_plan)
     {
-        if let Some(why) = possible.never(*event) {
-            wrong(
+        if let Some(reason) = possible.why_impossible(*event) {
+            report(
                 node,
                 format!("`{}` can never happen here", event.name()),
-                why,
+                reason,
             );
         }
     }
@@ -228,54 +237,61 @@ pub(crate) fn in_vain(
         } else {
             None
         };
-        if let Some((event, why)) =
-            waited_for.and_then(|event| Some((event, possible.never(event)?)))
+        if let Some((event, reason)) =
+            waited_for.and_then(|event| Some((event, possible.why_impossible(event)?)))
         {
-            wrong(
+            report(
                 place,
                 format!(
-                    "it waits for `{}`, which can never happen here",
+                    "this fault waits for `{}`, which can never happen here",
                     event.name()
                 ),
-                why,
+                reason,
             );
         }
-        if let Some(why) = faults::targets(&*fault.fault)
+        if let Some(reason) = faults::targets(&*fault.fault)
             .iter()
-            .find_map(|target| possible.nobody(target))
+            .find_map(|target| possible.why_unmatched(target))
         {
-            wrong(place, "its target can never match here".to_string(), why);
+            report(
+                place,
+                "this fault's target can never match".to_string(),
+                reason,
+            );
         }
         let family = REGISTRY
             .iter()
             .find(|known| known.name == fault.fault.kind())
             .map(|known| known.family);
-        if let Some(why) =
-            family.and_then(|family| idle(family, &scenario.service, possible.sharded))
+        if let Some(reason) =
+            family.and_then(|family| why_inapplicable(family, &scenario.service, possible.sharded))
         {
-            wrong(
+            report(
                 place,
-                format!("`{}` can do nothing here", fault.fault.kind()),
-                why,
+                format!("`{}` has no effect here", fault.fault.kind()),
+                reason,
             );
         }
     }
     if let (Some(swarm), Some(place)) = (&scenario.swarm, swarm) {
-        let whys: Vec<Option<&str>> = swarm
+        let reasons: Vec<Option<&str>> = swarm
             .candidates()
             .iter()
-            .map(|kind| idle(kind.family, &scenario.service, possible.sharded))
+            .map(|kind| why_inapplicable(kind.family, &scenario.service, possible.sharded))
             .collect();
-        if let Some(Some(why)) = whys.first().filter(|_| whys.iter().all(Option::is_some)) {
-            wrong(
+        if let Some(Some(reason)) = reasons
+            .first()
+            .filter(|_| reasons.iter().all(Option::is_some))
+        {
+            report(
                 &place,
-                "no fault of this swarm can do anything here".to_string(),
-                why,
+                "no fault of this swarm has any effect here".to_string(),
+                reason,
             );
         }
         let gives = scenario.service.gives;
         if swarm.vary.0.contains(&Vary::Timeouts) && !gives.tuning && !gives.durable {
-            wrong(
+            report(
                 &place,
                 "`vary: [timeouts]` varies nothing here".to_string(),
                 "this system supports none of those settings",
@@ -292,12 +308,13 @@ mod tests {
         testing::{parse, service},
     };
 
-    /// What is possible under the tests' system, were it to give this.
-    fn possible(workloads: &str, faults: &str, gives: Gives) -> Possible {
+    /// Summarizes a scenario for the stub system, with these capabilities.
+    fn possible(workloads: &str, faults: &str, gives: Gives) -> Reachability {
         let text = format!(
-            "format: 1\nname: x\nduration: 5s\ncluster: {{ nodes: 3, shards: 2 }}\nworkloads: [{workloads}]\nfaults: [{faults}]\n"
+            "format: 1\nname: x\nduration: 5s\ncluster: {{ nodes: 3, shards: 2 }}\n\
+             workloads: [{workloads}]\nfaults: [{faults}]\n"
         );
-        let mut scenario = parse("x.yaml", &text).unwrap_or_else(|why| panic!("{why}"));
+        let mut scenario = parse("x.yaml", &text).unwrap_or_else(|reason| panic!("{reason}"));
         let failpoints = if gives == Gives::NOTHING {
             &[]
         } else {
@@ -308,7 +325,7 @@ mod tests {
             failpoints,
             ..service()
         });
-        Possible::of(&scenario)
+        Reachability::of(&scenario)
     }
 
     fn never(workloads: &str, faults: &str, gives: Gives) -> Vec<&'static str> {
@@ -317,23 +334,29 @@ mod tests {
             .iter()
             .copied()
             .chain(possible.service.events.iter().map(|own| own.event));
-        all.filter(|event| possible.never(*event).is_some())
+        all.filter(|event| possible.why_impossible(*event).is_some())
             .map(|event| event.name())
             .collect()
     }
 
     #[test]
-    fn what_can_never_happen_and_what_may() {
+    fn events_are_possible_only_with_a_cause() {
         let reads = "notes: { clients: 1, write: false }";
         let bare = never(reads, "", Gives::EVERYTHING);
-        let expect = "node-restarted membership-proposed membership-truncated member-added member-removed write-during-partition write-acknowledged space-exceeded failpoint-hit disk-damaged \
+        let expect = "node-restarted membership-proposed membership-truncated member-added \
+             member-removed write-during-partition write-acknowledged space-exceeded \
+             failpoint-hit disk-damaged \
                       node-refused shard-moving shard-moved note-kept";
         assert_eq!(bare.join(" "), expect);
         let all = "notes: { clients: 1 }";
-        let faults = "{ at: 1s, partition: { isolate: one, for: 1s } }, { at: 1s, disk: { full: { target: one, for: 1s } } }, { at: 1s, grow: {} }, { at: 1s, move-shard: {} }, \
-                      { at: 2s, failpoint: { target: one, point: before-sync, action: kill, for: 1s } }";
+        let faults = "{ at: 1s, partition: { isolate: one, for: 1s } }, { at: 1s, disk: { full: { \
+             target: one, for: 1s } } }, { at: 1s, grow: {} }, { at: 1s, move-shard: {} }, \
+                      { at: 2s, failpoint: { target: one, point: before-sync, action: kill, \
+                      for: 1s } }";
         assert_eq!(never(all, faults, Gives::EVERYTHING), Vec::<&str>::new());
-        let expect = "leader-changed election-started snapshot-built snapshot-installed log-truncated membership-proposed membership-truncated log-purged member-added member-removed \
+        let expect = "leader-changed election-started snapshot-built snapshot-installed \
+             log-truncated membership-proposed membership-truncated log-purged member-added \
+             member-removed \
                       space-exceeded failpoint-hit disk-damaged shard-moving shard-moved";
         assert_eq!(never(all, faults, Gives::NOTHING).join(" "), expect);
         assert!(
@@ -344,7 +367,7 @@ mod tests {
             )
             .contains(&"node-restarted")
         );
-        // One thing each.
+        // Each event becomes possible through a single fault or workload.
         for (workloads, faults, event) in [
             (all, "", "write-acknowledged"),
             (all, "", "note-kept"),
@@ -360,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_and_nothing_under_a_system_that_has_less() {
+    fn targets_and_families_need_capabilities() {
         let reads = "notes: { clients: 1, write: false }";
         let (all, none) = (
             possible(reads, "", Gives::EVERYTHING),
@@ -374,8 +397,8 @@ mod tests {
         ] {
             assert_eq!(
                 (
-                    all.nobody(&target).is_none(),
-                    none.nobody(&target).is_none()
+                    all.why_unmatched(&target).is_none(),
+                    none.why_unmatched(&target).is_none()
                 ),
                 (here, there),
                 "{target:?}"
@@ -392,8 +415,8 @@ mod tests {
         ] {
             assert_eq!(
                 (
-                    idle(family, &all.service, true),
-                    idle(family, &none.service, true).is_none()
+                    why_inapplicable(family, &all.service, true),
+                    why_inapplicable(family, &none.service, true).is_none()
                 ),
                 (None, there),
                 "{family:?}"
@@ -402,10 +425,11 @@ mod tests {
     }
 
     #[test]
-    fn what_a_system_does_not_heed_is_refused() {
-        let refused = |cluster: &str, more: &str, gives: Gives| {
+    fn rejects_unsupported_settings() {
+        let parse_error = |cluster: &str, more: &str, gives: Gives| {
             let text = format!(
-                "format: 1\nname: x\nduration: 5s\ncluster: {{ {cluster} }}\nworkloads: [{{ notes: {{}} }}]\n{more}"
+                "format: 1\nname: x\nduration: 5s\ncluster: {{ {cluster} }}\n\
+                 workloads: [{{ notes: {{}} }}]\n{more}"
             );
             let service = Service {
                 gives,
@@ -420,7 +444,7 @@ mod tests {
                 },
             )
             .err()
-            .map(|why| why.to_string())
+            .map(|reason| reason.to_string())
         };
         for (cluster, key) in [
             ("heartbeat: 200ms", "heartbeat"),
@@ -430,17 +454,17 @@ mod tests {
             ("snapshot_every: 7", "snapshot_every"),
             ("disk: { sync: 9ms }", "disk"),
         ] {
-            let said = refused(cluster, "", Gives::NOTHING)
-                .unwrap_or_else(|| panic!("{cluster} is taken"));
+            let message = parse_error(cluster, "", Gives::NOTHING)
+                .unwrap_or_else(|| panic!("{cluster} was accepted"));
             assert!(
-                said.contains(&format!("this system does not support `{key}`")),
-                "{said}"
+                message.contains(&format!("this system does not support `{key}`")),
+                "{message}"
             );
-            assert_eq!(refused(cluster, "", Gives::EVERYTHING), None);
+            assert_eq!(parse_error(cluster, "", Gives::EVERYTHING), None);
         }
-        // What is the default asks for nothing.
+        // A setting with its default value is always accepted.
         assert_eq!(
-            refused(
+            parse_error(
                 "nodes: 3, heartbeat: 100ms, pre_vote: true",
                 "",
                 Gives::NOTHING
@@ -449,11 +473,11 @@ mod tests {
         );
         let swarm = "swarm: { families: [network], vary: [timeouts] }\n";
         assert!(
-            refused("nodes: 3", swarm, Gives::NOTHING)
-                .is_some_and(|why| why.contains("varies nothing here"))
+            parse_error("nodes: 3", swarm, Gives::NOTHING)
+                .is_some_and(|reason| reason.contains("varies nothing here"))
         );
         assert_eq!(
-            refused(
+            parse_error(
                 "nodes: 3",
                 swarm,
                 Gives {
@@ -466,9 +490,10 @@ mod tests {
     }
 
     #[test]
-    fn snapshots_are_awaited_only_where_nodes_tell_of_them() {
-        let refused = |gives: Gives| {
-            let text = "format: 1\nname: x\nduration: 5s\nworkloads: [{ notes: {} }]\nsometimes: [snapshot-built]\n";
+    fn snapshot_events_need_the_log_capability() {
+        let parse_error = |gives: Gives| {
+            let text = "format: 1\nname: x\nduration: 5s\nworkloads: [{ notes: {} }]\n\
+                 sometimes: [snapshot-built]\n";
             let service = Service { gives, ..service() };
             crate::parse(
                 "x.yaml",
@@ -478,23 +503,24 @@ mod tests {
                 },
             )
             .err()
-            .map(|why| why.to_string())
+            .map(|reason| reason.to_string())
         };
         assert!(
-            refused(Gives {
+            parse_error(Gives {
                 log: false,
                 ..Gives::EVERYTHING
             })
-            .is_some_and(|why| why.contains("no log and no snapshots"))
+            .is_some_and(|reason| reason.contains("no log and no snapshots"))
         );
-        assert_eq!(refused(Gives::EVERYTHING), None);
+        assert_eq!(parse_error(Gives::EVERYTHING), None);
     }
 
     #[test]
-    fn a_swarm_of_which_no_fault_can_do_anything_is_refused() {
-        let refused = |families: &str, service: Service| {
+    fn rejects_swarm_without_applicable_faults() {
+        let parse_error = |families: &str, service: Service| {
             let text = format!(
-                "format: 1\nname: x\nduration: 5s\nworkloads: [{{ notes: {{}} }}]\nswarm: {{ families: {families} }}\n"
+                "format: 1\nname: x\nduration: 5s\nworkloads: [{{ notes: {{}} }}]\n\
+                 swarm: {{ families: {families} }}\n"
             );
             crate::parse(
                 "x.yaml",
@@ -504,21 +530,21 @@ mod tests {
                 },
             )
             .err()
-            .map(|why| why.to_string())
+            .map(|reason| reason.to_string())
         };
-        let less = || Service {
+        let minimal_system = || Service {
             gives: Gives::NOTHING,
             failpoints: &[],
             ..service()
         };
         assert!(
-            refused("[failpoint, disk]", less())
-                .is_some_and(|why| why.contains("no fault of this swarm can do anything here"))
+            parse_error("[failpoint, disk]", minimal_system())
+                .is_some_and(|reason| reason.contains("no fault of this swarm has any effect here"))
         );
         assert_eq!(
             (
-                refused("[failpoint, network]", less()),
-                refused("[failpoint, disk]", service())
+                parse_error("[failpoint, network]", minimal_system()),
+                parse_error("[failpoint, disk]", service())
             ),
             (None, None)
         );

@@ -1,8 +1,8 @@
-//! Scripts with fewer clients or operations, where something else changes to make up for what goes.
+//! Candidates that remove clients or operations from a script, and compensate with another change.
 
 use super::{
-    edits::{script_of, sound, with_script},
-    steadier::{moments, roles},
+    edits::{script_of, validated, with_script},
+    reliability::{roles, shifted_starts},
 };
 use crate::{
     Cluster,
@@ -13,18 +13,19 @@ use crate::{
 use squall_history::NodeId;
 use std::{collections::BTreeMap, time::Duration};
 
-/// The most operations, and the most faults, of a short script.
-const FEW: usize = 3;
+/// The maximum number of operations, and of faults, in a plan whose script counts as short.
+const SHORT_SCRIPT_MAX: usize = 3;
 
-/// The same operations by fewer clients, the fewest first.
+/// Returns plans with the same operations on fewer clients, the fewest first.
 pub(super) fn merged(plan: &Scenario) -> Vec<Scenario> {
     let Some(script) = script_of(plan) else {
         return vec![];
     };
     let mut all: Vec<Scenario> = (1..script.count())
-        .map(|few| renumbered(plan, &script.ops.all, few))
+        .map(|count| renumbered(plan, &script.ops.all, count))
         .collect();
-    // A client's number says which node it asks first: here each operation goes where it went.
+    // A client's number determines the node that it tries first. This candidate keeps each
+    // operation on its node.
     let mut ops = script.ops.all.clone();
     ops.iter_mut()
         .for_each(|line| line.client = (line.client - 1) % plan.cluster.smallest() + 1);
@@ -35,7 +36,8 @@ pub(super) fn merged(plan: &Scenario) -> Vec<Scenario> {
     all
 }
 
-/// Clients get their numbers as they come, in a circle.
+/// Reassigns the operations to `clients` clients, round-robin in order of each old client's first
+/// operation.
 fn renumbered(plan: &Scenario, ops: &[Line], clients: u32) -> Scenario {
     let (mut ops, mut names) = (ops.to_vec(), BTreeMap::new());
     for line in &mut ops {
@@ -45,7 +47,8 @@ fn renumbered(plan: &Scenario, ops: &[Line], clients: u32) -> Scenario {
     with_script(plan, clients, ops)
 }
 
-/// Many operations may be there only to fill the log up to a snapshot: the first of them, with snapshots that come sooner.
+/// Returns plans with only the first few operations and more frequent snapshots. Many operations
+/// may be needed only to fill the log until a snapshot is taken.
 pub(super) fn sooner_snapshots(plan: &Scenario) -> Vec<Scenario> {
     let Some(script) = script_of(plan) else {
         return vec![];
@@ -56,7 +59,7 @@ pub(super) fn sooner_snapshots(plan: &Scenario) -> Vec<Scenario> {
             snapshot_every: Number(every),
             ..plan.cluster.clone()
         };
-        sound(Scenario {
+        validated(Scenario {
             cluster,
             ..with_script(plan, script.count(), script.ops.all[..ops].to_vec())
         })
@@ -71,39 +74,42 @@ pub(super) fn sooner_snapshots(plan: &Scenario) -> Vec<Scenario> {
         .collect()
 }
 
-/// Variations of a short script for `clients` clients: with its last operation later, all at one node, or with a fault at another
-/// moment or on another node.
-pub(super) fn by_fewer(plan: &Scenario, clients: u32) -> Vec<Scenario> {
+/// Returns variations of a short script for `clients` clients: with its last operation later, with
+/// all clients on one node, or with a fault at another time or on another node.
+pub(super) fn variations_with_clients(plan: &Scenario, clients: u32) -> Vec<Scenario> {
     let is_short = |script: &Script| {
-        script.count() > clients && script.ops.all.len() <= FEW && plan.faults.len() <= FEW
+        script.count() > clients
+            && script.ops.all.len() <= SHORT_SCRIPT_MAX
+            && plan.faults.len() <= SHORT_SCRIPT_MAX
     };
     let Some(Script { ops, .. }) = script_of(plan).filter(is_short) else {
         return vec![];
     };
-    let less = renumbered(plan, &ops.all, clients);
+    let reduced = renumbered(plan, &ops.all, clients);
     let later = |by: u64| {
         let mut ops = ops.all.clone();
         let last = ops.last_mut()?;
         last.at += Duration::from_millis(by);
         (last.at < plan.duration).then(|| renumbered(plan, &ops, clients))
     };
-    // Else it takes idle clients between them for two to ask the same node.
+    // Without `sticky`, two clients use the same node only if idle clients are numbered between
+    // them.
     let together = ops
         .all
         .first()
         .filter(|_| plan.client_options.sticky.is_none())
         .and_then(|line| {
-            let mut together = less.clone();
+            let mut together = reduced.clone();
             together.client_options.sticky = Some(Sticky::To(NodeId(
                 line.client % plan.cluster.smallest() + 1,
             )));
-            sound(together)
+            validated(together)
         });
-    let faults = 0..less.faults.len();
+    let faults = 0..reduced.faults.len();
     let varied = faults
         .clone()
-        .flat_map(|i| moments(&less, i))
-        .chain(faults.flat_map(|i| roles(&less, i)));
+        .flat_map(|i| shifted_starts(&reduced, i))
+        .chain(faults.flat_map(|i| roles(&reduced, i)));
     [0, 100, 250]
         .into_iter()
         .filter_map(later)

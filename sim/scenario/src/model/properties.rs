@@ -1,9 +1,9 @@
-//! What a run is held against: what must be true after the faults, how long service may be out, what is expected.
+//! The properties that a scenario requires of a run, and the verdict that it expects.
 
 use super::names::CheckerName;
 use crate::{
     Decoder, Vocabulary,
-    language::{Arguments, Value, arguments, as_written, word_value, words},
+    language::{Arguments, Check, Value, arguments, as_written, word_value, words},
     values::{Number, format_duration},
     yaml::{Diagnostic, Kind, Node},
 };
@@ -13,22 +13,23 @@ use squall_history::Until;
 use std::time::Duration;
 
 words! {
-    /// What is mended at the end of the faults.
+    /// The extent of the repairs when the faults end.
     pub enum Heal, "a heal mode" {
-        /// Everything.
+        /// Everything is repaired.
         All = "all",
-        /// The network, and enough nodes for a quorum; a minority stays dead.
+        /// The network and a quorum of nodes are repaired. A minority stays down.
         Quorum = "quorum",
     }
 }
 
 arguments! {
-    /// After the faults, the system must serve.
+    /// The requirement that the system recovers after the faults end.
     pub struct Liveness, "`liveness`" {
-        /// what is mended: everything, or the network and enough nodes for a quorum; then a minority stays dead, unless members were to
-        /// join or leave
+        /// the repairs when the faults end: `all` repairs everything; `quorum` repairs the network
+        /// and a quorum of nodes, and leaves a minority down unless a membership change was
+        /// requested
         heal: Heal = Heal::All,
-        /// how soon after the faults every client must be served again
+        /// the time after the heal by which every client must have completed an operation
         within: Duration,
     }
 }
@@ -49,97 +50,120 @@ word_value!(
 );
 
 arguments! {
-    /// How long the system may be out of service.
+    /// A limit on the length of outages.
     pub struct Available, "`available`" {
         /// the longest time without a successful operation
         max_gap: Duration,
-        /// up to when that is demanded: while there may be faults, or to the end
+        /// the period in which the limit applies: until the faults end, or the whole run
         until ["during"]: Until = Until::Heal,
     }
 }
 
 arguments! {
-    /// How soon a connected, healthy quorum must serve writes while faults affect the other nodes.
+    /// The requirement that a connected, healthy quorum serves writes while faults affect the other
+    /// nodes.
     pub struct QuorumWrites, "`quorum_writes`" {
-        /// the longest time that writes may fail while a majority of the nodes is connected, healthy and undisturbed
+        /// the longest time that writes may fail while a majority of the nodes is connected,
+        /// healthy and undisturbed
         within: Duration,
     }
-    check |it, check| {
-        if it.within.is_zero() {
-            check.wrong("within", "`within` must be greater than 0").help = Some("allow time for an election, for example 8s".to_string());
-        }
+    check check_quorum_writes
+}
+
+fn check_quorum_writes(args: &QuorumWrites, check: &mut Check<'_>) {
+    if args.within.is_zero() {
+        check
+            .wrong("within", "`within` must be greater than 0")
+            .help = Some("allow time for an election, for example 8s".to_string());
     }
 }
 
-/// A client whose operation is late waits this much longer for it, so that it is seen to be late.
-const LATER: Duration = Duration::from_secs(1);
+/// The time that clients keep waiting beyond the latency bound, so that a slow operation is
+/// recorded as slow rather than as timed out.
+const TIMEOUT_MARGIN: Duration = Duration::from_secs(1);
 
 arguments! {
-    /// How soon each single operation is answered while nothing is wrong.
+    /// The `latency_bound` section: a limit on the latency of each operation after the system has
+    /// recovered from the faults.
     pub struct Prompt, "`latency_bound`" {
-        /// the longest that an operation may take that is asked when the faults are over and every client was served again. What waits by
-        /// its own wish, or changes members, may take longer
+        /// the maximum latency of an operation that starts after the faults have ended and every
+        /// client has been served again. Operations that block by design or change the membership
+        /// are exempt
         within: Duration,
-        /// how long the load goes on for that, once every client was served again
+        /// the time for which the load continues after recovery, to check the bound
         lasts as "duration": Duration = Duration::from_secs(5),
     }
-    check |it, check| {
-        if it.within.is_zero() {
-            check.wrong("within", "`within` must be greater than 0").help = Some("for example 2s".to_string());
-        }
-        if it.lasts < it.within {
-            check.wrong("lasts", "the load ends before any operation can be late").help = Some("make `duration` longer than `within`".to_string());
-        }
-        if it.lasts > LASTS_MAX {
-            check.wrong("lasts", "`duration` must be at most 1m").help = Some("run more seeds instead".to_string());
-        }
+    check check_prompt
+}
+
+fn check_prompt(args: &Prompt, check: &mut Check<'_>) {
+    if args.within.is_zero() {
+        check
+            .wrong("within", "`within` must be greater than 0")
+            .help = Some("for example 2s".to_string());
+    }
+    if args.lasts < args.within {
+        check
+            .wrong("lasts", "`duration` must not be shorter than `within`")
+            .help =
+            Some("otherwise the load ends before any operation can exceed the bound".to_string());
+    }
+    if args.lasts > LATENCY_CHECK_MAX {
+        check.wrong("lasts", "`duration` must be at most 1m").help =
+            Some("run more seeds instead".to_string());
     }
 }
 
-/// Load after the faults goes on no longer.
-const LASTS_MAX: Duration = Duration::from_secs(60);
+/// The longest allowed `latency_bound.duration`.
+const LATENCY_CHECK_MAX: Duration = Duration::from_secs(60);
 
 impl Prompt {
-    /// How long clients wait for an answer, so that one that is late is seen to be.
-    pub(crate) fn patience(&self) -> Duration {
-        self.within + LATER
+    /// Returns the timeout that clients need in order to observe a violation of the bound.
+    pub(crate) fn client_timeout(&self) -> Duration {
+        self.within + TIMEOUT_MARGIN
     }
 
-    /// What does not go with the rest of a scenario.
-    pub(crate) fn misfit(&self, liveness: &Liveness) -> Option<String> {
-        (self.patience() * 2 > liveness.within).then(|| {
-            let (patience, within) = (format_duration(self.patience()), format_duration(liveness.within));
-            format!("`latency_bound` makes clients wait {patience} for a response, which is more than half of `liveness.within` ({within})")
+    /// Returns an error message if the bound is too long for `liveness.within`.
+    pub(crate) fn conflict(&self, liveness: &Liveness) -> Option<String> {
+        (self.client_timeout() * 2 > liveness.within).then(|| {
+            let (client_timeout, within) = (
+                format_duration(self.client_timeout()),
+                format_duration(liveness.within),
+            );
+            format!(
+                "`latency_bound` makes clients wait {client_timeout} for a response, which \
+                 is more than half of `liveness.within` ({within})"
+            )
         })
     }
 }
 
 arguments! {
-    /// A violation that is expected.
+    /// An expected violation.
     pub(crate) struct Violation, "`expect`" {
-        /// the checker that finds it
+        /// the checker that must report the violation
         violation: CheckerName,
-        /// how many seeds it may take
+        /// the number of seeds within which it must be found
         within_seeds: Number<1, 1_000_000> = Number(100),
     }
 }
 
-/// What a run is expected to show.
+/// The verdict that a scenario is expected to get.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Expect {
-    /// No violation.
+    /// No checker reports a violation.
     Valid,
-    /// A violation that this checker finds, within this many seeds.
+    /// A checker reports a violation within a number of seeds.
     Violation {
         /// The checker's name.
         checker: String,
-        /// How many seeds it may take.
+        /// The number of seeds within which the violation must be found.
         within_seeds: u64,
     },
 }
 
 impl Expect {
-    /// The checker that is to find a violation; `None` where none is expected.
+    /// Returns the checker that must report a violation, or `None` if none is expected.
     pub fn checker(&self) -> Option<&str> {
         match self {
             Expect::Valid => None,
@@ -181,13 +205,13 @@ impl Value for Expect {
                 checker,
                 within_seeds,
             } => {
-                // How many seeds it may take is always said.
+                // Write `within_seeds` even if it has its default value.
                 let mut map = serde_yaml::Mapping::new();
-                let demand = Violation {
+                let expected = Violation {
                     violation: CheckerName(checker.clone()),
                     within_seeds: Number(*within_seeds),
                 };
-                demand.put(&mut map);
+                expected.put(&mut map);
                 map.entry("within_seeds".into())
                     .or_insert_with(|| (*within_seeds).into());
                 map.into()
@@ -205,19 +229,20 @@ impl Value for Expect {
 }
 
 arguments! {
-    /// What a scenario is worth: with this change it must fail.
+    /// The `sensitivity` section: a change under which the scenario must fail. It shows that the
+    /// scenario can detect a bug.
     pub struct Bites, "`sensitivity`" {
-        /// parts of a scenario that take the place of its own: a planted bug, a setting
+        /// scenario keys to override, such as `bugs` or a cluster setting
         with: Part,
-        /// the checker that must find it
+        /// the checker that must report a violation
         violation: CheckerName,
-        /// how many seeds it may take
+        /// the number of seeds within which it must be found
         within_seeds: Number<1, 1_000_000> = Number(20),
     }
 }
 
 impl Bites {
-    /// What the scenario is expected to show with the change.
+    /// Returns the verdict that is expected once the change is applied.
     pub(crate) fn expect(&self) -> Expect {
         Expect::Violation {
             checker: self.violation.0.clone(),
@@ -226,12 +251,12 @@ impl Bites {
     }
 }
 
-/// Parts of a scenario, as they are written.
+/// A mapping of scenario keys that has not been decoded yet.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Part(pub(crate) Node);
 
 impl Part {
-    /// The tree that was read.
+    /// Returns the mapping as it was parsed.
     pub(crate) fn tree(&self) -> &Node {
         &self.0
     }
@@ -255,7 +280,7 @@ impl Value for Part {
     }
 
     fn form() -> String {
-        "a part of a scenario".to_string()
+        "a mapping of scenario keys".to_string()
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
@@ -263,7 +288,7 @@ impl Value for Part {
     }
 }
 
-/// A tree that was read, to be written again.
+/// Converts a parsed tree into a YAML value for printing.
 fn as_yaml(node: &Node) -> Yaml {
     match &node.kind {
         _ if node.is_null() => Yaml::Null,

@@ -1,79 +1,81 @@
-//! Whom a fault means: as written, as planned, and who that is when it fires.
+//! The stages of a target: as written, as planned, and resolved to hosts when the fault fires.
 
 use crate::effect::{ClusterView, Party, Size};
 use squall_history::{ClientId, NodeId, SeededStream};
 
-/// Whom a scenario means: somebody at random, or whom a plan means, too.
+/// The target of a fault as written in a scenario. It may be a random choice.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target {
-    /// One node, at random.
+    /// One random node.
     One,
     /// Every node.
     All,
-    /// The largest set that leaves a quorum, at random.
+    /// A random set of nodes, as large as possible while the rest still form a quorum.
     Minority,
-    /// The smallest quorum, at random.
+    /// A random quorum of the smallest size.
     Majority,
-    /// A third of the nodes, rounded down, at least one, at random.
+    /// A random third of the nodes, rounded down, but at least one.
     MinorityThird,
-    /// This many nodes, at random.
+    /// This many random nodes.
     Some(u32),
-    /// One of the followers, at random.
+    /// One random follower.
     OneFollower,
     /// Every client.
     Clients,
-    /// This many clients, at random.
+    /// This many random clients.
     SomeClients(u32),
-    /// Nothing of it is left to a seed.
+    /// A target that involves no random choice.
     Chosen(Chosen),
 }
 
-/// Whom a plan means: somebody by name, or by what he is when the fault fires.
+/// The target of a fault in a plan: either named hosts, or a role that is resolved when the fault
+/// fires.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Chosen {
-    /// Whoever leads then.
+    /// The current leader.
     Leader,
-    /// Everybody but whoever leads then.
+    /// All nodes except the current leader.
     Followers,
-    /// The one with this number, in order of name, counted around.
+    /// The follower at this position, counted from 1 in order of node ids. The position wraps
+    /// around.
     Follower(u32),
-    /// Whom the event of `when` is about.
+    /// The node or client that the triggering `when` event concerns.
     Subject,
-    /// The client that has what only one of them can have, as the system calls it.
+    /// The client holding an exclusive resource. Holds the system's name for this target.
     Holder(&'static str),
-    /// Whom the fault with this `as` was done to last.
+    /// The most recent targets of the fault with this `as` name.
     Bound(String),
-    /// These.
+    /// These nodes and clients.
     Named(Vec<Party>),
 }
 
 impl Target {
-    /// Whoever leads when the fault fires.
+    /// The leader at the time that the fault fires.
     pub const LEADER: Target = Target::Chosen(Chosen::Leader);
-    /// Everybody but whoever leads then.
+    /// All nodes except the leader at the time that the fault fires.
     pub const FOLLOWERS: Target = Target::Chosen(Chosen::Followers);
-    /// Whom the event of `when` is about.
+    /// The node or client that the triggering `when` event concerns.
     pub const SUBJECT: Target = Target::Chosen(Chosen::Subject);
 
-    /// These.
+    /// Returns the target that consists of these nodes and clients.
     pub fn named_ones(parties: Vec<Party>) -> Target {
         Target::Chosen(Chosen::Named(parties))
     }
 }
 
 impl Target {
-    /// Whether it can mean no node.
+    /// Returns whether the target consists only of clients.
     pub(crate) fn is_only_clients(&self) -> bool {
         match self {
             Target::Chosen(Chosen::Named(parties)) => {
                 parties.iter().all(|p| matches!(p, Party::Client(_)))
             }
-            other => other.is_about_clients(),
+            other => other.includes_clients(),
         }
     }
 
-    /// Whether it can mean a client.
-    pub(super) fn is_about_clients(&self) -> bool {
+    /// Returns whether the target explicitly includes a client.
+    pub(super) fn includes_clients(&self) -> bool {
         match self {
             Target::Clients | Target::SomeClients(_) | Target::Chosen(Chosen::Holder(_)) => true,
             Target::Chosen(Chosen::Named(parties)) => {
@@ -96,8 +98,9 @@ impl Target {
         }
     }
 
-    /// Draws what is random; what depends on the run (the leader) stays.
-    pub(super) fn choose(&self, draws: &mut SeededStream, size: Size) -> Chosen {
+    /// Resolves the target's random choice. Roles such as the leader are left for the run to
+    /// resolve.
+    pub(super) fn choose(&self, rng: &mut SeededStream, size: Size) -> Chosen {
         let nodes = size.nodes;
         let majority = nodes / 2 + 1;
         let count = match self {
@@ -109,14 +112,14 @@ impl Target {
             Target::Some(n) => (*n).min(nodes),
             Target::All => nodes,
             Target::OneFollower => {
-                return Chosen::Follower(draws.in_range(1..=u64::from((nodes - 1).max(1))) as u32);
+                return Chosen::Follower(rng.in_range(1..=u64::from((nodes - 1).max(1))) as u32);
             }
             Target::Clients | Target::SomeClients(_) => {
                 let mut clients: Vec<Party> = (1..=size.clients)
                     .map(|id| Party::Client(ClientId(id)))
                     .collect();
                 if let Target::SomeClients(n) = self {
-                    draws.shuffle(&mut clients);
+                    rng.shuffle(&mut clients);
                     clients.truncate(*n as usize);
                     clients.sort_unstable();
                 }
@@ -124,14 +127,14 @@ impl Target {
             }
         };
         let mut ids: Vec<Party> = (1..=nodes).map(|id| Party::Node(NodeId(id))).collect();
-        draws.shuffle(&mut ids);
+        rng.shuffle(&mut ids);
         ids.truncate(count as usize);
         ids.sort_unstable();
         Chosen::Named(ids)
     }
 
-    /// The smallest cluster in which it is somebody.
-    pub(crate) fn least_nodes(&self) -> u32 {
+    /// Returns the smallest cluster size at which the target can match.
+    pub(crate) fn min_nodes(&self) -> u32 {
         match self {
             Target::Minority => 3,
             Target::OneFollower | Target::Chosen(Chosen::Followers | Chosen::Follower(_)) => 2,
@@ -152,7 +155,7 @@ impl Target {
         }
     }
 
-    /// Who is named, for checking against the cluster.
+    /// Returns the nodes and clients that the target names explicitly.
     pub(crate) fn named(&self) -> &[Party] {
         if let Target::Chosen(Chosen::Named(parties)) = self {
             parties
@@ -163,7 +166,7 @@ impl Target {
 }
 
 impl Chosen {
-    /// The nodes among who that is, now.
+    /// Like [`resolve`](Self::resolve), but returns only the nodes.
     pub(crate) fn nodes(&self, view: &ClusterView) -> Vec<NodeId> {
         self.resolve(view)
             .into_iter()
@@ -177,7 +180,7 @@ impl Chosen {
             .collect()
     }
 
-    /// Who that is, now. Empty when nobody is.
+    /// Returns the nodes and clients that match the target in the current state of the cluster.
     pub fn resolve(&self, view: &ClusterView) -> Vec<Party> {
         let followers = || -> Vec<Party> {
             let others = |leader: NodeId| {

@@ -1,7 +1,8 @@
-//! A workload that no pack declares: whoever starts the program hands it over, as a function.
+//! Custom workloads, which are registered at run time as a function rather than declared as a
+//! [`Kind`](super::Kind).
 
 use super::{
-    load::{Clients, Loop},
+    common::{Clients, Loop},
     source::OpSource,
     workload::{PlannedLoad, Workload},
 };
@@ -15,48 +16,49 @@ use squall_history::Op;
 use std::{any::Any, fmt::Debug, time::Duration};
 
 arguments! {
-    /// Operations that a function draws, one after another.
+    /// The arguments of a custom workload, whose operations a function generates.
     pub struct Own => OwnPlanned, "a workload" {
-        /// how many clients
+        /// the number of clients
         clients: Clients = Number(4),
-        /// how fast they ask
+        /// the clients' pacing
         @flat pace: Loop,
-        /// the seed of the operations; a plan has it
+        /// the seed that generates the operations; planning fills it in
         seed: Seed,
     }
 }
 
 impl OwnPlanned {
-    /// How many clients it has.
+    /// Returns the number of clients.
     pub fn clients(&self) -> u64 {
         self.clients.0
     }
 
-    /// How fast they ask.
+    /// Returns the clients' pacing.
     pub fn pace(&self) -> Loop {
         self.pace
     }
 
-    /// The seed of its operations.
+    /// Returns the seed that generates the operations.
     pub fn seed(&self) -> u64 {
         self.seed
     }
 }
 
-/// What a client of such a workload asks, from 1.
+/// A function that returns the operations of one client of a custom workload. Clients are counted
+/// from 1.
 pub type OwnSource = dyn Fn(&OwnPlanned, u32) -> Box<dyn OpSource> + Send + Sync;
 
-/// A workload that is handed over.
+/// The definition of a custom workload.
 pub struct OwnLoad {
-    /// The key under which it is written.
+    /// The key that selects this workload in a scenario.
     pub name: &'static str,
-    /// One sentence, in lines.
+    /// The lines of a one-sentence description.
     pub about: &'static [&'static str],
-    /// A use of it, as YAML.
+    /// An example, in YAML.
     pub example: &'static str,
-    /// An operation of each kind that it may ask.
+    /// A sample of each kind of operation that the workload may invoke.
     pub asks: Vec<Op>,
-    /// Its operations.
+    /// The function that generates each client's operations.
     pub source: Box<OwnSource>,
 }
 
@@ -67,10 +69,10 @@ impl Debug for OwnLoad {
 }
 
 impl WorkloadKind {
-    /// This one.
+    /// Returns the registry entry for a custom workload. Each call leaks a small allocation.
     pub fn own(load: &'static OwnLoad) -> WorkloadKind {
         WorkloadKind {
-            lines: None,
+            script_syntax: None,
             name: load.name,
             example: load.example,
             about: load.about,
@@ -78,8 +80,9 @@ impl WorkloadKind {
             schema: Own::schema,
             read: Box::leak(Box::new(
                 move |decoder: &mut crate::Decoder, node: &crate::yaml::Node| {
-                    Own::read(decoder, node)
-                        .map(|arguments| Box::new(Written { load, arguments }) as Box<dyn Workload>)
+                    Own::read(decoder, node).map(|arguments| {
+                        Box::new(UnplannedCustom { load, arguments }) as Box<dyn Workload>
+                    })
                 },
             )),
         }
@@ -87,12 +90,12 @@ impl WorkloadKind {
 }
 
 #[derive(Clone, Debug)]
-struct Written {
+struct UnplannedCustom {
     load: &'static OwnLoad,
     arguments: Own,
 }
 
-impl Workload for Written {
+impl Workload for UnplannedCustom {
     fn kind(&self) -> &'static str {
         self.load.name
     }
@@ -113,10 +116,10 @@ impl Workload for Written {
         None
     }
 
-    fn plan(&self, draws: &Draws) -> Box<dyn PlannedLoad> {
+    fn plan(&self, rng: &Draws) -> Box<dyn PlannedLoad> {
         Box::new(Planned {
             load: self.load,
-            arguments: self.arguments.resolve(draws),
+            arguments: self.arguments.resolve(rng),
         })
     }
 
@@ -160,7 +163,7 @@ impl PlannedLoad for Planned {
     }
 
     fn written(&self) -> Box<dyn Workload> {
-        Box::new(Written {
+        Box::new(UnplannedCustom {
             load: self.load,
             arguments: Own::unfix(&self.arguments),
         })

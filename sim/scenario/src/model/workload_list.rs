@@ -1,4 +1,4 @@
-//! The workloads of a scenario, as they are written: each under the name of its kind.
+//! The `workloads` list. Each item is a mapping with one key, the workload's kind.
 
 use crate::{
     Decoder, Service, Vocabulary,
@@ -25,21 +25,21 @@ impl Value for Box<dyn Workload> {
         names.sort_by_key(|name| kinds.iter().position(|kind| kind.name == *name));
         let known = decoder.mistakes.len();
         let found = fields.one_of(decoder, &names);
-        if let (None, Some((name, _)), Some(mistake)) = (
+        if let (None, Some((name, _)), Some(error)) = (
             &found,
             fields.first_left(),
             decoder.mistakes.get(known).cloned(),
         ) {
             let of = |service: &Service| service.workloads.iter().map(|kind| kind.name).collect();
             decoder.mistakes[known] = decoder
-                .elsewhere(name, false, of)
-                .map_or(mistake.clone(), |help| mistake.help(help));
+                .other_system_hint(name, false, of)
+                .map_or(error.clone(), |help| error.help(help));
         }
         let (name, node) = found?;
         let kind = kinds
             .into_iter()
             .find(|kind| kind.name == name)
-            .expect("found by its name");
+            .expect("`one_of` returns one of the given names");
         let workload = (kind.read)(decoder, node);
         fields.done(decoder);
         workload
@@ -66,7 +66,7 @@ impl Value for Box<dyn Workload> {
             let mut value = (kind.schema)(vocabulary);
             value["description"] = kind.about().into();
             match workload.get_mut(kind.name) {
-                // Two systems have one of this name.
+                // Two systems have a workload with this name.
                 Some(other) => *other = json!({ "anyOf": [other.take(), value] }),
                 None => _ = workload.insert(kind.name.to_string(), value),
             }
@@ -78,7 +78,7 @@ impl Value for Box<dyn Workload> {
     }
 }
 
-/// Workloads, at least one.
+/// A non-empty list of workloads.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Workloads(pub(super) Vec<Box<dyn Workload>>);
 

@@ -1,9 +1,10 @@
-//! Whether faults fit into a run: its size, its end, and the names that they give each other.
+//! Checks that faults fit the run: its duration, its nodes and clients, and the other faults that
+//! they refer to.
 
 use super::{
     growth::Growth,
     limits::FAULTS_MAX,
-    names::Placed,
+    names::Located,
     schedule::ScheduledFault,
     when::{Trigger, When},
 };
@@ -18,18 +19,18 @@ use crate::{
 use squall_history::Subject;
 use std::time::Duration;
 
-/// What a fault is held against.
+/// The limits that a fault must stay within. A limit is `None` if it is not known.
 #[derive(Clone, Copy)]
-pub(crate) struct Bounds {
-    /// How many clients there are.
+pub(crate) struct RunBounds {
+    /// The number of clients.
     pub(crate) clients: Option<u32>,
-    /// When faults end.
+    /// The time at which faults end.
     pub(crate) end: Option<Duration>,
 }
 
 impl ScheduledFault {
-    /// Why it cannot be in such a run.
-    pub(crate) fn misfit(&self, bounds: Bounds) -> Option<String> {
+    /// Returns an error message if the fault does not fit a run with these limits.
+    pub(crate) fn bounds_error(&self, bounds: RunBounds) -> Option<String> {
         self.bad_time(bounds.end)
             .or_else(|| self.bad_clients(bounds.clients?))
             .or_else(|| self.bad_subject())
@@ -56,8 +57,12 @@ impl ScheduledFault {
             When::Every { gap, repeat, .. } => {
                 let most = (end.as_nanos() / gap.min.as_nanos().max(1))
                     .min(u128::from(repeat.unwrap_or(u32::MAX)));
-                (most > FAULTS_MAX as u128)
-                    .then(|| format!("this fault can fire {most} times, but a plan can have at most {FAULTS_MAX} faults"))
+                (most > FAULTS_MAX as u128).then(|| {
+                    format!(
+                        "this fault can fire {most} times, but a plan can have at most \
+                         {FAULTS_MAX} faults"
+                    )
+                })
             }
             _ => None,
         }
@@ -99,7 +104,7 @@ impl ScheduledFault {
         }
     }
 
-    /// Whether `within` lies in the run.
+    /// Returns whether `within` is empty or extends beyond `end`.
     fn bad_within(&self, end: Option<Duration>) -> bool {
         let (When::Every { within, .. } | When::On(Trigger { within, .. })) = self.when else {
             return false;
@@ -110,24 +115,25 @@ impl ScheduledFault {
     }
 }
 
-/// Notes what is wrong with faults in such a run, one by one.
-pub(crate) fn check(d: &mut Decoder, faults: &[Placed<ScheduledFault>], bounds: Bounds) {
-    for Placed { place, it } in faults {
+/// Reports each fault that does not fit a run with these limits.
+pub(crate) fn check(d: &mut Decoder, faults: &[Located<ScheduledFault>], bounds: RunBounds) {
+    for Located { place, value: it } in faults {
         if it.bad_within(bounds.end) {
-            let mistake = Diagnostic::new(
+            let error = Diagnostic::new(
                 *place,
                 "`within` must be a range such as 5s..10s that ends by the end of the run or phase",
             );
             d.mistakes
-                .push(mistake.help("both ends count from the start of the run or phase"));
+                .push(error.help("both ends count from the start of the run or phase"));
         }
-        if let Some(text) = it.misfit(bounds) {
+        if let Some(text) = it.bounds_error(bounds) {
             d.mistakes.push(Diagnostic::new(*place, text));
         }
     }
 }
 
-/// Reports each fault that needs nodes which the run lacks. The times of `all` count from the start of the run.
+/// Reports each fault that needs nodes which the run lacks. The times of `all` count from the start
+/// of the run.
 pub(crate) fn check_nodes(
     d: &mut Decoder,
     all: &[(Place, ScheduledFault)],
@@ -143,8 +149,10 @@ pub(crate) fn check_nodes(
     }
 }
 
-/// Notes what is wrong with all faults of a run together: ids that are given twice, names that nobody has. A name that comes too late for whom it
-/// is meant is a mistake of who writes a scenario; in a plan it is how the times were drawn.
+/// Reports duplicate ids, and `{ as: NAME }` targets whose name no fault binds.
+///
+/// In a scenario it is also an error to use a name before it can be bound. In a plan it is not,
+/// because the times were drawn at random.
 pub(crate) fn check_names(d: &mut Decoder, all: &[(Place, ScheduledFault)], is_plan: bool) {
     let mut seen = std::collections::BTreeSet::new();
     for (place, fault) in all {
@@ -162,15 +170,14 @@ pub(crate) fn check_names(d: &mut Decoder, all: &[(Place, ScheduledFault)], is_p
             let Target::Chosen(Chosen::Bound(name)) = target else {
                 continue;
             };
-            // One that names itself means whom it was done to the time before.
-            let who = all
+            // A fault may use the name that it binds itself, to mean its previous targets.
+            let binders = all
                 .iter()
                 .filter(|(_, other)| other.bind.as_deref() == Some(name.as_str()));
-            let Some(first) = who.map(|(_, other)| other.when.earliest()).min() else {
-                let mistake = Diagnostic::new(*place, format!("no fault has `as: {name}`"));
-                d.mistakes.push(
-                    mistake.help("add it to the earlier fault, at the same level as its `at`"),
-                );
+            let Some(first) = binders.map(|(_, other)| other.when.earliest()).min() else {
+                let error = Diagnostic::new(*place, format!("no fault has `as: {name}`"));
+                d.mistakes
+                    .push(error.help("add it to the earlier fault, at the same level as its `at`"));
                 continue;
             };
             if let Some(last) = fault.when.latest()
@@ -179,7 +186,8 @@ pub(crate) fn check_names(d: &mut Decoder, all: &[(Place, ScheduledFault)], is_p
             {
                 let (last, first) = (format_duration(last), format_duration(first));
                 let text = format!(
-                    "this fault starts by {last}, but the fault with `as: {name}` does not start before {first}"
+                    "this fault starts by {last}, but the fault with `as: {name}` does not \
+                     start before {first}"
                 );
                 d.mistakes.push(
                     Diagnostic::new(*place, text).help("start the fault that has `as` first"),

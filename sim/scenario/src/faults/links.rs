@@ -1,5 +1,5 @@
-//! Which links a fault of the network reaches: the target's, to its peers, to clients, or both; in one
-//! direction or in both.
+//! Selects the links that a network fault affects: the target's links to peers, to clients or to
+//! both, in one direction or both.
 
 use crate::{
     effect::{ClusterView, Link, Party},
@@ -10,31 +10,31 @@ use squall_history::SeededStream;
 use std::collections::BTreeSet;
 
 words! {
-    /// Which way.
+    /// The direction of the affected traffic.
     pub(crate) enum Direction, "a direction" {
-        /// Both ways.
+        /// Traffic in both directions.
         Both = "both",
-        /// Only what goes to the target.
+        /// Only traffic to the target.
         To = "to",
-        /// Only what comes from it.
+        /// Only traffic from the target.
         From = "from",
     }
 }
 
 words! {
-    /// Between whom.
+    /// The kinds of link that a fault affects.
     pub(crate) enum Links, "a set of links" {
-        /// Between nodes.
+        /// Links between nodes.
         Peers = "peers",
-        /// Between nodes and clients.
+        /// Links between nodes and clients.
         Clients = "clients",
-        /// Both.
+        /// Both kinds.
         All = "all",
     }
 }
 
 impl Direction {
-    /// Keeps what goes this way, seen from those who are inside.
+    /// Retains the links in this direction. `inside` returns whether a host belongs to the target.
     pub(super) fn keep(self, pairs: &mut BTreeSet<Link>, inside: impl Fn(Party) -> bool) {
         pairs.retain(|(from, to)| match self {
             Direction::Both => true,
@@ -45,16 +45,17 @@ impl Direction {
 }
 
 arguments! {
-    /// Which of a target's links, and which way.
-    pub(crate) struct Reach, "the links of a target" {
-        /// both ways, only what goes to the target, or only what comes from it
+    /// A selection of a target's links, by kind and direction.
+    pub(crate) struct LinkSelector, "the links of a target" {
+        /// the traffic to affect: in both directions, only to the target, or only from it
         direction: Direction = Direction::Both,
-        /// between nodes, between the target's nodes and clients, or both
+        /// the target's links to affect: to other nodes (`peers`), to clients (`clients`), or both
+        /// (`all`)
         links: Links = Links::Peers,
     }
 }
 
-/// The links of those whom a target means.
+/// Rejects `links` if the target consists only of clients.
 pub(super) fn check(target: &Target, check: &mut Check<'_>) {
     if check.is_given("links") && target.is_only_clients() {
         check.wrong(
@@ -64,8 +65,8 @@ pub(super) fn check(target: &Target, check: &mut Check<'_>) {
     }
 }
 
-/// A target, and which of its links, at random.
-pub(super) fn draw(draws: &mut SeededStream) -> (Target, Reach) {
+/// Draws a target and a selection of its links for a swarm.
+pub(super) fn draw(rng: &mut SeededStream) -> (Target, LinkSelector) {
     let targets = [
         Target::All,
         Target::One,
@@ -74,44 +75,44 @@ pub(super) fn draw(draws: &mut SeededStream) -> (Target, Reach) {
         Target::Minority,
         Target::SomeClients(1),
     ];
-    let target = draws.pick(&targets).clone();
-    let direction = *draws.pick(&[
+    let target = rng.pick(&targets).clone();
+    let direction = *rng.pick(&[
         Direction::Both,
         Direction::Both,
         Direction::To,
         Direction::From,
     ]);
-    let links = *draws.pick(&[Links::Peers, Links::Peers, Links::All, Links::Clients]);
+    let links = *rng.pick(&[Links::Peers, Links::Peers, Links::All, Links::Clients]);
     let links = if target.is_only_clients() {
         Links::Peers
     } else {
         links
     };
-    (target, Reach { direction, links })
+    (target, LinkSelector { direction, links })
 }
 
-/// The same, between peers alone.
-pub(super) fn draw_of_peers(draws: &mut SeededStream) -> (Target, Reach) {
-    let target = draws
+/// Like [`draw`], but selects only links between nodes.
+pub(super) fn draw_peer_links(rng: &mut SeededStream) -> (Target, LinkSelector) {
+    let target = rng
         .pick(&[Target::All, Target::One, Target::LEADER, Target::Minority])
         .clone();
     (
         target,
-        Reach {
+        LinkSelector {
             links: Links::Peers,
-            ..draw(draws).1
+            ..draw(rng).1
         },
     )
 }
 
-impl Reach {
-    /// Every directed link that it reaches, now.
+impl LinkSelector {
+    /// Returns the directed links that are selected in the current state of the cluster.
     pub(super) fn pairs(&self, target: &Chosen, view: &ClusterView) -> Vec<Link> {
         let inside: BTreeSet<Party> = target.resolve(view).into_iter().collect();
         let mut pairs = BTreeSet::new();
         for &one in &inside {
             let is_client = matches!(one, Party::Client(_));
-            // Clients talk to nodes, whatever `links` says.
+            // A client's links to nodes are selected regardless of `links`.
             let peers = view
                 .nodes
                 .iter()

@@ -1,16 +1,17 @@
-//! Faults that leave a quorum connected and last a long time, for the `long-fault` condition of a swarm.
+//! Faults that leave a quorum connected and last a long time, for the `long-fault` condition of a
+//! swarm.
 
 use super::{
     Fault,
     disk::Full,
     kill::Kill,
+    links::{Direction, Links},
     partition::{Partition, Shape, Word},
     pause::Pause,
-    reach::{Direction, Links},
 };
 use crate::{
     Gives,
-    target::{Chosen, OfNodes, Target},
+    target::{Chosen, NodeTarget, Target},
     values::{Bytes, Span},
 };
 use squall_history::SeededStream;
@@ -18,13 +19,13 @@ use std::time::Duration;
 
 /// Draws a fault that a cluster of `nodes` should survive for `duration`.
 pub(crate) fn draw(
-    draws: &mut SeededStream,
-    gives: Gives,
+    rng: &mut SeededStream,
+    capabilities: Gives,
     nodes: u32,
     duration: Duration,
 ) -> Box<dyn Fault> {
-    let lasts = Span::fixed(duration);
-    let victim = if gives.leaders {
+    let duration = Span::fixed(duration);
+    let victim = if capabilities.leaders {
         Target::LEADER
     } else {
         Target::One
@@ -34,30 +35,30 @@ pub(crate) fn draw(
             shape,
             direction,
             links: Links::Peers,
-            lasts,
+            duration,
         })
     };
-    let shape = *draws.pick(&[Word::Majority, Word::Bridge, Word::MajoritiesRing]);
-    let direction = *draws.pick(&[Direction::Both, Direction::To, Direction::From]);
-    let fault: Box<dyn Fault> = match draws.below(10) {
-        0..3 if gives.leaders && nodes >= 4 => {
+    let shape = *rng.pick(&[Word::Majority, Word::Bridge, Word::MajoritiesRing]);
+    let direction = *rng.pick(&[Direction::Both, Direction::To, Direction::From]);
+    let fault: Box<dyn Fault> = match rng.below(10) {
+        0..3 if capabilities.leaders && nodes >= 4 => {
             partition(leader_behind_a_bridge(nodes), Direction::Both)
         }
-        0..5 if gives.durable => Box::new(Full {
-            target: OfNodes(victim.clone()),
+        0..5 if capabilities.durable => Box::new(Full {
+            target: NodeTarget(victim.clone()),
             leaves: Bytes(0),
-            lasts,
+            duration,
         }),
         5 => Box::new(Kill {
             target: victim.clone(),
             power_loss: true,
-            restart_after: Some(lasts),
+            restart_after: Some(duration),
         }),
         6 => Box::new(Pause {
             target: victim.clone(),
-            lasts,
+            duration,
         }),
-        7 | 8 => partition(Shape::Word(shape), Direction::Both),
+        7 | 8 => partition(Shape::NamedShape(shape), Direction::Both),
         _ => partition(Shape::Isolate(victim.clone()), direction),
     };
     if fault.least_nodes() <= nodes {
@@ -67,7 +68,8 @@ pub(crate) fn draw(
     }
 }
 
-/// The leader reaches one follower only, and the only connected quorum of followers needs that follower.
+/// Returns a partition in which the leader reaches only one follower, and the only connected quorum
+/// of followers needs that follower.
 fn leader_behind_a_bridge(nodes: u32) -> Shape {
     let follower = |number| Target::Chosen(Chosen::Follower(number));
     let majority = nodes / 2 + 1;

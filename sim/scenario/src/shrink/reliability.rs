@@ -1,8 +1,8 @@
-//! Variations of a plan that may fail under more world seeds: by role instead of by name, with wider
-//! windows, again and again. In order of how little they change.
+//! Variations of a plan that may fail under more timing seeds: targets by role instead of by name,
+//! wider race windows, and repeated operations and faults.
 
 use super::{
-    edits::{script_of, sound, with_script},
+    edits::{script_of, validated, with_script},
     times::round,
 };
 use crate::{
@@ -15,26 +15,26 @@ use crate::{
 use squall_history::Event;
 use std::time::Duration;
 
-/// More faults than this are not varied one by one.
+/// The maximum number of faults for which each fault is varied individually.
 const FAULTS_MAX: usize = 6;
 
-/// A variation adds no more operations than this.
+/// The maximum number of operations in a script after they are repeated.
 const OPS_MAX: usize = 8;
 
-/// Every variation, each of one thing.
-pub(super) fn steadier(plan: &Scenario) -> Vec<Scenario> {
+/// Returns all variations, each with one change. The smallest changes come first.
+pub(super) fn variations(plan: &Scenario) -> Vec<Scenario> {
     let mut all = Vec::new();
     if plan.faults.len() <= FAULTS_MAX {
         (0..plan.faults.len()).for_each(|i| all.extend(roles(plan, i)));
     }
-    all.extend(windows(plan));
+    all.extend(wider_windows(plan));
     all.extend(more_operations(plan));
     if plan.faults.len() <= FAULTS_MAX {
         for i in 0..plan.faults.len() {
             all.extend(durations(plan, i));
-            all.extend(moments(plan, i));
+            all.extend(shifted_starts(plan, i));
             all.extend(triggers(plan, i));
-            all.extend(again(plan, i));
+            all.extend(repetitions(plan, i));
         }
     }
     all
@@ -48,17 +48,18 @@ const ROLES: [Target; 5] = [
     Target::All,
 ];
 
-/// Whose targets are said by role, by their keys.
+/// The keys whose targets may be replaced with a role.
 const TARGETS: [&str; 3] = ["isolate", "target", "to"];
 
-/// The plan with another fault in place of its `i`th one.
+/// Returns the plan with fault `i` replaced, if it is still valid.
 fn with_fault(plan: &Scenario, i: usize, fault: Box<dyn Fault>) -> Option<Scenario> {
     let mut candidate = plan.clone();
     candidate.faults[i].fault = fault;
-    sound(candidate)
+    validated(candidate)
 }
 
-/// The plan with its `i`th fault's parts changed.
+/// Returns the plan with `change` applied to the parts of fault `i`, if that changes the fault and
+/// the plan is still valid.
 fn with_parts(
     plan: &Scenario,
     i: usize,
@@ -71,7 +72,7 @@ fn with_parts(
         .flatten()
 }
 
-/// The plan with the targets of its `i`th fault said so.
+/// Returns the plan with the targets of fault `i` replaced by `role`.
 fn with_target(plan: &Scenario, i: usize, role: &Target) -> Option<Scenario> {
     with_parts(plan, i, |key, part| {
         if let Part::Target(target) = part
@@ -95,8 +96,9 @@ pub(super) fn roles(plan: &Scenario, i: usize) -> Vec<Scenario> {
         .collect()
 }
 
-/// Slower disks and links: what must be hit lasts longer.
-fn windows(plan: &Scenario) -> Vec<Scenario> {
+/// Returns variations with slower disks or links, or more frequent snapshots. These widen the
+/// window that a fault must hit.
+fn wider_windows(plan: &Scenario) -> Vec<Scenario> {
     let c = &plan.cluster;
     let disk = Disk {
         sync: Each(Span::millis(20, 60)),
@@ -133,7 +135,7 @@ fn windows(plan: &Scenario) -> Vec<Scenario> {
         .into_iter()
         .filter(|v| v != c)
         .filter_map(|cluster| {
-            sound(Scenario {
+            validated(Scenario {
                 cluster,
                 ..plan.clone()
             })
@@ -141,7 +143,8 @@ fn windows(plan: &Scenario) -> Vec<Scenario> {
         .collect()
 }
 
-/// The same operations again, a little later; by the same client or by another.
+/// Returns variations that repeat the script's operations a little later, on the same client or on
+/// another.
 fn more_operations(plan: &Scenario) -> Vec<Scenario> {
     let Some(script) = script_of(plan) else {
         return vec![];
@@ -176,7 +179,8 @@ fn more_operations(plan: &Scenario) -> Vec<Scenario> {
     all
 }
 
-/// A fault's times, one by one, longer and shorter; and the plug pulled, where a process is killed.
+/// Returns variations that lengthen or shorten one duration of fault `i`, and one that turns a kill
+/// into a power loss.
 fn durations(plan: &Scenario, i: usize) -> Vec<Scenario> {
     let is_fixed = |span: &Span| span.is_fixed();
     let mut times = Vec::new();
@@ -224,7 +228,7 @@ fn durations(plan: &Scenario, i: usize) -> Vec<Scenario> {
     all
 }
 
-pub(super) fn moments(plan: &Scenario, i: usize) -> Vec<Scenario> {
+pub(super) fn shifted_starts(plan: &Scenario, i: usize) -> Vec<Scenario> {
     let crate::When::At(at) = plan.faults[i].when else {
         return vec![];
     };
@@ -241,8 +245,8 @@ pub(super) fn moments(plan: &Scenario, i: usize) -> Vec<Scenario> {
     all
 }
 
-/// The same fault once more, a little later.
-fn again(plan: &Scenario, i: usize) -> Vec<Scenario> {
+/// Returns variations that repeat fault `i` shortly after it ends.
+fn repetitions(plan: &Scenario, i: usize) -> Vec<Scenario> {
     let crate::When::At(at) = plan.faults[i].when else {
         return vec![];
     };
@@ -267,7 +271,7 @@ fn again(plan: &Scenario, i: usize) -> Vec<Scenario> {
     [300, 1_000].into_iter().map(once_more).collect()
 }
 
-/// Whenever something happens, instead of once.
+/// Returns variations in which an event triggers fault `i` repeatedly.
 fn triggers(plan: &Scenario, i: usize) -> Vec<Scenario> {
     let mut all = Vec::new();
     for event in [
@@ -301,7 +305,7 @@ fn triggers(plan: &Scenario, i: usize) -> Vec<Scenario> {
                     continue;
                 }
             }
-            all.extend(sound(candidate));
+            all.extend(validated(candidate));
         }
     }
     all

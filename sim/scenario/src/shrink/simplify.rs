@@ -1,18 +1,21 @@
-//! The passes that leave a plan as large as it is, and make it easier to read.
+//! Passes that make a plan easier to read without making it smaller.
 
 use super::{
     Shrinker,
-    edits::{PLAINER, optional_arguments, shorter_values, sound, usual_clients},
-    times::{round_fault, rounder},
+    edits::{
+        CLUSTER_SIMPLIFICATIONS, optional_arguments, shorter_values, validated,
+        with_default_client_options,
+    },
+    times::{round_fault, round_times},
 };
 use crate::model::Scenario;
 use std::time::Duration;
 
 impl Shrinker<'_> {
-    /// Values that say less.
-    pub(super) fn simpler(&mut self) {
-        self.defaults();
-        for edit in [usual_clients, shorter_values] {
+    /// Restores defaults, shortens values and rounds times.
+    pub(super) fn simplify(&mut self) {
+        self.reset_cluster_settings();
+        for edit in [with_default_client_options, shorter_values] {
             edit(&self.best).map(|candidate| self.offer(candidate));
         }
         for step in [
@@ -21,13 +24,13 @@ impl Shrinker<'_> {
             Duration::from_millis(10),
             Duration::from_millis(1),
         ] {
-            let candidate = rounder(&self.best, step);
+            let candidate = round_times(&self.best, step);
             if self.offer(candidate) {
                 break;
             }
         }
         for i in 0..self.best.faults.len() {
-            // Once one is gone the others are tried without it.
+            // After one argument is removed, try the others on the new plan.
             let mut needed = 0;
             while let Some(candidate) = optional_arguments(&self.best, i).into_iter().nth(needed) {
                 needed += usize::from(!self.offer(candidate));
@@ -45,7 +48,7 @@ impl Shrinker<'_> {
                 if candidate.faults == self.best.faults {
                     break;
                 }
-                if let Some(candidate) = sound(candidate)
+                if let Some(candidate) = validated(candidate)
                     && self.offer(candidate)
                 {
                     break;
@@ -54,9 +57,9 @@ impl Shrinker<'_> {
         }
     }
 
-    /// What is at its default need not be read.
-    fn defaults(&mut self) {
-        for edit in PLAINER {
+    /// Resets cluster settings to their defaults, which a printed plan omits.
+    fn reset_cluster_settings(&mut self) {
+        for edit in CLUSTER_SIMPLIFICATIONS {
             let mut cluster = self.best.cluster.clone();
             edit(&mut cluster);
             if cluster != self.best.cluster {

@@ -1,24 +1,25 @@
-//! Where random choices come from: labelled streams.
+//! Labelled random streams for planning.
 
 use crate::effect::Size;
 use squall_history::{SeededStream, stream};
 
-/// Where random choices come from: a stream for each place.
+/// The source of random choices for one part of a scenario. Each argument gets its own labelled
+/// stream, so that changing one does not affect the others.
 #[derive(Clone, Debug)]
 pub struct Draws {
     seed: u64,
     label: String,
-    /// How large the run is.
+    /// The size of the run that is being planned.
     pub size: Size,
 }
 
 impl Draws {
-    /// Those of something with this label.
+    /// Creates the source for the part of a scenario with this label.
     pub fn new(seed: u64, label: String, size: Size) -> Draws {
         Draws { seed, label, size }
     }
 
-    /// Those of one of its arguments.
+    /// Returns the source for the argument `key` of this part.
     #[must_use]
     pub fn at(&self, key: &str) -> Draws {
         Draws {
@@ -27,7 +28,7 @@ impl Draws {
         }
     }
 
-    /// Its stream.
+    /// Returns the random stream for this seed and label, from its beginning.
     pub fn stream(&self) -> SeededStream {
         stream(self.seed, &self.label)
     }

@@ -1,60 +1,60 @@
-//! How a target is written: a word, a name, a list of names, or a mapping.
+//! The syntax of a target: a keyword, a host name, a list of host names, or a mapping.
 
 use super::{
     parties::{HOST, parties, party},
-    whom::{Chosen, Target},
+    resolve::{Chosen, Target},
 };
 use crate::{
     Decoder, Holder, Service, Vocabulary,
     effect::Party,
     language::{Draws, Part, Value, Visit, schema},
     values::Number,
-    vocabulary::every,
+    vocabulary::collect_distinct,
     yaml::{Alias, Diagnostic, Kind, Node},
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 
-/// The words, for lists and suggestions.
+/// Each form of target with its description, for `squall list` and the reference manual.
 pub const TARGET_WORDS: &[(&str, &str)] = &[
-    ("one", "one node, at random"),
+    ("one", "one random node"),
     ("all", "every node"),
     (
         "minority",
-        "the largest set of nodes that leaves a quorum, at random",
+        "a random set of nodes, as large as possible while the rest still form a quorum",
     ),
-    ("majority", "the smallest quorum, at random"),
+    ("majority", "a random quorum of the smallest size"),
     (
         "minority-third",
-        "a third of the nodes (at least one), at random",
+        "a random third of the nodes (at least one)",
     ),
-    ("leader", "whoever leads when the fault fires"),
+    ("leader", "the leader at the time that the fault fires"),
     (
         "followers",
-        "everybody but the leader, when the fault fires",
+        "all nodes except the leader at the time that the fault fires",
     ),
-    ("one-follower", "one of the followers, at random"),
+    ("one-follower", "one random follower"),
     (
         "subject",
-        "whom the event of `when` is about, a node or a client",
+        "the node or client that the `when` event concerns",
     ),
     (
         "as: victim",
-        "whom the fault with `as: victim` was done to last",
+        "the most recent targets of the fault that has `as: victim`",
     ),
-    ("n1", "that node"),
-    ("[n1, n3]", "those nodes"),
-    ("nodes: 2", "this many nodes, at random"),
+    ("n1", "the named node"),
+    ("[n1, n3]", "the named nodes"),
+    ("nodes: 2", "this many random nodes; formerly `fixed`"),
     (
         "follower: 2",
-        "the second follower in order of name; a plan has this for one-follower",
+        "the second follower in order of node ids; planning turns `one-follower` into this form",
     ),
     (
         "clients",
-        "every client, for faults that can be done to clients",
+        "every client, for faults that can target clients",
     ),
-    ("c1", "that client; lists may mix clients and nodes"),
-    ("clients: 2", "this many clients, at random"),
+    ("c1", "the named client; lists may mix clients and nodes"),
+    ("clients: 2", "this many random clients"),
 ];
 
 const WORDS: &[(&str, Target)] = &[
@@ -76,12 +76,13 @@ const NODE_COUNT: Alias = Alias {
     standard: "nodes",
 };
 
-/// The holder of a system.
+/// Returns the system's holder target, if it has one.
 fn holder(service: &Service) -> Vec<Holder> {
     service.holder.copied().into_iter().collect()
 }
 
-/// The hint for an unknown word that means one node or client. The most similar valid word would be the plural, which means all of them.
+/// Returns a hint for an unknown word that means one node or client. The most similar valid word
+/// would be the plural, which means all of them.
 fn singular_hint(text: &str) -> Option<String> {
     let lower = text.to_lowercase();
     let words: Vec<&str> = lower
@@ -111,7 +112,8 @@ fn singular_hint(text: &str) -> Option<String> {
         Some("did you mean `one-follower`? `followers` means every node but the leader".to_string())
     } else if has("client") {
         Some(format!(
-            "did you mean `c{}`, or `{{ clients: 1 }}` for a random one? `clients` means every client",
+            "did you mean `c{}`, or `{{ clients: 1 }}` for a random one? `clients` means \
+             every client",
             number.unwrap_or(1)
         ))
     } else if let Some(number) = number.filter(|_| words.is_empty()) {
@@ -133,7 +135,7 @@ impl Value for Target {
             Kind::Scalar(text) => match party(text) {
                 Some(party) => Some(Target::named_ones(vec![party])),
                 None => {
-                    let holders = every(decoder.services(), holder);
+                    let holders = collect_distinct(decoder.services(), holder);
                     let holders = holders
                         .iter()
                         .map(|holder| (holder.name, Target::Chosen(Chosen::Holder(holder.name))));
@@ -221,10 +223,12 @@ impl Value for Target {
         let bound = [("as".to_string(), schema::pattern("^[A-Za-z0-9_-]{1,80}$"))];
         let mut any = vec![
             schema::words(
-                WORDS
-                    .iter()
-                    .map(|(word, _)| *word)
-                    .chain(vocabulary.all(holder).iter().map(|holder| holder.name)),
+                WORDS.iter().map(|(word, _)| *word).chain(
+                    vocabulary
+                        .collect_distinct(holder)
+                        .iter()
+                        .map(|holder| holder.name),
+                ),
             ),
             schema::pattern(HOST),
         ];
@@ -234,8 +238,8 @@ impl Value for Target {
         json!({ "anyOf": any })
     }
 
-    fn plan(&self, draws: &Draws) -> Chosen {
-        self.choose(&mut draws.stream(), draws.size)
+    fn plan(&self, rng: &Draws) -> Chosen {
+        self.choose(&mut rng.stream(), rng.size)
     }
 
     fn planned(&self) -> Option<Chosen> {
@@ -255,22 +259,22 @@ impl Value for Target {
     }
 }
 
-/// A target of what is done to nodes, and to no client.
+/// The target of a fault that applies only to nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct OfNodes(pub(crate) Target);
+pub(crate) struct NodeTarget(pub(crate) Target);
 
-impl Value for OfNodes {
+impl Value for NodeTarget {
     type Planned = Chosen;
 
-    fn read(decoder: &mut Decoder, node: &Node) -> Option<OfNodes> {
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<NodeTarget> {
         let target = Target::read(decoder, node)?;
-        if target.is_about_clients() {
+        if target.includes_clients() {
             return decoder.wrong(Diagnostic::new(
                 node.place,
                 "this fault applies only to nodes, but its target includes clients",
             ));
         }
-        Some(OfNodes(target))
+        Some(NodeTarget(target))
     }
 
     fn write(&self) -> Yaml {
@@ -285,8 +289,8 @@ impl Value for OfNodes {
         Target::schema(vocabulary)
     }
 
-    fn plan(&self, draws: &Draws) -> Chosen {
-        self.0.plan(draws)
+    fn plan(&self, rng: &Draws) -> Chosen {
+        self.0.plan(rng)
     }
 
     fn planned(&self) -> Option<Chosen> {
@@ -294,7 +298,7 @@ impl Value for OfNodes {
     }
 
     fn unplanned(planned: &Chosen) -> Self {
-        OfNodes(Target::unplanned(planned))
+        NodeTarget(Target::unplanned(planned))
     }
 
     fn parts(&mut self, key: &'static str, visit: &mut Visit<'_>) {

@@ -1,4 +1,5 @@
-//! What every generated workload has: clients, keys, a pace, a mix of operations by weight.
+//! Arguments that generated workloads share: clients, keys, pacing and a weighted mix of
+//! operations.
 
 use super::source::Pace;
 use crate::{
@@ -12,22 +13,22 @@ use serde_yaml::{Mapping, Value as Yaml};
 use squall_history::SeededStream;
 use std::{fmt::Debug, marker::PhantomData, time::Duration};
 
-/// How many clients a workload may have.
+/// The number of clients in a workload.
 pub type Clients = Number<1, 200>;
 
-/// How many keys a workload may have.
+/// The number of keys in a workload.
 pub type Keys = Number<1, 1000>;
 
-/// How fast clients ask: `think` or `rate`.
+/// The pacing of a workload's clients: either `think` or `rate`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Loop {
-    /// Closed loop: the pause between an answer and the next question.
+    /// A closed loop, with this pause between a response and the next request.
     Think(Each),
-    /// Open loop: operations a second, over all clients.
+    /// An open loop, with this many operations per second across all clients.
     Rate(PerSecond),
 }
 
-/// The pause of who says nothing.
+/// The pacing of a workload that has neither `think` nor `rate`.
 pub const THINK: Loop = Loop::Think(Each(Span::millis(10, 10)));
 
 impl Arguments for Loop {
@@ -58,17 +59,17 @@ impl Arguments for Loop {
         let Loop::Think(pause) = THINK else { return };
         into.push(describe(
             "think",
-            &["closed loop: the pause between an answer and the next question"],
+            &["closed loop: the pause between a response and the next request"],
             Some(pause),
         ));
         into.push(describe(
             "rate",
-            &["open loop: operations a second, over all clients"],
+            &["open loop: operations per second, across all clients"],
             None::<Option<PerSecond>>,
         ));
     }
 
-    fn resolve(&self, _draws: &Draws) -> Loop {
+    fn resolve(&self, _rng: &Draws) -> Loop {
         *self
     }
 
@@ -94,28 +95,29 @@ impl Arguments for Loop {
 }
 
 impl Loop {
-    /// When the next operation is due, with this many clients in all.
-    pub fn pace(self, draws: &mut SeededStream, clients: u64) -> Pace {
+    /// Draws the timing of a client's next operation, in a workload with `clients` clients.
+    pub fn pace(self, rng: &mut SeededStream, clients: u64) -> Pace {
         match self {
-            Loop::Think(Each(span)) => Pace::AfterLast(span.draw(draws)),
+            Loop::Think(Each(span)) => Pace::AfterLast(span.draw(rng)),
             Loop::Rate(PerSecond(rate)) => {
-                // Arrivals of each client are spread evenly, with a jitter of half an interval each way.
+                // Arrivals of each client are spread evenly, with a jitter of half an interval each
+                // way.
                 let interval = 1_000_000_000 * clients / u64::from(rate);
                 Pace::AfterStart(Duration::from_nanos(
-                    draws.in_range(interval / 2..=interval * 3 / 2),
+                    rng.in_range(interval / 2..=interval * 3 / 2),
                 ))
             }
         }
     }
 }
 
-/// Operations that have weights.
+/// The operations of a workload that a [`Mix`] assigns weights to.
 pub trait Mixed: Clone + Debug + PartialEq + Send + Sync + 'static {
-    /// Their names, in order.
+    /// The names of the operations, in order.
     const OPS: &'static [&'static str];
 }
 
-/// How often each operation comes, by weight; those that are not named never do.
+/// The relative weights of a workload's operations. An omitted operation has weight 0.
 pub struct Mix<O>(Vec<u64>, PhantomData<fn() -> O>);
 
 impl<O> Clone for Mix<O> {
@@ -137,14 +139,14 @@ impl<O> PartialEq for Mix<O> {
 }
 
 impl<O: Mixed> Mix<O> {
-    /// One weight for each operation.
+    /// Creates a mix from one weight per operation, in the order of [`Mixed::OPS`].
     pub fn of(weights: &[u64]) -> Mix<O> {
         Mix(weights.to_vec(), PhantomData)
     }
 
-    /// Which of them comes next, by weight.
-    pub fn choose(&self, draws: &mut SeededStream) -> usize {
-        let mut at = draws.below(self.0.iter().sum());
+    /// Draws the index of an operation, with a probability proportional to its weight.
+    pub fn choose(&self, rng: &mut SeededStream) -> usize {
+        let mut at = rng.below(self.0.iter().sum());
         for (i, weight) in self.0.iter().enumerate() {
             match at.checked_sub(*weight) {
                 None => return i,
@@ -154,7 +156,7 @@ impl<O: Mixed> Mix<O> {
         unreachable!("a draw below the sum of the weights hits one of them")
     }
 
-    /// Those of these, one for each operation, that come at all.
+    /// Filters `all`, which has one item per operation, to the items whose weight is above 0.
     pub fn used<T>(&self, all: impl IntoIterator<Item = T>) -> Vec<T> {
         all.into_iter()
             .zip(&self.0)
@@ -199,7 +201,7 @@ impl<O: Mixed> Value for Mix<O> {
     }
 
     fn form() -> String {
-        format!("weights of {}", O::OPS.join(", "))
+        format!("weights for {}", O::OPS.join(", "))
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
