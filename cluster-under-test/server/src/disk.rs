@@ -1,4 +1,4 @@
-//! The kernel's disk; how long the syncs of Raft's log take is measured.
+//! The real file system, with latency measurements for syncs of the Raft log.
 
 use crate::metrics::Metrics;
 use squall_env::{
@@ -7,7 +7,7 @@ use squall_env::{
 };
 use std::{future::Future, io, sync::Arc};
 
-/// A directory of the kernel's file system.
+/// A directory in the real file system.
 #[derive(Clone)]
 pub struct ServerDisk {
     real: RealDisk,
@@ -23,8 +23,8 @@ impl ServerDisk {
 /// An open file.
 pub struct ServerFile {
     real: RealFile,
-    /// Where its syncs are counted, if they are.
-    syncs: Option<Arc<Metrics>>,
+    /// The metrics that record sync latency. Set only for files of the Raft log.
+    sync_metrics: Option<Arc<Metrics>>,
 }
 
 impl Disk for ServerDisk {
@@ -41,7 +41,7 @@ impl Disk for ServerDisk {
         let is_log = path.split('/').next() == Some(squall_cluster::LOG_DIR);
         Ok(ServerFile {
             real: self.real.open(path, mode).await?,
-            syncs: is_log.then(|| self.metrics.clone()),
+            sync_metrics: is_log.then(|| self.metrics.clone()),
         })
     }
 
@@ -88,13 +88,13 @@ impl File for ServerFile {
     }
 
     async fn sync_data(&self) -> io::Result<()> {
-        let Some(metrics) = &self.syncs else {
+        let Some(metrics) = &self.sync_metrics else {
             return self.real.sync_data().await;
         };
-        let began = TokioEnv::now();
-        let synced = self.real.sync_data().await;
-        metrics.log_synced(TokioEnv::now().since(began));
-        synced
+        let start = TokioEnv::now();
+        let result = self.real.sync_data().await;
+        metrics.observe_wal_sync(TokioEnv::now().since(start));
+        result
     }
 
     fn len(&self) -> impl Future<Output = io::Result<u64>> + Send {

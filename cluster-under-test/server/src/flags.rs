@@ -1,8 +1,8 @@
-//! `squall-node`'s flags, and what they make of a node.
+//! The command line of `squall-node`, and the node setup that is derived from it.
 
 use crate::{
     disk::ServerDisk,
-    http::Door,
+    http::HttpServer,
     metrics::Metrics,
     net::{ServerEnv, ServerNet},
     tls::{Tls, TlsError, TlsFiles},
@@ -24,130 +24,150 @@ use std::{collections::BTreeMap, io, net::SocketAddr, path::PathBuf, sync::Arc, 
 #[derive(Clone, Debug, Parser)]
 #[command(name = "squall-node", version)]
 pub struct Flags {
-    /// What this member is called; one of --initial-cluster
+    /// Name of this member; must appear in --initial-cluster
     #[arg(long, default_value = "default")]
     pub name: String,
-    /// Where log and snapshots are kept [default: NAME.squall]
+    /// Directory for the Raft log and snapshots [default: NAME.squall]
     #[arg(long)]
     pub data_dir: Option<PathBuf>,
-    /// Where it listens for clients
+    /// URL to listen on for clients
     #[arg(
         long,
         alias = "listen-client-urls",
         default_value = "http://127.0.0.1:2379"
     )]
     pub listen_client: String,
-    /// Where clients are told to find it [default: as --listen-client]
+    /// Client URLs to advertise in the member list [default: same as --listen-client]
     #[arg(long, alias = "advertise-client-urls")]
     pub advertise_client: Option<String>,
-    /// Where it listens for its peers
+    /// URL to listen on for peers
     #[arg(
         long,
         alias = "listen-peer-urls",
         default_value = "http://127.0.0.1:2380"
     )]
     pub listen_peer: String,
-    /// Every member and its peer URL: n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380 [default: NAME and --listen-peer]
+    /// Name and peer URL of every member, such as n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380
+    /// [default: this member alone, at --listen-peer]
     #[arg(long)]
     pub initial_cluster: Option<String>,
-    /// Whether these members found a cluster, or this one joins one that is there
+    /// Whether to create a new cluster or join an existing one
     #[arg(long, value_enum, default_value_t = State::New)]
     pub initial_cluster_state: State,
-    /// Tells clusters of the same members apart
+    /// Token that distinguishes clusters with the same members
     #[arg(long, default_value = "squall-cluster")]
     pub initial_cluster_token: String,
-    /// The time between a leader's heartbeats; a bare number is milliseconds
-    #[arg(long, alias = "heartbeat-interval", value_name = "TIME", default_value_t = 100, value_parser = units::millis)]
+    /// Interval between the leader's heartbeats; a bare number is milliseconds
+    #[arg(
+        long,
+        alias = "heartbeat-interval",
+        value_name = "TIME",
+        default_value_t = 100,
+        value_parser = units::millis
+    )]
     pub heartbeat_ms: u64,
-    /// The shortest time without a leader before a member starts an election; a bare number is milliseconds
-    #[arg(long, alias = "election-timeout", value_name = "TIME", default_value_t = 1000, value_parser = units::millis)]
+    /// Minimum time without a leader before a member starts an election; a bare number is
+    /// milliseconds
+    #[arg(
+        long,
+        alias = "election-timeout",
+        value_name = "TIME",
+        default_value_t = 1000,
+        value_parser = units::millis
+    )]
     pub election_ms: u64,
-    /// A snapshot is taken each time that this many entries were applied
+    /// Number of applied entries between snapshots
     #[arg(long, alias = "snapshot-every", default_value_t = 10_000)]
     pub snapshot_count: u64,
-    /// Keep this many revisions, and compact older ones away every five minutes [default: keep all]
+    /// Number of revisions to retain; older ones are compacted every five minutes [default: retain
+    /// all]
     #[arg(long)]
     pub auto_compaction_retention: Option<u64>,
-    /// Over how many Raft groups the data is spread: the same for every member, and for good. With 2 or more, shards can move
+    /// Number of Raft groups that hold data; with 2 or more, shards can move between them. Must be
+    /// the same on all members and cannot be changed later
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=16))]
     pub shards: u64,
-    /// This member's certificate, in PEM: with it, every connection is under TLS
+    /// PEM file with this member's certificate; enables TLS on all connections
     #[arg(long, requires = "key")]
     pub cert: Option<PathBuf>,
-    /// The certificate's private key, in PEM
+    /// PEM file with the certificate's private key
     #[arg(long, requires = "cert")]
     pub key: Option<PathBuf>,
-    /// Who signs the certificates of peers and clients, in PEM: with it, clients must show one
+    /// PEM file with the CA that signs peer and client certificates; makes client certificates
+    /// mandatory
     #[arg(long, requires = "cert")]
     pub ca: Option<PathBuf>,
-    /// How the log is written
+    /// Format of the log output
     #[arg(long, value_enum, default_value_t = LogFormat::Text)]
     pub log_format: LogFormat,
-    /// What is logged: error, warn or info, or a tracing filter
+    /// Log level (error, warn or info) or a tracing filter
     #[arg(long, default_value = "info,openraft=warn")]
     pub log_level: String,
 }
 
-/// How a member comes to its cluster.
+/// The value of `--initial-cluster-state`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum State {
-    /// With the other founding members.
+    /// Create a new cluster with the other initial members.
     New,
-    /// By `etcdctl member add`.
+    /// Join a running cluster, after `etcdctl member add`.
     Existing,
 }
 
-/// How the log is written.
+/// The format of the log output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     Text,
-    /// A JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
-/// Why the flags make no node.
+/// An error from [`Flags::setup`].
 #[derive(Debug, thiserror::Error)]
 pub enum SetupError {
-    /// A flag that makes no sense.
+    /// A flag has an invalid value.
     #[error("--{flag}: {why}")]
     Flag {
-        /// Which.
+        /// The flag's name, without the leading dashes.
         flag: &'static str,
-        /// Why.
+        /// The reason why the value is invalid.
         why: String,
     },
-    /// `--name` is not one of `--initial-cluster`.
-    #[error("--initial-cluster has no member {name:?}: it has {known}")]
+    /// `--name` does not appear in `--initial-cluster`.
+    #[error("--initial-cluster has no member named {name:?}; its members are {known}")]
     UnknownMember {
-        /// What was asked for.
+        /// The value of `--name`.
         name: String,
-        /// What is there.
+        /// The comma-separated names in `--initial-cluster`.
         known: String,
     },
-    /// The member votes already, and this data directory is empty.
+    /// The member with this id is a voter or has received log entries, but its data directory is
+    /// empty.
     #[error(
-        "member {0:x} votes in the cluster, and this data directory is empty: what it acknowledged is lost; remove the member, and add a new one in its place"
+        "member {0:x} already joined the cluster, but its data directory is empty, so the entries \
+         it acknowledged are lost; remove the member and add a new one"
     )]
     Lost(u64),
-    /// The cluster that is to be joined does not know this member.
+    /// The cluster to join has no member with this peer URL.
     #[error(
-        "the cluster at {peers} has no member with the peer URL {url}: add it first (`etcdctl member add {name} --peer-urls={url}`)"
+        "the cluster at {peers} has no member with the peer URL {url}; add it first with \
+         `etcdctl member add {name} --peer-urls={url}`"
     )]
     NotAdded {
-        /// Who was asked.
+        /// The comma-separated peer URLs that were queried.
         peers: String,
         /// This member's peer URL.
         url: String,
-        /// This member.
+        /// This member's name.
         name: String,
     },
-    /// Nobody of the cluster that is to be joined answers.
-    #[error("no member of the cluster answers at {peers}: {why}")]
+    /// No member of the cluster to join responded.
+    #[error("cannot reach any cluster member at {peers}: {why}")]
     Nobody {
-        /// Who was asked.
+        /// The comma-separated peer URLs that were queried.
         peers: String,
-        /// The last one's error.
+        /// The error from the last peer.
         why: String,
     },
     /// The data directory cannot be used.
@@ -158,37 +178,34 @@ pub enum SetupError {
     Tls(#[from] TlsError),
 }
 
-/// What a node starts with.
+/// Everything that is needed to start a node.
 pub struct Setup {
-    /// Its configuration.
+    /// The node's configuration.
     pub config: NodeConfig,
-    /// Its network.
+    /// The network, which also serves HTTP/1.1 on the client port.
     pub net: ServerNet,
-    /// Its data directory.
+    /// The data directory.
     pub disk: ServerDisk,
-    /// What it tells scrapers of itself.
+    /// The metrics that are served at `/metrics`.
     pub metrics: Arc<Metrics>,
 }
 
 /// A member's id, its cluster's id, and the peer URLs of the founding members by id.
-type Founded = (u64, u64, BTreeMap<u64, String>);
+type ClusterIds = (u64, u64, BTreeMap<u64, String>);
 
-fn flag(flag: &'static str) -> impl Fn(String) -> SetupError {
+fn flag_error(flag: &'static str) -> impl Fn(String) -> SetupError {
     move |why| SetupError::Flag { flag, why }
 }
 
-/// An id out of what never changes: the first eight bytes of a hash, as etcd does it.
-fn id(parts: &[&str]) -> u64 {
+/// Derives a nonzero id from the first eight bytes of a hash of `parts`, as etcd does.
+fn hash_id(parts: &[&str]) -> u64 {
     let mut hash = Sha256::new();
     for part in parts {
         hash.update(part);
         hash.update([0]);
     }
-    let (first, _) = hash
-        .finalize()
-        .split_first_chunk::<8>()
-        .map(|(first, rest)| (*first, rest.len()))
-        .expect("a hash has 32 bytes");
+    let digest = hash.finalize();
+    let first = *digest.first_chunk().expect("SHA-256 has 32 bytes");
     u64::from_be_bytes(first).max(1)
 }
 
@@ -210,12 +227,12 @@ impl Flags {
         }
     }
 
-    /// Every member's peer URLs, by name, after `spell` was applied to each.
+    /// Returns each member's peer URLs by name, with `format_url` applied to every URL.
     fn initial_cluster(
         &self,
-        spell: impl Fn(&str) -> String,
+        format_url: impl Fn(&str) -> String,
     ) -> Result<BTreeMap<String, String>, SetupError> {
-        let wrong = flag("initial-cluster");
+        let invalid = flag_error("initial-cluster");
         let text = self
             .initial_cluster
             .clone()
@@ -224,12 +241,12 @@ impl Flags {
         for part in text.split(',') {
             let (name, url) = part
                 .split_once('=')
-                .ok_or_else(|| wrong(format!("{part:?} is not NAME=URL")))?;
-            url_addr(&with_scheme(url, self.scheme())).map_err(&wrong)?;
+                .ok_or_else(|| invalid(format!("expected NAME=URL, found {part:?}")))?;
+            url_addr(&with_scheme(url, self.scheme())).map_err(&invalid)?;
             members
                 .entry(name.to_string())
                 .or_default()
-                .push(spell(url));
+                .push(format_url(url));
         }
         // A member may have several URLs; etcd sorts them.
         Ok(members
@@ -243,43 +260,49 @@ impl Flags {
             .collect())
     }
 
-    fn listen(&self, name: &'static str, url: &str) -> Result<SocketAddr, SetupError> {
-        url_addr(&self.urls(name, url)).map_err(flag(name))
+    fn listen_addr(&self, name: &'static str, url: &str) -> Result<SocketAddr, SetupError> {
+        url_addr(&self.urls(name, url)).map_err(flag_error(name))
     }
 
-    /// This member's id, the cluster's id and every member's URLs by id, in a cluster founded by these members. `stored` holds the first
-    /// two as the data directory has them.
-    fn founded(
+    /// Derives the ids for a new cluster with the members in `cluster`. `stored` is the member id
+    /// and cluster id from the data directory, if it has any.
+    fn founding_ids(
         &self,
         cluster: &BTreeMap<String, String>,
         stored: Option<(u64, u64)>,
-    ) -> Result<Founded, SetupError> {
+    ) -> Result<ClusterIds, SetupError> {
         let token = self.initial_cluster_token.as_str();
-        let derive = |spelled: &BTreeMap<String, String>| -> Founded {
-            let hashed: BTreeMap<u64, &str> = spelled
+        let derive = |urls_by_name: &BTreeMap<String, String>| -> ClusterIds {
+            let hashed: BTreeMap<u64, &str> = urls_by_name
                 .values()
-                .map(|urls| (id(&[token, urls]), urls.as_str()))
+                .map(|urls| (hash_id(&[token, urls]), urls.as_str()))
                 .collect();
-            let whole: Vec<&str> = std::iter::once(token).chain(hashed.into_values()).collect();
-            let members = spelled
+            let cluster_parts: Vec<&str> =
+                std::iter::once(token).chain(hashed.into_values()).collect();
+            let members = urls_by_name
                 .iter()
-                .map(|(name, urls)| (id(&[token, urls]), cluster[name].clone()))
+                .map(|(name, urls)| (hash_id(&[token, urls]), cluster[name].clone()))
                 .collect();
-            (id(&[token, &spelled[&self.name]]), id(&whole), members)
+            (
+                hash_id(&[token, &urls_by_name[&self.name]]),
+                hash_id(&cluster_parts),
+                members,
+            )
         };
-        // Release 1657bdb hashed `host:port` as written. A cluster founded that way keeps its ids, also once the flags have a scheme.
-        let older = [
+        // Release 1657bdb hashed `host:port` without a scheme. A cluster that it created keeps
+        // those ids, even after a scheme is added to the flags.
+        let legacy_forms = [
             self.initial_cluster(str::to_string)?,
             self.initial_cluster(without_scheme)?,
         ];
-        Ok(older
+        Ok(legacy_forms
             .iter()
             .map(derive)
             .find(|(member, cluster, _)| stored == Some((*member, *cluster)))
             .unwrap_or_else(|| derive(cluster)))
     }
 
-    /// Where the data is kept.
+    /// Returns the data directory, which defaults to `NAME.squall`.
     pub fn data_dir(&self) -> PathBuf {
         self.data_dir
             .clone()
@@ -300,33 +323,36 @@ impl Flags {
                 .iter()
                 .find(|url| url.starts_with("https://"))
             {
-                Some(url) => Err(flag("cert")(format!(
-                    "{url} wants TLS: give --cert and --key, or say http://"
+                Some(url) => Err(flag_error("cert")(format!(
+                    "{url} requires TLS; pass --cert and --key, or use http://"
                 ))),
                 None => Ok(ServerNet::default()),
             },
         }
     }
 
-    /// Checks the flags, opens the data directory, and, where it joins, asks the cluster who it is.
+    /// Validates the flags, opens the data directory and determines the member and cluster ids. A
+    /// member that joins for the first time fetches the ids from its peers.
     pub async fn setup(&self) -> Result<Setup, SetupError> {
         if self.heartbeat_ms == 0 || self.election_ms < 5 * self.heartbeat_ms {
-            return Err(flag("election-ms")(
-                "must be at least five heartbeats, and a heartbeat at least 1 ms".to_string(),
+            return Err(flag_error("election-ms")(
+                "must be at least 5 times --heartbeat-ms, which must be at least 1".to_string(),
             ));
         }
         if self.snapshot_count == 0 {
-            return Err(flag("snapshot-count")("must be at least 1".to_string()));
+            return Err(flag_error("snapshot-count")(
+                "must be at least 1".to_string(),
+            ));
         }
         let cluster = self.initial_cluster(|url| match self.initial_cluster {
             Some(_) => self.urls("initial-cluster", url),
             None => with_scheme(url, self.scheme()),
         })?;
         let Some(urls) = cluster.get(&self.name) else {
-            let known = cluster.keys().cloned().collect::<Vec<_>>().join(", ");
+            let identity = cluster.keys().cloned().collect::<Vec<_>>().join(", ");
             return Err(SetupError::UnknownMember {
                 name: self.name.clone(),
-                known,
+                known: identity,
             });
         };
         let net = self.net()?;
@@ -336,22 +362,22 @@ impl Flags {
             RealDisk::open(&dir).map_err(|e| SetupError::DataDir(dir.clone(), e))?,
             metrics.clone(),
         );
-        let known = read_identity::<ServerEnv>(&disk)
+        let identity = read_identity::<ServerEnv>(&disk)
             .await
             .map_err(|e| SetupError::DataDir(dir, e))?;
 
-        let (member_id, cluster_id, members) = match (self.initial_cluster_state, known) {
-            (State::New, known) => self.founded(
+        let (member_id, cluster_id, members) = match (self.initial_cluster_state, identity) {
+            (State::New, identity) => self.founding_ids(
                 &cluster,
-                known.map(|known| (known.member_id, known.cluster_id)),
+                identity.map(|identity| (identity.member_id, identity.cluster_id)),
             )?,
-            (State::Existing, Some(known)) => (
-                known.member_id,
-                known.cluster_id,
-                [(known.member_id, urls.clone())].into(),
+            (State::Existing, Some(identity)) => (
+                identity.member_id,
+                identity.cluster_id,
+                [(identity.member_id, urls.clone())].into(),
             ),
             (State::Existing, None) => {
-                let (reply, mine) = self.ask_who_i_am(&net, &cluster, urls).await?;
+                let (reply, mine) = self.fetch_own_member_id(&net, &cluster, urls).await?;
                 (mine, reply.cluster_id, [(mine, urls.clone())].into())
             }
         };
@@ -365,8 +391,8 @@ impl Flags {
             cluster_id,
             members,
             founding: self.initial_cluster_state == State::New,
-            listen_peers: self.listen("listen-peer", &self.listen_peer)?,
-            listen_clients: self.listen("listen-client", &self.listen_client)?,
+            listen_peers: self.listen_addr("listen-peer", &self.listen_peer)?,
+            listen_clients: self.listen_addr("listen-client", &self.listen_client)?,
             client_urls: client_urls.split(',').map(str::to_string).collect(),
             heartbeat: Duration::from_millis(self.heartbeat_ms),
             election_timeout_min: election,
@@ -381,9 +407,9 @@ impl Flags {
                 .map(|keep| (Duration::from_secs(300), keep)),
             ..NodeConfig::new(member_id, BTreeMap::new())
         };
-        let counted = metrics.clone();
-        let net = net.with_other(config.listen_clients, |inside| {
-            Arc::new(Door::new(inside, counted))
+        let http_metrics = metrics.clone();
+        let net = net.with_http1(config.listen_clients, |in_process_net| {
+            Arc::new(HttpServer::new(in_process_net, http_metrics))
         });
         Ok(Setup {
             config,
@@ -393,8 +419,8 @@ impl Flags {
         })
     }
 
-    /// Asks the other members which of them has these peer URLs.
-    async fn ask_who_i_am(
+    /// Queries the other members for the id of the member that has the peer URLs `urls`.
+    async fn fetch_own_member_id(
         &self,
         net: &ServerNet,
         cluster: &BTreeMap<String, String>,
@@ -407,13 +433,13 @@ impl Flags {
             .collect();
         let peers = others.join(",");
         if others.is_empty() {
-            return Err(flag("initial-cluster")(
-                "names nobody else: which cluster is to be joined?".to_string(),
+            return Err(flag_error("initial-cluster")(
+                "must list at least one other member to join an existing cluster".to_string(),
             ));
         }
         let (mut why, mut is_unknown) = (String::new(), false);
         for url in others {
-            let addr = url_addr(url).map_err(flag("initial-cluster"))?;
+            let addr = url_addr(url).map_err(flag_error("initial-cluster"))?;
             let mut peer = PeerClient::new(Channel::<ServerEnv>::new(
                 net.clone(),
                 addr,
@@ -435,7 +461,7 @@ impl Flags {
                             return Err(SetupError::Lost(id));
                         }
                         Some(id) => return Ok((reply, id)),
-                        // Perhaps this one lags: the next may know.
+                        // This peer may be lagging, so try the next one.
                         None => is_unknown = true,
                     }
                 }
@@ -456,10 +482,10 @@ impl Flags {
 mod tests {
     use super::*;
 
-    fn founded(members: &str, stored: Option<(u64, u64)>) -> Founded {
+    fn founded(members: &str, stored: Option<(u64, u64)>) -> ClusterIds {
         let flags = Flags::parse_from(["squall-node", "--name", "a", "--initial-cluster", members]);
         flags
-            .founded(
+            .founding_ids(
                 &flags
                     .initial_cluster(|url| with_scheme(url, "http://"))
                     .unwrap(),
@@ -489,12 +515,12 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_founded_without_a_scheme_by_1657bdb_keeps_its_ids() {
+    fn cluster_created_by_1657bdb_without_scheme_keeps_its_ids() {
         let mut members =
-            ["127.0.0.1:1", "127.0.0.1:2"].map(|url| (id(&["squall-cluster", url]), url));
+            ["127.0.0.1:1", "127.0.0.1:2"].map(|url| (hash_id(&["squall-cluster", url]), url));
         let member = members[0].0;
         members.sort_unstable();
-        let cluster = id(&["squall-cluster", members[0].1, members[1].1]);
+        let cluster = hash_id(&["squall-cluster", members[0].1, members[1].1]);
         let expected = (
             member,
             cluster,
@@ -508,7 +534,7 @@ mod tests {
         assert_eq!(
             founded(BARE, Some((member, 7))),
             founded(FULL, None),
-            "another cluster's directory lends no ids"
+            "ids stored by another cluster must not be reused"
         );
     }
 }

@@ -1,16 +1,22 @@
-//! The cluster under test on a real machine: the environment of `squall-node`, and what its flags mean.
+//! Support code for the `squall-node` and `squall-ctl` binaries, which run Squall's etcd-style
+//! service on real sockets and files.
 //!
-//! **Architecture Invariant:** no simulator; what a node does is in `squall-cluster`, not here.
+//! [`Flags`] is the command line of `squall-node`, and [`Flags::setup`] turns it into a node's
+//! configuration, network and disk. [`ServerEnv`] is the environment in which the node runs. The
+//! crate also provides TLS, etcd's JSON gateway, health probes and Prometheus metrics.
+//!
+//! **Architecture Invariant:** this crate does not depend on the simulator. The node's logic
+//! belongs in `squall-cluster`.
 
 mod authority;
+mod demux;
 mod disk;
 mod flags;
-mod front;
 mod http;
 mod logging;
 mod metrics;
 mod net;
-mod places;
+mod slots;
 mod stream;
 mod tls;
 mod urls;

@@ -1,13 +1,14 @@
-//! What an operator wants to read of a node's life: who leads, who belongs to the cluster, snapshots.
+//! Logs the Raft events that matter to an operator, such as leader changes, membership changes and
+//! snapshots.
 
 use squall_cluster::{LogMark, Observer, RaftRole};
 use std::sync::Arc;
 
-/// An observer that writes what changes seldom to the log.
+/// An [`Observer`] that logs infrequent Raft events and ignores per-entry ones.
 pub struct Logged {
-    /// Whose life it is.
+    /// The id of the observed member.
     pub member: u64,
-    /// Of which Raft group.
+    /// The number of the observed Raft group.
     pub group: u64,
 }
 
@@ -20,7 +21,7 @@ impl Logged {
     }
 }
 
-fn ids(members: &[u64]) -> String {
+fn format_ids(members: &[u64]) -> String {
     members
         .iter()
         .map(|id| format!("{id:x}"))
@@ -39,8 +40,8 @@ impl Observer for Logged {
     fn vote(&self, _term: u64, _voted_for: u64, _committed: bool) {}
 
     fn role(&self, term: u64, role: RaftRole, leader: Option<u64>) {
-        let leader = leader.map_or("nobody".to_string(), |id| format!("{id:x}"));
-        tracing::info!(member = self.id(), term, role = ?role, leader, "raft role");
+        let leader = leader.map_or("none".to_string(), |id| format!("{id:x}"));
+        tracing::info!(member = self.id(), term, role = ?role, leader, "raft role changed");
     }
 
     fn appended(&self, _entries: &[LogMark]) {}
@@ -53,7 +54,7 @@ impl Observer for Logged {
         tracing::warn!(
             member = self.id(),
             after,
-            "removed entries that conflict with the leader's"
+            "truncated log entries that conflict with the leader's log"
         );
     }
 
@@ -62,7 +63,7 @@ impl Observer for Logged {
             member = self.id(),
             index,
             term,
-            "dropped the log up to here"
+            "purged the log up to this index"
         );
     }
 
@@ -71,7 +72,7 @@ impl Observer for Logged {
     fn applied(&self, _first: u64, _state: &[u32]) {}
 
     fn compacted(&self, revision: u64) {
-        tracing::info!(member = self.id(), revision, "compacted");
+        tracing::info!(member = self.id(), revision, "compacted the store");
     }
 
     fn snapshot_built(&self, index: u64, term: u64) {
@@ -91,16 +92,16 @@ impl Observer for Logged {
         tracing::info!(member = self.id(), index, term, "restored a snapshot");
     }
 
-    fn slot(&self, slot: u16, epoch: u64, here: bool, _holds: u32) {
+    fn slot(&self, slot: u16, epoch: u64, here: bool, _data_hash: u32) {
         tracing::info!(
             member = self.id(),
             slot,
             epoch,
             "{}",
             if here {
-                "took in a shard"
+                "received a shard"
             } else {
-                "let go of a shard"
+                "released a shard"
             }
         );
     }
@@ -109,9 +110,9 @@ impl Observer for Logged {
         tracing::info!(
             member = self.id(),
             index,
-            voters = ids(voters),
-            learners = ids(learners),
-            "members"
+            voters = format_ids(voters),
+            learners = format_ids(learners),
+            "applied a membership entry"
         );
     }
 }

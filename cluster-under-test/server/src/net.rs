@@ -1,8 +1,8 @@
-//! tokio's machine, with TLS on its connections where that is wanted.
+//! The [`Env`] of the real server: tokio, with optional TLS.
 
 use crate::{
+    demux::{Accepted, Http1Handler, ProtocolDemux},
     disk::ServerDisk,
-    front::{Front, Other, Taken},
     stream::ServerStream,
     tls::Tls,
 };
@@ -19,7 +19,7 @@ use std::{
 };
 use tokio::sync::mpsc;
 
-/// The marker of the real machine whose connections may be encrypted.
+/// The tokio-based [`Env`] of `squall-node` and `squall-ctl`, whose connections can use TLS.
 #[derive(Clone, Copy, Debug)]
 pub struct ServerEnv;
 
@@ -54,18 +54,19 @@ impl Env for ServerEnv {
     }
 }
 
-/// Kernel TCP, plain or under TLS, for servers and clients alike.
+/// A TCP network with optional TLS, for both servers and clients.
 #[derive(Clone, Default)]
 pub struct ServerNet {
     tls: Option<Arc<Tls>>,
-    /// Who listens at this address takes what it lets through.
-    front: Option<(SocketAddr, Arc<Mutex<Option<Front>>>)>,
-    /// Whatever is dialled, this is where it leads: to the listener of this very process.
-    inside: Option<mpsc::Sender<Taken>>,
+    /// The client address, and the demultiplexer that the first listener on that address takes.
+    demux: Option<(SocketAddr, Arc<Mutex<Option<ProtocolDemux>>>)>,
+    /// If set, `connect` ignores its address and sends an in-memory connection to this process's
+    /// own listener.
+    in_process: Option<mpsc::Sender<Accepted>>,
 }
 
 impl ServerNet {
-    /// With TLS on every connection.
+    /// Creates a network that uses TLS on every connection.
     pub fn with_tls(tls: Tls) -> Self {
         ServerNet {
             tls: Some(Arc::new(tls)),
@@ -73,23 +74,26 @@ impl ServerNet {
         }
     }
 
-    /// Who listens at this address speaks HTTP/2 there; whoever comes with something else is somebody else's.
-    pub(crate) fn with_other(
+    /// Makes the listener on `at` accept only HTTP/2, and pass other connections to an HTTP/1.1
+    /// handler. `make_handler` receives a network that connects to this listener in memory.
+    pub(crate) fn with_http1(
         self,
         at: SocketAddr,
-        other: impl FnOnce(ServerNet) -> Arc<dyn Other>,
+        make_handler: impl FnOnce(ServerNet) -> Arc<dyn Http1Handler>,
     ) -> Self {
-        let front = Front::new(self.tls.clone(), |inside| other(ServerNet::within(inside)));
+        let demux = ProtocolDemux::new(self.tls.clone(), |sender| {
+            make_handler(ServerNet::in_process(sender))
+        });
         ServerNet {
-            front: Some((at, Arc::new(Mutex::new(Some(front))))),
+            demux: Some((at, Arc::new(Mutex::new(Some(demux))))),
             ..self
         }
     }
 
-    /// It dials nothing: each connection is handed over within the process.
-    fn within(inside: mpsc::Sender<Taken>) -> Self {
+    /// Creates a network that sends in-memory connections to `sender` instead of opening sockets.
+    fn in_process(sender: mpsc::Sender<Accepted>) -> Self {
         ServerNet {
-            inside: Some(inside),
+            in_process: Some(sender),
             ..ServerNet::default()
         }
     }
@@ -110,24 +114,24 @@ impl Net for ServerNet {
 
     async fn listen(&self, addr: SocketAddr) -> io::Result<ServerListener> {
         let plain = RealNet.listen(addr).await?;
-        let front = self
-            .front
+        let demux = self
+            .demux
             .as_ref()
             .filter(|(at, _)| *at == addr)
-            .and_then(|(_, front)| front.lock().ok()?.take());
+            .and_then(|(_, demux)| demux.lock().ok()?.take());
         Ok(ServerListener {
             plain,
             tls: self.tls.clone(),
-            front,
+            demux,
         })
     }
 
     async fn connect(&self, addr: SocketAddr) -> io::Result<ServerStream> {
-        if let Some(inside) = &self.inside {
-            let (ours, theirs) = tokio::io::duplex(INSIDE_BYTES);
-            let taken = inside.send((ServerStream::Inside(theirs), addr)).await;
-            return taken
-                .map(|()| ServerStream::Inside(ours))
+        if let Some(sender) = &self.in_process {
+            let (client, server) = tokio::io::duplex(IN_PROCESS_BUFFER_BYTES);
+            let sent = sender.send((ServerStream::Inside(server), addr)).await;
+            return sent
+                .map(|()| ServerStream::Inside(client))
                 .map_err(|_| io::ErrorKind::ConnectionRefused.into());
         }
         let plain = RealNet.connect(addr).await?;
@@ -139,15 +143,15 @@ impl Net for ServerNet {
     }
 }
 
-/// A listening kernel socket.
+/// A TCP listener with optional TLS.
 pub struct ServerListener {
     plain: RealListener,
     tls: Option<Arc<Tls>>,
-    front: Option<Front>,
+    demux: Option<ProtocolDemux>,
 }
 
-/// So much is on its way within the process.
-const INSIDE_BYTES: usize = 256 << 10;
+/// The buffer size of an in-memory connection, in each direction.
+const IN_PROCESS_BUFFER_BYTES: usize = 256 << 10;
 
 impl Listener for ServerListener {
     type Stream = ServerStream;
@@ -157,13 +161,14 @@ impl Listener for ServerListener {
     }
 
     async fn accept(&mut self) -> io::Result<(ServerStream, SocketAddr)> {
-        if let Some(front) = &mut self.front {
-            return front.accept(&mut self.plain).await;
+        if let Some(demux) = &mut self.demux {
+            return demux.accept(&mut self.plain).await;
         }
         let (plain, peer) = self.plain.accept().await?;
         let stream = match &self.tls {
             None => ServerStream::Plain(plain),
-            // The handshake is the connection's own business: nobody else waits for it.
+            // The handshake runs on the first read or write, so it does not block other
+            // connections.
             Some(tls) => ServerStream::Greeting(Box::new(tls.acceptor().accept(plain))),
         };
         Ok((stream, peer))

@@ -1,6 +1,6 @@
-//! A connection of this server: plain, encrypted, or within the process.
+//! The server's connection type: plain TCP, TLS or in-memory.
 
-use crate::authority::Mended;
+use crate::authority::AuthorityRewriter;
 use std::{
     future::Future,
     io,
@@ -13,17 +13,17 @@ use tokio::{
 };
 use tokio_rustls::{Accept, TlsStream};
 
-/// A connection.
+/// A connection of a [`ServerNet`](crate::ServerNet).
 pub enum ServerStream {
-    /// Not encrypted.
+    /// A plain TCP connection.
     Plain(TcpStream),
-    /// In its handshake.
+    /// An incoming TLS connection whose handshake is still in progress.
     Greeting(Box<Accept<TcpStream>>),
-    /// Encrypted.
+    /// An established TLS connection.
     Tls(Box<TlsStream<TcpStream>>),
-    /// Within this process.
+    /// An in-memory connection within this process.
     Inside(DuplexStream),
-    /// A client's, one of those above.
+    /// A client's HTTP/2 connection, which wraps one of the other variants.
     Client(Box<FromClient>),
 }
 
@@ -40,44 +40,44 @@ impl ServerStream {
     }
 }
 
-/// A stream on which a client's headers are mended, while that may be necessary.
+/// A stream that rewrites invalid `:authority` headers in the data that it reads.
 pub struct FromClient {
     stream: ServerStream,
-    mended: Option<Mended>,
+    rewriter: Option<AuthorityRewriter>,
 }
 
 impl FromClient {
     pub(crate) fn new(stream: ServerStream) -> Self {
         FromClient {
             stream,
-            mended: Some(Mended::default()),
+            rewriter: Some(AuthorityRewriter::default()),
         }
     }
 
     fn poll_read(&mut self, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let Some(mended) = &mut self.mended else {
+        let Some(rewriter) = &mut self.rewriter else {
             return Pin::new(&mut self.stream).poll_read(cx, buf);
         };
-        while !mended.has_some() && !mended.is_over() {
-            let mut room = [0; 4096];
-            let mut piece = ReadBuf::new(&mut room);
+        while !rewriter.has_output() && !rewriter.is_finished() {
+            let mut scratch = [0; 4096];
+            let mut piece = ReadBuf::new(&mut scratch);
             ready!(Pin::new(&mut self.stream).poll_read(cx, &mut piece))?;
             match piece.filled() {
-                [] => mended.end(),
-                bytes => mended.add(bytes),
+                [] => rewriter.finish(),
+                bytes => rewriter.push(bytes),
             }
         }
-        buf.put_slice(mended.give(buf.remaining()).as_slice());
-        if mended.is_over() {
-            self.mended = None;
+        buf.put_slice(rewriter.drain(buf.remaining()).as_slice());
+        if rewriter.is_finished() {
+            self.rewriter = None;
         }
         Poll::Ready(Ok(()))
     }
 }
 
 impl ServerStream {
-    /// Goes on with the handshake, if it is not done.
-    fn poll_greeted(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+    /// Drives the TLS handshake, if one is in progress.
+    fn poll_handshake(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if let ServerStream::Greeting(accept) = self {
             let stream = ready!(Pin::new(accept.as_mut()).poll(cx))?;
             *self = ServerStream::Tls(Box::new(stream.into()));
@@ -86,10 +86,10 @@ impl ServerStream {
     }
 }
 
-/// Polls the stream that there is, once the handshake is done.
-macro_rules! greeted {
+/// Completes any TLS handshake, then evaluates `$poll` with `$stream` bound to the inner stream.
+macro_rules! poll_inner {
     ($self:ident, $cx:ident, $stream:ident => $poll:expr) => {{
-        ready!($self.poll_greeted($cx))?;
+        ready!($self.poll_handshake($cx))?;
         match $self.get_mut() {
             ServerStream::Plain(stream) => {
                 let $stream = Pin::new(stream);
@@ -121,7 +121,7 @@ impl AsyncRead for ServerStream {
         if let ServerStream::Client(client) = self.as_mut().get_mut() {
             return client.poll_read(cx, buf);
         }
-        greeted!(self, cx, stream => stream.poll_read(cx, buf))
+        poll_inner!(self, cx, stream => stream.poll_read(cx, buf))
     }
 }
 
@@ -131,14 +131,14 @@ impl AsyncWrite for ServerStream {
         cx: &mut Context<'_>,
         buf: &[u8],
     ) -> Poll<io::Result<usize>> {
-        greeted!(self, cx, stream => stream.poll_write(cx, buf))
+        poll_inner!(self, cx, stream => stream.poll_write(cx, buf))
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        greeted!(self, cx, stream => stream.poll_flush(cx))
+        poll_inner!(self, cx, stream => stream.poll_flush(cx))
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        greeted!(self, cx, stream => stream.poll_shutdown(cx))
+        poll_inner!(self, cx, stream => stream.poll_shutdown(cx))
     }
 }

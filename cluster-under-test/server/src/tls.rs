@@ -1,4 +1,5 @@
-//! TLS by rustls: one certificate for server and client, mutual when a CA is given.
+//! TLS with rustls. One certificate serves both the server and client roles, and a CA enables
+//! mutual TLS.
 
 use rustls::{
     ClientConfig, RootCertStore, ServerConfig,
@@ -11,36 +12,36 @@ use std::{
 };
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
-/// The files that TLS is made of, in PEM.
+/// The paths of the PEM files that configure TLS.
 #[derive(Clone, Debug)]
 pub struct TlsFiles {
-    /// The certificate, and those between it and the CA.
+    /// The certificate, followed by any intermediate certificates.
     pub cert: PathBuf,
-    /// Its private key.
+    /// The certificate's private key.
     pub key: PathBuf,
-    /// Who must have signed the other side's certificate. Without it no client has to show one, and peers
-    /// are believed if they have this very certificate's issuer.
+    /// The CA that must have signed the other side's certificate. Without it, clients need no
+    /// certificate, and servers are verified against the certificates in `cert`.
     pub ca: Option<PathBuf>,
 }
 
-/// Why the files make no TLS.
+/// An error from [`Tls::load`].
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
-    /// A file cannot be read, or is no PEM of what is wanted.
+    /// A file is unreadable or does not contain the expected PEM data.
     #[error("{0}: {1}")]
     File(PathBuf, rustls_pki_types::pem::Error),
-    /// There is no certificate in it.
-    #[error("{0}: there is no certificate in it")]
+    /// A file contains no certificate.
+    #[error("{0}: no certificate found")]
     Empty(PathBuf),
-    /// They do not fit.
-    #[error("certificate and key: {0}")]
+    /// rustls rejected a certificate or the key, for example because they do not match.
+    #[error("invalid certificate or key: {0}")]
     Config(#[from] rustls::Error),
-    /// The CA makes no sense.
-    #[error("the CA: {0}")]
+    /// The CA cannot be used to verify clients.
+    #[error("invalid CA: {0}")]
     Verifier(#[from] rustls::server::VerifierBuilderError),
 }
 
-/// Both sides' settings.
+/// The TLS configurations for incoming and outgoing connections.
 pub struct Tls {
     server: Arc<ServerConfig>,
     client: Arc<ClientConfig>,
@@ -57,7 +58,7 @@ fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
 }
 
 impl Tls {
-    /// Reads the files.
+    /// Loads the certificates and the key from `files`.
     pub fn load(files: &TlsFiles) -> Result<Tls, TlsError> {
         let chain = certificates(&files.cert)?;
         let key = PrivateKeyDer::from_pem_file(&files.key)
@@ -82,7 +83,8 @@ impl Tls {
             None => server.with_no_client_auth(),
         };
         let mut server = server.with_single_cert(chain.clone(), key.clone_key())?;
-        // Who speaks both is no gRPC client: it wants JSON.
+        // Prefer HTTP/1.1: a client that offers both protocols wants JSON, since gRPC offers only
+        // h2.
         server.alpn_protocols = vec![b"http/1.1".to_vec(), b"h2".to_vec()];
         let client = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?

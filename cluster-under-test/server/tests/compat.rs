@@ -1,4 +1,5 @@
-//! Data directories, flags and JSON keys of released commits keep working. The fixtures are in `.ci/fixtures`.
+//! Tests that the data directories, flags and JSON keys of released commits keep working. The
+//! fixtures are in `.ci/fixtures`.
 
 use crate::support::{Process, channel, free_ports, ready};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
@@ -39,7 +40,8 @@ struct Restored {
 }
 
 impl Restored {
-    /// The member's ids derive from `founding_port`, its original peer port. It listens on free ports, and has no peer to dial.
+    /// Starts a node on the fixture `name`. The member's ids derive from `founding_port`, its
+    /// original peer port. The node listens on free ports, and has no peer to dial.
     async fn start(release: &str, name: &str, founding_port: u16, flags: &[&str]) -> Restored {
         let (dir, ports, keys) = (
             tempfile::tempdir().unwrap(),
@@ -107,7 +109,8 @@ impl Restored {
             .map(tonic::Response::into_inner)
     }
 
-    /// Asserts that these ranges together hold exactly the recorded keys, with their values, revisions and leases.
+    /// Asserts that these ranges together hold exactly the recorded keys, with their values,
+    /// revisions and leases.
     async fn assert_keys(&self, ranges: &[(&str, &str)], count: usize) {
         let mut served = vec![];
         for (from, to) in ranges {
@@ -196,7 +199,7 @@ impl Restored {
             .revision
     }
 
-    /// The JSON response to a request such as `POST /v3/kv/range {}`.
+    /// Sends a request such as `POST /v3/kv/range {}` and returns the JSON response.
     fn http(&self, request: &str) -> Value {
         let (target, body) = request
             .find(" {")
@@ -277,7 +280,8 @@ async fn a_data_directory_of_1657bdb_is_served() {
 #[tokio::test]
 async fn a_data_directory_of_6ceb66f_is_served() {
     let node = Restored::start("6ceb66f", "node-data", 51851, &[]).await;
-    // Of the two leases and the two requests of session 1, the first is in the snapshot and the second in the log after it.
+    // The first lease and the first request of session 1 are in the snapshot. The second of each is
+    // in the log after it.
     assert_eq!(node.snapshot_index(0).await, Some(0x27));
     assert_eq!(
         (

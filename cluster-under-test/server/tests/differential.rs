@@ -1,15 +1,17 @@
-//! The same random requests to a real etcd and to ours, answers compared field by field.
+//! Sends the same random gRPC requests to etcd and to `squall-node`, and compares the responses
+//! field by field.
 //!
-//! `SQUALL_DIFFERENTIAL=SEEDSxREQUESTS` sets how many (default 2x2000), from seed
-//! `SQUALL_DIFFERENTIAL_FIRST` on; `SQUALL_ETCD_35` says where etcd
-//! 3.5's programs are. Not compared: member and cluster ids, terms, hashes, how events are batched.
+//! `SQUALL_DIFFERENTIAL=SEEDSxREQUESTS` sets the size of the test (default 2x2000), and
+//! `SQUALL_DIFFERENTIAL_FIRST` the first seed. `SQUALL_ETCD_35` is the directory of etcd 3.5's
+//! binaries. Member and cluster ids, terms, hashes and the batching of events are not compared.
 //!
-//! Once more with the data in shards, which etcd does not have: where every key begins with one {tag}, there is no difference but in what is
-//! said of all keys (compactions, hashes) and in the revision beside answers about no key (leases).
+//! A second test uses a sharded cluster, with the same `{tag}` on every key. etcd has no shards, so
+//! that test skips requests that cover all keys (compactions and hashes) and ignores the revision
+//! in responses that involve no key (leases).
 
 use crate::support::{
     Cluster, channel, program, ready,
-    requests::{Ask, Generator, TAG},
+    requests::{EtcdRequest, Generator, TAG},
     start_etcd, up_to_date,
 };
 use pb::range_request::SortTarget;
@@ -31,44 +33,44 @@ use tokio::sync::mpsc;
 use tonic::{Status, Streaming};
 use tower::Service as _;
 
-/// A server, and what was opened on it.
+/// A cluster under comparison, with its channels and watch stream.
 struct Server {
     name: &'static str,
-    /// Asked in turn: all of them are to answer alike.
+    /// The nodes' client addresses. Requests go to each in turn.
     clients: Vec<SocketAddr>,
     turn: usize,
     channels: Vec<Channel<TokioEnv>>,
-    watch: Option<Watching>,
+    watch: Option<WatchStream>,
 }
 
-struct Watching {
-    /// The node that it is on.
+struct WatchStream {
+    /// The node that serves this stream.
     node: Channel<TokioEnv>,
     requests: mpsc::Sender<pb::WatchRequest>,
-    answers: Streaming<pb::WatchResponse>,
-    /// What was told, by watch.
+    responses: Streaming<pb::WatchResponse>,
+    /// The received events, by watch id.
     events: BTreeMap<i64, Vec<Event>>,
-    /// What was said beside events.
-    said: BTreeMap<i64, Vec<String>>,
+    /// The received creation and cancellation notices, by watch id.
+    notices: BTreeMap<i64, Vec<String>>,
     progress: usize,
 }
 
-/// What must be equal: the revision of the header, and everything else that is not a server's own.
-fn told<T: Debug>(
-    answer: Result<tonic::Response<T>, Status>,
+/// Formats a response or error for comparison. Of the header, only the revision is kept.
+fn normalize<T: Debug>(
+    response: Result<tonic::Response<T>, Status>,
     header: impl Fn(&mut T) -> &mut Option<pb::ResponseHeader>,
 ) -> String {
-    match answer {
-        Ok(answer) => {
-            let mut answer = answer.into_inner();
-            let ours = header(&mut answer);
-            if let Some(ours) = ours {
-                *ours = pb::ResponseHeader {
-                    revision: ours.revision,
+    match response {
+        Ok(response) => {
+            let mut response = response.into_inner();
+            let kept = header(&mut response);
+            if let Some(kept) = kept {
+                *kept = pb::ResponseHeader {
+                    revision: kept.revision,
                     ..Default::default()
                 };
             }
-            format!("{answer:?}")
+            format!("{response:?}")
         }
         Err(status) => format!("{:?}: {}", status.code(), status.message()),
     }
@@ -91,20 +93,21 @@ impl Server {
         self.channels[self.turn % self.channels.len()].clone()
     }
 
-    async fn ask(&mut self, ask: Ask) -> String {
+    async fn send(&mut self, request: EtcdRequest) -> String {
         let to = self.next();
-        if self.clients.len() > 1 && ask.is_answered_alone() {
+        if self.clients.len() > 1 && request.is_served_locally() {
             up_to_date(&to).await;
         }
         let mut kv = KvClient::new(to.clone());
         let mut lease = LeaseClient::new(to.clone());
         let mut elections = ElectionClient::new(to.clone());
-        match ask {
-            Ask::Range(r) => {
+        match request {
+            EtcdRequest::Range(r) => {
                 let (target, limited) = (r.sort_target(), r.limit > 0);
-                let answer = kv.range(r).await.map(|mut answer| {
-                    let kvs = &mut answer.get_mut().kvs;
-                    // etcd's sort is not stable: which of two equals comes first is anybody's guess.
+                let response = kv.range(r).await.map(|mut response| {
+                    let kvs = &mut response.get_mut().kvs;
+                    // etcd's sort is unstable, so compare the order of the sort keys separately
+                    // from the entries.
                     if target != SortTarget::Key {
                         let sorted_by = |kv: &KeyValue| match target {
                             SortTarget::Key => format!("{:?}", kv.key),
@@ -123,75 +126,77 @@ impl Server {
                             ..Default::default()
                         });
                     }
-                    answer
+                    response
                 });
-                told(answer, |a| &mut a.header)
+                normalize(response, |a| &mut a.header)
             }
-            Ask::Put(r) => told(kv.put(r).await, |a| &mut a.header),
-            Ask::Delete(r) => told(kv.delete_range(r).await, |a| &mut a.header),
-            Ask::Txn(r) => told(kv.txn(r).await, |a| &mut a.header),
-            Ask::Compact(r) => told(kv.compact(r).await, |a| &mut a.header),
-            Ask::Grant(r) => told(lease.lease_grant(r).await, |a| &mut a.header),
-            Ask::Revoke(r) => told(lease.lease_revoke(r).await, |a| &mut a.header),
-            Ask::KeepAlive(id) => {
+            EtcdRequest::Put(r) => normalize(kv.put(r).await, |a| &mut a.header),
+            EtcdRequest::Delete(r) => normalize(kv.delete_range(r).await, |a| &mut a.header),
+            EtcdRequest::Txn(r) => normalize(kv.txn(r).await, |a| &mut a.header),
+            EtcdRequest::Compact(r) => normalize(kv.compact(r).await, |a| &mut a.header),
+            EtcdRequest::Grant(r) => normalize(lease.lease_grant(r).await, |a| &mut a.header),
+            EtcdRequest::Revoke(r) => normalize(lease.lease_revoke(r).await, |a| &mut a.header),
+            EtcdRequest::KeepAlive(id) => {
                 let (send, receive) = mpsc::channel(1);
                 send.try_send(pb::LeaseKeepAliveRequest { id }).unwrap();
-                let answers = lease.lease_keep_alive(stream(receive)).await;
-                match answers {
-                    Ok(answers) => {
-                        let answer = answers.into_inner().message().await;
-                        told(
-                            answer.map(|a| tonic::Response::new(a.unwrap_or_default())),
+                let responses = lease.lease_keep_alive(stream(receive)).await;
+                match responses {
+                    Ok(responses) => {
+                        let response = responses.into_inner().message().await;
+                        normalize(
+                            response.map(|a| tonic::Response::new(a.unwrap_or_default())),
                             |a| &mut a.header,
                         )
                     }
                     Err(status) => format!("{status:?}"),
                 }
             }
-            Ask::TimeToLive(r) => {
-                let answer = lease.lease_time_to_live(r).await.map(|mut answer| {
-                    let body = answer.get_mut();
-                    // The last seconds depend on the moment.
+            EtcdRequest::TimeToLive(r) => {
+                let response = lease.lease_time_to_live(r).await.map(|mut response| {
+                    let body = response.get_mut();
+                    // The exact remaining TTL depends on timing.
                     body.ttl = if body.ttl > 0 { 1 } else { body.ttl };
                     body.keys.sort();
-                    answer
+                    response
                 });
-                told(answer, |a| &mut a.header)
+                normalize(response, |a| &mut a.header)
             }
-            Ask::Leases => {
-                let answer =
+            EtcdRequest::Leases => {
+                let response =
                     lease
                         .lease_leases(pb::LeaseLeasesRequest {})
                         .await
-                        .map(|mut answer| {
-                            answer.get_mut().leases.sort_by_key(|l| l.id);
-                            answer
+                        .map(|mut response| {
+                            response.get_mut().leases.sort_by_key(|l| l.id);
+                            response
                         });
-                told(answer, |a| &mut a.header)
+                normalize(response, |a| &mut a.header)
             }
-            Ask::HashKv(revision) => {
-                let answer = MaintenanceClient::new(to)
+            EtcdRequest::HashKv(revision) => {
+                let response = MaintenanceClient::new(to)
                     .hash_kv(pb::HashKvRequest { revision })
                     .await
-                    .map(|mut answer| {
-                        // Over other bytes: bbolt's there.
-                        answer.get_mut().hash = 0;
-                        answer
+                    .map(|mut response| {
+                        // The hashes differ, because etcd hashes its bbolt encoding.
+                        response.get_mut().hash = 0;
+                        response
                     });
-                told(answer, |a| &mut a.header)
+                normalize(response, |a| &mut a.header)
             }
-            Ask::Alarms => told(
+            EtcdRequest::Alarms => normalize(
                 MaintenanceClient::new(to)
                     .alarm(pb::AlarmRequest::default())
                     .await,
                 |a| &mut a.header,
             ),
-            Ask::Campaign(r) => told(elections.campaign(r).await, |a| &mut a.header),
-            Ask::Proclaim(r) => told(elections.proclaim(r).await, |a| &mut a.header),
-            Ask::Leader(r) => told(elections.leader(r).await, |a| &mut a.header),
-            Ask::Resign(r) => told(elections.resign(r).await, |a| &mut a.header),
-            Ask::Lock(r) => told(LockClient::new(to).lock(r).await, |a| &mut a.header),
-            Ask::Unlock(r) => told(LockClient::new(to).unlock(r).await, |a| &mut a.header),
+            EtcdRequest::Campaign(r) => normalize(elections.campaign(r).await, |a| &mut a.header),
+            EtcdRequest::Proclaim(r) => normalize(elections.proclaim(r).await, |a| &mut a.header),
+            EtcdRequest::Leader(r) => normalize(elections.leader(r).await, |a| &mut a.header),
+            EtcdRequest::Resign(r) => normalize(elections.resign(r).await, |a| &mut a.header),
+            EtcdRequest::Lock(r) => normalize(LockClient::new(to).lock(r).await, |a| &mut a.header),
+            EtcdRequest::Unlock(r) => {
+                normalize(LockClient::new(to).unlock(r).await, |a| &mut a.header)
+            }
         }
     }
 
@@ -207,7 +212,8 @@ impl Server {
                 up_to_date(&watch.node).await;
                 watch.requests.send(request).await.unwrap();
             }
-            // etcd sends no headers before its first answer.
+            // etcd sends no headers before its first response, so a stream must start with a
+            // creation.
             None if !creates => return,
             None => {
                 let (requests, receive) = mpsc::channel(64);
@@ -217,86 +223,88 @@ impl Server {
                 let node = self.next();
                 up_to_date(&node).await;
                 let opened = WatchClient::new(node.clone()).watch(first).await;
-                let answers = opened
+                let responses = opened
                     .unwrap_or_else(|e| panic!("{}: no watch: {e:?}", self.name))
                     .into_inner();
-                self.watch = Some(Watching {
+                self.watch = Some(WatchStream {
                     node,
                     requests,
-                    answers,
+                    responses,
                     events: BTreeMap::new(),
-                    said: BTreeMap::new(),
+                    notices: BTreeMap::new(),
                     progress: 0,
                 });
             }
         }
         let watch = self.watch.as_mut().unwrap();
         if creates {
-            // What comes next must come after the watch.
+            // Wait for the creation, so that later requests are ordered after it.
             let before: usize = watch
-                .said
+                .notices
                 .values()
                 .flatten()
                 .filter(|s| s.starts_with("created"))
                 .count();
             while watch
-                .said
+                .notices
                 .values()
                 .flatten()
                 .filter(|s| s.starts_with("created"))
                 .count()
                 == before
             {
-                watch.hear(self.name, "a watch's creation").await;
+                watch.expect_response(self.name, "a watch's creation").await;
             }
         }
-        if let Some(id) = cancels.filter(|id| watch.said.contains_key(id)) {
-            // What comes next must come after its end.
-            while !watch.said[&id].last().unwrap().starts_with("canceled") {
-                watch.hear(self.name, "a watch's end").await;
+        if let Some(id) = cancels.filter(|id| watch.notices.contains_key(id)) {
+            // Wait for the cancellation, so that later requests are ordered after it.
+            while !watch.notices[&id].last().unwrap().starts_with("canceled") {
+                watch
+                    .expect_response(self.name, "a watch's cancellation")
+                    .await;
             }
         }
     }
 }
 
-impl Watching {
-    async fn hear(&mut self, name: &str, what: &str) {
+impl WatchStream {
+    async fn expect_response(&mut self, name: &str, expected: &str) {
         assert!(
-            self.heard().await,
-            "{name}: nothing heard, waiting for {what}"
+            self.receive().await,
+            "{name}: timed out waiting for {expected}"
         );
     }
 
-    /// Takes in an answer; false when none comes for long.
-    async fn heard(&mut self) -> bool {
-        let Ok(heard) =
-            squall_env::timeout::<TokioEnv, _>(Duration::from_secs(20), self.answers.message())
+    /// Receives and records one response. Returns false if none arrives within 20 s.
+    async fn receive(&mut self) -> bool {
+        let Ok(received) =
+            squall_env::timeout::<TokioEnv, _>(Duration::from_secs(20), self.responses.message())
                 .await
         else {
             return false;
         };
-        let answer = heard.unwrap().unwrap();
-        if answer.watch_id == -1 && !answer.created {
+        let response = received.unwrap().unwrap();
+        if response.watch_id == -1 && !response.created {
             self.progress += 1;
             return true;
         }
-        let said = self.said.entry(answer.watch_id).or_default();
-        let revision = answer.header.map_or(0, |h| h.revision);
-        match (answer.created, answer.canceled) {
-            (true, canceled) => said.push(format!(
+        let notices = self.notices.entry(response.watch_id).or_default();
+        let revision = response.header.map_or(0, |h| h.revision);
+        match (response.created, response.canceled) {
+            (true, canceled) => notices.push(format!(
                 "created at {revision}, canceled: {canceled}, {:?}",
-                answer.cancel_reason
+                response.cancel_reason
             )),
-            (false, true) => said.push(format!(
+            (false, true) => notices.push(format!(
                 "canceled, compacted {}, {:?}",
-                answer.compact_revision, answer.cancel_reason
+                response.compact_revision, response.cancel_reason
             )),
             (false, false) => {}
         }
         self.events
-            .entry(answer.watch_id)
+            .entry(response.watch_id)
             .or_default()
-            .extend(answer.events);
+            .extend(response.events);
         true
     }
 }
@@ -307,9 +315,9 @@ fn stream<T: Send + 'static>(
     futures_util::stream::poll_fn(move |cx| receive.poll_recv(cx))
 }
 
-/// The first number of this name in an answer.
-fn number(answer: &str, name: &str) -> Option<i64> {
-    answer
+/// Returns the number that follows the first occurrence of `name` in a formatted response.
+fn number(response: &str, name: &str) -> Option<i64> {
+    response
         .split(name)
         .nth(1)?
         .split([',', ' ', '}'])
@@ -318,21 +326,23 @@ fn number(answer: &str, name: &str) -> Option<i64> {
         .ok()
 }
 
-/// An answer without the revision of its header: where the data is in shards, leases have one of their own.
-fn without_revision(answer: &str) -> String {
-    let Some((before, after)) = answer.split_once("revision: ") else {
-        return answer.to_string();
+/// Removes the header's revision from a formatted response. In a sharded cluster, leases have a
+/// separate revision.
+fn without_revision(response: &str) -> String {
+    let Some((before, after)) = response.split_once("revision: ") else {
+        return response.to_string();
     };
     before.to_string() + after.trim_start_matches(|c: char| c.is_ascii_digit())
 }
 
-/// Both have told the same.
-async fn same_watches(etcd: &mut Server, ours: &mut Server, context: &str) {
+/// Asserts that both servers have delivered the same events and notices on their watch streams.
+async fn assert_same_watches(etcd: &mut Server, ours: &mut Server, context: &str) {
     use pb::watch_request::RequestUnion;
     let (Some(theirs), Some(mine)) = (&mut etcd.watch, &mut ours.watch) else {
         return;
     };
-    // Ours says when everything is told; theirs may say so too early (etcd issue 15220).
+    // Only `squall-node`'s progress response proves that all events were delivered. etcd may send
+    // it too early (etcd issue 15220).
     up_to_date(&mine.node).await;
     let before = mine.progress;
     let progress = pb::WatchRequest {
@@ -340,16 +350,16 @@ async fn same_watches(etcd: &mut Server, ours: &mut Server, context: &str) {
     };
     mine.requests.send(progress).await.unwrap();
     while mine.progress == before {
-        mine.hear("ours", "progress").await;
+        mine.expect_response("ours", "progress").await;
     }
-    let counts = |w: &Watching| -> (usize, usize) {
+    let counts = |w: &WatchStream| -> (usize, usize) {
         (
             w.events.values().map(Vec::len).sum(),
-            w.said.values().map(Vec::len).sum(),
+            w.notices.values().map(Vec::len).sum(),
         )
     };
     while counts(theirs).0 < counts(mine).0 || counts(theirs).1 < counts(mine).1 {
-        if theirs.heard().await {
+        if theirs.receive().await {
             continue;
         }
         let differs = |(id, events): (&i64, &Vec<Event>)| {
@@ -362,12 +372,12 @@ async fn same_watches(etcd: &mut Server, ours: &mut Server, context: &str) {
             ))
         };
         let events: Vec<String> = mine.events.iter().filter_map(differs).collect();
-        let said: Vec<_> = mine
-            .said
+        let notices: Vec<_> = mine
+            .notices
             .iter()
-            .filter(|(id, said)| theirs.said.get(*id) != Some(*said))
+            .filter(|(id, notices)| theirs.notices.get(*id) != Some(*notices))
             .collect();
-        panic!("etcd told less: {events:?} {said:?}; {context}");
+        panic!("etcd delivered fewer events or notices: {events:?} {notices:?}; {context}");
     }
     for (id, events) in &mine.events {
         let other = theirs.events.get(id).cloned().unwrap_or_default();
@@ -387,39 +397,39 @@ async fn same_watches(etcd: &mut Server, ours: &mut Server, context: &str) {
         }
     }
     assert_eq!(
-        mine.said, theirs.said,
-        "what was said of the watches; {context}"
+        mine.notices, theirs.notices,
+        "the watch notices differ; {context}"
     );
 }
 
-/// A lease runs out on both, with nothing else going on.
+/// Lets a lease expire on both servers while no other requests run.
 async fn expire(g: &mut Generator, etcd: &mut Server, ours: &mut Server) {
     let id = g.rng.random_range(100..1_000_000);
     let keys = g.rng.random_range(0..3);
-    let mut asks = vec![Ask::Grant(pb::LeaseGrantRequest { ttl: 1, id })];
-    asks.extend((0..keys).map(|i| {
-        Ask::Put(pb::PutRequest {
+    let mut requests = vec![EtcdRequest::Grant(pb::LeaseGrantRequest { ttl: 1, id })];
+    requests.extend((0..keys).map(|i| {
+        EtcdRequest::Put(pb::PutRequest {
             key: format!("{}k{i}", g.tag).into(),
             lease: id,
             ..Default::default()
         })
     }));
-    for ask in asks {
+    for request in requests {
         assert_eq!(
-            without_revision(&ours.ask(ask.clone()).await),
-            without_revision(&etcd.ask(ask).await)
+            without_revision(&ours.send(request.clone()).await),
+            without_revision(&etcd.send(request).await)
         );
     }
     for server in [&mut *etcd, &mut *ours] {
-        let gone = Ask::TimeToLive(pb::LeaseTimeToLiveRequest { id, keys: false });
+        let gone = EtcdRequest::TimeToLive(pb::LeaseTimeToLiveRequest { id, keys: false });
         for turn in 0.. {
-            let answer = server.ask(gone.clone()).await;
-            if answer.contains("ttl: -1") {
+            let response = server.send(gone.clone()).await;
+            if response.contains("ttl: -1") {
                 break;
             }
             assert!(
                 turn < 600,
-                "{}: the lease does not end: {answer}",
+                "{}: the lease did not expire: {response}",
                 server.name
             );
             TokioEnv::sleep(Duration::from_millis(100)).await;
@@ -427,24 +437,24 @@ async fn expire(g: &mut Generator, etcd: &mut Server, ours: &mut Server) {
     }
 }
 
-async fn unserved(mut node: Channel<TokioEnv>, path: &str) -> Status {
+async fn call_unknown_method(mut node: Channel<TokioEnv>, path: &str) -> Status {
     let request = http::Request::post(path)
         .header("content-type", "application/grpc")
         .header("te", "trailers");
     std::future::poll_fn(|cx| node.poll_ready(cx))
         .await
         .unwrap();
-    let answer = node
+    let response = node
         .call(request.body(tonic::body::Body::empty()).unwrap())
         .await
         .unwrap();
-    Status::from_header_map(answer.headers()).unwrap()
+    Status::from_header_map(response.headers()).unwrap()
 }
 
 async fn compare(program: &std::path::Path, seed: u64, requests: usize, tag: &'static str) {
     let dir = tempfile::tempdir().unwrap();
     let (_process, addr) = start_etcd(program, &dir.path().join("data"));
-    // Every third time by three nodes, asked in turn.
+    // Every third seed uses three nodes, which receive requests in turn.
     let in_shards = !tag.is_empty();
     let extra: &[&str] = if in_shards { &["--shards", "3"] } else { &[] };
     let cluster = Cluster::start_with(if seed.is_multiple_of(3) { 3 } else { 1 }, extra);
@@ -454,7 +464,7 @@ async fn compare(program: &std::path::Path, seed: u64, requests: usize, tag: &'s
     );
     ready(&etcd.clients).await;
     ready(&ours.clients).await;
-    // What nobody serves.
+    // Unknown methods and services must give the same errors.
     for path in [
         "/etcdserverpb.KV/Frobnicate",
         "/etcdserverpb.Nothing/Range",
@@ -462,8 +472,8 @@ async fn compare(program: &std::path::Path, seed: u64, requests: usize, tag: &'s
         "/v3lockpb.Lock/Steal",
     ] {
         let (mine, theirs) = (
-            unserved(ours.next(), path).await,
-            unserved(etcd.next(), path).await,
+            call_unknown_method(ours.next(), path).await,
+            call_unknown_method(etcd.next(), path).await,
         );
         assert_eq!(
             (mine.code(), mine.message()),
@@ -478,36 +488,45 @@ async fn compare(program: &std::path::Path, seed: u64, requests: usize, tag: &'s
         if i % (requests / expiries) == requests / expiries / 2 {
             expire(&mut g, &mut etcd, &mut ours).await;
         }
-        if g.one_of(1) {
+        if g.chance(1) {
             let request = g.watch();
             if std::env::var_os("SQUALL_TRACE").is_some() {
                 eprintln!("{seed} {i} {request:?}");
             }
             etcd.watch(request.clone()).await;
             ours.watch(request).await;
-            // etcd reads history every 100 ms: nothing is to be compacted away under it.
+            // etcd serves watch history every 100 ms. Wait for that, so that no compaction gets
+            // there first.
             TokioEnv::sleep(Duration::from_millis(200)).await;
         }
-        let mut ask = g.ask();
+        let mut request = g.next_request();
         if ours.clients.len() > 1 {
-            ask = ask.of_several();
+            request = request.for_multiple_nodes();
         }
-        if in_shards && matches!(ask, Ask::HashKv(_) | Ask::Alarms | Ask::Compact(_)) {
-            ask = Ask::Leases;
+        if in_shards
+            && matches!(
+                request,
+                EtcdRequest::HashKv(_) | EtcdRequest::Alarms | EtcdRequest::Compact(_)
+            )
+        {
+            request = EtcdRequest::Leases;
         }
         if std::env::var_os("SQUALL_TRACE").is_some() {
-            eprintln!("{seed} {i} {ask:?}");
+            eprintln!("{seed} {i} {request:?}");
         }
-        let (mut mine, mut theirs) = (ours.ask(ask.clone()).await, etcd.ask(ask.clone()).await);
-        let about_no_key = match &ask {
-            Ask::Txn(txn) => *txn == pb::TxnRequest::default(),
-            ask => matches!(
-                ask,
-                Ask::Grant(_)
-                    | Ask::Revoke(_)
-                    | Ask::KeepAlive(_)
-                    | Ask::TimeToLive(_)
-                    | Ask::Leases
+        let (mut mine, mut theirs) = (
+            ours.send(request.clone()).await,
+            etcd.send(request.clone()).await,
+        );
+        let about_no_key = match &request {
+            EtcdRequest::Txn(txn) => *txn == pb::TxnRequest::default(),
+            request => matches!(
+                request,
+                EtcdRequest::Grant(_)
+                    | EtcdRequest::Revoke(_)
+                    | EtcdRequest::KeepAlive(_)
+                    | EtcdRequest::TimeToLive(_)
+                    | EtcdRequest::Leases
             ),
         };
         if in_shards && about_no_key {
@@ -515,13 +534,17 @@ async fn compare(program: &std::path::Path, seed: u64, requests: usize, tag: &'s
         }
         if mine != theirs {
             differences.push(format!(
-                "seed {seed}, request {i}: {ask:?}\nours {mine}\netcd {theirs}"
+                "seed {seed}, request {i}: {request:?}\nours {mine}\netcd {theirs}"
             ));
             assert!(differences.len() < 5, "{}", differences.join("\n\n"));
         }
-        g.learn(&ask, number(&mine, "revision: "), number(&mine, "rev: "));
+        g.observe(
+            &request,
+            number(&mine, "revision: "),
+            number(&mine, "rev: "),
+        );
         if i % 500 == 499 {
-            same_watches(
+            assert_same_watches(
                 &mut etcd,
                 &mut ours,
                 &format!("seed {seed}, after request {i}"),
@@ -541,20 +564,21 @@ async fn compare(program: &std::path::Path, seed: u64, requests: usize, tag: &'s
         ..Default::default()
     };
     assert_eq!(
-        ours.ask(Ask::Range(everything.clone())).await,
-        etcd.ask(Ask::Range(everything)).await
+        ours.send(EtcdRequest::Range(everything.clone())).await,
+        etcd.send(EtcdRequest::Range(everything)).await
     );
 }
 
 #[tokio::test]
 #[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
-async fn the_same_requests_get_the_same_answers_as_from_etcd() {
+async fn grpc_responses_match_etcd() {
     let program = program("etcd", "SQUALL_ETCD_35");
-    let asked = std::env::var("SQUALL_DIFFERENTIAL").unwrap_or_else(|_| "2x2000".to_string());
-    let (seeds, requests) = asked.split_once('x').expect("SEEDSxREQUESTS");
+    let setting = std::env::var("SQUALL_DIFFERENTIAL").unwrap_or_else(|_| "2x2000".to_string());
+    let (seeds, requests) = setting.split_once('x').expect("expected SEEDSxREQUESTS");
     let (seeds, requests): (u64, usize) = (seeds.parse().unwrap(), requests.parse().unwrap());
-    let first: u64 = std::env::var("SQUALL_DIFFERENTIAL_FIRST")
-        .map_or(0, |first| first.parse().expect("a seed"));
+    let first: u64 = std::env::var("SQUALL_DIFFERENTIAL_FIRST").map_or(0, |first| {
+        first.parse().expect("the first seed must be a number")
+    });
     for seed in first..first + seeds {
         compare(&program, seed, requests, "").await;
         eprintln!("seed {seed}: {requests} requests, no difference");
@@ -563,7 +587,7 @@ async fn the_same_requests_get_the_same_answers_as_from_etcd() {
 
 #[tokio::test]
 #[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
-async fn so_do_those_of_one_tag_where_the_data_is_in_shards() {
+async fn sharded_grpc_responses_match_etcd_within_one_tag() {
     let program = program("etcd", "SQUALL_ETCD_35");
     for seed in 0..2 {
         compare(&program, seed, 1000, TAG).await;

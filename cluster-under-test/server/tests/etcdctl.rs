@@ -1,5 +1,4 @@
-//! etcd's own command line client, 3.4 and 3.5, against three nodes: scripted checks, each a command and
-//! what it must print.
+//! Runs etcdctl 3.4 and 3.5 against a three-node cluster and checks the output of each command.
 
 use crate::support::{Cluster, Process, free_ports, program};
 use std::{
@@ -9,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// One etcdctl, of one version, on one cluster.
+/// An etcdctl binary and the cluster that it connects to.
 struct Ctl {
     program: PathBuf,
     endpoints: String,
@@ -49,7 +48,7 @@ impl Ctl {
         child.wait_with_output().unwrap()
     }
 
-    /// Runs it: it must succeed. What it printed.
+    /// Runs a command, asserts that it succeeds and returns its stdout.
     fn run(&mut self, args: &[&str]) -> String {
         self.checks += 1;
         let out = self.run_with(args, "");
@@ -62,20 +61,20 @@ impl Ctl {
         text(&out.stdout)
     }
 
-    /// It must print exactly this.
-    fn says(&mut self, args: &[&str], expect: &str) {
-        let said = self.run(args);
-        assert_eq!(said.trim_end(), expect, "{args:?}");
+    /// Asserts that a command succeeds and prints exactly `expect`.
+    fn assert_prints(&mut self, args: &[&str], expect: &str) {
+        let output = self.run(args);
+        assert_eq!(output.trim_end(), expect, "{args:?}");
     }
 
-    /// It must fail, with these words.
-    fn refuses(&mut self, args: &[&str], words: &str) {
+    /// Asserts that a command fails and that its output contains `expected`.
+    fn assert_fails(&mut self, args: &[&str], expected: &str) {
         self.checks += 1;
         let out = self.run_with(args, "");
-        let said = text(&out.stdout) + &text(&out.stderr);
+        let output = text(&out.stdout) + &text(&out.stderr);
         assert!(
-            !out.status.success() && said.contains(words),
-            "{args:?}: {said}"
+            !out.status.success() && output.contains(expected),
+            "{args:?}: {output}"
         );
     }
 
@@ -106,14 +105,14 @@ impl Running {
         text(&std::fs::read(self.output.path()).unwrap())
     }
 
-    /// Waits until it has printed `expected`.
+    /// Waits until the output contains `expected`.
     fn wait_for(&self, expected: &str) {
         eventually(&format!("etcdctl prints {expected:?}"), || {
             self.printed().contains(expected)
         });
     }
 
-    /// Waits until it exits, and returns its output.
+    /// Waits for the process to exit, and returns its output.
     fn finish(mut self) -> String {
         eventually("etcdctl exits", || {
             self.process.0.try_wait().unwrap().is_some()
@@ -121,7 +120,8 @@ impl Running {
         self.printed()
     }
 
-    /// Terminates it, and returns its output. It uses SIGTERM because a shell's background jobs ignore SIGINT.
+    /// Terminates the process and returns its output. Uses SIGTERM because a shell's background
+    /// jobs ignore SIGINT.
     fn stop(self) -> String {
         let pid = self.process.0.id().to_string();
         assert!(
@@ -135,11 +135,14 @@ impl Running {
     }
 }
 
-fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
+fn eventually(description: &str, mut condition: impl FnMut() -> bool) {
     let deadline = Duration::from_secs(60);
     let began = now();
-    while !holds() {
-        assert!(now() - began < deadline, "{what}: not within {deadline:?}");
+    while !condition() {
+        assert!(
+            now() - began < deadline,
+            "timed out after {deadline:?} waiting until {description}"
+        );
         pause(50);
     }
 }
@@ -154,27 +157,27 @@ fn pause(ms: u64) {
     std::thread::sleep(Duration::from_millis(ms));
 }
 
-/// The first word of a line that has this.
-fn first_word(said: &str, having: &str) -> String {
-    let line = said
+/// Returns the first word of the first line that contains `needle`.
+fn first_word(output: &str, needle: &str) -> String {
+    let line = output
         .lines()
-        .find(|line| line.contains(having))
-        .unwrap_or_else(|| panic!("no {having} in {said}"));
+        .find(|line| line.contains(needle))
+        .unwrap_or_else(|| panic!("no {needle} in {output}"));
     line.split([',', ' ']).next().unwrap().to_string()
 }
 
 fn keys(ctl: &mut Ctl) {
-    ctl.says(&["put", "a", "1"], "OK");
-    ctl.says(&["put", "b", "2"], "OK");
-    ctl.says(&["put", "c", "3"], "OK");
-    ctl.says(&["put", "a", "4", "--prev-kv"], "OK\na\n1");
-    ctl.says(&["get", "a"], "a\n4");
-    ctl.says(&["get", "a", "--print-value-only"], "4");
-    ctl.says(&["get", "nothing"], "");
-    ctl.says(&["get", "", "--prefix", "--keys-only"], "a\n\nb\n\nc");
-    ctl.says(&["get", "b", "--from-key", "--limit", "1"], "b\n2");
-    ctl.says(&["get", "a", "c"], "a\n4\nb\n2");
-    ctl.says(
+    ctl.assert_prints(&["put", "a", "1"], "OK");
+    ctl.assert_prints(&["put", "b", "2"], "OK");
+    ctl.assert_prints(&["put", "c", "3"], "OK");
+    ctl.assert_prints(&["put", "a", "4", "--prev-kv"], "OK\na\n1");
+    ctl.assert_prints(&["get", "a"], "a\n4");
+    ctl.assert_prints(&["get", "a", "--print-value-only"], "4");
+    ctl.assert_prints(&["get", "nothing"], "");
+    ctl.assert_prints(&["get", "", "--prefix", "--keys-only"], "a\n\nb\n\nc");
+    ctl.assert_prints(&["get", "b", "--from-key", "--limit", "1"], "b\n2");
+    ctl.assert_prints(&["get", "a", "c"], "a\n4\nb\n2");
+    ctl.assert_prints(
         &[
             "get",
             "",
@@ -186,7 +189,7 @@ fn keys(ctl: &mut Ctl) {
         ],
         "c\n3\nb\n2\na\n4",
     );
-    ctl.says(
+    ctl.assert_prints(
         &[
             "get",
             "",
@@ -199,7 +202,7 @@ fn keys(ctl: &mut Ctl) {
         ],
         "2\n3\n4",
     );
-    ctl.says(&["get", "a", "--consistency", "s"], "a\n4");
+    ctl.assert_prints(&["get", "a", "--consistency", "s"], "a\n4");
     let old = ctl.run(&["get", "a", "-w", "json"]);
     let revision: i64 = old
         .split("\"create_revision\":")
@@ -210,20 +213,20 @@ fn keys(ctl: &mut Ctl) {
         .unwrap()
         .parse()
         .unwrap();
-    ctl.says(&["get", "a", "--rev", &revision.to_string()], "a\n1");
-    ctl.refuses(
+    ctl.assert_prints(&["get", "a", "--rev", &revision.to_string()], "a\n1");
+    ctl.assert_fails(
         &["get", "a", "--rev", "999999"],
         "required revision is a future revision",
     );
-    ctl.says(&["put", "a", "--ignore-value"], "OK");
-    ctl.refuses(&["put", "nothing", "--ignore-value"], "key not found");
-    ctl.says(&["del", "b", "--prev-kv"], "1\nb\n2");
-    ctl.says(&["del", "b"], "0");
-    ctl.says(&["del", "", "--prefix"], "2");
+    ctl.assert_prints(&["put", "a", "--ignore-value"], "OK");
+    ctl.assert_fails(&["put", "nothing", "--ignore-value"], "key not found");
+    ctl.assert_prints(&["del", "b", "--prev-kv"], "1\nb\n2");
+    ctl.assert_prints(&["del", "b"], "0");
+    ctl.assert_prints(&["del", "", "--prefix"], "2");
 }
 
 fn transactions(ctl: &mut Ctl) {
-    ctl.says(&["put", "t", "1"], "OK");
+    ctl.assert_prints(&["put", "t", "1"], "OK");
     let txn = |ctl: &mut Ctl, text: &str| {
         ctl.checks += 1;
         let out = ctl.run_with(&["txn"], text);
@@ -260,15 +263,15 @@ fn watches(ctl: &mut Ctl) {
         .next()
         .unwrap()
         .to_string();
-    ctl.says(&["put", "w1", "new"], "OK");
+    ctl.assert_prints(&["put", "w1", "new"], "OK");
     let history = ctl.start(&["watch", "w1", "--rev", &revision, "--prev-kv"]);
     let prefix = ctl.start(&["watch", "w", "--prefix"]);
     // etcdctl prints nothing when a watch is created, so write until it reports a write.
     eventually("the watch is created", || {
         ctl.run(&["put", "w0", "ready"]).contains("OK") && prefix.printed().contains("ready")
     });
-    ctl.says(&["put", "w2", "x"], "OK");
-    ctl.says(&["del", "w1"], "1");
+    ctl.assert_prints(&["put", "w2", "x"], "OK");
+    ctl.assert_prints(&["del", "w1"], "1");
     history.wait_for("DELETE\nw1\nnew\nw1\n");
     prefix.wait_for("DELETE\nw1\n");
     assert_eq!(
@@ -280,7 +283,7 @@ fn watches(ctl: &mut Ctl) {
         "PUT\nw2\nx\nDELETE\nw1"
     );
     ctl.checks += 2;
-    ctl.says(&["put", "w1", "again"], "OK");
+    ctl.assert_prints(&["put", "w1", "again"], "OK");
     let now = ctl.run(&["get", "w1", "-w", "json"]);
     let now = now
         .split("\"revision\":")
@@ -290,16 +293,16 @@ fn watches(ctl: &mut Ctl) {
         .next()
         .unwrap()
         .to_string();
-    ctl.says(&["compaction", &now], &format!("compacted revision {now}"));
-    ctl.refuses(
+    ctl.assert_prints(&["compaction", &now], &format!("compacted revision {now}"));
+    ctl.assert_fails(
         &["compaction", &now],
         "required revision has been compacted",
     );
-    ctl.refuses(
+    ctl.assert_fails(
         &["get", "w1", "--rev", &revision],
         "required revision has been compacted",
     );
-    ctl.refuses(
+    ctl.assert_fails(
         &["watch", "w1", "--rev", &revision],
         "watch is canceled by the server",
     );
@@ -309,29 +312,29 @@ fn leases(ctl: &mut Ctl) {
     let granted = ctl.run(&["lease", "grant", "300"]);
     let id = granted.split(' ').nth(1).unwrap().to_string();
     assert!(granted.contains("granted with TTL(300s)"), "{granted}");
-    ctl.says(&["put", "held", "x", "--lease", &id], "OK");
+    ctl.assert_prints(&["put", "held", "x", "--lease", &id], "OK");
     let left = ctl.run(&["lease", "timetolive", &id, "--keys"]);
     assert!(
         left.contains("granted with TTL(300s)") && left.contains("attached keys([held])"),
         "{left}"
     );
     assert!(ctl.run(&["lease", "list"]).contains(&id));
-    ctl.says(
+    ctl.assert_prints(
         &["lease", "keep-alive", "--once", &id],
         &format!("lease {id} keepalived with TTL(300)"),
     );
-    ctl.says(&["lease", "revoke", &id], &format!("lease {id} revoked"));
-    ctl.says(&["get", "held"], "");
-    ctl.says(
+    ctl.assert_prints(&["lease", "revoke", &id], &format!("lease {id} revoked"));
+    ctl.assert_prints(&["get", "held"], "");
+    ctl.assert_prints(
         &["lease", "timetolive", &id],
         &format!("lease {id} already expired"),
     );
-    ctl.refuses(&["lease", "revoke", &id], "requested lease not found");
-    ctl.refuses(
+    ctl.assert_fails(&["lease", "revoke", &id], "requested lease not found");
+    ctl.assert_fails(
         &["put", "held", "x", "--lease", "1234"],
         "requested lease not found",
     );
-    // One that is kept alive stays, one that is not goes.
+    // A lease that is kept alive survives, while the other one expires.
     let ids: Vec<String> = (0..2)
         .map(|_| {
             ctl.run(&["lease", "grant", "5"])
@@ -342,18 +345,18 @@ fn leases(ctl: &mut Ctl) {
         })
         .collect();
     let keeper = ctl.start(&["lease", "keep-alive", &ids[0]]);
-    ctl.says(&["put", "kept", "x", "--lease", &ids[0]], "OK");
-    ctl.says(&["put", "lost", "x", "--lease", &ids[1]], "OK");
-    eventually("the lease ends", || {
+    ctl.assert_prints(&["put", "kept", "x", "--lease", &ids[0]], "OK");
+    ctl.assert_prints(&["put", "lost", "x", "--lease", &ids[1]], "OK");
+    eventually("the lease expires", || {
         text(&ctl.run_with(&["get", "lost"], "").stdout).is_empty()
     });
-    ctl.says(&["get", "kept"], "kept\nx");
+    ctl.assert_prints(&["get", "kept"], "kept\nx");
     drop(keeper);
     ctl.checks += 1;
 }
 
 fn locks_and_elections(ctl: &mut Ctl) {
-    ctl.says(&["lock", "m", "echo", "held"], "held");
+    ctl.assert_prints(&["lock", "m", "echo", "held"], "held");
     let holder = ctl.start(&["lock", "m"]);
     eventually("the lock is taken", || {
         !text(
@@ -403,8 +406,8 @@ fn locks_and_elections(ctl: &mut Ctl) {
     ctl.checks += 4;
 }
 
-fn the_cluster(ctl: &mut Ctl, cluster: &Cluster, dir: &Path) {
-    // As most people write them. An etcdctl 3.4 then names its server by the whole URL.
+fn membership_and_maintenance(ctl: &mut Ctl, cluster: &Cluster, dir: &Path) {
+    // Use URLs, as most users do. etcdctl 3.4 then sends the whole URL as `:authority`.
     ctl.endpoints = cluster
         .clients
         .iter()
@@ -429,7 +432,7 @@ fn the_cluster(ctl: &mut Ctl, cluster: &Cluster, dir: &Path) {
         .lines()
         .map(|line| line.split(", ").nth(1).unwrap())
         .collect();
-    assert_eq!(hashes.len(), 1, "replicas hold the same");
+    assert_eq!(hashes.len(), 1, "the replicas' hashes differ");
     let status = |ctl: &mut Ctl| ctl.run(&["endpoint", "status", "-w", "fields"]);
     let leader = |ctl: &mut Ctl| {
         status(ctl)
@@ -457,13 +460,13 @@ fn the_cluster(ctl: &mut Ctl, cluster: &Cluster, dir: &Path) {
     );
     let one = cluster.clients[0].to_string();
     let file = dir.join("saved.db");
-    let whole = std::mem::replace(&mut ctl.endpoints, one);
+    let all_endpoints = std::mem::replace(&mut ctl.endpoints, one);
     ctl.run(&["snapshot", "save", file.to_str().unwrap()]);
-    ctl.endpoints = whole;
+    ctl.endpoints = all_endpoints;
     assert_eq!(std::fs::metadata(&file).unwrap().len() % 512, 32);
-    ctl.says(&["alarm", "list"], "");
-    ctl.refuses(&["user", "list"], "there are no users and roles here");
-    // A member that has not started costs nothing, and goes again.
+    ctl.assert_prints(&["alarm", "list"], "");
+    ctl.assert_fails(&["user", "list"], "there are no users and roles here");
+    // A member that never starts can be added, updated and removed.
     let url = format!("http://{}", free_ports(1)[0]);
     let added = ctl.run(&["member", "add", "n4", "--peer-urls", &url]);
     assert!(added.contains("added to cluster"), "{added}");
@@ -473,7 +476,7 @@ fn the_cluster(ctl: &mut Ctl, cluster: &Cluster, dir: &Path) {
             .any(|line| line.contains("unstarted") && line.contains(&url)),
         "{list}"
     );
-    ctl.refuses(
+    ctl.assert_fails(
         &["member", "add", "n5", "--peer-urls", &url],
         "Peer URLs already exists",
     );
@@ -483,7 +486,7 @@ fn the_cluster(ctl: &mut Ctl, cluster: &Cluster, dir: &Path) {
     assert!(ctl.run(&["member", "list"]).contains(&moved));
     ctl.run(&["member", "remove", &id]);
     assert_eq!(ctl.run(&["member", "list"]).lines().count(), 3);
-    ctl.refuses(&["member", "remove", &id], "member not found");
+    ctl.assert_fails(&["member", "remove", &id], "member not found");
 }
 
 fn checks(program: PathBuf) {
@@ -509,19 +512,19 @@ fn checks(program: PathBuf) {
     watches(&mut ctl);
     leases(&mut ctl);
     locks_and_elections(&mut ctl);
-    the_cluster(&mut ctl, &cluster, cluster.dir.path());
+    membership_and_maintenance(&mut ctl, &cluster, cluster.dir.path());
     assert!(ctl.checks >= 40, "only {} checks", ctl.checks);
     eprintln!("{} checks passed", ctl.checks);
 }
 
 #[test]
 #[ignore = "needs etcdctl 3.5; set SQUALL_ETCD_35"]
-fn etcdctl_3_5_finds_what_it_expects() {
+fn works_with_etcdctl_3_5() {
     checks(program("etcdctl", "SQUALL_ETCD_35"));
 }
 
 #[test]
 #[ignore = "needs etcdctl 3.4; set SQUALL_ETCD_34"]
-fn etcdctl_3_4_finds_what_it_expects() {
+fn works_with_etcdctl_3_4() {
     checks(program("etcdctl", "SQUALL_ETCD_34"));
 }

@@ -1,4 +1,5 @@
-//! Many idle connections and slow, malformed or oversized requests, all at once: normal clients are still served, and memory stays bounded.
+//! Floods a node with idle connections and slow, malformed or oversized requests. Normal clients
+//! must still be served, and memory must stay bounded.
 
 use crate::support::{Cluster, channel, ready, resident_mb};
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit, setrlimit};
@@ -24,17 +25,18 @@ use tokio::{
 /// Oversized requests are sent in pieces of this many bytes.
 const KEY_BYTES: usize = 16 << 10;
 
-/// Only guards against a hang. It is shorter than the 30 s after which the server drops slow clients, so a request that is stuck behind
-/// them still fails the test.
-const HANG: Duration = Duration::from_secs(25);
+/// The timeout of a normal request. It is shorter than the 30 s after which the server drops slow
+/// clients, so a request that is stuck behind them fails the test.
+const HANG_TIMEOUT: Duration = Duration::from_secs(25);
 
-/// The memory limit in MB: 50 for the node, 22 KB for each connection, 64 for large requests, as much again while their buffers grow,
-/// and 100 that the allocator retains.
+/// Returns the memory limit in MB: 50 for the node, 22 KB for each connection, 64 for large
+/// requests, as much again while their buffers grow, and 100 that the allocator retains.
 fn megabytes_max(idle: usize) -> u64 {
     50 + 22 * idle as u64 / 1000 + 2 * 64 + 100
 }
 
-/// Raises this process's limit of open files. The server inherits it, and uses at most half for connections.
+/// Raises this process's limit on open files. The server inherits the limit, and uses at most half
+/// of it for connections.
 fn allow_connections(count: usize) {
     let files = getrlimit(Resource::Nofile);
     let needed = 2 * count as u64;
@@ -57,8 +59,8 @@ fn post(body: &str, length: usize) -> Vec<u8> {
         .into_bytes()
 }
 
-/// Sends a request, and answers its status. What is unread is lost.
-async fn ask(stream: &mut TcpStream, request: &[u8]) -> io::Result<String> {
+/// Sends a request and returns the HTTP status code. Reads only the start of the response.
+async fn send_request(stream: &mut TcpStream, request: &[u8]) -> io::Result<String> {
     stream.write_all(request).await?;
     let mut read = [0; 2048];
     let length = stream.read(&mut read).await?;
@@ -66,23 +68,34 @@ async fn ask(stream: &mut TcpStream, request: &[u8]) -> io::Result<String> {
     Ok(text.split(' ').nth(1).unwrap_or_default().to_string())
 }
 
-/// What those who make trouble were told.
+/// Counts of the responses that the bad clients received.
 #[derive(Default)]
-struct Told {
-    too_much: AtomicU64,
-    broken: AtomicU64,
-    /// Something else than they deserve.
-    wrong: AtomicU64,
+struct Rejections {
+    too_large: AtomicU64,
+    malformed: AtomicU64,
+    /// Malformed requests that got a status other than 400.
+    unexpected: AtomicU64,
 }
 
-impl Told {
+impl Rejections {
     fn has_both_rejections(&self) -> bool {
-        self.too_much.load(Relaxed) > 0 && self.broken.load(Relaxed) > 0
+        self.too_large.load(Relaxed) > 0 && self.malformed.load(Relaxed) > 0
     }
 }
 
-/// One of those who make trouble, for as long as the server lets them. They begin again when it does not.
-async fn makes_trouble(addr: SocketAddr, number: usize, told: Arc<Told>) {
+/// Runs a misbehaving client, which reconnects whenever the server drops it. `number` selects the
+/// behaviour.
+async fn bad_client(addr: SocketAddr, number: usize, rejections: Arc<Rejections>) {
+    const CHUNKED_HEAD: &str = "POST /v3/kv/put HTTP/1.1\r\nHost: x\r\n\
+                                Transfer-Encoding: chunked\r\n\r\n8\r\n{\"key\":\"\r\n";
+    const MALFORMED_BODIES: [&str; 6] = [
+        "{]",
+        "{\"key\":7}",
+        "[[[[[[[[",
+        "{\"key\":\"%\"}",
+        "\"",
+        "{\"lease\":1e999}",
+    ];
     let key = "A".repeat(KEY_BYTES);
     loop {
         let Ok(mut stream) = TcpStream::connect(addr).await else {
@@ -90,9 +103,9 @@ async fn makes_trouble(addr: SocketAddr, number: usize, told: Arc<Told>) {
         };
         let _: io::Result<()> = async {
             match number % 10 {
-                // Says nothing.
+                // Sends nothing.
                 0 | 1 => drop(stream.read(&mut [0]).await),
-                // A head, a byte at a time.
+                // Sends headers one byte at a time.
                 2..=4 => {
                     stream.write_all(b"GET /health HTTP/1.1\r\nX: ").await?;
                     loop {
@@ -100,13 +113,13 @@ async fn makes_trouble(addr: SocketAddr, number: usize, told: Arc<Told>) {
                         TokioEnv::sleep(Duration::from_millis(100)).await;
                     }
                 }
-                // A head that never ends.
+                // Sends an endless header.
                 5 => {
                     stream.write_all(b"GET /health HTTP/1.1\r\nX: ").await?;
                     while stream.write_all(key.as_bytes()).await.is_ok() {}
-                    told.too_much.fetch_add(1, Relaxed);
+                    rejections.too_large.fetch_add(1, Relaxed);
                 }
-                // JSON that never ends.
+                // Sends 3 MiB of a JSON body and never finishes it.
                 6 => {
                     stream.write_all(&post("{\"key\":\"", 4 << 20)).await?;
                     for _ in 0..(3 << 20) / KEY_BYTES {
@@ -114,27 +127,25 @@ async fn makes_trouble(addr: SocketAddr, number: usize, told: Arc<Told>) {
                     }
                     drop(stream.read(&mut [0]).await);
                 }
-                // More than anybody may ask, said beforehand or not.
+                // Sends an oversized body, with or without declaring its length.
                 7 => {
                     let (head, chunk) = match number % 20 {
                         7 => (post("{\"key\":\"", 64 << 20), key.clone()),
-                        _ => {
-                            let head = "POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n8\r\n{\"key\":\"\r\n";
-                            (head.into(), format!("{:x}\r\n{key}\r\n", key.len()))
-                        }
+                        _ => (CHUNKED_HEAD.into(), format!("{:x}\r\n{key}\r\n", key.len())),
                     };
                     stream.write_all(&head).await?;
                     while stream.write_all(chunk.as_bytes()).await.is_ok() {}
-                    told.too_much.fetch_add(1, Relaxed);
+                    rejections.too_large.fetch_add(1, Relaxed);
                 }
-                // No JSON, again and again.
+                // Repeatedly sends malformed JSON.
                 _ => {
-                    for broken in ["{]", "{\"key\":7}", "[[[[[[[[", "{\"key\":\"%\"}", "\"", "{\"lease\":1e999}"].iter().cycle() {
-                        match ask(&mut stream, &post(broken, broken.len())).await?.as_str() {
-                            "400" => told.broken.fetch_add(1, Relaxed),
-                            // Somebody else needed the place.
+                    for body in MALFORMED_BODIES.iter().cycle() {
+                        let request = post(body, body.len());
+                        match send_request(&mut stream, &request).await?.as_str() {
+                            "400" => rejections.malformed.fetch_add(1, Relaxed),
+                            // The server evicted this connection.
                             "" => break,
-                            _ => told.wrong.fetch_add(1, Relaxed),
+                            _ => rejections.unexpected.fetch_add(1, Relaxed),
                         };
                         TokioEnv::sleep(Duration::from_millis(20)).await;
                     }
@@ -143,25 +154,30 @@ async fn makes_trouble(addr: SocketAddr, number: usize, told: Arc<Told>) {
             Ok(())
         }
         .await;
-        // This process has no more of the machine than the server.
+        // Pause before reconnecting, so that the test does not starve the server of CPU time.
         TokioEnv::sleep(Duration::from_secs(1)).await;
     }
 }
 
-/// Sends `requests` requests, and continues until the server has rejected both kinds of bad request. Every request must succeed.
-async fn normal_client<F>(name: &str, requests: usize, told: &Told, mut send: impl FnMut() -> F)
-where
+/// Sends `requests` requests, and continues until the server has rejected both kinds of bad
+/// request. Every request must succeed.
+async fn normal_client<F>(
+    name: &str,
+    requests: usize,
+    rejections: &Rejections,
+    mut send: impl FnMut() -> F,
+) where
     F: Future<Output = Result<(), String>>,
 {
     let mut served = 0;
-    while served < requests || !told.has_both_rejections() {
+    while served < requests || !rejections.has_both_rejections() {
         assert!(
             served < requests + 5000,
             "{name}: the bad requests are not rejected"
         );
-        let response = timeout::<TokioEnv, _>(HANG, send()).await;
+        let response = timeout::<TokioEnv, _>(HANG_TIMEOUT, send()).await;
         let response = response.unwrap_or_else(|_| panic!("{name}: request {served} hangs"));
-        response.unwrap_or_else(|why| panic!("{name}: request {served} failed: {why}"));
+        response.unwrap_or_else(|error| panic!("{name}: request {served} failed: {error}"));
         served += 1;
         TokioEnv::sleep(Duration::from_millis(20)).await;
     }
@@ -169,7 +185,7 @@ where
 
 async fn put_as_json(stream: &mut TcpStream) -> Result<(), String> {
     let body = r#"{"key":"Zm9v","value":"YmFy"}"#;
-    let status = ask(stream, &post(body, body.len()))
+    let status = send_request(stream, &post(body, body.len()))
         .await
         .map_err(|e| e.to_string())?;
     if status == "200" {
@@ -179,20 +195,20 @@ async fn put_as_json(stream: &mut TcpStream) -> Result<(), String> {
     }
 }
 
-async fn put(addr: &Channel<TokioEnv>) -> Result<(), String> {
+async fn put(channel: &Channel<TokioEnv>) -> Result<(), String> {
     let put = PutRequest {
         key: "foo".into(),
         value: "bar".into(),
         ..Default::default()
     };
-    KvClient::new(addr.clone())
+    KvClient::new(channel.clone())
         .put(put)
         .await
         .map(drop)
         .map_err(|status| status.to_string())
 }
 
-/// The peak resident memory of a process, in MB.
+/// Returns the peak resident memory of a process, in MB.
 fn peak_mb(pid: u32) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
     let line = status
@@ -218,7 +234,8 @@ async fn full_normal_clients_are_served_during_flood() {
     flood(10_000, 50).await;
 }
 
-/// Opens `idle` connections and starts a tenth as many bad clients, while four normal clients send at least `requests` requests each.
+/// Opens `idle` connections and starts a tenth as many bad clients, while four normal clients send
+/// at least `requests` requests each.
 async fn flood(idle: usize, requests: usize) {
     allow_connections(idle);
     let cluster = Cluster::start(1);
@@ -229,7 +246,7 @@ async fn flood(idle: usize, requests: usize) {
     for _ in 0..idle {
         let mut stream = TcpStream::connect(addr).await.unwrap();
         assert_eq!(
-            ask(&mut stream, b"GET /nothing HTTP/1.1\r\nHost: x\r\n\r\n")
+            send_request(&mut stream, b"GET /nothing HTTP/1.1\r\nHost: x\r\n\r\n")
                 .await
                 .unwrap(),
             "404"
@@ -240,21 +257,23 @@ async fn flood(idle: usize, requests: usize) {
         "{idle} connections idle: {} MB, {at_rest} MB without them",
         resident_mb(pid)
     );
-    let told = Arc::new(Told::default());
-    // On a thread of their own: who behaves is not to wait for them on this side.
-    let trouble = tokio::runtime::Builder::new_multi_thread()
+    let rejections = Arc::new(Rejections::default());
+    // The bad clients get their own runtime, so that they do not delay the normal clients in this
+    // process.
+    let bad_clients = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .enable_all()
         .build()
         .unwrap();
-    (0..idle / 10).for_each(|i| drop(trouble.spawn(makes_trouble(addr, i, told.clone()))));
-    let (kept, standing) = (
+    (0..idle / 10).for_each(|i| drop(bad_clients.spawn(bad_client(addr, i, rejections.clone()))));
+    let (json_connection, grpc_channel) = (
         Mutex::new(TcpStream::connect(addr).await.unwrap()),
         channel(addr),
     );
-    // The server closes connections that are idle for 30 s, so they are counted once the flood is under way, not at its end.
+    // The server closes connections that are idle for 30 s, so count them once the flood is under
+    // way, not at its end.
     let open_files = async {
-        while !told.has_both_rejections() {
+        while !rejections.has_both_rejections() {
             TokioEnv::sleep(Duration::from_millis(20)).await;
         }
         std::fs::read_dir(format!("/proc/{pid}/fd"))
@@ -263,34 +282,41 @@ async fn flood(idle: usize, requests: usize) {
     };
     let (open, ..) = tokio::join!(
         open_files,
-        normal_client("JSON, one connection", requests, &told, || async {
-            put_as_json(&mut *kept.lock().await).await
+        normal_client("JSON, one connection", requests, &rejections, || async {
+            put_as_json(&mut *json_connection.lock().await).await
         }),
-        normal_client("JSON, a connection each", requests, &told, || async {
+        normal_client("JSON, a connection each", requests, &rejections, || async {
             put_as_json(&mut TcpStream::connect(addr).await.unwrap()).await
         }),
-        normal_client("gRPC, one connection", requests, &told, || put(&standing)),
-        normal_client("gRPC, a connection each", requests, &told, || async {
+        normal_client("gRPC, one connection", requests, &rejections, || put(
+            &grpc_channel
+        )),
+        normal_client("gRPC, a connection each", requests, &rejections, || async {
             put(&channel(addr)).await
         }),
     );
-    let most = peak_mb(pid);
-    let [too_much, broken, wrong] =
-        [&told.too_much, &told.broken, &told.wrong].map(|count| count.load(Relaxed));
+    let peak = peak_mb(pid);
+    let [too_large, malformed, unexpected] = [
+        &rejections.too_large,
+        &rejections.malformed,
+        &rejections.unexpected,
+    ]
+    .map(|count| count.load(Relaxed));
     // Dropping a runtime inside another one panics, which would hide a failed assertion.
-    trouble.shutdown_background();
+    bad_clients.shutdown_background();
     println!(
-        "{open} files open; {too_much} rejected as too large, {broken} as malformed; {most} MB at most"
+        "{open} files open; {too_large} rejected as too large, {malformed} as malformed; \
+         peak memory {peak} MB"
     );
     assert!(
-        too_much > 0 && broken > 0 && wrong == 0,
-        "{too_much} {broken} {wrong}"
+        too_large > 0 && malformed > 0 && unexpected == 0,
+        "{too_large} too large, {malformed} malformed, {unexpected} unexpected"
     );
     assert!(
         open > idle * 9 / 10,
         "only {open} files were open during the flood"
     );
-    assert!(most < megabytes_max(idle), "{most} MB");
+    assert!(peak < megabytes_max(idle), "{peak} MB");
     drop(connections);
 }
 
@@ -299,7 +325,8 @@ async fn a_node_survives_running_out_of_files() {
     out_of_files(Duration::ZERO).await;
 }
 
-/// `squall_rpc::serve` gives up on a listener that fails for 5 s. Running out of files must not count as such a failure.
+/// `squall_rpc::serve` gives up on a listener that fails for 5 s. Running out of files must not
+/// count as such a failure.
 #[tokio::test]
 #[ignore = "exhaustive; CI runs it"]
 async fn full_a_node_survives_running_out_of_files() {
@@ -319,7 +346,7 @@ async fn out_of_files(duration: Duration) {
         },
     )
     .unwrap();
-    // They speak HTTP/2, and say no more: nobody takes their places.
+    // Idle HTTP/2 connections are never evicted, so these use up all file descriptors.
     let mut silent = vec![];
     for _ in 0..200 {
         let mut stream = TcpStream::connect(cluster.clients[0]).await.unwrap();
@@ -330,14 +357,14 @@ async fn out_of_files(duration: Duration) {
         silent.push(stream);
     }
     TokioEnv::sleep(duration).await;
-    let refused = timeout::<TokioEnv, _>(
+    let result = timeout::<TokioEnv, _>(
         Duration::from_millis(500),
         put(&channel(cluster.clients[0])),
     )
     .await;
     assert!(
-        !matches!(refused, Ok(Ok(()))),
-        "there are files left: this test shows nothing"
+        !matches!(result, Ok(Ok(()))),
+        "the put succeeded, so the node did not run out of files"
     );
     drop(silent);
     prlimit(pid, Resource::Nofile, before).unwrap();
@@ -358,7 +385,7 @@ async fn a_watch_ends_with_its_client() {
     let mut before = 0;
     for i in 0..WATCHES {
         assert_eq!(
-            ask(
+            send_request(
                 &mut TcpStream::connect(addr).await.unwrap(),
                 request.as_bytes()
             )
@@ -366,12 +393,13 @@ async fn a_watch_ends_with_its_client() {
             .unwrap(),
             "200"
         );
-        // What the first ones cost stays for those who come later.
+        // Take the baseline after a warm-up, because later watches reuse the memory of the first
+        // ones.
         if i == WATCHES / 10 {
             before = resident_mb(pid);
         }
     }
     let after = resident_mb(pid);
-    println!("resident: {before} MB, {after} MB after {WATCHES} watches that were left");
+    println!("resident: {before} MB, {after} MB after {WATCHES} abandoned watches");
     assert!(after < before + 20, "{before} MB before, {after} MB after");
 }

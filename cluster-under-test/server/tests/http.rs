@@ -1,4 +1,4 @@
-//! The other door: the same requests over HTTP/1.1 to our node and to etcd, and the same answers.
+//! Tests of the HTTP/1.1 server: the JSON gateway compared with etcd's, health probes and metrics.
 
 use crate::support::{Cluster, Process, free_ports, program};
 use hyper::client::conn::http2;
@@ -11,8 +11,9 @@ use std::{
     time::Duration,
 };
 
-/// Sends a request, and returns the status and the body. A stream never ends, so it is read until it has been silent for a second.
-fn raw(addr: SocketAddr, request: &str) -> (u16, String) {
+/// Sends a request, and returns the status and the body. A watch never ends, so it is read until it
+/// has been silent for a second.
+fn send_raw(addr: SocketAddr, request: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(addr).unwrap();
     stream
         .set_read_timeout(Some(Duration::from_secs(60)))
@@ -29,7 +30,7 @@ fn raw(addr: SocketAddr, request: &str) -> (u16, String) {
     }
     let _ = stream.read_to_end(&mut read);
     let text = String::from_utf8_lossy(&read).into_owned();
-    // 0: nothing was answered.
+    // Status 0 means that the response had no complete headers.
     let Some((head, body)) = text.split_once("\r\n\r\n") else {
         return (0, text);
     };
@@ -39,19 +40,20 @@ fn raw(addr: SocketAddr, request: &str) -> (u16, String) {
     )
 }
 
-fn ask(addr: SocketAddr, method: &str, path: &str, body: &str) -> (u16, String) {
-    raw(
+fn send(addr: SocketAddr, method: &str, path: &str, body: &str) -> (u16, String) {
+    send_raw(
         addr,
         &format!(
-            "{method} {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
+            "{method} {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\
+             Content-Length: {}\r\n\r\n{body}",
             body.len()
         ),
     )
 }
 
-/// Each JSON value in a body, without what is of one server or of one moment.
+/// Parses the JSON values in a body, and removes the fields that depend on the server or on timing.
 fn values(body: &str) -> Vec<Value> {
-    fn plain(value: &mut Value) {
+    fn strip(value: &mut Value) {
         match value {
             Value::Object(fields) => {
                 for own in [
@@ -64,48 +66,54 @@ fn values(body: &str) -> Vec<Value> {
                 ] {
                     fields.remove(own);
                 }
-                // A lock's key ends with its lease.
+                // Drop lock keys, which are long because they end with a lease id.
                 fields.retain(|name, value| {
                     name != "key" || value.as_str().is_none_or(|key| key.len() < 20)
                 });
-                fields.values_mut().for_each(plain);
+                fields.values_mut().for_each(strip);
             }
-            Value::Array(all) => all.iter_mut().for_each(plain),
+            Value::Array(all) => all.iter_mut().for_each(strip),
             _ => {}
         }
     }
-    // Of what is chunked, the lengths stand between.
+    // Skip the size lines of chunked encoding.
     let lines = body.lines().filter(|line| line.starts_with('{'));
     let read = lines.flat_map(|line| {
         serde_json::Deserializer::from_str(line)
             .into_iter::<Value>()
             .map_while(Result::ok)
     });
-    let mut values: Vec<Value> = read.map(|mut value| (plain(&mut value), value).1).collect();
-    // Several watches of one stream wait for nobody: only what each of them says has an order.
+    let mut values: Vec<Value> = read.map(|mut value| (strip(&mut value), value).1).collect();
+    // Responses are ordered only within each watch, so group them by watch id.
     values.sort_by_key(|value| value["result"]["watch_id"].as_str().map(str::to_string));
     values
 }
 
 #[test]
-fn what_one_watch_says_keeps_its_order() {
+fn normalizing_keeps_order_within_a_watch() {
     let [opened, event, other] = [
         r#"{"result":{"created":true}}"#,
         r#"{"result":{"events":[]}}"#,
         r#"{"result":{"created":true,"watch_id":"1"}}"#,
     ];
-    let said = |all: [&str; 3]| values(&all.join("\n"));
-    assert_eq!(said([opened, event, other]), said([opened, other, event]));
-    assert_ne!(said([opened, event, other]), said([event, opened, other]));
+    let normalized = |all: [&str; 3]| values(&all.join("\n"));
+    assert_eq!(
+        normalized([opened, event, other]),
+        normalized([opened, other, event])
+    );
+    assert_ne!(
+        normalized([opened, event, other]),
+        normalized([event, opened, other])
+    );
 }
 
 #[allow(
     clippy::disallowed_methods,
-    reason = "a server that really runs takes real time to start"
+    reason = "waits for a real process to start"
 )]
 fn ready(addr: SocketAddr) {
     for _ in 0..1200 {
-        if TcpStream::connect(addr).is_ok() && ask(addr, "GET", "/health", "").0 == 200 {
+        if TcpStream::connect(addr).is_ok() && send(addr, "GET", "/health", "").0 == 200 {
             return;
         }
         std::thread::sleep(Duration::from_millis(50));
@@ -113,8 +121,8 @@ fn ready(addr: SocketAddr) {
     panic!("{addr} is not healthy");
 }
 
-/// What both are asked, in order.
-const SAME: &[(&str, &str, &str)] = &[
+/// The method, path and body of each request that is sent to both servers, in order.
+const REQUESTS: &[(&str, &str, &str)] = &[
     ("GET", "/health", ""),
     ("GET", "/health?serializable=true", ""),
     ("POST", "/v3/kv/put", r#"{"key":"Zm9v","value":"YmFy"}"#),
@@ -139,7 +147,8 @@ const SAME: &[(&str, &str, &str)] = &[
     (
         "POST",
         "/v3/kv/range",
-        r#"{"key":"AA==","range_end":"AA==","sort_order":"DESCEND","sortTarget":"MOD","limit":"1"}"#,
+        r#"{"key":"AA==","range_end":"AA==","sort_order":"DESCEND",
+            "sortTarget":"MOD","limit":"1"}"#,
     ),
     (
         "POST",
@@ -149,7 +158,7 @@ const SAME: &[(&str, &str, &str)] = &[
     (
         "POST",
         "/v3/kv/range",
-        r#"{"key":"Zm9v","what nobody knows":[1]}"#,
+        r#"{"key":"Zm9v","unknown field":[1]}"#,
     ),
     ("POST", "/v3/kv/range", "{}"),
     ("POST", "/v3/kv/range", ""),
@@ -161,7 +170,8 @@ const SAME: &[(&str, &str, &str)] = &[
         "POST",
         "/v3/kv/txn",
         r#"{"compare":[{"key":"Zm9v","result":"EQUAL","target":"VALUE","value":"YmF6"}],
-            "success":[{"requestRange":{"key":"Zm9v"}},{"request_put":{"key":"YQ==","value":"YQ=="}}],
+            "success":[{"requestRange":{"key":"Zm9v"}},
+                       {"request_put":{"key":"YQ==","value":"YQ=="}}],
             "failure":[{"request_delete_range":{"key":"Zm9v"}}]}"#,
     ),
     (
@@ -188,7 +198,10 @@ const SAME: &[(&str, &str, &str)] = &[
     (
         "POST",
         "/v3/watch",
-        r#"{"create_request":{"key":"Zm9v","start_revision":"4"}} {"create_request":{"key":"YQ=="}}"#,
+        concat!(
+            r#"{"create_request":{"key":"Zm9v","start_revision":"4"}} "#,
+            r#"{"create_request":{"key":"YQ=="}}"#
+        ),
     ),
     (
         "POST",
@@ -202,7 +215,7 @@ const SAME: &[(&str, &str, &str)] = &[
 
 #[test]
 #[ignore = "needs etcd 3.4; set SQUALL_ETCD_34"]
-fn json_is_answered_as_etcd_answers_it() {
+fn fixed_requests_match_etcd() {
     let etcd = program("etcd", "SQUALL_ETCD_34");
     let (dir, ports) = (tempfile::tempdir().unwrap(), free_ports(2));
     let [client, peer] = [ports[0], ports[1]].map(|addr| format!("http://{addr}"));
@@ -231,12 +244,12 @@ fn json_is_answered_as_etcd_answers_it() {
     ready(ports[0]);
     ready(ours.clients[0]);
     let mut differ = vec![];
-    for (method, path, body) in SAME {
-        let [(ours, said), (theirs, expected)] =
-            [ours.clients[0], ports[0]].map(|addr| ask(addr, method, path, body));
-        if (ours, values(&said)) != (theirs, values(&expected)) {
+    for (method, path, body) in REQUESTS {
+        let [(ours, actual), (theirs, expected)] =
+            [ours.clients[0], ports[0]].map(|addr| send(addr, method, path, body));
+        if (ours, values(&actual)) != (theirs, values(&expected)) {
             differ.push(format!(
-                "{method} {path} {body}\n  ours {ours} {said}\n  etcd {theirs} {expected}"
+                "{method} {path} {body}\n  ours {ours} {actual}\n  etcd {theirs} {expected}"
             ));
         }
     }
@@ -249,17 +262,17 @@ fn json_is_answered_as_etcd_answers_it() {
         "{]",
     ] {
         let [ours, theirs] =
-            [ours.clients[0], ports[0]].map(|addr| ask(addr, "POST", "/v3/kv/range", broken).0);
+            [ours.clients[0], ports[0]].map(|addr| send(addr, "POST", "/v3/kv/range", broken).0);
         assert_eq!((ours, theirs), (400, 400), "{broken}");
     }
 }
 
 #[test]
-fn probes_and_scrapers_find_what_they_look_for() {
+fn serves_health_probes_and_metrics() {
     let mut cluster = Cluster::start(3);
     cluster.clients.iter().for_each(|addr| ready(*addr));
     let metrics = |addr| {
-        let (status, text) = ask(addr, "GET", "/metrics", "");
+        let (status, text) = send(addr, "GET", "/metrics", "");
         assert_eq!(status, 200);
         text
     };
@@ -276,7 +289,7 @@ fn probes_and_scrapers_find_what_they_look_for() {
             .map(|text| value(text, "etcd_server_is_leader"))
             .sum::<f64>(),
         1.0,
-        "one leads"
+        "expected exactly one leader"
     );
     assert!(
         all.iter()
@@ -284,7 +297,7 @@ fn probes_and_scrapers_find_what_they_look_for() {
     );
     let before = value(&all[0], "etcd_server_proposals_applied_total");
     assert_eq!(
-        ask(
+        send(
             cluster.clients[0],
             "POST",
             "/v3/kv/put",
@@ -315,7 +328,7 @@ fn probes_and_scrapers_find_what_they_look_for() {
         1.0
     );
     assert_eq!(
-        ask(
+        send(
             cluster.clients[0],
             "POST",
             "/v3/kv/put",
@@ -324,21 +337,24 @@ fn probes_and_scrapers_find_what_they_look_for() {
         .0,
         400
     );
-    let refused = format!(
+    let rejected = format!(
         "grpc_server_handled_total{}",
         puts.replace('{', "{grpc_code=\"InvalidArgument\",")
     );
-    assert_eq!(value(&metrics(cluster.clients[0]), &refused), 1.0);
-    // What a probe asks is no client's.
-    assert!(after.contains(r#"started_total{grpc_method="Status",grpc_service="etcdserverpb.Maintenance",grpc_type="unary"} 0"#));
+    assert_eq!(value(&metrics(cluster.clients[0]), &rejected), 1.0);
+    // The internal calls of probes are not counted.
+    assert!(after.contains(concat!(
+        r#"started_total{grpc_method="Status",grpc_service="etcdserverpb.Maintenance","#,
+        r#"grpc_type="unary"} 0"#
+    )));
     assert_eq!(
-        ask(cluster.clients[0], "GET", "/readyz", ""),
+        send(cluster.clients[0], "GET", "/readyz", ""),
         (200, "ok\n".to_string())
     );
-    // Alone it lives, and is not ready.
+    // Without a quorum, the node is live but not ready.
     cluster.kill(1);
     cluster.kill(2);
-    let alone = |path: &str| {
+    let status_of = |path: &str| {
         let mut stream = TcpStream::connect(cluster.clients[0]).unwrap();
         stream
             .write_all(
@@ -350,16 +366,16 @@ fn probes_and_scrapers_find_what_they_look_for() {
         text.split(' ').nth(1).unwrap().to_string()
     };
     assert_eq!(
-        ["/livez", "/health?serializable=true", "/readyz", "/health"].map(alone),
+        ["/livez", "/health?serializable=true", "/readyz", "/health"].map(status_of),
         ["200", "200", "503", "503"]
     );
 }
 
 #[tokio::test]
-async fn a_probe_by_http_2_is_not_told_that_all_is_well() {
+async fn http2_health_probe_gets_415() {
     let cluster = Cluster::start(1);
     ready(cluster.clients[0]);
-    // Without TLS there is gRPC alone, as with etcd.
+    // Without TLS, HTTP/2 serves only gRPC, as in etcd.
     let stream = tokio::net::TcpStream::connect(cluster.clients[0])
         .await
         .unwrap();
@@ -369,9 +385,9 @@ async fn a_probe_by_http_2_is_not_told_that_all_is_well() {
     let request = http::Request::get(format!("http://{}/health", cluster.clients[0]))
         .body(String::new())
         .unwrap();
-    let answered = tokio::select! {
-        answered = sender.send_request(request) => answered.unwrap(),
+    let response = tokio::select! {
+        response = sender.send_request(request) => response.unwrap(),
         ended = connection => panic!("{ended:?}"),
     };
-    assert_eq!(answered.status(), 415);
+    assert_eq!(response.status(), 415);
 }

@@ -1,14 +1,16 @@
-//! The same random requests as in `differential.rs`, as JSON over HTTP/1.1: to a real etcd and to ours, status, content type and body compared.
+//! Sends the random requests of `differential.rs` as JSON over HTTP/1.1 to etcd and to
+//! `squall-node`, and compares the status, content type and body of the responses.
 //!
-//! `SQUALL_DIFFERENTIAL_JSON=SEEDSxREQUESTS` sets how many (default 1x5000), from seed `SQUALL_DIFFERENTIAL_FIRST` on (default 1; every third
-//! is asked of three nodes). Not compared: member and cluster ids, terms, hashes, how events are batched, and the words for JSON with a
-//! mistake in it.
+//! `SQUALL_DIFFERENTIAL_JSON=SEEDSxREQUESTS` sets the size of the test (default 1x5000), and
+//! `SQUALL_DIFFERENTIAL_FIRST` the first seed (default 1). Every third seed uses three nodes.
+//! Member and cluster ids, terms, hashes, the batching of events and the error messages for invalid
+//! JSON are not compared.
 
 use crate::support::{
     Cluster, channel,
-    json::Writer,
+    json::JsonWriter,
     program, ready,
-    requests::{Ask, Generator},
+    requests::{EtcdRequest, Generator},
     start_etcd, up_to_date,
 };
 use base64::{Engine as _, prelude::BASE64_STANDARD};
@@ -27,19 +29,19 @@ use squall_cluster::pb::etcdserverpb as pb;
 use squall_env::{Env, real::TokioEnv, timeout};
 use std::{collections::BTreeMap, net::SocketAddr, path::Path, time::Duration};
 
-/// What is answered, without what is a server's own.
+/// An HTTP response without its server-specific fields.
 #[derive(Debug, PartialEq)]
-struct Answer {
+struct JsonResponse {
     status: u16,
-    kind: String,
-    /// One after another, where it is a stream.
+    content_type: String,
+    /// The JSON values in the body. A streaming response can have several.
     values: Vec<Value>,
 }
 
-/// A server, and the connections to it.
+/// A cluster under comparison, with its open connections.
 struct Server {
     name: &'static str,
-    /// Asked in turn: all of them are to answer alike.
+    /// The nodes' client addresses. Requests go to each in turn.
     clients: Vec<SocketAddr>,
     turn: usize,
     open: BTreeMap<SocketAddr, SendRequest<Full<Bytes>>>,
@@ -75,9 +77,9 @@ impl Server {
         self.clients[self.turn % self.clients.len()]
     }
 
-    async fn ask(&mut self, ask: &Ask, path: &str, body: &str) -> Answer {
+    async fn send(&mut self, request: &EtcdRequest, path: &str, body: &str) -> JsonResponse {
         let addr = self.next();
-        if self.clients.len() > 1 && ask.is_answered_alone() {
+        if self.clients.len() > 1 && request.is_served_locally() {
             up_to_date(&channel(addr)).await;
         }
         let mut sender = match self.open.remove(&addr) {
@@ -87,98 +89,102 @@ impl Server {
         if sender.ready().await.is_err() {
             sender = connect(addr).await;
         }
-        let answered = async {
-            let answer = sender.send_request(post(path, body)).await.unwrap();
-            let (head, body) = answer.into_parts();
+        let exchange = async {
+            let response = sender.send_request(post(path, body)).await.unwrap();
+            let (head, body) = response.into_parts();
             (head, body.collect().await.unwrap().to_bytes())
         };
-        let answered = timeout::<TokioEnv, _>(Duration::from_secs(20), answered).await;
-        let (head, said) =
-            answered.unwrap_or_else(|_| panic!("{}: no answer to {path} {body}", self.name));
+        let exchange = timeout::<TokioEnv, _>(Duration::from_secs(20), exchange).await;
+        let (head, response_body) =
+            exchange.unwrap_or_else(|_| panic!("{}: no response to {path} {body}", self.name));
         self.open.insert(addr, sender);
-        let values = serde_json::Deserializer::from_slice(&said)
+        let values = serde_json::Deserializer::from_slice(&response_body)
             .into_iter()
             .collect::<Result<Vec<Value>, _>>();
-        let mut values = values.unwrap_or_else(|e| panic!("{}: {e}: {said:?}", self.name));
-        values.iter_mut().for_each(|value| comparable(ask, value));
-        // Of nothing, some versions name no type.
-        let kind = head
+        let mut values = values.unwrap_or_else(|e| panic!("{}: {e}: {response_body:?}", self.name));
+        values
+            .iter_mut()
+            .for_each(|value| normalize(request, value));
+        // Some etcd versions send no content type with an empty body.
+        let content_type = head
             .headers
             .get(header::CONTENT_TYPE)
             .filter(|_| !values.is_empty())
-            .map_or("", |kind| kind.to_str().unwrap());
-        Answer {
+            .map_or("", |content_type| content_type.to_str().unwrap());
+        JsonResponse {
             status: head.status.as_u16(),
-            kind: kind.to_string(),
+            content_type: content_type.to_string(),
             values,
         }
     }
 
     /// Opens a stream of watches.
-    async fn watch(&mut self, body: &str) -> Watching {
+    async fn watch(&mut self, body: &str) -> WatchStream {
         let addr = self.next();
         up_to_date(&channel(addr)).await;
         let mut sender = connect(addr).await;
-        let answer = timeout::<TokioEnv, _>(
+        let response = timeout::<TokioEnv, _>(
             Duration::from_secs(20),
             sender.send_request(post("/v3/watch", body)),
         )
         .await;
-        let answer = answer
-            .unwrap_or_else(|_| panic!("{}: no answer to {body}", self.name))
+        let response = response
+            .unwrap_or_else(|_| panic!("{}: no response to {body}", self.name))
             .unwrap();
         assert_eq!(
             (
-                answer.status().as_u16(),
-                answer.headers()[header::CONTENT_TYPE].as_bytes()
+                response.status().as_u16(),
+                response.headers()[header::CONTENT_TYPE].as_bytes()
             ),
             (200, &b"application/json"[..])
         );
-        Watching {
+        WatchStream {
             name: self.name,
             _sender: sender,
-            asked: body.to_string(),
-            body: answer.into_body(),
-            read: BytesMut::new(),
-            told: BTreeMap::new(),
+            request_body: body.to_string(),
+            body: response.into_body(),
+            buffer: BytesMut::new(),
+            received: BTreeMap::new(),
         }
     }
 }
 
-/// The number that is written as a string.
+/// Parses an integer that is encoded as a JSON string.
 fn number(value: &Value) -> Option<i64> {
     value.as_str()?.parse().ok()
 }
 
-fn own_header(value: &mut Value) {
+fn strip_header(value: &mut Value) {
     if let Some(Value::Object(header)) = value.get_mut("header") {
         header.retain(|name, _| name == "revision");
     }
 }
 
-/// Takes out what may differ.
-fn comparable(ask: &Ask, value: &mut Value) {
+/// Removes or normalizes the parts of a response that may differ between servers.
+fn normalize(request: &EtcdRequest, value: &mut Value) {
     let value = if value.get("result").is_some() {
         &mut value["result"]
     } else {
         value
     };
-    // Debian's etcd 3.5 says why once; as its makers build it, and here, twice.
-    if let Some(answer) = value.as_object_mut()
-        && answer.get("error") == answer.get("message")
+    // Debian's etcd 3.5 omits the `error` field, which duplicates `message`. Upstream builds and
+    // `squall-node` send both.
+    if let Some(response) = value.as_object_mut()
+        && response.get("error") == response.get("message")
     {
-        answer.remove("error");
+        response.remove("error");
     }
-    own_header(value);
+    strip_header(value);
     let list = |value: &mut Value, name: &str| {
         value
             .get_mut(name)
             .and_then(Value::as_array_mut)
             .map(std::mem::take)
     };
-    match ask {
-        Ask::Range(range) => {
-            // etcd's sort is not stable: which of two equals comes first is anybody's guess.
+    match request {
+        EtcdRequest::Range(range) => {
+            // etcd's sort is unstable, so compare the order of the sort keys separately from the
+            // entries.
             let by = ["key", "version", "create_revision", "mod_revision", "value"]
                 [range.sort_target as usize % 5];
             if let Some(mut kvs) = list(value, "kvs").filter(|_| by != "key") {
@@ -191,7 +197,7 @@ fn comparable(ask: &Ask, value: &mut Value) {
                 };
             }
         }
-        Ask::TimeToLive(_) => {
+        EtcdRequest::TimeToLive(_) => {
             if number(&value["TTL"]).is_some_and(|left| left > 0) {
                 value["TTL"] = "some".into();
             }
@@ -200,134 +206,144 @@ fn comparable(ask: &Ask, value: &mut Value) {
                 value["keys"] = keys.into();
             }
         }
-        Ask::Leases => {
+        EtcdRequest::Leases => {
             if let Some(mut leases) = list(value, "leases") {
                 leases.sort_by_key(Value::to_string);
                 value["leases"] = leases.into();
             }
         }
-        Ask::HashKv(_) => {
+        EtcdRequest::HashKv(_) => {
             value.as_object_mut().unwrap().remove("hash");
         }
         _ => {}
     }
 }
 
-struct Watching {
+struct WatchStream {
     name: &'static str,
     _sender: SendRequest<Full<Bytes>>,
-    asked: String,
+    request_body: String,
     body: Incoming,
-    read: BytesMut,
-    /// By watch: its events, and what was said beside them.
-    told: BTreeMap<String, (Vec<Value>, Vec<Value>)>,
+    buffer: BytesMut,
+    /// The received events and other responses, by watch id.
+    received: BTreeMap<String, (Vec<Value>, Vec<Value>)>,
 }
 
-impl Watching {
-    /// Takes in what comes next; false when nothing does for this long.
-    async fn heard(&mut self, within: Duration) -> bool {
-        let Ok(frame) = timeout::<TokioEnv, _>(within, self.body.frame()).await else {
+impl WatchStream {
+    /// Receives and records the next chunk of the body. Returns false if none arrives within
+    /// `duration`.
+    async fn receive(&mut self, duration: Duration) -> bool {
+        let Ok(frame) = timeout::<TokioEnv, _>(duration, self.body.frame()).await else {
             return false;
         };
-        self.read
-            .extend(frame.expect("a watch lasts").unwrap().into_data().unwrap());
-        while let Some(end) = self.read.iter().position(|byte| *byte == b'\n') {
-            let line = self.read.split_to(end + 1);
+        self.buffer.extend(
+            frame
+                .expect("the watch stream should stay open")
+                .unwrap()
+                .into_data()
+                .unwrap(),
+        );
+        while let Some(end) = self.buffer.iter().position(|byte| *byte == b'\n') {
+            let line = self.buffer.split_to(end + 1);
             let mut line: Value = serde_json::from_slice(&line).unwrap();
             assert!(
                 line.get("result").is_some(),
                 "{}: {line} to {:?}, after {:?}",
                 self.name,
-                self.asked,
-                self.told
+                self.request_body,
+                self.received
             );
-            let answer = &mut line["result"];
-            own_header(answer);
-            let is_progress = answer["watch_id"] == "-1" && answer.get("created").is_none();
-            // etcd may tell progress too early (issue 15220).
+            let response = &mut line["result"];
+            strip_header(response);
+            let is_progress = response["watch_id"] == "-1" && response.get("created").is_none();
+            // Track progress responses separately, because etcd may send them too early (etcd issue
+            // 15220).
             let id = if is_progress {
                 "progress".to_string()
             } else {
-                answer["watch_id"].to_string()
+                response["watch_id"].to_string()
             };
-            let (events, said) = self.told.entry(id).or_default();
-            let new = answer.as_object_mut().unwrap().remove("events");
+            let (events, notices) = self.received.entry(id).or_default();
+            let new = response.as_object_mut().unwrap().remove("events");
             match new {
                 Some(Value::Array(new)) => events.extend(new),
-                // What is compacted away by then is a matter of the moment.
-                _ if answer.get("created").is_none() => {
-                    answer.as_object_mut().unwrap().remove("header");
-                    said.push(answer.take());
+                // The header of a cancellation depends on timing.
+                _ if response.get("created").is_none() => {
+                    response.as_object_mut().unwrap().remove("header");
+                    notices.push(response.take());
                 }
-                _ => said.push(answer.take()),
+                _ => notices.push(response.take()),
             }
         }
         true
     }
 }
 
-/// Where the gateway has a request, and what is sent there.
-fn call(pool: &DescriptorPool, ask: &Ask) -> (&'static str, DynamicMessage) {
-    let (path, name, bytes) = match ask {
-        Ask::Range(r) => ("kv/range", "etcdserverpb.RangeRequest", r.encode_to_vec()),
-        Ask::Put(r) => ("kv/put", "etcdserverpb.PutRequest", r.encode_to_vec()),
-        Ask::Delete(r) => (
+/// Returns the gateway path and the protobuf message for `request`.
+fn path_and_message(
+    pool: &DescriptorPool,
+    request: &EtcdRequest,
+) -> (&'static str, DynamicMessage) {
+    let (path, name, bytes) = match request {
+        EtcdRequest::Range(r) => ("kv/range", "etcdserverpb.RangeRequest", r.encode_to_vec()),
+        EtcdRequest::Put(r) => ("kv/put", "etcdserverpb.PutRequest", r.encode_to_vec()),
+        EtcdRequest::Delete(r) => (
             "kv/deleterange",
             "etcdserverpb.DeleteRangeRequest",
             r.encode_to_vec(),
         ),
-        Ask::Txn(r) => ("kv/txn", "etcdserverpb.TxnRequest", r.encode_to_vec()),
-        Ask::Compact(r) => (
+        EtcdRequest::Txn(r) => ("kv/txn", "etcdserverpb.TxnRequest", r.encode_to_vec()),
+        EtcdRequest::Compact(r) => (
             "kv/compaction",
             "etcdserverpb.CompactionRequest",
             r.encode_to_vec(),
         ),
-        Ask::Grant(r) => (
+        EtcdRequest::Grant(r) => (
             "lease/grant",
             "etcdserverpb.LeaseGrantRequest",
             r.encode_to_vec(),
         ),
-        Ask::Revoke(r) => (
+        EtcdRequest::Revoke(r) => (
             "lease/revoke",
             "etcdserverpb.LeaseRevokeRequest",
             r.encode_to_vec(),
         ),
-        Ask::KeepAlive(id) => (
+        EtcdRequest::KeepAlive(id) => (
             "lease/keepalive",
             "etcdserverpb.LeaseKeepAliveRequest",
             pb::LeaseKeepAliveRequest { id: *id }.encode_to_vec(),
         ),
-        Ask::TimeToLive(r) => (
+        EtcdRequest::TimeToLive(r) => (
             "lease/timetolive",
             "etcdserverpb.LeaseTimeToLiveRequest",
             r.encode_to_vec(),
         ),
-        Ask::Leases => ("lease/leases", "etcdserverpb.LeaseLeasesRequest", vec![]),
-        // It has no HashKV.
-        Ask::HashKv(_) => ("maintenance/hash", "etcdserverpb.HashRequest", vec![]),
-        Ask::Alarms => ("maintenance/alarm", "etcdserverpb.AlarmRequest", vec![]),
-        Ask::Campaign(r) => (
+        EtcdRequest::Leases => ("lease/leases", "etcdserverpb.LeaseLeasesRequest", vec![]),
+        // The gateway has no route for HashKV.
+        EtcdRequest::HashKv(_) => ("maintenance/hash", "etcdserverpb.HashRequest", vec![]),
+        EtcdRequest::Alarms => ("maintenance/alarm", "etcdserverpb.AlarmRequest", vec![]),
+        EtcdRequest::Campaign(r) => (
             "election/campaign",
             "v3electionpb.CampaignRequest",
             r.encode_to_vec(),
         ),
-        Ask::Proclaim(r) => (
+        EtcdRequest::Proclaim(r) => (
             "election/proclaim",
             "v3electionpb.ProclaimRequest",
             r.encode_to_vec(),
         ),
-        Ask::Leader(r) => (
+        EtcdRequest::Leader(r) => (
             "election/leader",
             "v3electionpb.LeaderRequest",
             r.encode_to_vec(),
         ),
-        Ask::Resign(r) => (
+        EtcdRequest::Resign(r) => (
             "election/resign",
             "v3electionpb.ResignRequest",
             r.encode_to_vec(),
         ),
-        Ask::Lock(r) => ("lock/lock", "v3lockpb.LockRequest", r.encode_to_vec()),
-        Ask::Unlock(r) => ("lock/unlock", "v3lockpb.UnlockRequest", r.encode_to_vec()),
+        EtcdRequest::Lock(r) => ("lock/lock", "v3lockpb.LockRequest", r.encode_to_vec()),
+        EtcdRequest::Unlock(r) => ("lock/unlock", "v3lockpb.UnlockRequest", r.encode_to_vec()),
     };
     (path, message(pool, name, &bytes))
 }
@@ -336,205 +352,213 @@ fn message(pool: &DescriptorPool, name: &str, bytes: &[u8]) -> DynamicMessage {
     DynamicMessage::decode(pool.get_message_by_name(name).unwrap(), bytes).unwrap()
 }
 
-/// Over HTTP/1.1, etcd reads no more of a stream once it answers.
-const READ_AT_ONCE: usize = 512;
+/// The size limit of a streaming request's body. Over HTTP/1.1, etcd stops reading the body once it
+/// starts to respond, so the body must fit into its first read.
+const STREAM_BODY_BYTES_MAX: usize = 512;
 
-/// Two servers, and what is asked of both.
-struct Both {
+/// The two servers, the request generator and the differences found so far.
+struct Comparison {
     etcd: Server,
     ours: Server,
     pool: DescriptorPool,
     generator: Generator,
-    writer: Writer,
-    /// What was compacted last.
-    floor: i64,
+    writer: JsonWriter,
+    /// The revision of the last successful compaction.
+    compacted: i64,
     differences: Vec<String>,
 }
 
-impl Both {
-    /// Asks both the same, without a mistake.
-    async fn ask_rightly(&mut self, ask: Ask) {
-        let (path, message) = call(&self.pool, &ask);
+impl Comparison {
+    /// Sends the same valid JSON to both servers and compares the responses.
+    async fn send_valid(&mut self, request: EtcdRequest) {
+        let (path, message) = path_and_message(&self.pool, &request);
         let body = self.writer.write(&message);
-        self.compare(&ask, &format!("/v3/{path}"), &body, &body, false)
+        self.compare(&request, &format!("/v3/{path}"), &body, &body, false)
             .await;
     }
 
-    /// Asks both the same, in the same words or, now and then, in others that mean the same.
-    async fn ask(&mut self, ask: Ask) {
-        let (path, message) = call(&self.pool, &ask);
+    /// Sends `request` to both servers and compares the responses. Sometimes uses an alternative
+    /// path, an equivalent encoding or invalid JSON.
+    async fn send_varied(&mut self, request: EtcdRequest) {
+        let (path, message) = path_and_message(&self.pool, &request);
         let path = match path {
-            "lease/revoke" | "lease/timetolive" | "lease/leases" if self.writer.one_of(30) => {
+            "lease/revoke" | "lease/timetolive" | "lease/leases" if self.writer.chance(30) => {
                 format!("/v3/kv/{path}")
             }
             path => format!("/v3/{path}"),
         };
-        if matches!(ask, Ask::KeepAlive(_)) && self.writer.one_of(50) {
-            // The line's end tells etcd that `null` is over: once it answers, it does not read on.
+        if matches!(request, EtcdRequest::KeepAlive(_)) && self.writer.chance(50) {
+            // The newline lets etcd see the end of a `null`, since it stops reading once it
+            // responds.
             let body: String = (0..self.writer.rng.random_range(0..4))
                 .map(|_| self.writer.write(&message) + "\n")
                 .collect();
-            return self.compare(&ask, &path, &body, &body, false).await;
+            return self.compare(&request, &path, &body, &body, false).await;
         }
-        // A stream whose body is cut off has ended, for some.
-        let is_wrong = self.writer.one_of(3) && !matches!(ask, Ask::KeepAlive(_));
-        let body = if is_wrong {
-            self.writer.write_wrongly(&message)
+        // Keep-alives are never made invalid, because some versions treat a truncated stream as
+        // complete.
+        let is_invalid = self.writer.chance(3) && !matches!(request, EtcdRequest::KeepAlive(_));
+        let body = if is_invalid {
+            self.writer.write_invalid(&message)
         } else {
             self.writer.write(&message)
         };
-        let said_to_us = if !is_wrong && self.writer.one_of(5) {
+        let our_body = if !is_invalid && self.writer.chance(5) {
             self.writer.write_leniently(&message)
         } else {
             body.clone()
         };
-        self.compare(&ask, &path, &said_to_us, &body, is_wrong)
+        self.compare(&request, &path, &our_body, &body, is_invalid)
             .await;
     }
 
     async fn compare(
         &mut self,
-        ask: &Ask,
+        request: &EtcdRequest,
         path: &str,
-        said_to_us: &str,
-        said_to_etcd: &str,
-        is_wrong: bool,
+        our_body: &str,
+        etcd_body: &str,
+        is_invalid: bool,
     ) {
         let (mut mine, mut theirs) = (
-            self.ours.ask(ask, path, said_to_us).await,
-            self.etcd.ask(ask, path, said_to_etcd).await,
+            self.ours.send(request, path, our_body).await,
+            self.etcd.send(request, path, etcd_body).await,
         );
-        if is_wrong && mine.status == theirs.status && mine.status >= 400 {
+        if is_invalid && mine.status == theirs.status && mine.status >= 400 {
             for value in mine.values.iter_mut().chain(&mut theirs.values) {
-                let words = value["message"].take();
+                let message = value["message"].take();
                 assert!(
-                    words.as_str().is_some_and(|words| !words.is_empty()),
-                    "{words}"
+                    message.as_str().is_some_and(|message| !message.is_empty()),
+                    "{message}"
                 );
             }
         }
         if mine != theirs {
-            self.differences.push(format!(
-                "{path} {said_to_us}\nours {mine:?}\netcd {theirs:?}"
-            ));
+            self.differences
+                .push(format!("{path} {our_body}\nours {mine:?}\netcd {theirs:?}"));
             assert!(
                 self.differences.len() < 10,
                 "{}",
                 self.differences.join("\n\n")
             );
         }
-        if let (Ask::Compact(compact), 200) = (ask, mine.status) {
-            self.floor = compact.revision;
+        if let (EtcdRequest::Compact(compact), 200) = (request, mine.status) {
+            self.compacted = compact.revision;
         }
-        let answer = mine
+        let response = mine
             .values
             .first()
             .map_or(&Value::Null, |value| value.get("result").unwrap_or(value));
-        self.generator.learn(
-            ask,
-            number(&answer["header"]["revision"]),
-            number(&answer["leader"]["rev"]),
+        self.generator.observe(
+            request,
+            number(&response["header"]["revision"]),
+            number(&response["leader"]["rev"]),
         );
     }
 
-    /// Opens a stream with some watches on each; the last one's key ends it.
-    async fn watch(&mut self, last: &str) -> (Watching, Watching) {
+    /// Opens a stream with the same random watches on both servers. The final watch is on the key
+    /// `last`, which is written to mark the end.
+    async fn watch(&mut self, last: &str) -> (WatchStream, WatchStream) {
         use pb::watch_request::RequestUnion::{CreateRequest, ProgressRequest};
         self.generator.forget_watches();
         let end = pb::WatchCreateRequest {
             key: last.to_string().into(),
             ..Default::default()
         };
-        let end = self.written(&pb::WatchRequest {
+        let end = self.watch_json(&pb::WatchRequest {
             request_union: Some(CreateRequest(end)),
         });
         let mut body = String::new();
         loop {
-            let mut ask = match self.generator.one_of(10) {
+            let mut request = match self.generator.chance(10) {
                 true => pb::WatchRequest {
                     request_union: Some(ProgressRequest(pb::WatchProgressRequest {})),
                 },
                 false => self.generator.watch(),
             };
-            if let Some(CreateRequest(create)) = &mut ask.request_union {
-                // A deletion there is gone from etcd's history, and not from ours.
-                let is_at_floor = create.start_revision == self.floor;
+            if let Some(CreateRequest(create)) = &mut request.request_union {
+                // etcd drops a deletion at the compacted revision from its history, but
+                // `squall-node` keeps it.
+                let is_at_compaction = create.start_revision == self.compacted;
                 // See docs/reference/etcd-differences.md about a compaction at 0.
-                let is_below_all = self.floor == 0 && create.start_revision < 0;
-                // etcd looks at history 100 ms later; this one may be cancelled by then.
-                let is_known = create.watch_id != 0;
-                if is_at_floor || is_below_all || is_known {
+                let is_below_all = self.compacted == 0 && create.start_revision < 0;
+                // A watch with an explicit id may be cancelled before etcd serves its history 100
+                // ms later.
+                let has_explicit_id = create.watch_id != 0;
+                if is_at_compaction || is_below_all || has_explicit_id {
                     create.start_revision = 0;
                 }
             }
-            let ask = self.written(&ask);
-            if body.len() + ask.len() + end.len() > READ_AT_ONCE {
+            let request = self.watch_json(&request);
+            if body.len() + request.len() + end.len() > STREAM_BODY_BYTES_MAX {
                 break;
             }
-            body += &ask;
+            body += &request;
         }
         body += &end;
         (self.etcd.watch(&body).await, self.ours.watch(&body).await)
     }
 
-    fn written(&mut self, ask: &pb::WatchRequest) -> String {
+    fn watch_json(&mut self, request: &pb::WatchRequest) -> String {
         self.writer.write(&message(
             &self.pool,
             "etcdserverpb.WatchRequest",
-            &ask.encode_to_vec(),
+            &request.encode_to_vec(),
         ))
     }
 }
 
-/// Hears both out, until they have told the same.
-async fn same_watches(mut theirs: Watching, mut mine: Watching, last: &str) {
-    let has_ended = |watching: &Watching| {
+/// Reads both streams until they have delivered the same responses. Panics if they never do.
+async fn assert_same_watches(mut theirs: WatchStream, mut mine: WatchStream, last: &str) {
+    let has_ended = |watching: &WatchStream| {
         let last = Value::from(BASE64_STANDARD.encode(last));
         watching
-            .told
+            .received
             .values()
             .flat_map(|(events, _)| events)
             .any(|event| event["kv"]["key"] == last)
     };
-    // etcd answers that only where every watch of the stream has caught up.
-    let progress = |watching: &mut Watching| {
+    // etcd responds to a progress request only if all watches on the stream have caught up, so it
+    // may send fewer responses.
+    let progress = |watching: &mut WatchStream| {
         watching
-            .told
+            .received
             .remove("progress")
-            .map_or(0, |(_, answers)| answers.len())
+            .map_or(0, |(_, responses)| responses.len())
     };
-    let (mut by_theirs, mut by_mine) = (0, 0);
+    let (mut their_progress, mut our_progress) = (0, 0);
     for _ in 0..1000 {
-        while theirs.heard(Duration::from_millis(20)).await {}
-        while mine.heard(Duration::from_millis(20)).await {}
-        by_theirs += progress(&mut theirs);
-        by_mine += progress(&mut mine);
+        while theirs.receive(Duration::from_millis(20)).await {}
+        while mine.receive(Duration::from_millis(20)).await {}
+        their_progress += progress(&mut theirs);
+        our_progress += progress(&mut mine);
         if has_ended(&theirs)
             && has_ended(&mine)
-            && theirs.told == mine.told
-            && by_theirs <= by_mine
+            && theirs.received == mine.received
+            && their_progress <= our_progress
         {
             return;
         }
     }
-    for (id, told) in &mine.told {
+    for (id, received) in &mine.received {
         assert_eq!(
-            Some(told),
-            theirs.told.get(id),
-            "watch {id}: ours, and etcd's; asked: {:?}",
-            mine.asked
+            Some(received),
+            theirs.received.get(id),
+            "watch {id} differs (left: ours, right: etcd); request: {:?}",
+            mine.request_body
         );
     }
     panic!(
-        "ours told {:?}, progress {by_mine} times; etcd {:?}, {by_theirs} times; asked: {:?}",
-        mine.told, theirs.told, mine.asked
+        "ours sent {:?} and {our_progress} progress responses; \
+         etcd sent {:?} and {their_progress}; request: {:?}",
+        mine.received, theirs.received, mine.request_body
     );
 }
 
-/// After so many requests the watches are compared, and others opened.
+/// The number of requests after which the watch streams are compared and replaced.
 const BLOCK: usize = 250;
 
-/// So many streams are open at a time.
+/// The number of watch streams that are open at once.
 const STREAMS: usize = 4;
 
 async fn compare(program: &Path, seed: u64, requests: usize) {
@@ -543,39 +567,42 @@ async fn compare(program: &Path, seed: u64, requests: usize) {
     let cluster = Cluster::start_with(if seed.is_multiple_of(3) { 3 } else { 1 }, &[]);
     ready(&[addr]).await;
     ready(&cluster.clients).await;
-    let mut both = Both {
+    let mut comparison = Comparison {
         etcd: Server::new("etcd", vec![addr]),
         ours: Server::new("ours", cluster.clients.clone()),
         pool: DescriptorPool::decode(squall_cluster::DESCRIPTORS).unwrap(),
         generator: Generator::new(seed, ""),
-        writer: Writer::new(seed),
-        floor: 0,
+        writer: JsonWriter::new(seed),
+        compacted: 0,
         differences: vec![],
     };
     for block in 0..requests.div_ceil(BLOCK) {
         let last = format!("end of {block}");
         let mut watches = vec![];
         for _ in 0..STREAMS {
-            watches.push(both.watch(&last).await);
+            watches.push(comparison.watch(&last).await);
         }
-        // etcd reads history every 100 ms: nothing is to be compacted away under it.
+        // etcd serves watch history every 100 ms. Wait for that, so that no compaction gets there
+        // first.
         TokioEnv::sleep(Duration::from_millis(200)).await;
         for _ in 0..BLOCK {
-            let ask = both.generator.ask();
-            both.ask(if cluster.clients.len() > 1 {
-                ask.of_several()
-            } else {
-                ask
-            })
-            .await;
+            let request = comparison.generator.next_request();
+            comparison
+                .send_varied(if cluster.clients.len() > 1 {
+                    request.for_multiple_nodes()
+                } else {
+                    request
+                })
+                .await;
         }
-        both.ask_rightly(Ask::Put(pb::PutRequest {
-            key: last.clone().into(),
-            ..Default::default()
-        }))
-        .await;
+        comparison
+            .send_valid(EtcdRequest::Put(pb::PutRequest {
+                key: last.clone().into(),
+                ..Default::default()
+            }))
+            .await;
         for (theirs, mine) in watches {
-            same_watches(theirs, mine, &last).await;
+            assert_same_watches(theirs, mine, &last).await;
         }
     }
     let everything = pb::RangeRequest {
@@ -583,23 +610,25 @@ async fn compare(program: &Path, seed: u64, requests: usize) {
         range_end: "\0".into(),
         ..Default::default()
     };
-    both.ask_rightly(Ask::Range(everything)).await;
+    comparison.send_valid(EtcdRequest::Range(everything)).await;
     assert!(
-        both.differences.is_empty(),
+        comparison.differences.is_empty(),
         "{}",
-        both.differences.join("\n\n")
+        comparison.differences.join("\n\n")
     );
 }
 
 #[tokio::test]
 #[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
-async fn json_gets_the_same_answers_as_from_etcd() {
+async fn json_responses_match_etcd() {
     let program = program("etcd", "SQUALL_ETCD_35");
-    let asked = std::env::var("SQUALL_DIFFERENTIAL_JSON").unwrap_or_else(|_| "1x5000".to_string());
-    let (seeds, requests) = asked.split_once('x').expect("SEEDSxREQUESTS");
+    let setting =
+        std::env::var("SQUALL_DIFFERENTIAL_JSON").unwrap_or_else(|_| "1x5000".to_string());
+    let (seeds, requests) = setting.split_once('x').expect("expected SEEDSxREQUESTS");
     let (seeds, requests): (u64, usize) = (seeds.parse().unwrap(), requests.parse().unwrap());
-    let first: u64 = std::env::var("SQUALL_DIFFERENTIAL_FIRST")
-        .map_or(1, |first| first.parse().expect("a seed"));
+    let first: u64 = std::env::var("SQUALL_DIFFERENTIAL_FIRST").map_or(1, |first| {
+        first.parse().expect("the first seed must be a number")
+    });
     for seed in first..first + seeds {
         compare(&program, seed, requests).await;
         eprintln!("seed {seed}: {requests} requests, no difference");
@@ -608,7 +637,7 @@ async fn json_gets_the_same_answers_as_from_etcd() {
 
 #[tokio::test]
 #[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
-async fn so_it_does_from_three_nodes_in_turn() {
+async fn json_responses_of_three_nodes_match_etcd() {
     let program = program("etcd", "SQUALL_ETCD_35");
     compare(&program, 0, 1000).await;
 }

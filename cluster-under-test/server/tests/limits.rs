@@ -1,6 +1,7 @@
-//! What a node does with more than it takes: a clear status, bounded memory, and nobody else is hurt.
+//! Tests a node under excessive or malformed requests: it must return a clear status, use bounded
+//! memory and keep serving other clients.
 
-use crate::support::{Cluster, channel, persist, resident_mb};
+use crate::support::{Cluster, channel, resident_mb, retry};
 use futures_util::{StreamExt, stream};
 use http::{Request as HttpRequest, header};
 use squall_cluster::pb::{
@@ -17,20 +18,20 @@ use std::time::Duration;
 use tonic::{Code, Request, body::Body};
 use tower::Service as _;
 
-async fn serves(cluster: &Cluster) {
+async fn assert_serving(cluster: &Cluster) {
     let put = PutRequest {
         key: "k".into(),
         value: "v".into(),
         ..Default::default()
     };
-    persist(&cluster.clients, |channel| {
+    retry(&cluster.clients, |channel| {
         let put = put.clone();
-        async move { KvClient::new(channel).put(within(put)).await }
+        async move { KvClient::new(channel).put(with_timeout(put)).await }
     })
     .await;
 }
 
-fn within<T>(message: T) -> Request<T> {
+fn with_timeout<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(Duration::from_secs(30));
     request
@@ -46,26 +47,27 @@ fn create(i: usize) -> WatchRequest {
     }
 }
 
-/// 10,000 watches on one node, over ten streams: all are told of a change, and others are served as before.
+/// With 10,000 watches on ten streams, every watch gets its event and other clients are still
+/// served.
 #[tokio::test]
-async fn ten_thousand_watches_are_told_and_cost_little() {
+async fn ten_thousand_watches_get_events_in_bounded_memory() {
     const STREAMS: usize = 10;
     const EACH: usize = 1000;
     let cluster = Cluster::start(1);
-    serves(&cluster).await;
+    assert_serving(&cluster).await;
     let before = resident_mb(cluster.pid(0));
     let mut streams = Vec::new();
     for _ in 0..STREAMS {
-        let asked = stream::iter((0..EACH).map(create)).chain(stream::pending());
-        let mut answers = WatchClient::new(channel(cluster.clients[0]))
-            .watch(Request::new(asked))
+        let requests = stream::iter((0..EACH).map(create)).chain(stream::pending());
+        let mut responses = WatchClient::new(channel(cluster.clients[0]))
+            .watch(Request::new(requests))
             .await
             .unwrap()
             .into_inner();
         for _ in 0..EACH {
-            assert!(answers.message().await.unwrap().unwrap().created);
+            assert!(responses.message().await.unwrap().unwrap().created);
         }
-        streams.push(answers);
+        streams.push(responses);
     }
     let with_watches = resident_mb(cluster.pid(0));
     let mut kv = KvClient::new(channel(cluster.clients[0]));
@@ -75,45 +77,45 @@ async fn ten_thousand_watches_are_told_and_cost_little() {
             value: "new".into(),
             ..Default::default()
         };
-        kv.put(within(put)).await.unwrap();
+        kv.put(with_timeout(put)).await.unwrap();
     }
-    let mut told = 0;
-    for answers in &mut streams {
+    let mut events = 0;
+    for responses in &mut streams {
         for _ in 0..EACH {
-            told += answers.message().await.unwrap().unwrap().events.len();
+            events += responses.message().await.unwrap().unwrap().events.len();
         }
     }
-    assert_eq!(told, STREAMS * EACH);
+    assert_eq!(events, STREAMS * EACH);
     let after = resident_mb(cluster.pid(0));
     println!(
-        "resident: {before} MB, with {} watches {with_watches} MB, after {told} events {after} MB",
+        "resident: {before} MB, with {} watches {with_watches} MB, after {events} events {after} MB",
         STREAMS * EACH
     );
     assert!(after < before + 100, "{before} MB before, {after} MB after");
-    serves(&cluster).await;
+    assert_serving(&cluster).await;
 }
 
-/// A client that never reads costs a position, not a buffer.
+/// For a watcher that never reads, the node stores only a position and buffers no events.
 #[tokio::test]
 async fn a_watcher_that_never_reads_costs_no_memory() {
     let cluster = Cluster::start(1);
-    serves(&cluster).await;
+    assert_serving(&cluster).await;
     let create = WatchCreateRequest {
         key: "\0".into(),
         range_end: "\0".into(),
         ..Default::default()
     };
-    let asked = stream::iter([WatchRequest {
+    let requests = stream::iter([WatchRequest {
         request_union: Some(RequestUnion::CreateRequest(create)),
     }])
     .chain(stream::pending());
     let silent = WatchClient::new(channel(cluster.clients[0]))
-        .watch(Request::new(asked))
+        .watch(Request::new(requests))
         .await
         .unwrap();
     let before = resident_mb(cluster.pid(0));
     let mut kv = KvClient::new(channel(cluster.clients[0]));
-    // One key, so that the store itself can be compacted.
+    // Overwrite a single key, so that compaction keeps the store small.
     for _ in 0..300 {
         let put = PutRequest {
             key: "large".into(),
@@ -121,7 +123,7 @@ async fn a_watcher_that_never_reads_costs_no_memory() {
             ..Default::default()
         };
         let revision = kv
-            .put(within(put))
+            .put(with_timeout(put))
             .await
             .unwrap()
             .into_inner()
@@ -132,26 +134,26 @@ async fn a_watcher_that_never_reads_costs_no_memory() {
             revision,
             physical: false,
         };
-        kv.compact(within(compact)).await.unwrap();
+        kv.compact(with_timeout(compact)).await.unwrap();
     }
     let after = resident_mb(cluster.pid(0));
     println!("resident: {before} MB, after 60 MB that a watcher did not read {after} MB");
-    // The log keeps its last entries, by count: what is bounded here is what the watcher adds.
+    // The limit allows for the Raft log, which retains a fixed number of recent entries.
     assert!(after < before + 120, "{before} MB before, {after} MB after");
     drop(silent);
 }
 
 #[tokio::test]
-async fn requests_over_a_limit_are_refused_with_etcds_words() {
+async fn requests_over_a_limit_get_etcd_errors() {
     let cluster = Cluster::start(1);
-    serves(&cluster).await;
+    assert_serving(&cluster).await;
     let mut kv = KvClient::new(channel(cluster.clients[0]));
     let large = PutRequest {
         key: "k".into(),
         value: vec![b'x'; 1600 << 10].into(),
         ..Default::default()
     };
-    let status = kv.put(within(large)).await.unwrap_err();
+    let status = kv.put(with_timeout(large)).await.unwrap_err();
     assert_eq!(
         (status.code(), status.message()),
         (Code::InvalidArgument, "etcdserver: request is too large")
@@ -166,7 +168,7 @@ async fn requests_over_a_limit_are_refused_with_etcds_words() {
         success: (0..129).map(get).collect(),
         ..Default::default()
     };
-    let status = kv.txn(within(many)).await.unwrap_err();
+    let status = kv.txn(with_timeout(many)).await.unwrap_err();
     assert_eq!(
         (status.code(), status.message()),
         (
@@ -184,7 +186,7 @@ async fn requests_over_a_limit_are_refused_with_etcds_words() {
         success: (0..2).map(put).collect(),
         ..Default::default()
     };
-    let status = kv.txn(within(twice)).await.unwrap_err();
+    let status = kv.txn(with_timeout(twice)).await.unwrap_err();
     assert_eq!(
         (status.code(), status.message()),
         (
@@ -192,42 +194,42 @@ async fn requests_over_a_limit_are_refused_with_etcds_words() {
             "etcdserver: duplicate key given in txn request"
         )
     );
-    // Longer than a message may be: refused before it is decoded.
+    // A request over the gRPC message size limit is rejected before it is decoded.
     let huge = PutRequest {
         key: "k".into(),
         value: vec![b'x'; 5 << 20].into(),
         ..Default::default()
     };
-    let status = kv.put(within(huge)).await.unwrap_err();
+    let status = kv.put(with_timeout(huge)).await.unwrap_err();
     assert!(
         matches!(status.code(), Code::OutOfRange | Code::ResourceExhausted),
         "{status:?}"
     );
     let absent = kv
-        .range(within(RangeRequest {
+        .range(with_timeout(RangeRequest {
             key: "same".into(),
             ..Default::default()
         }))
         .await
         .unwrap()
         .into_inner();
-    assert_eq!(absent.count, 0, "nothing of what was refused has happened");
-    serves(&cluster).await;
+    assert_eq!(absent.count, 0, "a rejected request must have no effect");
+    assert_serving(&cluster).await;
 }
 
 #[tokio::test]
-async fn malformed_messages_end_their_call_and_nothing_else() {
+async fn malformed_message_fails_only_its_own_call() {
     let cluster = Cluster::start(1);
-    serves(&cluster).await;
+    assert_serving(&cluster).await;
     let mut raw = channel(cluster.clients[0]);
     for (path, frame) in [
         // A field that is longer than the message.
         ("/etcdserverpb.KV/Put", &b"\0\0\0\0\x03\x0a\xff\x01"[..]),
-        // No protobuf at all.
+        // Bytes that are not protobuf.
         ("/etcdserverpb.KV/Txn", b"\0\0\0\0\x08garbage!"),
-        // A frame that is shorter than it says.
+        // A frame that is shorter than its declared length.
         ("/etcdserverpb.Lease/LeaseGrant", b"\0\0\0\0\x40\x08\x01"),
-        // Compressed, which nobody agreed on.
+        // A compressed frame, although no compression was negotiated.
         ("/etcdserverpb.KV/Range", b"\x01\0\0\0\x02\x0a\0"),
         ("/etcdserverpb.KV/NoSuchMethod", b"\0\0\0\0\0"),
     ] {
@@ -239,8 +241,8 @@ async fn malformed_messages_end_their_call_and_nothing_else() {
             )))
             .unwrap();
         std::future::poll_fn(|cx| raw.poll_ready(cx)).await.unwrap();
-        let answer = raw.call(request).await.unwrap();
-        let status = answer
+        let response = raw.call(request).await.unwrap();
+        let status = response
             .headers()
             .get("grpc-status")
             .map(|s| s.to_str().unwrap().to_string());
@@ -249,13 +251,13 @@ async fn malformed_messages_end_their_call_and_nothing_else() {
             "{path}: {status:?}"
         );
     }
-    serves(&cluster).await;
+    assert_serving(&cluster).await;
 }
 
 #[tokio::test]
-async fn a_peer_of_another_cluster_is_refused() {
+async fn rejects_peer_of_another_cluster() {
     let cluster = Cluster::start(1);
-    serves(&cluster).await;
+    assert_serving(&cluster).await;
     let header = (
         http::HeaderName::from_static("squall-cluster"),
         http::HeaderValue::from_static("dead"),
@@ -264,60 +266,59 @@ async fn a_peer_of_another_cluster_is_refused() {
         header: Some(header),
         ..Default::default()
     };
-    let stranger =
+    let foreign_peer =
         squall_rpc::Channel::<TokioEnv>::new(squall_env::real::RealNet, cluster.peers[0], options);
-    let status = PeerClient::new(stranger)
-        .members(within(MembersRequest::default()))
+    let status = PeerClient::new(foreign_peer)
+        .members(with_timeout(MembersRequest::default()))
         .await
         .unwrap_err();
     assert_eq!(status.code(), Code::FailedPrecondition);
     assert!(status.message().contains("another cluster"), "{status:?}");
 }
 
-/// SIGTERM: what is under way is answered, and the process ends by itself, successfully.
+/// On SIGTERM, the node responds to the requests in flight and exits successfully.
 #[tokio::test]
-async fn a_node_that_is_told_to_stop_answers_what_it_was_asked() {
+async fn sigterm_drains_requests_in_flight() {
     let mut cluster = Cluster::start(3);
-    serves(&cluster).await;
-    let mut asked = Vec::new();
+    assert_serving(&cluster).await;
+    let mut clients = Vec::new();
     for i in 0..20 {
         let mut kv = KvClient::new(channel(cluster.clients[0]));
-        asked.push(TokioEnv::spawn(async move {
-            let mut refused = 0;
+        clients.push(TokioEnv::spawn(async move {
+            let mut rejected = 0;
             for j in 0..50 {
                 let put = PutRequest {
                     key: format!("stop/{i}/{j}").into(),
                     value: "v".into(),
                     ..Default::default()
                 };
-                match kv.put(within(put)).await {
+                match kv.put(with_timeout(put)).await {
                     Ok(_) => {}
-                    // Told to go elsewhere, or not connected any more; never left without an answer.
+                    // A request may be rejected or lose its connection, but must never time out.
                     Err(status) => {
                         assert_ne!(status.code(), Code::DeadlineExceeded, "{status:?}");
-                        refused += 1;
+                        rejected += 1;
                     }
                 }
             }
-            refused
+            rejected
         }));
     }
     TokioEnv::sleep(Duration::from_millis(30)).await;
-    let ended = cluster.terminate(0).await;
-    assert!(ended.success(), "{ended:?}");
-    for client in asked {
+    let exit_status = cluster.terminate(0).await;
+    assert!(exit_status.success(), "{exit_status:?}");
+    for client in clients {
         client.await.unwrap();
     }
     cluster.boot(0);
-    serves(&cluster).await;
+    assert_serving(&cluster).await;
 }
 
-/// A method, or a service, that nobody has is told so, in etcd's words.
 #[tokio::test]
-async fn what_nobody_serves_is_told_in_words() {
+async fn unknown_method_or_service_gets_etcd_error() {
     let cluster = Cluster::start_with(1, &[]);
-    serves(&cluster).await;
-    for (path, says) in [
+    assert_serving(&cluster).await;
+    for (path, expected) in [
         (
             "/etcdserverpb.KV/Frobnicate",
             "unknown method Frobnicate for service etcdserverpb.KV",
@@ -327,15 +328,18 @@ async fn what_nobody_serves_is_told_in_words() {
             "unknown service etcdserverpb.Nothing",
         ),
     ] {
-        let status = raw(channel(cluster.clients[0]), path).await;
+        let status = call_with_empty_body(channel(cluster.clients[0]), path).await;
         assert_eq!(
             (status.code(), status.message()),
-            (Code::Unimplemented, says)
+            (Code::Unimplemented, expected)
         );
     }
 }
 
-async fn raw(mut channel: squall_rpc::Channel<TokioEnv>, path: &str) -> tonic::Status {
+async fn call_with_empty_body(
+    mut channel: squall_rpc::Channel<TokioEnv>,
+    path: &str,
+) -> tonic::Status {
     let request = HttpRequest::post(path)
         .header("content-type", "application/grpc")
         .header("te", "trailers")
@@ -344,6 +348,6 @@ async fn raw(mut channel: squall_rpc::Channel<TokioEnv>, path: &str) -> tonic::S
     std::future::poll_fn(|cx| channel.poll_ready(cx))
         .await
         .unwrap();
-    let answer = channel.call(request).await.unwrap();
-    tonic::Status::from_header_map(answer.headers()).unwrap()
+    let response = channel.call(request).await.unwrap();
+    tonic::Status::from_header_map(response.headers()).unwrap()
 }

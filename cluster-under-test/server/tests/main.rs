@@ -1,5 +1,6 @@
 //! Integration tests of `squall-node` and `squall-ctl`, as real processes on loopback.
-//! They share one test program because each additional program is linked against all of its dependencies again.
+//!
+//! They share one test binary, because each additional binary would link all dependencies again.
 
 mod compat;
 mod differential;

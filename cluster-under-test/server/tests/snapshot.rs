@@ -1,7 +1,7 @@
-//! From ours to etcd: what `etcdctl snapshot save` gets from `squall-node`, etcd's own tools restore, and the etcds that start from it answer
-//! as `squall-node` does, about the past, too.
+//! Tests migration to etcd: saves a snapshot of `squall-node` with `etcdctl snapshot save`,
+//! restores it with etcd's tools, and checks that etcd serves the same keys, history and leases.
 
-use crate::support::{Cluster, Process, channel, free_ports, persist, program};
+use crate::support::{Cluster, Process, channel, free_ports, program, retry};
 use bytes::Bytes;
 use pb::{RequestOp, request_op::Request, watch_request::RequestUnion};
 use rand::{RngExt, SeedableRng};
@@ -24,27 +24,27 @@ use std::{
 };
 use tonic::Status;
 
-/// Every key.
+/// The key range that covers all keys.
 const ALL: (&str, &str) = ("\0", "\0");
 
-/// One of them has no keys.
+/// The ids of the leases to grant. The last one gets no keys.
 const LEASES: [i64; 3] = [7, 8, 1 << 40];
 
-/// The programs of one version.
+/// The binaries of one etcd version.
 struct Etcd {
     etcd: PathBuf,
     etcdctl: PathBuf,
 }
 
 impl Etcd {
-    fn of(dir_variable: &str) -> Etcd {
+    fn find(dir_variable: &str) -> Etcd {
         Etcd {
             etcd: program("etcd", dir_variable),
             etcdctl: program("etcdctl", dir_variable),
         }
     }
 
-    /// What etcdctl prints; it must succeed.
+    /// Runs etcdctl, asserts that it succeeds and returns its stdout.
     fn ctl(&self, args: &[&str]) -> String {
         let out = Command::new(&self.etcdctl)
             .env("ETCDCTL_API", "3")
@@ -59,8 +59,8 @@ impl Etcd {
         String::from_utf8(out.stdout).unwrap()
     }
 
-    /// As many new members, each restored from this file.
-    fn restored(&self, file: &Path, dir: &Path, count: usize) -> Vec<(Process, SocketAddr)> {
+    /// Starts an etcd cluster of `count` members, each restored from `file`.
+    fn restore_cluster(&self, file: &Path, dir: &Path, count: usize) -> Vec<(Process, SocketAddr)> {
         let ports = free_ports(2 * count);
         let url = |i: usize| format!("http://{}", ports[i]);
         let cluster: Vec<String> = (0..count)
@@ -75,7 +75,7 @@ impl Etcd {
                 url(count + i),
             );
             let data = data.to_str().unwrap();
-            let who = [
+            let member_flags = [
                 "--name",
                 &name,
                 "--data-dir",
@@ -85,9 +85,15 @@ impl Etcd {
                 "--initial-advertise-peer-urls",
                 &peer,
             ];
-            self.ctl(&[&["snapshot", "restore", file.to_str().unwrap()], &who[..]].concat());
+            self.ctl(
+                &[
+                    &["snapshot", "restore", file.to_str().unwrap()],
+                    &member_flags[..],
+                ]
+                .concat(),
+            );
             let child = Command::new(&self.etcd)
-                .args(who)
+                .args(member_flags)
                 .args([
                     "--listen-client-urls",
                     &client,
@@ -105,16 +111,17 @@ impl Etcd {
     }
 }
 
-/// All that a server says of its data.
+/// The keys, history and leases that a server reports.
 #[derive(Debug, PartialEq)]
-struct Told {
+struct StoreContents {
     revision: i64,
-    /// What it has, and had at each revision.
+    /// The result of reading all keys: first at the current revision, then at each revision in
+    /// turn.
     kvs: Vec<Result<Vec<KeyValue>, String>>,
-    /// What happened since the compaction.
+    /// The events since the compaction.
     events: Vec<Event>,
-    /// Whoever asks for what was before that.
-    too_early: (i64, String),
+    /// The compact revision and cancel reason for a watch that starts before the compaction.
+    compacted_watch: (i64, String),
     leases: Vec<(i64, i64, Vec<Bytes>)>,
 }
 
@@ -138,12 +145,12 @@ async fn watch(node: &Channel<TokioEnv>, from: i64, until: i64) -> (Vec<Event>, 
     let first = pb::WatchRequest {
         request_union: Some(RequestUnion::CreateRequest(create)),
     };
-    // It ends when the client says no more.
+    // Keep the request stream open, because the watch ends when it closes.
     let requests = futures_util::StreamExt::chain(
         futures_util::stream::iter([first]),
         futures_util::stream::pending(),
     );
-    let mut answers = WatchClient::new(node.clone())
+    let mut responses = WatchClient::new(node.clone())
         .watch(requests)
         .await
         .unwrap()
@@ -153,22 +160,22 @@ async fn watch(node: &Channel<TokioEnv>, from: i64, until: i64) -> (Vec<Event>, 
         .last()
         .is_none_or(|event| event.kv.as_ref().unwrap().mod_revision < until)
     {
-        let answer =
-            squall_env::timeout::<TokioEnv, _>(Duration::from_secs(20), answers.message()).await;
-        let answer = answer
-            .unwrap_or_else(|_| panic!("no more than {} events", events.len()))
+        let response =
+            squall_env::timeout::<TokioEnv, _>(Duration::from_secs(20), responses.message()).await;
+        let response = response
+            .unwrap_or_else(|_| panic!("timed out after {} events", events.len()))
             .unwrap()
             .unwrap();
-        if answer.canceled {
-            return (events, (answer.compact_revision, answer.cancel_reason));
+        if response.canceled {
+            return (events, (response.compact_revision, response.cancel_reason));
         }
-        events.extend(answer.events);
+        events.extend(response.events);
     }
     (events, (0, String::new()))
 }
 
-async fn told_by(addr: SocketAddr, floor: i64) -> Told {
-    let now = persist(&[addr], |node| async move {
+async fn read_contents(addr: SocketAddr, compacted: i64) -> StoreContents {
+    let now = retry(&[addr], |node| async move {
         KvClient::new(node).range(all(0)).await
     })
     .await
@@ -176,7 +183,7 @@ async fn told_by(addr: SocketAddr, floor: i64) -> Told {
     let revision = now.header.unwrap().revision;
     let node = channel(addr);
     let mut kvs = vec![Ok(now.kvs)];
-    for revision in floor - 2..=revision + 1 {
+    for revision in compacted - 2..=revision + 1 {
         let then = KvClient::new(node.clone()).range(all(revision)).await;
         kvs.push(
             then.map(|then| then.into_inner().kvs)
@@ -192,28 +199,28 @@ async fn told_by(addr: SocketAddr, floor: i64) -> Told {
         .into_inner()
         .leases
     {
-        let mut there = lease
+        let mut info = lease
             .lease_time_to_live(pb::LeaseTimeToLiveRequest { id, keys: true })
             .await
             .unwrap()
             .into_inner();
-        there.keys.sort();
-        leases.push((id, there.granted_ttl, there.keys));
+        info.keys.sort();
+        leases.push((id, info.granted_ttl, info.keys));
     }
     leases.sort();
-    let (events, _) = watch(&node, floor, revision).await;
-    let (_, too_early) = watch(&node, floor - 1, revision).await;
-    Told {
+    let (events, _) = watch(&node, compacted, revision).await;
+    let (_, compacted_watch) = watch(&node, compacted - 1, revision).await;
+    StoreContents {
         revision,
         kvs,
         events,
-        too_early,
+        compacted_watch,
         leases,
     }
 }
 
 fn put(rng: &mut ChaCha8Rng, key: String) -> pb::PutRequest {
-    // With nothing in it, on one page of a file, on many.
+    // The lengths cover empty values, values within one database page and values that span several.
     let length = [0, 3, 300, 3000, 20_000][rng.random_range(0..5)];
     let lease = [0, LEASES[0], LEASES[1]][rng.random_range(0..3)];
     pb::PutRequest {
@@ -232,12 +239,12 @@ fn delete(first: &str, end: &str) -> pb::DeleteRangeRequest {
     }
 }
 
-/// Random changes of few keys, several at a time; answers the revision after them.
-async fn change(node: &Channel<TokioEnv>, seed: u64, count: usize) -> Result<i64, Status> {
+/// Runs `count` random transactions on a few keys, and returns the final revision.
+async fn random_writes(node: &Channel<TokioEnv>, seed: u64, count: usize) -> Result<i64, Status> {
     let mut kv = KvClient::new(node.clone());
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     for _ in 0..count {
-        // A transaction may not put what it deletes.
+        // A transaction must not put and delete the same key.
         let (kept, gone) = if rng.random() { ("a", "b") } else { ("b", "a") };
         let first = rng.random_range(0..10);
         let mut ops = vec![Request::RequestPut(put(&mut rng, format!("{kept}{first}")))];
@@ -264,7 +271,7 @@ async fn change(node: &Channel<TokioEnv>, seed: u64, count: usize) -> Result<i64
         })
         .await?;
     }
-    // Nothing else is at the last revision.
+    // End with a single put, so that the final revision has exactly one event.
     let last = kv
         .put(pb::PutRequest {
             key: "last".into(),
@@ -274,16 +281,16 @@ async fn change(node: &Channel<TokioEnv>, seed: u64, count: usize) -> Result<i64
     Ok(last.into_inner().header.unwrap().revision)
 }
 
-fn same(ours: &Told, etcd: &Told, who: &str) {
+fn assert_same(ours: &StoreContents, etcd: &StoreContents, context: &str) {
     assert_eq!(
         (ours.revision, &ours.leases),
         (etcd.revision, &etcd.leases),
-        "{who}"
+        "{context}"
     );
-    // Too long to be printed.
+    // Avoid `assert_eq!`, because the values are too long to print.
     assert!(
         ours.kvs == etcd.kvs,
-        "{who}: {:?}",
+        "{context}: {:?}",
         ours.kvs.iter().zip(&etcd.kvs).position(|(a, b)| a != b)
     );
     let differs = ours
@@ -293,17 +300,17 @@ fn same(ours: &Told, etcd: &Told, who: &str) {
         .position(|(a, b)| a != b);
     assert!(
         ours.events == etcd.events,
-        "{who}: event {differs:?} of {} and {}",
+        "{context}: event {differs:?} of {} and {}",
         ours.events.len(),
         etcd.events.len()
     );
-    assert_eq!(ours.too_early, etcd.too_early, "{who}");
+    assert_eq!(ours.compacted_watch, etcd.compacted_watch, "{context}");
 }
 
-async fn moves_to(etcd: Etcd, seed: u64) {
+async fn migrate_to(etcd: Etcd, seed: u64) {
     let cluster = Cluster::start(1);
     let ours = cluster.clients[0];
-    persist(&[ours], |node| async move {
+    retry(&[ours], |node| async move {
         KvClient::new(node).range(all(0)).await
     })
     .await;
@@ -315,27 +322,27 @@ async fn moves_to(etcd: Etcd, seed: u64) {
             .await
             .unwrap();
     }
-    change(&node, seed, 100).await.unwrap();
+    random_writes(&node, seed, 100).await.unwrap();
     let gone = KvClient::new(node.clone())
         .delete_range(delete("a", "b5"))
         .await
         .unwrap()
         .into_inner();
     assert!(gone.deleted > 0);
-    // The floor is a deletion.
-    let floor = gone.header.unwrap().revision;
+    // Compact at the revision of a deletion.
+    let compacted = gone.header.unwrap().revision;
     KvClient::new(node.clone())
         .compact(pb::CompactionRequest {
-            revision: floor,
+            revision: compacted,
             physical: true,
         })
         .await
         .unwrap();
-    change(&node, seed + 1, 100).await.unwrap();
-    let before = told_by(ours, floor).await;
+    random_writes(&node, seed + 1, 100).await.unwrap();
+    let before = read_contents(ours, compacted).await;
     assert!(
         before.events.len() > 100
-            && before.too_early.0 == floor
+            && before.compacted_watch.0 == compacted
             && before.leases.iter().any(|(_, _, keys)| !keys.is_empty())
     );
 
@@ -351,39 +358,39 @@ async fn moves_to(etcd: Etcd, seed: u64) {
         "{status}"
     );
     for count in [3, 1] {
-        let members = etcd.restored(&file, dir, count);
+        let members = etcd.restore_cluster(&file, dir, count);
         for (_, addr) in &members {
-            same(
+            assert_same(
                 &before,
-                &told_by(*addr, floor).await,
+                &read_contents(*addr, compacted).await,
                 &format!("one of {count}"),
             );
         }
         if count > 1 {
             continue;
         }
-        // And goes on as ours does.
-        let there = channel(members[0].1);
-        for node in [&node, &there] {
-            change(node, seed + 2, 20).await.unwrap();
+        // Further writes must have the same effect on etcd and on `squall-node`.
+        let restored = channel(members[0].1);
+        for node in [&node, &restored] {
+            random_writes(node, seed + 2, 20).await.unwrap();
             LeaseClient::new(node.clone())
                 .lease_revoke(pb::LeaseRevokeRequest { id: LEASES[0] })
                 .await
                 .unwrap();
-            change(node, seed + 3, 0).await.unwrap();
+            random_writes(node, seed + 3, 0).await.unwrap();
         }
-        same(
-            &told_by(ours, floor).await,
-            &told_by(members[0].1, floor).await,
+        assert_same(
+            &read_contents(ours, compacted).await,
+            &read_contents(members[0].1, compacted).await,
             "afterwards",
         );
     }
 }
 
 #[tokio::test]
-async fn there_is_none_of_data_in_shards() {
+async fn sharded_cluster_rejects_snapshot() {
     let cluster = Cluster::start_with(1, &["--shards", "3"]);
-    persist(&cluster.clients, |node| async move {
+    retry(&cluster.clients, |node| async move {
         KvClient::new(node)
             .range(pb::RangeRequest {
                 key: "a".into(),
@@ -392,25 +399,25 @@ async fn there_is_none_of_data_in_shards() {
             .await
     })
     .await;
-    let refused = MaintenanceClient::new(channel(cluster.clients[0]))
+    let error = MaintenanceClient::new(channel(cluster.clients[0]))
         .snapshot(pb::SnapshotRequest {})
         .await
         .unwrap_err();
-    assert_eq!(refused.code(), tonic::Code::Unimplemented);
+    assert_eq!(error.code(), tonic::Code::Unimplemented);
     assert!(
-        refused.message().contains("no snapshot of data in shards"),
-        "{refused}"
+        error.message().contains("no snapshot of data in shards"),
+        "{error}"
     );
 }
 
 #[tokio::test]
 #[ignore = "needs etcd and etcdctl 3.4; set SQUALL_ETCD_34"]
-async fn an_etcd_3_4_goes_on_with_our_data() {
-    moves_to(Etcd::of("SQUALL_ETCD_34"), 34).await;
+async fn etcd_3_4_restores_our_snapshot() {
+    migrate_to(Etcd::find("SQUALL_ETCD_34"), 34).await;
 }
 
 #[tokio::test]
 #[ignore = "needs etcd and etcdctl 3.5; set SQUALL_ETCD_35"]
-async fn an_etcd_3_5_goes_on_with_our_data() {
-    moves_to(Etcd::of("SQUALL_ETCD_35"), 35).await;
+async fn etcd_3_5_restores_our_snapshot() {
+    migrate_to(Etcd::find("SQUALL_ETCD_35"), 35).await;
 }

@@ -1,29 +1,29 @@
-//! What a node says when it cannot start: one sentence that says why, and what to do.
+//! Tests that a node which cannot start reports the cause and the fix.
 
 use crate::support::{self, Cluster, free_ports};
 use std::process::Command;
 
-/// Starts a node that must not start; what it says.
-fn refused(args: &[&str]) -> String {
+/// Runs a node that must fail to start, and returns its stderr.
+fn failed_start(args: &[&str]) -> String {
     let out = Command::new(env!("CARGO_BIN_EXE_squall-node"))
         .args(args)
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&out.stderr).into_owned();
-    assert!(!out.status.success(), "{args:?} started: {said}");
-    assert!(!said.contains("panicked"), "{said}");
-    said
+    let stderr = String::from_utf8_lossy(&out.stderr).into_owned();
+    assert!(!out.status.success(), "{args:?} started: {stderr}");
+    assert!(!stderr.contains("panicked"), "{stderr}");
+    stderr
 }
 
-fn has(said: &str, words: &[&str]) {
+fn assert_contains(stderr: &str, words: &[&str]) {
     assert!(
-        words.iter().all(|word| said.contains(word)),
-        "{words:?} are not all in: {said}"
+        words.iter().all(|word| stderr.contains(word)),
+        "expected all of {words:?} in: {stderr}"
     );
 }
 
 #[test]
-fn mistakes_are_told_in_a_sentence() {
+fn invalid_flags_give_clear_errors() {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
     let data = data.to_str().unwrap();
@@ -40,8 +40,8 @@ fn mistakes_are_told_in_a_sentence() {
         "--data-dir",
         data,
     ];
-    let with = |more: &[&str]| refused(&[&base[..], more].concat());
-    has(
+    let with = |more: &[&str]| failed_start(&[&base[..], more].concat());
+    assert_contains(
         &with(&[
             "--name",
             "n9",
@@ -50,16 +50,16 @@ fn mistakes_are_told_in_a_sentence() {
         ]),
         &["n9", "n1, n2"],
     );
-    has(
+    assert_contains(
         &with(&["--name", "n1", "--initial-cluster", "n1"]),
         &["initial-cluster", "NAME=URL"],
     );
-    has(
+    assert_contains(
         &with(&["--name", "n1", "--initial-cluster", "n1=http://example"]),
         &["no address", "http://ADDRESS:PORT"],
     );
-    // etcd refuses these, too; and whoever is told of such a member cannot dial it.
-    has(
+    // etcd also rejects other schemes, and peers could not dial such a URL.
+    assert_contains(
         &with(&[
             "--name",
             "n1",
@@ -68,12 +68,12 @@ fn mistakes_are_told_in_a_sentence() {
         ]),
         &["initial-cluster", "http://ADDRESS:PORT"],
     );
-    has(&with(&["--election-ms", "10"]), &["election-ms"]);
-    has(
+    assert_contains(&with(&["--election-ms", "10"]), &["election-ms"]);
+    assert_contains(
         &with(&["--cert", "/nowhere.pem", "--key", "/nowhere.key"]),
         &["/nowhere.pem"],
     );
-    has(
+    assert_contains(
         &with(&[
             "--name",
             "n1",
@@ -85,8 +85,8 @@ fn mistakes_are_told_in_a_sentence() {
         &["initial-cluster"],
     );
     let secure = format!("https://{}", ports[0]);
-    has(
-        &refused(&[
+    assert_contains(
+        &failed_start(&[
             "--listen-client",
             &secure,
             "--listen-peer",
@@ -99,9 +99,9 @@ fn mistakes_are_told_in_a_sentence() {
 }
 
 #[tokio::test]
-async fn what_is_there_already_is_not_touched() {
+async fn rejects_used_port_and_locked_foreign_or_corrupt_data_dir() {
     let mut cluster = Cluster::start(1);
-    support::persist(&cluster.clients, |channel| async move {
+    support::retry(&cluster.clients, |channel| async move {
         let put = squall_cluster::pb::etcdserverpb::PutRequest {
             key: "k".into(),
             value: "v".into(),
@@ -121,7 +121,7 @@ async fn what_is_there_already_is_not_touched() {
     let other = cluster.dir.path().join("other");
     let one = format!("n1=http://{}", cluster.peers[0]);
     let taken = format!("http://{}", cluster.clients[0]);
-    // Its directory, while it runs.
+    // The data directory is locked by the running node.
     let flags = [
         "--name",
         "n1",
@@ -132,11 +132,11 @@ async fn what_is_there_already_is_not_touched() {
         "--listen-peer",
         &free[1],
     ];
-    has(
-        &refused(&[&flags[..], &["--data-dir", data.to_str().unwrap()]].concat()),
+    assert_contains(
+        &failed_start(&[&flags[..], &["--data-dir", data.to_str().unwrap()]].concat()),
         &["another process"],
     );
-    // Its port.
+    // The client port is in use.
     let flags = [
         "--name",
         "n1",
@@ -147,12 +147,12 @@ async fn what_is_there_already_is_not_touched() {
         "--listen-peer",
         &free[1],
     ];
-    has(
-        &refused(&[&flags[..], &["--data-dir", other.to_str().unwrap()]].concat()),
+    assert_contains(
+        &failed_start(&[&flags[..], &["--data-dir", other.to_str().unwrap()]].concat()),
         &["cannot listen on", &cluster.clients[0].to_string()],
     );
     cluster.kill(0);
-    // Its directory, as another cluster's, and as another member's.
+    // The data directory belongs to another cluster and member.
     let flags = [
         "--name",
         "n1",
@@ -163,8 +163,8 @@ async fn what_is_there_already_is_not_touched() {
         "--data-dir",
         data.to_str().unwrap(),
     ];
-    has(
-        &refused(
+    assert_contains(
+        &failed_start(
             &[
                 &flags[..],
                 &["--initial-cluster", &format!("n1={}", free[1])],
@@ -173,14 +173,14 @@ async fn what_is_there_already_is_not_touched() {
         ),
         &["cluster", "--data-dir"],
     );
-    // A log with a byte that is not as it was written.
+    // The log is corrupt.
     let mut segments: Vec<_> = std::fs::read_dir(data.join("wal"))
         .unwrap()
         .map(|e| e.unwrap().path())
         .collect();
     segments.sort();
     let mut bytes = std::fs::read(&segments[0]).unwrap();
-    // Where something is written: most of the file is reserved, and empty.
+    // Flip a bit near the start, because most of the file is preallocated and empty.
     bytes[100] ^= 0x40;
     std::fs::write(&segments[0], &bytes).unwrap();
     let flags = [
@@ -193,8 +193,8 @@ async fn what_is_there_already_is_not_touched() {
         "--listen-peer",
         &free[1],
     ];
-    has(
-        &refused(&[&flags[..], &["--data-dir", data.to_str().unwrap()]].concat()),
+    assert_contains(
+        &failed_start(&[&flags[..], &["--data-dir", data.to_str().unwrap()]].concat()),
         &["wal"],
     );
 }

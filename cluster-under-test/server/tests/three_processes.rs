@@ -1,6 +1,7 @@
-//! Three real processes on loopback: what was acknowledged is there after `kill -9` of one, and of all.
+//! Tests of real node processes on loopback: durability after `kill -9`, elections, membership
+//! changes, shard moves and leases.
 
-use crate::support::{self, Cluster, persist};
+use crate::support::{self, Cluster, retry};
 use futures_util::{StreamExt, stream};
 use squall_cluster::{
     pb::{
@@ -32,7 +33,7 @@ use std::{
 use tokio::time::timeout;
 use tonic::{Code, Request};
 
-/// A request with a short deadline, after which [`persist`] tries the next node.
+/// Wraps `message` in a request with a short deadline, after which [`retry`] tries the next node.
 fn request<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(Duration::from_secs(5));
@@ -45,7 +46,7 @@ async fn put(cluster: &Cluster, key: &str, value: &str) {
         value: value.to_string().into(),
         ..Default::default()
     };
-    persist(&cluster.clients, |channel| {
+    retry(&cluster.clients, |channel| {
         let put = put.clone();
         async move { KvClient::new(channel).put(request(put)).await }
     })
@@ -57,12 +58,12 @@ async fn get(cluster: &Cluster, key: &str) -> Option<String> {
         key: key.to_string().into(),
         ..Default::default()
     };
-    let answer = persist(&cluster.clients, |channel| {
+    let response = retry(&cluster.clients, |channel| {
         let range = range.clone();
         async move { KvClient::new(channel).range(request(range)).await }
     })
     .await;
-    answer
+    response
         .into_inner()
         .kvs
         .first()
@@ -70,7 +71,7 @@ async fn get(cluster: &Cluster, key: &str) -> Option<String> {
 }
 
 #[tokio::test]
-async fn what_was_acknowledged_survives_kill_9_of_one_and_of_all() {
+async fn acknowledged_writes_survive_killing_one_node_and_all_nodes() {
     let mut cluster = Cluster::start(3);
     for i in 0..100 {
         put(&cluster, &format!("before/{i}"), &format!("v{i}")).await;
@@ -102,24 +103,24 @@ async fn what_was_acknowledged_survives_kill_9_of_one_and_of_all() {
             .unwrap()
             .count()
             > 0,
-        "snapshots were taken on the way"
+        "expected at least one snapshot"
     );
 }
 
 #[tokio::test]
-async fn who_was_away_for_long_is_sent_a_snapshot_that_is_too_long_to_be_kept_in_memory() {
+async fn lagging_node_catches_up_from_snapshot_too_large_for_memory() {
     let mut cluster = Cluster::start_with(3, &["--snapshot-count", "50"]);
     let long = |i: usize| format!("{i:02}").repeat(150 << 10);
     for i in 0..20 {
         put(&cluster, &format!("long/{i}"), &long(i)).await;
     }
     cluster.kill(2);
-    // More than the others keep of their logs.
+    // Write more entries than the other nodes retain in their logs.
     for i in 0..150 {
         put(&cluster, &format!("short/{i}"), "y").await;
     }
     cluster.boot(2);
-    // Of this one alone.
+    // A serializable read shows the state of that node alone.
     let value = |node: SocketAddr, key: String| async move {
         let range = RangeRequest {
             key: key.into(),
@@ -143,24 +144,28 @@ async fn who_was_away_for_long_is_sent_a_snapshot_that_is_too_long_to_be_kept_in
     let nodes = cluster.clients.clone();
     timeout(Duration::from_secs(120), caught_up(nodes[2]))
         .await
-        .expect("it catches up");
-    // Where a long snapshot was made, came in and was loaded, values are read from its file.
+        .expect("the lagging node should catch up");
+    // Nodes read values from the file of a large snapshot, whether they built it, received it or
+    // loaded it at startup. This restart covers the last case.
     cluster.kill(1);
     cluster.boot(1);
     timeout(Duration::from_secs(120), caught_up(nodes[1]))
         .await
-        .expect("it starts again");
+        .expect("the restarted node should catch up");
     for node in nodes {
         for i in 0..20 {
             assert!(
-                value(node, format!("long/{i}")).await.expect("it is there") == long(i),
+                value(node, format!("long/{i}"))
+                    .await
+                    .expect("the key should exist")
+                    == long(i),
                 "long/{i} of {node}"
             );
         }
     }
 }
 
-/// etcd's Go library sends this where somebody asks for `WithRequireLeader`.
+/// Wraps `message` in a request with the header that `WithRequireLeader` sets in etcd's Go client.
 fn requiring_a_leader<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
     request
@@ -170,7 +175,7 @@ fn requiring_a_leader<T>(message: T) -> Request<T> {
 }
 
 #[tokio::test]
-async fn who_requires_a_leader_is_refused_and_let_go_without_one() {
+async fn require_leader_calls_fail_without_a_leader() {
     let mut cluster = Cluster::start(3);
     put(&cluster, "k", "v").await;
     let options = ChannelOptions {
@@ -188,7 +193,7 @@ async fn who_requires_a_leader_is_refused_and_let_go_without_one() {
         KvClient::new(channel.clone()),
         WatchClient::new(channel.clone()),
     );
-    // A read of its own state may be older than what the others acknowledged, until one that is not has been answered here.
+    // Local reads may be stale until this node has served a linearizable read.
     let here = [cluster.clients[0]];
     let linearizable = || async {
         KvClient::new(channel.clone())
@@ -198,63 +203,63 @@ async fn who_requires_a_leader_is_refused_and_let_go_without_one() {
             }))
             .await
     };
-    persist(&here, |_| linearizable()).await;
-    let led_read = persist(&here, |_| async {
+    retry(&here, |_| linearizable()).await;
+    let leader_read = retry(&here, |_| async {
         KvClient::new(channel.clone())
             .range(requiring_a_leader(local()))
             .await
     })
     .await;
-    assert_eq!(led_read.into_inner().kvs.len(), 1);
+    assert_eq!(leader_read.into_inner().kvs.len(), 1);
     let create = |prefix: &'static str| {
         let create = WatchCreateRequest {
             key: prefix.into(),
             ..Default::default()
         };
-        let ask = WatchRequest {
+        let message = WatchRequest {
             request_union: Some(RequestUnion::CreateRequest(create)),
         };
-        stream::iter([ask]).chain(stream::pending())
+        stream::iter([message]).chain(stream::pending())
     };
-    let mut led = watch
+    let mut leader_watch = watch
         .watch(requiring_a_leader(create("k")))
         .await
         .unwrap()
         .into_inner();
-    let mut unled = watch
+    let mut plain_watch = watch
         .watch(Request::new(create("k")))
         .await
         .unwrap()
         .into_inner();
     assert!(
-        led.message().await.unwrap().unwrap().created
-            && unled.message().await.unwrap().unwrap().created
+        leader_watch.message().await.unwrap().unwrap().created
+            && plain_watch.message().await.unwrap().unwrap().created
     );
 
     cluster.kill(1);
     cluster.kill(2);
-    let told = timeout(Duration::from_secs(120), led.message())
+    let error = timeout(Duration::from_secs(120), leader_watch.message())
         .await
-        .expect("it is let go")
+        .expect("the watch should be cancelled")
         .unwrap_err();
     assert_eq!(
-        (told.code(), told.message()),
+        (error.code(), error.message()),
         (Code::Unavailable, "etcdserver: no leader")
     );
-    let refused = kv.range(requiring_a_leader(local())).await.unwrap_err();
+    let error = kv.range(requiring_a_leader(local())).await.unwrap_err();
     assert_eq!(
-        (refused.code(), refused.message()),
+        (error.code(), error.message()),
         (Code::Unavailable, "etcdserver: no leader")
     );
-    let refused = watch
+    let error = watch
         .watch(requiring_a_leader(create("k")))
         .await
         .unwrap_err();
     assert_eq!(
-        (refused.code(), refused.message()),
+        (error.code(), error.message()),
         (Code::Unavailable, "etcdserver: no leader")
     );
-    // Nor does it name one, whoever led: not itself, and not one that is silent.
+    // The status reports no leader, whether the last leader was this node or a killed one.
     let status = MaintenanceClient::new(channel)
         .status(Request::new(StatusRequest {}))
         .await
@@ -264,7 +269,7 @@ async fn who_requires_a_leader_is_refused_and_let_go_without_one() {
         (status.leader, &status.errors[..]),
         (0, &["etcdserver: no leader".to_string()][..])
     );
-    // Nobody else minds.
+    // Calls that do not require a leader are unaffected.
     assert_eq!(
         kv.range(Request::new(local()))
             .await
@@ -275,15 +280,15 @@ async fn who_requires_a_leader_is_refused_and_let_go_without_one() {
         1
     );
     assert!(
-        timeout(Duration::from_millis(300), unled.message())
+        timeout(Duration::from_millis(300), plain_watch.message())
             .await
             .is_err(),
-        "this stream stands"
+        "the plain watch should stay open"
     );
 }
 
 async fn status(addr: SocketAddr) -> StatusResponse {
-    persist(&[addr], |channel| async move {
+    retry(&[addr], |channel| async move {
         let status = MaintenanceClient::new(channel)
             .status(request(StatusRequest {}))
             .await?
@@ -297,7 +302,7 @@ async fn status(addr: SocketAddr) -> StatusResponse {
     .await
 }
 
-/// The nodes that are members, this leader first.
+/// Returns the index and member id of each node in `running`, with the leader first.
 async fn leader_first(cluster: &Cluster, running: &[usize]) -> Vec<(usize, u64)> {
     let mut ids = vec![];
     for i in running {
@@ -309,10 +314,11 @@ async fn leader_first(cluster: &Cluster, running: &[usize]) -> Vec<(usize, u64)>
     ids.into_iter().map(|(_, i, id)| (i, id)).collect()
 }
 
-/// Both etcds answer it OK, without the member among the others, and end with exit code 0.
-async fn removed_by(cluster: &Cluster, asked: usize, id: u64) {
-    let asks = &[cluster.clients[asked]];
-    let removed = persist(asks, |channel| async move {
+/// Removes member `id` through node `via`, and asserts that the response no longer lists it. etcd
+/// 3.4 and 3.5 respond likewise, and their removed member exits with code 0.
+async fn remove_member(cluster: &Cluster, via: usize, id: u64) {
+    let endpoints = &[cluster.clients[via]];
+    let removed = retry(endpoints, |channel| async move {
         ClusterClient::new(channel)
             .member_remove(request(MemberRemoveRequest { id }))
             .await
@@ -328,16 +334,16 @@ async fn removed_by(cluster: &Cluster, asked: usize, id: u64) {
 }
 
 #[tokio::test]
-async fn a_member_that_is_removed_ends_whoever_was_asked_and_wherever_it_was() {
+async fn removed_member_exits_whether_follower_offline_or_leader() {
     let mut cluster = Cluster::start(4);
     put(&cluster, "k", "v").await;
-    // A follower that was asked itself: its leader does not talk to it any more.
+    // Remove a follower through itself. The leader stops sending to it after the removal.
     let [leader, follower, ..] = leader_first(&cluster, &[0, 1, 2, 3]).await[..] else {
-        panic!("there are four")
+        panic!("expected four members")
     };
-    removed_by(&cluster, follower.0, follower.1).await;
-    assert_eq!(cluster.ended(follower.0).await.code(), Some(0));
-    // One that was down meanwhile.
+    remove_member(&cluster, follower.0, follower.1).await;
+    assert_eq!(cluster.wait_for_exit(follower.0).await.code(), Some(0));
+    // Remove a member while it is down.
     let left: Vec<usize> = (0..4).filter(|i| *i != follower.0).collect();
     let down = left.iter().copied().find(|i| *i != leader.0).unwrap();
     let id = status(cluster.clients[down])
@@ -346,33 +352,35 @@ async fn a_member_that_is_removed_ends_whoever_was_asked_and_wherever_it_was() {
         .unwrap()
         .member_id;
     cluster.kill(down);
-    removed_by(&cluster, leader.0, id).await;
+    remove_member(&cluster, leader.0, id).await;
     cluster.boot(down);
-    assert_eq!(cluster.ended(down).await.code(), Some(0));
-    // The leader.
+    assert_eq!(cluster.wait_for_exit(down).await.code(), Some(0));
+    // Remove the leader.
     let left: Vec<usize> = left.into_iter().filter(|i| *i != down).collect();
     let [leader, last] = leader_first(&cluster, &left).await[..] else {
-        panic!("two are left")
+        panic!("expected two members")
     };
-    removed_by(&cluster, leader.0, leader.1).await;
-    assert_eq!(cluster.ended(leader.0).await.code(), Some(0));
+    remove_member(&cluster, leader.0, leader.1).await;
+    assert_eq!(cluster.wait_for_exit(leader.0).await.code(), Some(0));
     cluster.clients = vec![cluster.clients[last.0]];
     put(&cluster, "k", "w").await;
     assert_eq!(get(&cluster, "k").await, Some("w".to_string()));
 }
 
 #[tokio::test]
-async fn whoever_asks_once_while_nobody_leads_is_answered_when_somebody_does() {
-    // An election that takes longer than the shortest timeout, as each does.
+async fn request_during_election_succeeds_without_retry() {
+    // Every election takes longer than the minimum election timeout, so the request must wait
+    // longer too.
     let mut cluster = Cluster::start_with(3, &["--election-ms", "1000", "--heartbeat-ms", "100"]);
     put(&cluster, "before", "v").await;
-    let leader = leads(&cluster, 0).await;
+    let leader = leader_of(&cluster, 0).await;
     let others: Vec<SocketAddr> = (0..3)
         .filter(|i| *i != leader)
         .map(|i| cluster.clients[i])
         .collect();
     cluster.kill(leader);
-    // What is on the wire when a leader dies may be done or not: ask when its connections are closed.
+    // A request in flight when the leader dies has an unknown outcome, so wait until the leader's
+    // connections have closed.
     TokioEnv::sleep(Duration::from_millis(100)).await;
     for node in others {
         let put = PutRequest {
@@ -380,18 +388,18 @@ async fn whoever_asks_once_while_nobody_leads_is_answered_when_somebody_does() {
             value: "v".into(),
             ..Default::default()
         };
-        let answer = KvClient::new(support::channel(node))
+        let response = KvClient::new(support::channel(node))
             .put(Request::new(put))
             .await;
-        assert!(answer.is_ok(), "{answer:?}");
+        assert!(response.is_ok(), "{response:?}");
     }
 }
 
-/// The node that leads a Raft group.
-async fn leads(cluster: &Cluster, group: u64) -> usize {
+/// Returns the index of the node that leads `group`.
+async fn leader_of(cluster: &Cluster, group: u64) -> usize {
     let mut id = 0;
     while id == 0 {
-        let ask = |channel| async move {
+        let describe = |channel| async move {
             AdminClient::new(channel)
                 .describe_raft(request(DescribeRaftRequest {
                     group,
@@ -399,18 +407,18 @@ async fn leads(cluster: &Cluster, group: u64) -> usize {
                 }))
                 .await
         };
-        id = persist(&cluster.clients, ask).await.into_inner().leader;
+        id = retry(&cluster.clients, describe).await.into_inner().leader;
     }
     for (i, addr) in cluster.clients.iter().enumerate() {
         if status(*addr).await.header.unwrap().member_id == id {
             return i;
         }
     }
-    panic!("{id:x} is no member");
+    panic!("{id:x} is not a member");
 }
 
 #[tokio::test]
-async fn a_shard_moves_under_load_while_the_leader_that_has_it_dies_and_loses_nothing() {
+async fn shard_move_under_load_survives_death_of_source_leader() {
     const WRITERS: usize = 4;
     let mut cluster = Cluster::start_with(
         3,
@@ -441,7 +449,7 @@ async fn a_shard_moves_under_load_while_the_leader_that_has_it_dies_and_loses_no
                     value: "v".into(),
                     ..Default::default()
                 };
-                persist(&clients, |channel| {
+                retry(&clients, |channel| {
                     let put = put.clone();
                     async move { KvClient::new(channel).put(request(put)).await }
                 })
@@ -452,7 +460,8 @@ async fn a_shard_moves_under_load_while_the_leader_that_has_it_dies_and_loses_no
         })
     };
     let writers: Vec<_> = (0..WRITERS).map(writer).collect();
-    // However fast this machine is, there is traffic before, between and after the moves.
+    // Waits for 25 more writes, so that there is traffic around every move on a machine of any
+    // speed.
     let traffic = || async {
         let enough = acknowledged.load(Ordering::Relaxed) + 25;
         while acknowledged.load(Ordering::Relaxed) < enough {
@@ -461,7 +470,7 @@ async fn a_shard_moves_under_load_while_the_leader_that_has_it_dies_and_loses_no
     };
     let clients = cluster.clients.clone();
     let shards = || async {
-        persist(&clients, |channel| async move {
+        retry(&clients, |channel| async move {
             AdminClient::new(channel)
                 .shards(request(ShardsRequest {}))
                 .await
@@ -472,14 +481,14 @@ async fn a_shard_moves_under_load_while_the_leader_that_has_it_dies_and_loses_no
     for _ in 0..3 {
         traffic().await;
         let from = shards().await.into_inner().shards[slot].group;
-        let leader = leads(&cluster, from).await;
+        let leader = leader_of(&cluster, from).await;
         let (slot, group) = (slot as u64, from % 3 + 1);
         let begin = |channel| async move {
             AdminClient::new(channel)
                 .move_shard(request(MoveShardRequest { slot, group }))
                 .await
         };
-        persist(&clients, begin).await;
+        retry(&clients, begin).await;
         cluster.kill(leader);
         TokioEnv::sleep(Duration::from_millis(500)).await;
         cluster.boot(leader);
@@ -497,11 +506,11 @@ async fn a_shard_moves_under_load_while_the_leader_that_has_it_dies_and_loses_no
             &to,
         ])
         .output();
-    let said = ctl.unwrap();
+    let output = ctl.unwrap();
     assert!(
-        said.status.success(),
+        output.status.success(),
         "{}",
-        String::from_utf8_lossy(&said.stderr)
+        String::from_utf8_lossy(&output.stderr)
     );
     traffic().await;
     stop.store(true, Ordering::Relaxed);
@@ -514,29 +523,30 @@ async fn a_shard_moves_under_load_while_the_leader_that_has_it_dies_and_loses_no
         count_only: true,
         ..Default::default()
     };
-    let found = persist(&clients, |channel| async move {
+    let found = retry(&clients, |channel| async move {
         KvClient::new(channel).range(request(range())).await
     })
     .await;
     assert_eq!(
         found.into_inner().count,
         acknowledged.load(Ordering::Relaxed) as i64,
-        "what was acknowledged is there"
+        "every acknowledged write should be present"
     );
     assert_eq!(
         shards().await.into_inner().shards[slot].epoch,
         5,
-        "it moved four times"
+        "the shard should have moved four times"
     );
 }
 
-/// How soon a lease expires is tested in virtual time, in the etcd pack's `leases.rs`. No load can break the lower bound checked here.
+/// Checks only the lower bound on a lease's lifetime, which machine load cannot break. The etcd
+/// pack's `leases.rs` tests the upper bound in simulated time.
 #[tokio::test]
 async fn a_lease_expires_by_itself_and_never_early() {
     let cluster = Cluster::start(1);
     support::ready(&cluster.clients).await;
     let channel = support::channel(cluster.clients[0]);
-    // The grants are staggered, so that they fall at different points of the server's expiry interval.
+    // Stagger the grants, so that they fall at different points of the server's expiry interval.
     let leases = (0..8).map(async |i: u64| {
         TokioEnv::sleep(Duration::from_millis(30 * i)).await;
         let requested = TokioEnv::now();
@@ -579,11 +589,11 @@ async fn a_lease_expires_by_itself_and_never_early() {
 }
 
 #[tokio::test]
-async fn whoever_lists_the_members_is_told_where_the_one_that_answers_is() {
+async fn member_list_includes_client_url_of_responding_node() {
     let cluster = Cluster::start_with(3, &[]);
     let first = async |addr: &SocketAddr| {
-        // At once, and without a leader.
-        let list = persist(&[*addr], |channel| async {
+        // Query immediately, without waiting for a leader.
+        let list = retry(&[*addr], |channel| async {
             ClusterClient::new(channel)
                 .member_list(MemberListRequest {
                     linearizable: false,
@@ -604,7 +614,7 @@ async fn whoever_lists_the_members_is_told_where_the_one_that_answers_is() {
 }
 
 #[tokio::test]
-async fn leases_are_listed_in_the_order_of_their_ends() {
+async fn leases_are_listed_in_expiry_order() {
     let cluster = Cluster::start(1);
     support::ready(&cluster.clients).await;
     let mut leases = LeaseClient::new(support::channel(cluster.clients[0]));

@@ -1,4 +1,4 @@
-//! TLS, one-sided and mutual: between members, and for clients.
+//! Tests of one-way and mutual TLS, between members and for clients.
 
 use crate::support::{Process, free_ports};
 use rcgen::{
@@ -22,8 +22,8 @@ struct Files {
     key: PathBuf,
 }
 
-/// A CA of its own, and a certificate for this machine that it signed.
-fn files(dir: &Path, name: &str) -> Files {
+/// Generates a new CA, and a certificate for localhost that it signs.
+fn generate_files(dir: &Path, name: &str) -> Files {
     let mut params = CertificateParams::new(vec![]).unwrap();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params
@@ -40,8 +40,8 @@ fn files(dir: &Path, name: &str) -> Files {
     ];
     let key = KeyPair::generate().unwrap();
     let cert = params.signed_by(&key, &ca).unwrap();
-    let write = |what: &str, text: String| {
-        let path = dir.join(format!("{name}-{what}.pem"));
+    let write = |kind: &str, text: String| {
+        let path = dir.join(format!("{name}-{kind}.pem"));
         std::fs::write(&path, text).unwrap();
         path
     };
@@ -68,12 +68,15 @@ fn ctl(endpoint: &str, files: Option<&Files>) -> Output {
 }
 
 #[test]
-fn members_and_clients_show_each_other_certificates() {
+fn members_and_clients_use_mutual_tls() {
     let dir = tempfile::tempdir().unwrap();
-    let (ours, strangers) = (files(dir.path(), "ours"), files(dir.path(), "stranger"));
+    let (trusted, untrusted) = (
+        generate_files(dir.path(), "ours"),
+        generate_files(dir.path(), "stranger"),
+    );
     let ports = free_ports(6);
     let member = |i: usize| format!("n{i}=https://{}", ports[i + 2]);
-    let whole = [member(1), member(2), member(3)].join(",");
+    let initial_cluster = [member(1), member(2), member(3)].join(",");
     let nodes: Vec<Process> = (1..=3)
         .map(|i| {
             let child = Command::new(env!("CARGO_BIN_EXE_squall-node"))
@@ -81,7 +84,7 @@ fn members_and_clients_show_each_other_certificates() {
                     "--name",
                     &format!("n{i}"),
                     "--initial-cluster",
-                    &whole,
+                    &initial_cluster,
                     "--election-ms",
                     "500",
                     "--heartbeat-ms",
@@ -94,11 +97,11 @@ fn members_and_clients_show_each_other_certificates() {
                     &format!("https://{}", ports[i + 2]),
                 ])
                 .arg("--cert")
-                .arg(&ours.cert)
+                .arg(&trusted.cert)
                 .arg("--key")
-                .arg(&ours.key)
+                .arg(&trusted.key)
                 .arg("--ca")
-                .arg(&ours.ca)
+                .arg(&trusted.ca)
                 .arg("--data-dir")
                 .arg(dir.path().join(format!("n{i}")))
                 .stderr(Stdio::null())
@@ -108,27 +111,27 @@ fn members_and_clients_show_each_other_certificates() {
         })
         .collect();
     let endpoint = format!("https://{}", ports[0]);
-    let deadline = 200;
-    let greeted = (0..deadline).any(|_| {
-        let out = ctl(&endpoint, Some(&ours));
+    let attempts = 200;
+    let greeted = (0..attempts).any(|_| {
+        let out = ctl(&endpoint, Some(&trusted));
         out.status.success() && String::from_utf8_lossy(&out.stdout).contains("Hello tls") || {
             pause(100);
             false
         }
     });
-    assert!(greeted, "{:?}", ctl(&endpoint, Some(&ours)));
-    // The members have elected a leader, so they talk to each other.
-    let leads = (0..deadline).any(|_| {
+    assert!(greeted, "{:?}", ctl(&endpoint, Some(&trusted)));
+    // An elected leader proves that the members can connect to each other.
+    let has_leader = (0..attempts).any(|_| {
         let all: Vec<String> = (0..3).map(|i| format!("https://{}", ports[i])).collect();
         let mut command = Command::new(env!("CARGO_BIN_EXE_squall-ctl"));
         command
             .args(["--endpoints", &all.join(",")])
             .arg("--cert")
-            .arg(&ours.cert)
+            .arg(&trusted.cert)
             .arg("--key")
-            .arg(&ours.key)
+            .arg(&trusted.key)
             .arg("--ca")
-            .arg(&ours.ca);
+            .arg(&trusted.ca);
         let out = command.arg("describe").output().unwrap();
         String::from_utf8_lossy(&out.stdout)
             .to_lowercase()
@@ -138,9 +141,9 @@ fn members_and_clients_show_each_other_certificates() {
                 false
             }
     });
-    assert!(leads, "no leader under TLS");
-    // Whoever has no certificate, or one that somebody else signed, is not served.
-    assert!(!ctl(&endpoint, Some(&strangers)).status.success());
+    assert!(has_leader, "no leader under TLS");
+    // Clients with an untrusted certificate or without TLS are rejected.
+    assert!(!ctl(&endpoint, Some(&untrusted)).status.success());
     assert!(
         !ctl(&endpoint.replace("https", "http"), None)
             .status
@@ -154,11 +157,12 @@ fn pause(ms: u64) {
     std::thread::sleep(std::time::Duration::from_millis(ms));
 }
 
-/// Asks for JSON over TLS, as who has this certificate or none, and believes whoever this CA signed.
+/// Posts JSON over TLS, trusting `ca` and presenting `client_cert` if given. Returns the raw
+/// response.
 fn post(
     addr: SocketAddr,
     ca: &Path,
-    shown: Option<&Files>,
+    client_cert: Option<&Files>,
     path: &str,
     body: &str,
 ) -> io::Result<String> {
@@ -171,7 +175,7 @@ fn post(
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_root_certificates(roots);
-    let config = match shown {
+    let config = match client_cert {
         None => config.with_no_client_auth(),
         Some(Files { cert, key, .. }) => {
             let chain = vec![CertificateDer::from_pem_file(cert).unwrap()];
@@ -186,19 +190,23 @@ fn post(
     let mut stream = StreamOwned::new(connection, socket);
     write!(
         stream,
-        "POST {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
+        "POST {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\
+         Content-Length: {}\r\n\r\n{body}",
         body.len()
     )?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer)?;
-    Ok(answer)
+    let mut response = String::new();
+    stream.read_to_string(&mut response)?;
+    Ok(response)
 }
 
 #[test]
-fn json_is_served_under_tls_to_whom_grpc_is() {
+fn json_gateway_applies_the_same_tls_rules_as_grpc() {
     let dir = tempfile::tempdir().unwrap();
-    let (ours, strangers) = (files(dir.path(), "ours"), files(dir.path(), "stranger"));
-    for wants_certificates in [false, true] {
+    let (trusted, untrusted) = (
+        generate_files(dir.path(), "ours"),
+        generate_files(dir.path(), "stranger"),
+    );
+    for requires_client_cert in [false, true] {
         let ports = free_ports(2);
         let mut command = Command::new(env!("CARGO_BIN_EXE_squall-node"));
         command.args([
@@ -209,24 +217,26 @@ fn json_is_served_under_tls_to_whom_grpc_is() {
         ]);
         command
             .arg("--cert")
-            .arg(&ours.cert)
+            .arg(&trusted.cert)
             .arg("--key")
-            .arg(&ours.key);
-        if wants_certificates {
-            command.arg("--ca").arg(&ours.ca);
+            .arg(&trusted.key);
+        if requires_client_cert {
+            command.arg("--ca").arg(&trusted.ca);
         }
         command
             .arg("--data-dir")
-            .arg(dir.path().join(format!("{wants_certificates}")))
+            .arg(dir.path().join(format!("{requires_client_cert}")))
             .stderr(Stdio::null());
         let _node = Process(command.spawn().unwrap());
-        let ask = |shown, path: &str, body: &str| post(ports[0], &ours.ca, shown, path, body);
+        let send = |client_cert, path: &str, body: &str| {
+            post(ports[0], &trusted.ca, client_cert, path, body)
+        };
         let put = r#"{"key":"Zm9v","value":"YmFy"}"#;
-        let mut answered = None;
+        let mut result = None;
         for _ in 0..200 {
-            answered = Some(ask(Some(&ours), "/v3/kv/put", put));
-            if answered.as_ref().is_some_and(|answer| {
-                answer
+            result = Some(send(Some(&trusted), "/v3/kv/put", put));
+            if result.as_ref().is_some_and(|response| {
+                response
                     .as_ref()
                     .is_ok_and(|text| text.starts_with("HTTP/1.1 200 "))
             }) {
@@ -234,40 +244,41 @@ fn json_is_served_under_tls_to_whom_grpc_is() {
             }
             pause(100);
         }
-        let answered = answered.unwrap().unwrap();
+        let result = result.unwrap().unwrap();
         assert!(
-            answered.starts_with("HTTP/1.1 200 ") && answered.contains("\"revision\":\"2\""),
-            "{answered}"
+            result.starts_with("HTTP/1.1 200 ") && result.contains("\"revision\":\"2\""),
+            "{result}"
         );
-        // Whoever shows none, or one that somebody else signed, is served only where none is wanted.
-        for shown in [None, Some(&strangers)] {
-            let answered = ask(shown, "/v3/kv/range", r#"{"key":"Zm9v"}"#);
-            match wants_certificates {
+        // A client with no certificate or an untrusted one is served only if the node has no
+        // `--ca`.
+        for client_cert in [None, Some(&untrusted)] {
+            let result = send(client_cert, "/v3/kv/range", r#"{"key":"Zm9v"}"#);
+            match requires_client_cert {
                 false => assert!(
-                    answered
+                    result
                         .as_ref()
                         .is_ok_and(|text| text.contains("\"value\":\"YmFy\"")),
-                    "{answered:?}"
+                    "{result:?}"
                 ),
                 true => assert!(
-                    answered
+                    result
                         .as_ref()
                         .is_err_and(|e| e.kind() != io::ErrorKind::WouldBlock),
-                    "{answered:?}"
+                    "{result:?}"
                 ),
             }
         }
-        // And who believes somebody else does not ask.
-        assert!(post(ports[0], &strangers.ca, Some(&ours), "/v3/kv/put", put).is_err());
+        // A client that trusts a different CA rejects the server.
+        assert!(post(ports[0], &untrusted.ca, Some(&trusted), "/v3/kv/put", put).is_err());
         let mut plain = TcpStream::connect(ports[0]).unwrap();
         plain
             .write_all(b"POST /v3/kv/range HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}")
             .unwrap();
-        let mut answered = vec![];
-        let _ = plain.read_to_end(&mut answered);
+        let mut result = vec![];
+        let _ = plain.read_to_end(&mut result);
         assert!(
-            !answered.starts_with(b"HTTP/"),
-            "without TLS nobody is answered"
+            !result.starts_with(b"HTTP/"),
+            "a plaintext request must not get an HTTP response"
         );
     }
 }

@@ -1,6 +1,6 @@
-//! Three real processes with default flags, whose peer traffic passes through relays that delay it.
+//! Tests three nodes with default flags, whose peer traffic passes through relays that delay it.
 
-use crate::support::{Cluster, channel, free_ports, persist};
+use crate::support::{Cluster, channel, free_ports, retry};
 use squall_cluster::pb::etcdserverpb::{
     LeaseGrantRequest, PutRequest, RangeRequest, kv_client::KvClient, lease_client::LeaseClient,
 };
@@ -61,7 +61,7 @@ async fn an_idle_cluster_writes_and_expires_leases(one_way: Duration) {
         ));
     }
     let put = |key: &'static str, lease| {
-        persist(&cluster.clients, move |channel| async move {
+        retry(&cluster.clients, move |channel| async move {
             KvClient::new(channel)
                 .put(PutRequest {
                     key: key.into(),
@@ -83,7 +83,7 @@ async fn an_idle_cluster_writes_and_expires_leases(one_way: Duration) {
     };
     put(
         "leased",
-        persist(&cluster.clients, grant).await.into_inner().id,
+        retry(&cluster.clients, grant).await.into_inner().id,
     )
     .await;
     let mut kv = KvClient::new(channel(cluster.clients[0]));

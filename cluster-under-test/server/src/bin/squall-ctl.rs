@@ -1,4 +1,4 @@
-//! Looks into the nodes of a cluster.
+//! A command-line tool that inspects nodes, moves shards and generates load.
 
 use clap::{Args, Parser, Subcommand};
 use squall_cluster::{
@@ -19,19 +19,19 @@ use squall_server::{ServerEnv, ServerNet, Tls, TlsFiles};
 use std::{path::PathBuf, process::ExitCode, time::Duration};
 use tabled::{Table, Tabled, settings::Style};
 
-/// Looks into the nodes of a cluster, each by itself.
+/// Inspect the nodes of a cluster, move shards and generate load.
 #[derive(Parser)]
 #[command(name = "squall-ctl", version)]
 struct Cli {
     #[command(flatten)]
-    to: To,
+    connect: ConnectArgs,
     #[command(subcommand)]
     command: Command,
 }
 
 #[derive(Args)]
-struct To {
-    /// The nodes' client addresses
+struct ConnectArgs {
+    /// Comma-separated client URLs of the nodes
     #[arg(
         long,
         global = true,
@@ -39,63 +39,62 @@ struct To {
         default_value = "http://127.0.0.1:2379"
     )]
     endpoints: Vec<String>,
-    /// A client's certificate, in PEM: with it, connections are under TLS
+    /// PEM file with the client certificate; enables TLS
     #[arg(long, global = true, requires = "key")]
     cert: Option<PathBuf>,
-    /// Its private key
+    /// PEM file with the certificate's private key
     #[arg(long, global = true, requires = "cert")]
     key: Option<PathBuf>,
-    /// Who signed the nodes' certificates
+    /// PEM file with the CA that signed the nodes' certificates
     #[arg(long, global = true, requires = "cert")]
     ca: Option<PathBuf>,
 }
 
 #[derive(Subcommand)]
 enum Command {
-    /// What each node thinks of its Raft group: term, vote, log, commit, and a part of the log
+    /// Show each node's Raft state (term, vote, log and commit index), and optionally log entries
     Describe {
-        /// Which Raft group
+        /// Raft group to describe
         #[arg(long, default_value_t = 0)]
         group: u64,
-        /// A part of the log: FIRST..LAST
-        #[arg(long, value_parser = parse_range)]
+        /// Also show the log entries in this range of indexes
+        #[arg(long, value_name = "FIRST..LAST", value_parser = parse_range)]
         log: Option<(u64, u64)>,
     },
-    /// Puts or gets for a while, as fast as the nodes answer or at a steady rate, and says how many there were: with nodes of ours or of etcd
+    /// Send puts or gets to squall-node or etcd, and report throughput and latency
     Load {
-        /// What they ask
-        #[arg(long, value_enum, default_value_t = Load::Puts)]
-        what: Load,
-        /// How many clients, each on a connection of its own, spread over the endpoints
+        /// Type of request to send
+        #[arg(long, alias = "what", value_enum, default_value_t = Load::Puts)]
+        op: Load,
+        /// Number of clients; each has its own connection, and they are spread over the endpoints
         #[arg(long, default_value_t = 1)]
         clients: u64,
-        /// For how long; a bare number is seconds
+        /// Duration of the load; a bare number is seconds
         #[arg(long, value_name = "TIME", default_value = "5s", value_parser = units::seconds)]
         seconds: Duration,
-        /// The size of each value; a bare number is bytes
+        /// Size of each value; a bare number is bytes
         #[arg(long, value_name = "SIZE", default_value_t = 256, value_parser = parse_size)]
         size: usize,
-        /// How many requests a second, of all clients together [default: as many as are answered]
+        /// Total requests per second over all clients [default: unlimited]
         #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
         rate: Option<u64>,
     },
-    /// Where the shards are that ever moved, and where they go
+    /// List the shards that have moved or are moving
     Shards {
-        /// Every one of them, moved or not
+        /// Also list the shards that have never moved
         #[arg(long)]
         all: bool,
     },
-    /// Moves a shard to another Raft group, and waits until it is there
+    /// Move a shard to another Raft group and wait for the move to finish
     MoveShard {
-        /// Which: the one that has this key
-        #[arg(value_name = "KEY")]
-        of: String,
-        /// Where to: a Raft group with data, from 1
+        /// Any key in the shard to move
+        key: String,
+        /// Destination Raft group; data groups are numbered from 1
         group: u64,
     },
-    /// Greets each node
+    /// Send a greeting to each node to check that it responds
     Hello {
-        /// By this name
+        /// Name to include in the greeting
         name: String,
     },
 }
@@ -103,18 +102,20 @@ enum Command {
 fn parse_size(text: &str) -> Result<usize, String> {
     let bytes = Some(units::bytes(text)?)
         .filter(|bytes| *bytes <= 1 << 30)
-        .ok_or("a value can have at most 1GiB")?;
+        .ok_or("the size must be at most 1GiB")?;
     Ok(bytes as usize)
 }
 
 fn parse_range(text: &str) -> Result<(u64, u64), String> {
     let (first, last) = text
         .split_once("..")
-        .ok_or("a part of the log is given as FIRST..LAST")?;
+        .ok_or("expected a range of the form FIRST..LAST")?;
     let number = |n: &str| n.parse::<u64>().map_err(|e| format!("{n:?}: {e}"));
     let (first, last) = (number(first)?, number(last)?);
     if last < first {
-        Err(format!("{last} is before {first}"))
+        Err(format!(
+            "the last index ({last}) is less than the first ({first})"
+        ))
     } else {
         Ok((first, last))
     }
@@ -124,32 +125,32 @@ fn parse_range(text: &str) -> Result<(u64, u64), String> {
 async fn main() -> ExitCode {
     match run(Cli::parse()).await {
         Ok(()) => ExitCode::SUCCESS,
-        Err(why) => {
-            eprintln!("squall-ctl: {why}");
+        Err(error) => {
+            eprintln!("squall-ctl: {error}");
             ExitCode::FAILURE
         }
     }
 }
 
-fn channels(to: &To) -> Result<Vec<(String, Channel<ServerEnv>)>, String> {
-    let net = match (&to.cert, &to.key) {
+fn channels(connect: &ConnectArgs) -> Result<Vec<(String, Channel<ServerEnv>)>, String> {
+    let net = match (&connect.cert, &connect.key) {
         (Some(cert), Some(key)) => {
             let files = TlsFiles {
                 cert: cert.clone(),
                 key: key.clone(),
-                ca: to.ca.clone(),
+                ca: connect.ca.clone(),
             };
             ServerNet::with_tls(Tls::load(&files).map_err(|e| e.to_string())?)
         }
         _ => ServerNet::default(),
     };
-    // etcd ends a connection that pings more often than every five seconds.
+    // etcd closes a connection that pings more often than every five seconds.
     let options = ChannelOptions {
         ping_after: Duration::from_secs(30),
         ..Default::default()
     };
     let channel = |url: &String| {
-        // As etcdctl's, an endpoint may be an address alone.
+        // As in etcdctl, the scheme is optional.
         let addr = if url.contains("://") {
             url_addr(url)
         } else {
@@ -160,11 +161,11 @@ fn channels(to: &To) -> Result<Vec<(String, Channel<ServerEnv>)>, String> {
             Channel::new(net.clone(), addr, options.clone()),
         ))
     };
-    to.endpoints.iter().map(channel).collect()
+    connect.endpoints.iter().map(channel).collect()
 }
 
 #[derive(Tabled)]
-struct Described {
+struct NodeRow {
     endpoint: String,
     id: String,
     state: &'static str,
@@ -182,7 +183,7 @@ struct Described {
 }
 
 #[derive(Tabled)]
-struct Logged {
+struct EntryRow {
     id: String,
     index: u64,
     term: u64,
@@ -194,7 +195,7 @@ fn or_dash(number: Option<u64>) -> String {
     number.map_or_else(|| "-".to_string(), |n| n.to_string())
 }
 
-fn member(id: u64) -> String {
+fn format_member(id: u64) -> String {
     if id == 0 {
         "-".to_string()
     } else {
@@ -202,7 +203,7 @@ fn member(id: u64) -> String {
     }
 }
 
-fn described(endpoint: &str, raft: &DescribeRaftResponse) -> Described {
+fn node_row(endpoint: &str, raft: &DescribeRaftResponse) -> NodeRow {
     let state = match raft.state() {
         State::Learner => "learner",
         State::Follower => "follower",
@@ -210,13 +211,13 @@ fn described(endpoint: &str, raft: &DescribeRaftResponse) -> Described {
         State::Leader => "leader",
         State::Shutdown => "shut down",
     };
-    Described {
+    NodeRow {
         endpoint: endpoint.to_string(),
-        id: member(raft.id),
+        id: format_member(raft.id),
         state,
         term: raft.current_term,
-        voted_for: member(raft.voted_for),
-        leader: member(raft.leader),
+        voted_for: format_member(raft.voted_for),
+        leader: format_member(raft.leader),
         commit: or_dash(raft.commit_index),
         applied: or_dash(raft.applied_index),
         last_index: or_dash(raft.last_log_index),
@@ -225,46 +226,46 @@ fn described(endpoint: &str, raft: &DescribeRaftResponse) -> Described {
     }
 }
 
-/// What clients ask that only measure.
+/// The type of request that `load` sends.
 #[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Load {
-    /// Writes of a value
+    /// Writes of a single key
     Puts,
-    /// Linearizable reads, of one key each
+    /// Linearizable reads of a single key
     Gets,
 }
 
-/// What one client asks.
+/// The settings of each load client.
 #[derive(Clone, Copy)]
-struct Asked {
-    what: Load,
+struct LoadOptions {
+    op: Load,
     size: usize,
-    /// From one request to the next, at the least.
-    pace: Duration,
+    /// The time between the scheduled starts of two requests. Zero means no rate limit.
+    interval: Duration,
     until: LocalInstant,
 }
 
-/// One client's requests, one after the other; how long each took.
-async fn ask(
+/// Sends one client's requests sequentially, and returns their latencies.
+async fn run_load_client(
     node: Channel<ServerEnv>,
     client: u64,
-    Asked {
-        what,
+    LoadOptions {
+        op,
         size,
-        pace,
+        interval,
         until,
-    }: Asked,
+    }: LoadOptions,
 ) -> Result<Vec<Duration>, String> {
     let mut kv = KvClient::new(node);
-    let mut took = Vec::new();
+    let mut latencies = Vec::new();
     let mut next = ServerEnv::now();
     while next.max(ServerEnv::now()) < until {
         ServerEnv::sleep_until(next).await;
-        next = next + pace;
-        // Each client's keys are a shard of their own.
-        let key = format!("load-{client}/{}", took.len() % 1000);
-        let began = ServerEnv::now();
-        let answered = match what {
+        next = next + interval;
+        // The prefix puts all keys of one client into the same shard.
+        let key = format!("load-{client}/{}", latencies.len() % 1000);
+        let start = ServerEnv::now();
+        let result = match op {
             Load::Puts => kv
                 .put(PutRequest {
                     key: key.into(),
@@ -281,47 +282,54 @@ async fn ask(
                 .await
                 .map(drop),
         };
-        answered.map_err(|status| format!("client {client}: {}", status.message()))?;
-        took.push(ServerEnv::now().since(began));
+        result.map_err(|status| format!("client {client}: {}", status.message()))?;
+        latencies.push(ServerEnv::now().since(start));
     }
-    Ok(took)
+    Ok(latencies)
 }
 
-async fn load(to: &To, clients: u64, lasts: Duration, asked: Asked) -> Result<(), String> {
+async fn load(
+    connect: &ConnectArgs,
+    clients: u64,
+    duration: Duration,
+    options: LoadOptions,
+) -> Result<(), String> {
     let mut running = Vec::new();
     for client in 0..clients {
-        // A connection of its own.
-        let mut nodes = channels(to)?;
+        // Create new channels, so that each client has its own connection.
+        let mut nodes = channels(connect)?;
         let at = client as usize % nodes.len();
-        running.push(ServerEnv::spawn(ask(
+        running.push(ServerEnv::spawn(run_load_client(
             nodes.swap_remove(at).1,
             client,
-            asked,
+            options,
         )));
     }
-    let mut took = Vec::new();
+    let mut latencies = Vec::new();
     for client in running {
-        took.extend(client.await.map_err(|e| e.to_string())??);
+        latencies.extend(client.await.map_err(|e| e.to_string())??);
     }
-    took.sort_unstable();
+    latencies.sort_unstable();
     let at = |part: usize| {
-        took.get(took.len() * part / 100)
+        latencies
+            .get(latencies.len() * part / 100)
             .copied()
             .unwrap_or_default()
             .as_secs_f64()
             * 1e3
     };
-    let rate = took.len() as f64 / lasts.as_secs_f64();
-    let size = asked.size;
-    let asked = match asked.what {
+    let rate = latencies.len() as f64 / duration.as_secs_f64();
+    let size = options.size;
+    let op = match options.op {
         Load::Puts => "puts",
         Load::Gets => "gets",
     };
-    let longest = took
+    let longest = latencies
         .last()
         .map_or(0.0, |longest| longest.as_secs_f64() * 1e3);
     println!(
-        "{rate:.0} {asked}/s by {clients} clients, {size} bytes each; p50 {:.2} ms, p99 {:.2} ms, longest {longest:.0} ms",
+        "{rate:.0} {op}/s from {clients} clients, {size} bytes each; \
+         p50 {:.2} ms, p99 {:.2} ms, max {longest:.0} ms",
         at(50),
         at(99)
     );
@@ -329,45 +337,49 @@ async fn load(to: &To, clients: u64, lasts: Duration, asked: Asked) -> Result<()
 }
 
 #[derive(Tabled)]
-struct Placed {
+struct ShardRow {
     shard: u64,
     group: u64,
-    /// How often it has moved.
+    /// The number of times that the shard has moved.
     moves: u64,
-    #[tabled(rename = "goes to")]
-    goes_to: String,
+    #[tabled(rename = "moving to")]
+    moving_to: String,
 }
 
 async fn shards(node: Channel<ServerEnv>) -> Result<Vec<Shard>, String> {
-    let told = AdminClient::new(node)
+    let response = AdminClient::new(node)
         .shards(ShardsRequest {})
         .await
         .map_err(|status| status.message().to_string())?;
-    match told.into_inner().shards {
-        none if none.is_empty() => {
-            Err("the data is in one Raft group: start the members with --shards".to_string())
-        }
+    match response.into_inner().shards {
+        none if none.is_empty() => Err(
+            "the cluster is not sharded; its members must be created with --shards 2 or more"
+                .to_string(),
+        ),
         shards => Ok(shards),
     }
 }
 
 async fn move_shard(node: Channel<ServerEnv>, key: &str, group: u64) -> Result<(), String> {
     let slot = u64::from(slot_of(key.as_bytes()).0);
-    let asked = AdminClient::new(node.clone())
+    let response = AdminClient::new(node.clone())
         .move_shard(MoveShardRequest { slot, group })
         .await;
-    let epoch = asked
+    let epoch = response
         .map_err(|status| status.message().to_string())?
         .into_inner()
         .epoch;
     loop {
         let now = shards(node.clone()).await?;
-        let it = now
+        let shard = now
             .iter()
             .find(|shard| shard.slot == slot)
-            .ok_or("a shard that is not there")?;
-        if it.epoch >= epoch {
-            println!("shard {slot}, which has {key}, is in group {}", it.group);
+            .ok_or("the shard is missing from the shard list")?;
+        if shard.epoch >= epoch {
+            println!(
+                "shard {slot}, which contains {key}, is in group {}",
+                shard.group
+            );
             return Ok(());
         }
         ServerEnv::sleep(Duration::from_millis(50)).await;
@@ -375,11 +387,11 @@ async fn move_shard(node: Channel<ServerEnv>, key: &str, group: u64) -> Result<(
 }
 
 async fn run(cli: Cli) -> Result<(), String> {
-    let channels = channels(&cli.to)?;
+    let channels = channels(&cli.connect)?;
     let first = channels
         .first()
         .map(|(_, channel)| channel.clone())
-        .ok_or("no endpoint")?;
+        .ok_or("--endpoints is empty")?;
     let mut failed = Vec::new();
     match cli.command {
         Command::Describe { group, log } => {
@@ -392,17 +404,19 @@ async fn run(cli: Cli) -> Result<(), String> {
                 {
                     Ok(raft) => {
                         let raft = raft.into_inner();
-                        nodes.push(described(&endpoint, &raft));
-                        let id = member(raft.id);
-                        let logged =
-                            |e: squall_cluster::pb::admin::describe_raft_response::Entry| Logged {
-                                id: id.clone(),
-                                index: e.index,
-                                term: e.term,
-                                kind: e.kind,
-                                bytes: e.bytes,
+                        nodes.push(node_row(&endpoint, &raft));
+                        let id = format_member(raft.id);
+                        let entry_row =
+                            |e: squall_cluster::pb::admin::describe_raft_response::Entry| {
+                                EntryRow {
+                                    id: id.clone(),
+                                    index: e.index,
+                                    term: e.term,
+                                    kind: e.kind,
+                                    bytes: e.bytes,
+                                }
                             };
-                        entries.extend(raft.entries.into_iter().map(logged));
+                        entries.extend(raft.entries.into_iter().map(entry_row));
                     }
                     Err(status) => failed.push(format!("{endpoint}: {}", status.message())),
                 }
@@ -415,11 +429,11 @@ async fn run(cli: Cli) -> Result<(), String> {
             }
         }
         Command::Shards { all } => {
-            let placed = |shard: Shard| Placed {
+            let shard_row = |shard: Shard| ShardRow {
                 shard: shard.slot,
                 group: shard.group,
                 moves: shard.epoch - 1,
-                goes_to: if shard.moves_to == 0 {
+                moving_to: if shard.moves_to == 0 {
                     "-".to_string()
                 } else {
                     shard.moves_to.to_string()
@@ -429,28 +443,28 @@ async fn run(cli: Cli) -> Result<(), String> {
                 .await?
                 .into_iter()
                 .filter(|shard| all || shard.epoch > 1 || shard.moves_to > 0);
-            println!("{}", Table::new(shown.map(placed)).with(Style::psql()));
+            println!("{}", Table::new(shown.map(shard_row)).with(Style::psql()));
         }
-        Command::MoveShard { of, group } => move_shard(first, &of, group).await?,
+        Command::MoveShard { key, group } => move_shard(first, &key, group).await?,
         Command::Load {
-            what,
+            op,
             clients,
-            seconds: lasts,
+            seconds: duration,
             size,
             rate,
         } => {
-            let pace = rate.map_or(Duration::ZERO, |rate| {
+            let interval = rate.map_or(Duration::ZERO, |rate| {
                 Duration::from_secs(clients).div_f64(rate as f64)
             });
             load(
-                &cli.to,
+                &cli.connect,
                 clients,
-                lasts,
-                Asked {
-                    what,
+                duration,
+                LoadOptions {
+                    op,
                     size,
-                    pace,
-                    until: ServerEnv::now() + lasts,
+                    interval,
+                    until: ServerEnv::now() + duration,
                 },
             )
             .await?
@@ -461,7 +475,7 @@ async fn run(cli: Cli) -> Result<(), String> {
                     .my_method(Greeting { name: name.clone() })
                     .await
                 {
-                    Ok(answer) => println!("{endpoint}: {}", answer.into_inner().message),
+                    Ok(response) => println!("{endpoint}: {}", response.into_inner().message),
                     Err(status) => failed.push(format!("{endpoint}: {}", status.message())),
                 }
             }

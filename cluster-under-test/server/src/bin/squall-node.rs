@@ -1,4 +1,5 @@
-//! The real server: the node of the simulations on kernel sockets and files.
+//! Runs one node of the etcd-style service, the same code as in simulations, on real sockets and
+//! files.
 
 use clap::Parser;
 use rustix::{
@@ -17,7 +18,8 @@ use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
 fn main() -> ExitCode {
-    // Pages of 2 MB, which the allocator asks for, would be mostly empty. Where this is not to be had, that costs memory and nothing else.
+    // The allocator requests 2 MB huge pages, which would stay mostly empty. If they cannot be
+    // disabled, the node only uses more memory.
     let _ = disable_transparent_huge_pages(true);
     let flags = Flags::parse();
     let filter = match EnvFilter::try_new(&flags.log_level) {
@@ -32,7 +34,8 @@ fn main() -> ExitCode {
         LogFormat::Text => log.init(),
         LogFormat::Json => log.json().init(),
     }
-    // Each client is an open file. As Go's runtime does it: the lower limit is for programs that know no more.
+    // Each client needs a file descriptor, so raise the soft limit to the hard limit, as Go's
+    // runtime does.
     let files = getrlimit(Resource::Nofile);
     if let Err(e) = setrlimit(
         Resource::Nofile,
@@ -41,23 +44,23 @@ fn main() -> ExitCode {
             ..files
         },
     ) {
-        tracing::warn!(why = %e, "cannot open more files than {:?}", files.current);
+        tracing::warn!(why = %e, "cannot raise the open file limit above {:?}", files.current);
     }
     let runtime = match tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
     {
         Ok(runtime) => runtime,
-        Err(e) => return fail(&format!("cannot start: {e}")),
+        Err(e) => return fail(&format!("cannot start the tokio runtime: {e}")),
     };
     match runtime.block_on(run(&flags)) {
         Ok(()) => ExitCode::SUCCESS,
-        Err(why) => fail(&why),
+        Err(message) => fail(&message),
     }
 }
 
-fn fail(why: &str) -> ExitCode {
-    eprintln!("squall-node: {why}");
+fn fail(message: &str) -> ExitCode {
+    eprintln!("squall-node: {message}");
     ExitCode::FAILURE
 }
 
@@ -86,25 +89,25 @@ async fn run(flags: &Flags) -> Result<(), String> {
         clients = %node.addr(),
         peers = %node.peer_addr(),
         data = %flags.data_dir().display(),
-        "serves"
+        "serving"
     );
     let mut service = std::pin::pin!(service);
     tokio::select! {
         biased;
-        why = &mut service => {
-            if let StartError::Removed(_) = why {
-                // As etcd: nobody needs to start it again.
-                tracing::warn!(member, why = %why, "ends");
+        error = &mut service => {
+            if let StartError::Removed(_) = error {
+                // Exit with 0, as etcd does, so that a supervisor does not restart the node.
+                tracing::warn!(member, why = %error, "removed from the cluster; exiting");
                 return Ok(());
             }
-            tracing::error!(member, why = %why, "cannot go on");
-            return Err(why.to_string());
+            tracing::error!(member, why = %error, "fatal error; exiting");
+            return Err(error.to_string());
         }
         _ = interrupt.recv() => {}
         _ = terminate.recv() => {}
     }
-    tracing::info!(member, "stops");
-    // It serves its peers while it hands over.
+    tracing::info!(member, "shutting down");
+    // Keep polling the service, because peers need it during the leadership transfer.
     tokio::select! {
         biased;
         () = node.stop() => {}

@@ -1,12 +1,12 @@
-//! etcd's JSON gateway: what comes as JSON is asked over gRPC, and answered as JSON.
+//! etcd's JSON gateway: translates JSON requests to gRPC calls, and their responses back to JSON.
 
 use super::{
-    Answer, Door,
-    asked::Asked,
-    messages::{Dynamic, to_json},
-    plain,
+    HttpResponse, HttpServer,
+    codec::{DynamicCodec, to_json},
+    full_response,
+    reader::RequestReader,
 };
-use crate::places::Place;
+use crate::slots::Slot;
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, stream};
 use http::{Request, Response, StatusCode, uri::PathAndQuery};
@@ -19,12 +19,13 @@ use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 use tonic::{Code, Status, metadata::MetadataValue};
 
-/// Which HTTP status a gRPC status is, as etcd's gateway has it.
+/// Maps a gRPC status code to an HTTP status, as etcd's gateway does.
 fn http_status(code: Code) -> StatusCode {
     match code {
         Code::Ok => StatusCode::OK,
         Code::Cancelled => StatusCode::REQUEST_TIMEOUT,
-        // Not 412: that is about headers. etcd 3.4 had it so.
+        // etcd 3.4 maps `FailedPrecondition` to 412, but that status is meant for conditional
+        // headers.
         Code::InvalidArgument | Code::OutOfRange | Code::FailedPrecondition => {
             StatusCode::BAD_REQUEST
         }
@@ -40,58 +41,65 @@ fn http_status(code: Code) -> StatusCode {
     }
 }
 
-fn refused(status: &Status) -> Answer {
-    let why = serde_json::Value::from(status.message()).to_string();
+fn error_response(status: &Status) -> HttpResponse {
+    let message = serde_json::Value::from(status.message()).to_string();
     let body = format!(
-        "{{\"error\":{why},\"message\":{why},\"code\":{}}}",
+        "{{\"error\":{message},\"message\":{message},\"code\":{}}}",
         status.code() as i32
     );
-    plain(http_status(status.code()), "application/json", body)
+    full_response(http_status(status.code()), "application/json", body)
 }
 
-/// What is sent: what there is first, and what comes later, while somebody listens. A watch lasts when its body has ended.
-fn sent(
+/// Returns the request stream of a client-streaming call: `first`, then the messages in `rest`.
+///
+/// With `keep_open`, which watches need, the stream stays open after the HTTP body ends. It always
+/// ends once `response_dropped` resolves.
+fn request_stream(
     first: Option<DynamicMessage>,
-    mut rest: Asked,
-    lasts: bool,
-    listens: oneshot::Receiver<()>,
+    mut rest: RequestReader,
+    keep_open: bool,
+    response_dropped: oneshot::Receiver<()>,
 ) -> impl Stream<Item = DynamicMessage> + Send + 'static {
-    let (more, all) = mpsc::channel(1);
+    let (sender, receiver) = mpsc::channel(1);
     drop(TokioEnv::spawn(async move {
-        // What makes no sense there ends it, and nobody is told, as in etcd's gateway.
+        // As in etcd's gateway, a malformed message stops the reading without reporting an error.
         while let Ok(Some(message)) = rest.next().await {
-            if more.send(message).await.is_err() {
+            if sender.send(message).await.is_err() {
                 return;
             }
         }
-        if lasts {
-            more.closed().await;
+        if keep_open {
+            sender.closed().await;
         }
     }));
-    let later = stream::unfold(all, |mut all| async move {
-        all.recv().await.map(|message| (message, all))
+    let remaining = stream::unfold(receiver, |mut receiver| async move {
+        receiver.recv().await.map(|message| (message, receiver))
     });
-    // A call goes on until both of its sides are dropped.
-    stream::iter(first).chain(later).take_until(listens)
+    // A gRPC call lives until both of its directions are dropped, so end this one with the
+    // response.
+    stream::iter(first)
+        .chain(remaining)
+        .take_until(response_dropped)
 }
 
-/// A line of an answer that lasts.
-fn line(message: Result<DynamicMessage, Status>) -> Bytes {
-    let told = message.and_then(|message| to_json(&message));
-    let line = match told {
+/// Formats a message or error of a streaming response as one line of JSON.
+fn stream_line(message: Result<DynamicMessage, Status>) -> Bytes {
+    let json = message.and_then(|message| to_json(&message));
+    let line = match json {
         Ok(json) => [b"{\"result\":", &json[..], b"}\n"].concat(),
         Err(status) => {
-            let (http, why) = (
+            let (http, message) = (
                 http_status(status.code()),
                 serde_json::Value::from(status.message()).to_string(),
             );
-            let (code, http, word) = (
+            let (code, http, reason) = (
                 status.code() as i32,
                 http.as_u16(),
                 http.canonical_reason().unwrap_or_default(),
             );
             let text = format!(
-                "{{\"error\":{{\"grpc_code\":{code},\"http_code\":{http},\"message\":{why},\"http_status\":\"{word}\"}}}}\n"
+                "{{\"error\":{{\"grpc_code\":{code},\"http_code\":{http},\
+                 \"message\":{message},\"http_status\":\"{reason}\"}}}}\n"
             );
             text.into_bytes()
         }
@@ -99,41 +107,41 @@ fn line(message: Result<DynamicMessage, Status>) -> Bytes {
     line.into()
 }
 
-/// Asks a method, and answers as it does.
-pub(super) async fn answer(
-    door: &Door,
+/// Calls `method` with the JSON in `request`, and returns the response or error as JSON.
+pub(super) async fn handle(
+    server: &HttpServer,
     method: &MethodDescriptor,
     request: Request<Incoming>,
-    place: &Arc<Place>,
-) -> Answer {
-    ask(door, method, request, place)
+    slot: &Arc<Slot>,
+) -> HttpResponse {
+    forward(server, method, request, slot)
         .await
-        .unwrap_or_else(|status| refused(&status))
+        .unwrap_or_else(|status| error_response(&status))
 }
 
-async fn ask(
-    door: &Door,
+async fn forward(
+    server: &HttpServer,
     method: &MethodDescriptor,
     request: Request<Incoming>,
-    place: &Arc<Place>,
-) -> Result<Answer, Status> {
+    slot: &Arc<Slot>,
+) -> Result<HttpResponse, Status> {
     let (head, body) = request.into_parts();
-    let mut asked = Asked::new(body, method.input(), door.room.clone());
-    let first = asked.next().await.map_err(|why| match why.code() {
-        // etcd has no code for a mistake in a stream.
-        Code::InvalidArgument if method.is_client_streaming() => Status::unknown(why.message()),
-        _ => why,
+    let mut reader = RequestReader::new(body, method.input(), server.buffer_budget.clone());
+    let first = reader.next().await.map_err(|status| match status.code() {
+        // etcd reports a malformed message in a stream as `Unknown`.
+        Code::InvalidArgument if method.is_client_streaming() => Status::unknown(status.message()),
+        _ => status,
     })?;
-    // Who has not said yet what they want may have to make room.
-    let busy = place.busy();
-    let (until_it_ends, listens) = oneshot::channel();
-    let all = match method.is_client_streaming() {
-        true => sent(first, asked, method.name() == "Watch", listens).boxed(),
+    // Until its first message has arrived, a connection counts as idle and can be evicted.
+    let busy = slot.mark_busy();
+    let (drop_guard, response_dropped) = oneshot::channel();
+    let requests = match method.is_client_streaming() {
+        true => request_stream(first, reader, method.name() == "Watch", response_dropped).boxed(),
         false => {
             stream::iter([first.unwrap_or_else(|| DynamicMessage::new(method.input()))]).boxed()
         }
     };
-    let mut call = tonic::Request::new(all);
+    let mut call = tonic::Request::new(requests);
     for name in [http::header::AUTHORIZATION.as_str(), GRPC_TIMEOUT] {
         let value = head
             .headers
@@ -150,26 +158,30 @@ async fn ask(
         method.name()
     ));
     let path = path.map_err(|e| Status::internal(e.to_string()))?;
-    let mut grpc = tonic::client::Grpc::new(door.channel());
-    let mut answers = grpc
-        .streaming(call, path, Dynamic(method.output()))
+    let mut grpc = tonic::client::Grpc::new(server.channel());
+    let mut responses = grpc
+        .streaming(call, path, DynamicCodec(method.output()))
         .await?
         .into_inner();
     if !method.is_server_streaming() {
-        let answer = answers
+        let response = responses
             .message()
             .await?
-            .ok_or_else(|| Status::internal("there was no answer"))?;
-        // The status comes last.
-        answers.message().await?;
-        return Ok(plain(StatusCode::OK, "application/json", to_json(&answer)?));
+            .ok_or_else(|| Status::internal("the call ended without a response"))?;
+        // Read to the end, because the gRPC status is in the trailers.
+        responses.message().await?;
+        return Ok(full_response(
+            StatusCode::OK,
+            "application/json",
+            to_json(&response)?,
+        ));
     }
-    let lines = answers.map(move |message| {
-        let _held = (&busy, &until_it_ends);
-        Ok(Frame::data(line(message)))
+    let lines = responses.map(move |message| {
+        let _held = (&busy, &drop_guard);
+        Ok(Frame::data(stream_line(message)))
     });
-    let answer = Response::builder().header(http::header::CONTENT_TYPE, "application/json");
-    answer
+    let response = Response::builder().header(http::header::CONTENT_TYPE, "application/json");
+    response
         .body(StreamBody::new(lines).boxed_unsync())
         .map_err(|e| Status::internal(e.to_string()))
 }

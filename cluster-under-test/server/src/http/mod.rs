@@ -1,22 +1,22 @@
-//! The other door: HTTP/1.1 on the port of gRPC, for probes, scrapers, and clients that speak JSON.
+//! The HTTP/1.1 server on the client port: health probes, metrics and etcd's JSON gateway.
 //!
 //! ```text
-//!   curl, Patroni, Prometheus ──HTTP/1.1──► Door ──gRPC, within the process──► the same services
-//!   etcdctl, clientv3         ──HTTP/2────────────────────────────────────────►
+//!   curl, Patroni, Prometheus ──HTTP/1.1──► HttpServer ──in-process gRPC──► gRPC services
+//!   etcdctl, clientv3         ──HTTP/2────────────────────────────────────► gRPC services
 //! ```
 //!
-//! What is asked here goes through the gRPC services like everything else: there is no second way into the store.
+//! This server has no direct access to the store. It calls the gRPC services like any client.
 
-mod asked;
+mod codec;
 mod gateway;
-mod messages;
 mod paths;
+mod reader;
 
 use crate::{
-    front::Other,
-    metrics::{Metrics, PROBE},
+    demux::Http1Handler,
+    metrics::{Metrics, PROBE_HEADER},
     net::{ServerEnv, ServerNet},
-    places::Place,
+    slots::Slot,
     stream::ServerStream,
 };
 use bytes::Bytes;
@@ -36,23 +36,25 @@ use std::{
 use tokio::sync::Semaphore;
 use tonic::{Status, metadata::MetadataValue};
 
-/// What is answered.
-type Answer = Response<UnsyncBoxBody<Bytes, Infallible>>;
+/// A response with a complete or streaming body.
+type HttpResponse = Response<UnsyncBoxBody<Bytes, Infallible>>;
 
-/// A request's head must be there by then; also, how long a connection may be idle.
-const HEAD_WITHIN: Duration = Duration::from_secs(30);
+/// The time limit for receiving a request's headers. It also closes idle connections.
+const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A probe is answered within this time.
-const PROBE_WITHIN: Duration = Duration::from_secs(5);
+/// The time limit for each gRPC call that a probe makes.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// So much is told to a client that does not read. The HTTP/2 library takes many small messages for an attack, by what they cost beside
-/// their bytes: of this much there can be no such many.
-const UNREAD_BYTES: u32 = 64 << 10;
+/// The HTTP/2 flow-control window, which limits the data buffered for a client that does not read.
+///
+/// The HTTP/2 library treats many small unread messages as an attack, because of their per-message
+/// overhead. This window is too small to hold that many.
+const WINDOW_BYTES: u32 = 64 << 10;
 
-/// No connection holds more of a head than this.
-const HEAD_BYTES_MAX: usize = 64 << 10;
+/// The size limit of a connection's read buffer, and therefore of a request's headers.
+const HEADER_BYTES_MAX: usize = 64 << 10;
 
-/// What browsers are told.
+/// The CORS headers that are added to every response.
 const CORS: [(HeaderName, &str); 3] = [
     (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
     (
@@ -65,60 +67,69 @@ const CORS: [(HeaderName, &str); 3] = [
     ),
 ];
 
-/// What serves HTTP/1.1.
-pub(crate) struct Door {
-    inside: ServerNet,
+/// The handler of HTTP/1.1 connections.
+pub(crate) struct HttpServer {
+    in_process_net: ServerNet,
     pool: DescriptorPool,
     metrics: Arc<Metrics>,
-    /// For large requests, in bytes.
-    room: Arc<Semaphore>,
+    /// The bytes that large requests may buffer in total, as one permit for each byte.
+    buffer_budget: Arc<Semaphore>,
 }
 
-/// An answer that is there as a whole.
-fn plain(status: StatusCode, kind: &'static str, body: impl Into<Bytes>) -> Answer {
-    let mut answer = Response::new(Full::new(body.into()).boxed_unsync());
-    *answer.status_mut() = status;
-    answer
+/// Builds a non-streaming response.
+fn full_response(
+    status: StatusCode,
+    content_type: &'static str,
+    body: impl Into<Bytes>,
+) -> HttpResponse {
+    let mut response = Response::new(Full::new(body.into()).boxed_unsync());
+    *response.status_mut() = status;
+    response
         .headers_mut()
-        .insert(header::CONTENT_TYPE, HeaderValue::from_static(kind));
-    answer
+        .insert(header::CONTENT_TYPE, HeaderValue::from_static(content_type));
+    response
 }
 
-fn text(status: StatusCode, body: &'static str) -> Answer {
-    plain(status, "text/plain; charset=utf-8", body)
+fn text_response(status: StatusCode, body: &'static str) -> HttpResponse {
+    full_response(status, "text/plain; charset=utf-8", body)
 }
 
-/// What this process asks itself.
-fn probe<T>(message: T) -> tonic::Request<T> {
-    let mut ask = tonic::Request::new(message);
-    ask.set_timeout(PROBE_WITHIN);
-    ask.metadata_mut()
-        .insert(PROBE, MetadataValue::from_static("1"));
-    ask
+/// Builds an internal request for a probe. It is excluded from the call metrics.
+fn probe_request<T>(message: T) -> tonic::Request<T> {
+    let mut request = tonic::Request::new(message);
+    request.set_timeout(PROBE_TIMEOUT);
+    request
+        .metadata_mut()
+        .insert(PROBE_HEADER, MetadataValue::from_static("1"));
+    request
 }
 
-impl Door {
-    /// Asks the services over this network, which leads to them.
-    pub(crate) fn new(inside: ServerNet, metrics: Arc<Metrics>) -> Door {
-        Door {
-            inside,
-            pool: DescriptorPool::decode(squall_cluster::DESCRIPTORS).expect("they are generated"),
+impl HttpServer {
+    /// Creates a server that reaches the gRPC services through `in_process_net`.
+    pub(crate) fn new(in_process_net: ServerNet, metrics: Arc<Metrics>) -> HttpServer {
+        HttpServer {
+            in_process_net,
+            pool: DescriptorPool::decode(squall_cluster::DESCRIPTORS)
+                .expect("generated descriptors are valid"),
             metrics,
-            room: Arc::new(Semaphore::new(asked::LARGE_BYTES)),
+            buffer_budget: Arc::new(Semaphore::new(reader::SHARED_BUFFER_BYTES)),
         }
     }
 
-    /// A connection of its own for each request: one that many share ends for all of them when some leave or do not read.
+    /// Returns a new channel to the gRPC services.
+    ///
+    /// Each request gets its own, because clients that disconnect or stop reading could break a
+    /// shared connection for all the others.
     fn channel(&self) -> Channel<ServerEnv> {
         let options = ChannelOptions {
             default_deadline: None,
-            dial_timeout: PROBE_WITHIN,
+            dial_timeout: PROBE_TIMEOUT,
             ping_after: Duration::from_secs(60),
-            window: UNREAD_BYTES,
+            window: WINDOW_BYTES,
             ..ChannelOptions::default()
         };
         Channel::new(
-            self.inside.clone(),
+            self.in_process_net.clone(),
             SocketAddr::from(([127, 0, 0, 1], 0)),
             options,
         )
@@ -129,42 +140,44 @@ impl Door {
         self.pool
             .get_service_by_name(service)?
             .methods()
-            .find(|there| there.name() == method)
+            .find(|candidate| candidate.name() == method)
     }
 
-    async fn answer(&self, request: Request<Incoming>, place: &Arc<Place>) -> Answer {
+    async fn handle(&self, request: Request<Incoming>, slot: &Arc<Slot>) -> HttpResponse {
         let path = request.uri().path().to_string();
         if request.method() == Method::OPTIONS {
-            return plain(StatusCode::OK, "text/plain", "");
+            return full_response(StatusCode::OK, "text/plain", "");
         }
         if let Some(method) = self.method(&path) {
             return match *request.method() {
-                Method::POST => gateway::answer(self, &method, request, place).await,
-                _ => text(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n"),
+                Method::POST => gateway::handle(self, &method, request, slot).await,
+                _ => text_response(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n"),
             };
         }
-        let _busy = place.busy();
-        let is_local = request
+        let _busy = slot.mark_busy();
+        let serializable = request
             .uri()
             .query()
             .is_some_and(|query| query.split('&').any(|part| part == "serializable=true"));
         let probes = ["/health", "/livez", "/readyz", "/version", "/metrics"];
         match path.as_str() {
             path if probes.contains(&path) && request.method() != Method::GET => {
-                let mut answer = text(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n");
-                answer
+                let mut response =
+                    text_response(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n");
+                response
                     .headers_mut()
                     .insert(header::ALLOW, HeaderValue::from_static("GET"));
-                answer
+                response
             }
-            "/health" => match self.is_healthy(is_local).await {
-                Ok(()) => text(StatusCode::OK, "{\"health\":\"true\"}"),
-                Err(_) => text(StatusCode::SERVICE_UNAVAILABLE, "{\"health\":\"false\"}"),
+            "/health" => match self.check_health(serializable).await {
+                Ok(()) => text_response(StatusCode::OK, "{\"health\":\"true\"}"),
+                Err(_) => text_response(StatusCode::SERVICE_UNAVAILABLE, "{\"health\":\"false\"}"),
             },
-            // It lives if it can read what it has; it is ready if the cluster lets it serve.
-            "/livez" | "/readyz" => match self.is_healthy(path == "/livez").await {
-                Ok(()) => text(StatusCode::OK, "ok\n"),
-                Err(status) => plain(
+            // Liveness needs only a local read. Readiness needs a linearizable one, and thus a
+            // quorum.
+            "/livez" | "/readyz" => match self.check_health(path == "/livez").await {
+                Ok(()) => text_response(StatusCode::OK, "ok\n"),
+                Err(status) => full_response(
                     StatusCode::SERVICE_UNAVAILABLE,
                     "text/plain; charset=utf-8",
                     format!("{}\n", status.message()),
@@ -177,9 +190,9 @@ impl Door {
                         .map_or(version.as_str(), |(minor, _)| minor);
                     let body =
                         format!("{{\"etcdserver\":\"{version}\",\"etcdcluster\":\"{minor}.0\"}}");
-                    plain(StatusCode::OK, "application/json", body)
+                    full_response(StatusCode::OK, "application/json", body)
                 }
-                Err(status) => plain(
+                Err(status) => full_response(
                     StatusCode::SERVICE_UNAVAILABLE,
                     "text/plain; charset=utf-8",
                     status.message().to_string(),
@@ -187,72 +200,76 @@ impl Door {
             },
             "/metrics" => {
                 let status = self.status().await.ok();
-                plain(
+                full_response(
                     StatusCode::OK,
                     "text/plain; version=0.0.4; charset=utf-8",
-                    self.metrics.text(status.as_ref()),
+                    self.metrics.encode(status.as_ref()),
                 )
             }
             path if path.starts_with("/v3/") || path.starts_with("/v3beta/") => {
-                text(StatusCode::NOT_FOUND, "Not Found\n")
+                text_response(StatusCode::NOT_FOUND, "Not Found\n")
             }
-            _ => text(StatusCode::NOT_FOUND, "404 page not found\n"),
+            _ => text_response(StatusCode::NOT_FOUND, "404 page not found\n"),
         }
     }
 
     async fn status(&self) -> Result<StatusResponse, Status> {
         Ok(MaintenanceClient::new(self.channel())
-            .status(probe(StatusRequest {}))
+            .status(probe_request(StatusRequest {}))
             .await?
             .into_inner())
     }
 
-    /// Whether a key can be read, of this member alone or with the others' leave, and no alarm is raised.
-    async fn is_healthy(&self, alone: bool) -> Result<(), Status> {
+    /// Checks that no alarm is active and that a key can be read. Unless `serializable` is set, the
+    /// read needs a quorum.
+    async fn check_health(&self, serializable: bool) -> Result<(), Status> {
         let channel = self.channel();
         let alarms = MaintenanceClient::new(channel.clone())
-            .alarm(probe(AlarmRequest::default()))
+            .alarm(probe_request(AlarmRequest::default()))
             .await?
             .into_inner()
             .alarms;
         if !alarms.is_empty() {
-            return Err(Status::unavailable("an alarm is raised"));
+            return Err(Status::unavailable("an alarm is active"));
         }
         let read = RangeRequest {
             key: "health".into(),
-            serializable: alone,
+            serializable,
             ..Default::default()
         };
-        KvClient::new(channel).range(probe(read)).await.map(drop)
+        KvClient::new(channel)
+            .range(probe_request(read))
+            .await
+            .map(drop)
     }
 }
 
-impl Other for Door {
+impl Http1Handler for HttpServer {
     fn serve(
         self: Arc<Self>,
         stream: ServerStream,
-        place: Arc<Place>,
+        slot: Arc<Slot>,
     ) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         let service = service_fn(move |request| {
-            let (door, place) = (self.clone(), place.clone());
+            let (server, slot) = (self.clone(), slot.clone());
             async move {
-                let mut answer = door.answer(request, &place).await;
-                // As etcd does it without --cors.
+                let mut response = server.handle(request, &slot).await;
+                // etcd sends these headers when it runs without `--cors`.
                 for (name, value) in CORS {
-                    answer
+                    response
                         .headers_mut()
                         .insert(name, HeaderValue::from_static(value));
                 }
-                Ok::<_, Infallible>(answer)
+                Ok::<_, Infallible>(response)
             }
         });
         let mut builder = http1::Builder::new();
         builder
             .timer(TokioTimer::new())
-            .header_read_timeout(HEAD_WITHIN)
-            .max_buf_size(HEAD_BYTES_MAX);
+            .header_read_timeout(HEADER_TIMEOUT)
+            .max_buf_size(HEADER_BYTES_MAX);
         let connection = builder.serve_connection(TokioIo::new(stream), service);
-        // A connection's end is its client's business.
+        // A connection error affects only its client, so ignore it.
         Box::pin(async move { drop(connection.await) })
     }
 }

@@ -1,8 +1,8 @@
-//! Where etcd's JSON gateway has which method.
+//! The routes of etcd's JSON gateway.
 
-/// The method behind a path, as gRPC names it: `/etcdserverpb.KV/Range`.
+/// Returns the gRPC service and method for a URL path, such as `("etcdserverpb.KV", "Range")`.
 pub(super) fn method_at(path: &str) -> Option<(&'static str, &'static str)> {
-    // `/v3beta` is what etcd 3.3 said; 3.4 takes both.
+    // etcd 3.3 uses the prefix `/v3beta`, and 3.4 accepts both prefixes.
     let path = path
         .strip_prefix("/v3beta/")
         .or_else(|| path.strip_prefix("/v3/"))?;
@@ -62,7 +62,7 @@ mod tests {
     use prost_reflect::DescriptorPool;
 
     #[test]
-    fn every_path_leads_to_a_method_that_is_there() {
+    fn every_path_maps_to_an_existing_method() {
         let pool = DescriptorPool::decode(squall_cluster::DESCRIPTORS).unwrap();
         let text = include_str!("paths.rs");
         let paths = text.split('"').filter(|part| {
@@ -78,7 +78,9 @@ mod tests {
             };
             let service = pool.get_service_by_name(service).unwrap();
             assert!(
-                service.methods().any(|there| there.name() == method),
+                service
+                    .methods()
+                    .any(|candidate| candidate.name() == method),
                 "{path}: {method}"
             );
             known += 1;

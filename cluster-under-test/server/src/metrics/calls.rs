@@ -1,4 +1,4 @@
-//! How many calls of each method there were, by the names of Go's gRPC middleware.
+//! Counts gRPC calls by method, with the metric names of Go's gRPC middleware.
 
 use http::HeaderMap;
 use prost_reflect::{DescriptorPool, MethodDescriptor};
@@ -10,10 +10,10 @@ use std::{
 };
 use tonic::Code;
 
-/// What this process asks itself, to answer a probe, has this header, and is not counted.
-pub(crate) const PROBE: &str = "squall-probe";
+/// The header that marks a probe's internal calls, which are not counted.
+pub(crate) const PROBE_HEADER: &str = "squall-probe";
 
-/// Of one method.
+/// The labels and counters of one gRPC method.
 #[derive(Debug)]
 struct Method {
     /// `grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"`.
@@ -23,11 +23,11 @@ struct Method {
     handled: BTreeMap<&'static str, u64>,
 }
 
-/// The calls of clients, by `package.Service/Method`. Every method of etcd's is there from the start.
+/// The counters of client calls. Every etcd method is listed from startup.
 #[derive(Debug)]
-pub(super) struct Counted(Mutex<BTreeMap<String, Method>>);
+pub(super) struct CallMetrics(Mutex<BTreeMap<String, Method>>);
 
-fn kind(method: &MethodDescriptor) -> &'static str {
+fn grpc_type(method: &MethodDescriptor) -> &'static str {
     match (method.is_client_streaming(), method.is_server_streaming()) {
         (false, false) => "unary",
         (true, false) => "client_stream",
@@ -36,10 +36,11 @@ fn kind(method: &MethodDescriptor) -> &'static str {
     }
 }
 
-impl Default for Counted {
+impl Default for CallMetrics {
     fn default() -> Self {
-        let pool = DescriptorPool::decode(squall_cluster::DESCRIPTORS).expect("they are generated");
-        // Members speak with each other elsewhere.
+        let pool = DescriptorPool::decode(squall_cluster::DESCRIPTORS)
+            .expect("generated descriptors are valid");
+        // Skip the peer services, which use a different port.
         let of_clients = |name: &str| name.starts_with("etcdserverpb.") || name.starts_with("v3");
         let methods = pool
             .services()
@@ -50,7 +51,7 @@ impl Default for Counted {
                     let (service, name) = (service.full_name().to_string(), method.name());
                     let labels = format!(
                         "grpc_method=\"{name}\",grpc_service=\"{service}\",grpc_type=\"{}\"",
-                        kind(&method)
+                        grpc_type(&method)
                     );
                     (
                         format!("{service}/{name}"),
@@ -62,11 +63,11 @@ impl Default for Counted {
                     )
                 })
             });
-        Counted(Mutex::new(methods.collect()))
+        CallMetrics(Mutex::new(methods.collect()))
     }
 }
 
-/// As Go's library writes it.
+/// Returns the name that Go's gRPC library uses for `code`.
 fn go_name(code: Code) -> &'static str {
     match code {
         Code::Ok => "OK",
@@ -89,7 +90,7 @@ fn go_name(code: Code) -> &'static str {
     }
 }
 
-impl Counted {
+impl CallMetrics {
     fn methods(&self) -> MutexGuard<'_, BTreeMap<String, Method>> {
         self.0.lock().expect("nobody panics while counting")
     }
@@ -98,14 +99,14 @@ impl Counted {
         let methods = self.methods();
         let mut put =
             |line: String| writeln!(out, "{line}").expect("a String takes whatever is written");
-        put("# HELP grpc_server_started_total How many calls have begun.\n# TYPE grpc_server_started_total counter".to_string());
+        put("# HELP grpc_server_started_total Number of gRPC calls started.\n# TYPE grpc_server_started_total counter".to_string());
         for Method {
             labels, started, ..
         } in methods.values()
         {
             put(format!("grpc_server_started_total{{{labels}}} {started}"));
         }
-        put("# HELP grpc_server_handled_total How many calls have ended, by their code.\n# TYPE grpc_server_handled_total counter"
+        put("# HELP grpc_server_handled_total Number of gRPC calls completed, by status code.\n# TYPE grpc_server_handled_total counter"
             .to_string());
         for Method {
             labels, handled, ..
@@ -120,10 +121,10 @@ impl Counted {
     }
 }
 
-impl CallObserver for Counted {
+impl CallObserver for CallMetrics {
     fn began(&self, method: &str, headers: &HeaderMap) -> bool {
-        // Who scrapes every second is not to see that in what he scrapes.
-        if headers.contains_key(PROBE) {
+        // Scraping must not change the metrics that it reads.
+        if headers.contains_key(PROBE_HEADER) {
             return false;
         }
         let mut methods = self.methods();

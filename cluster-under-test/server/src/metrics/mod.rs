@@ -1,12 +1,13 @@
-//! `/metrics`, in Prometheus' text form, by the names that etcd's dashboards ask for. What this server does not know it does not say.
+//! The `/metrics` endpoint, in Prometheus' text format and with the metric names that etcd's
+//! dashboards expect. Metrics that this server cannot measure are omitted.
 
 mod calls;
 mod histogram;
 
-pub(crate) use calls::PROBE;
+pub(crate) use calls::PROBE_HEADER;
 
 use crate::Logged;
-use calls::Counted;
+use calls::CallMetrics;
 use histogram::Histogram;
 use squall_cluster::{LogMark, Observer, RaftRole, pb::etcdserverpb::StatusResponse};
 use squall_rpc::Calls;
@@ -20,31 +21,31 @@ use std::{
     time::Duration,
 };
 
-/// What is counted while a node runs.
+/// The metrics that a running node collects.
 #[derive(Debug, Default)]
 pub struct Metrics {
-    /// 0: nobody is known to lead.
+    /// The current leader's member id, or 0 if no leader is known.
     leader: AtomicU64,
     is_leader: AtomicU64,
     leader_changes: AtomicU64,
     committed: AtomicU64,
     applied: AtomicU64,
     syncs: Histogram,
-    calls: Arc<Counted>,
+    calls: Arc<CallMetrics>,
 }
 
 impl Metrics {
-    /// A sync of Raft's log took this long.
-    pub(crate) fn log_synced(&self, took: Duration) {
-        self.syncs.add(took);
+    /// Records the duration of one sync of the Raft log.
+    pub(crate) fn observe_wal_sync(&self, duration: Duration) {
+        self.syncs.add(duration);
     }
 }
 
-/// What an operator reads, and what is counted.
+/// An [`Observer`] that updates the metrics and then logs each event.
 pub struct Watched {
-    /// What is written to the log.
+    /// The observer that writes the log.
     pub logged: Logged,
-    /// Where it is counted: of the first Raft group.
+    /// The metrics to update. They cover only the first Raft group.
     pub metrics: Arc<Metrics>,
 }
 
@@ -58,11 +59,11 @@ impl Observer for Watched {
     }
 
     fn role(&self, term: u64, role: RaftRole, leader: Option<u64>) {
-        let (is, was) = (
+        let (current, previous) = (
             leader.unwrap_or(0),
             self.metrics.leader.swap(leader.unwrap_or(0), Relaxed),
         );
-        if is != 0 && is != was {
+        if current != 0 && current != previous {
             self.metrics.leader_changes.fetch_add(1, Relaxed);
         }
         self.metrics
@@ -121,8 +122,8 @@ impl Observer for Watched {
         self.logged.restored(index, term, state);
     }
 
-    fn slot(&self, slot: u16, epoch: u64, here: bool, holds: u32) {
-        self.logged.slot(slot, epoch, here, holds);
+    fn slot(&self, slot: u16, epoch: u64, here: bool, data_hash: u32) {
+        self.logged.slot(slot, epoch, here, data_hash);
     }
 
     fn members(&self, index: u64, voters: &[u64], learners: &[u64]) {
@@ -134,10 +135,10 @@ impl Observer for Watched {
     }
 }
 
-/// Of the kernel's account of this process: CPU-seconds, and its resident and virtual memory in bytes.
-fn process() -> Option<[f64; 3]> {
+/// Returns this process's CPU time in seconds, and its resident and virtual memory in bytes.
+fn process_usage() -> Option<[f64; 3]> {
     let stat = fs::read_to_string("/proc/self/stat").ok()?;
-    // The name, in brackets, may hold anything.
+    // Skip the command name in parentheses, which may contain any character.
     let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
     let field = |n: usize| fields.get(n - 3)?.parse::<f64>().ok();
     let (ticks, page) = (
@@ -152,8 +153,9 @@ fn process() -> Option<[f64; 3]> {
 }
 
 impl Metrics {
-    /// What a scraper reads. `status`: as the node tells of itself, where it does.
-    pub(crate) fn text(&self, status: Option<&StatusResponse>) -> String {
+    /// Returns all metrics in Prometheus' text format. Those that depend on `status` are omitted if
+    /// it is `None`.
+    pub(crate) fn encode(&self, status: Option<&StatusResponse>) -> String {
         let mut out = String::new();
         let mut tell = |name: &str, kind: &str, help: &str, value: f64| {
             writeln!(
@@ -167,70 +169,70 @@ impl Metrics {
         tell(
             "etcd_server_has_leader",
             "gauge",
-            "Whether a leader is known: 1 or 0.",
+            "Whether this member knows of a leader (1) or not (0).",
             has_leader,
         );
         tell(
             "etcd_server_is_leader",
             "gauge",
-            "Whether this member leads: 1 or 0.",
+            "Whether this member is the leader (1) or not (0).",
             known(&self.is_leader),
         );
         tell(
             "etcd_server_leader_changes_seen_total",
             "counter",
-            "How many leaders were seen.",
+            "Number of leader changes seen.",
             known(&self.leader_changes),
         );
         tell(
             "etcd_server_proposals_committed_total",
             "counter",
-            "The last entry that is committed.",
+            "Index of the last committed log entry.",
             known(&self.committed),
         );
         tell(
             "etcd_server_proposals_applied_total",
             "counter",
-            "The last entry that is applied.",
+            "Index of the last applied log entry.",
             known(&self.applied),
         );
         if let Some(status) = status {
             tell(
                 "etcd_server_is_learner",
                 "gauge",
-                "Whether this member has no vote: 1 or 0.",
+                "Whether this member is a learner (1) or not (0).",
                 f64::from(u8::from(status.is_learner)),
             );
             tell(
                 "etcd_mvcc_db_total_size_in_bytes",
                 "gauge",
-                "What the store takes.",
+                "Total size of the store in bytes.",
                 status.db_size as f64,
             );
             tell(
                 "etcd_mvcc_db_total_size_in_use_in_bytes",
                 "gauge",
-                "What of that holds something.",
+                "Size of the store that is in use, in bytes.",
                 status.db_size_in_use as f64,
             );
         }
-        if let Some([cpu, resident, whole]) = process() {
+        if let Some([cpu, resident, whole]) = process_usage() {
             tell(
                 "process_cpu_seconds_total",
                 "counter",
-                "CPU time that this process took.",
+                "Total user and system CPU time in seconds.",
                 cpu,
             );
             tell(
                 "process_resident_memory_bytes",
                 "gauge",
-                "Memory that this process holds.",
+                "Resident memory size in bytes.",
                 resident,
             );
             tell(
                 "process_virtual_memory_bytes",
                 "gauge",
-                "Address space that this process holds.",
+                "Virtual memory size in bytes.",
                 whole,
             );
         }
@@ -238,12 +240,12 @@ impl Metrics {
             tell(
                 "process_open_fds",
                 "gauge",
-                "Files and sockets that this process has open.",
+                "Number of open file descriptors.",
                 open.count() as f64,
             );
         }
         if let Some(StatusResponse { version, .. }) = status {
-            let labelled = "# HELP etcd_server_version The version that clients are told.\n# TYPE etcd_server_version gauge\n";
+            let labelled = "# HELP etcd_server_version The etcd version that is reported to clients.\n# TYPE etcd_server_version gauge\n";
             writeln!(
                 out,
                 "{labelled}etcd_server_version{{server_version=\"{version}\"}} 1"
@@ -253,7 +255,7 @@ impl Metrics {
         self.syncs.text(
             &mut out,
             "etcd_disk_wal_fsync_duration_seconds",
-            "How long syncs of Raft's log take.",
+            "Latency of Raft log syncs in seconds.",
         );
         self.calls.text(&mut out);
         out

@@ -1,4 +1,4 @@
-//! Real processes on loopback: our nodes, and etcd where it is there.
+//! Helpers that run `squall-node` and etcd as real processes on loopback.
 #![allow(dead_code, unreachable_pub, reason = "no test uses all of it")]
 
 pub mod json;
@@ -18,8 +18,9 @@ use tonic::Status;
 
 /// Reserves loopback ports for the rest of this process.
 ///
-/// Each port stays bound to a socket that never listens, so the kernel assigns it to no other test, process or outgoing connection, even
-/// while its server is down. Servers can still listen on it, because they set `SO_REUSEADDR` too.
+/// Each port stays bound to a socket that never listens, so the kernel assigns it to no other test,
+/// process or outgoing connection, even while its server is down. Servers can still listen on it,
+/// because they set `SO_REUSEADDR` too.
 pub fn free_ports(count: usize) -> Vec<SocketAddr> {
     let reserve = |_| {
         let socket = tokio::net::TcpSocket::new_v4().unwrap();
@@ -32,7 +33,8 @@ pub fn free_ports(count: usize) -> Vec<SocketAddr> {
     (0..count).map(reserve).collect()
 }
 
-/// Finds `etcd` or `etcdctl` in the directory that `dir_variable` names or, if that is not set, on the `PATH`.
+/// Finds `etcd` or `etcdctl` in the directory that `dir_variable` names or, if that is not set, on
+/// the `PATH`.
 ///
 /// Panics if the program is missing, or is not of the version that the variable's name ends with.
 pub fn program(name: &str, dir_variable: &str) -> PathBuf {
@@ -46,30 +48,38 @@ pub fn program(name: &str, dir_variable: &str) -> PathBuf {
         .unwrap_or_default();
     let found = std::env::split_paths(&dirs)
         .map(|dir| dir.join(name))
-        .find(|path| says_version(path, name, version));
-    found.unwrap_or_else(|| panic!("this test needs {name} {version}x, which is not in {dirs:?}: set {dir_variable} to its directory"))
+        .find(|path| has_version(path, name, version));
+    found.unwrap_or_else(|| {
+        panic!(
+            "this test needs {name} {version}x, which is not in {dirs:?}: \
+             set {dir_variable} to its directory"
+        )
+    })
 }
 
-fn says_version(path: &PathBuf, name: &str, version: &str) -> bool {
-    let ask = if name == "etcdctl" {
+fn has_version(path: &PathBuf, name: &str, version: &str) -> bool {
+    let version_arg = if name == "etcdctl" {
         "version"
     } else {
         "--version"
     };
-    let said = Command::new(path).arg(ask).env("ETCDCTL_API", "3").output();
-    said.is_ok_and(|said| {
-        String::from_utf8_lossy(&said.stdout)
+    let output = Command::new(path)
+        .arg(version_arg)
+        .env("ETCDCTL_API", "3")
+        .output();
+    output.is_ok_and(|output| {
+        String::from_utf8_lossy(&output.stdout)
             .lines()
             .next()
             .is_some_and(|line| line.contains(&format!(": {version}")))
     })
 }
 
-/// A process that ends with the test.
+/// A child process that is killed on drop.
 pub struct Process(pub Child);
 
 impl Process {
-    /// SIGKILL, and wait until it is gone.
+    /// Sends SIGKILL and waits for the process to exit.
     pub fn kill(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
@@ -82,12 +92,12 @@ impl Drop for Process {
     }
 }
 
-/// Nodes n1, n2, ... of one cluster.
+/// A cluster of `squall-node` processes named n1, n2 and so on.
 pub struct Cluster {
     pub dir: tempfile::TempDir,
     pub clients: Vec<SocketAddr>,
     pub peers: Vec<SocketAddr>,
-    /// Where the members dial each other: `peers`, unless there are relays in between.
+    /// The addresses at which members dial each other. Equal to `peers` unless relays are used.
     advertised: Vec<SocketAddr>,
     running: BTreeMap<usize, Process>,
     extra: Vec<String>,
@@ -108,12 +118,13 @@ impl Cluster {
         )
     }
 
-    /// With these flags beside the names and addresses.
+    /// Starts a cluster, passing the `extra` flags to every node.
     pub fn start_with(nodes: usize, extra: &[&str]) -> Cluster {
         Self::launch(nodes, extra, None)
     }
 
-    /// Starts nodes with default flags that dial each other at `relays`. The caller forwards each relay to the address in `peers`.
+    /// Starts nodes with default flags that dial each other at `relays`. The caller forwards each
+    /// relay to the address in `peers`.
     pub fn start_behind(relays: Vec<SocketAddr>) -> Cluster {
         Self::launch(relays.len(), &[], Some(relays))
     }
@@ -150,7 +161,8 @@ impl Cluster {
     }
 
     pub fn boot(&mut self, i: usize) {
-        // Beside the data, or where it outlives the test.
+        // Logs go to the temporary directory, unless `SQUALL_TEST_LOGS` names one that outlives the
+        // test.
         let logs = std::env::var_os("SQUALL_TEST_LOGS")
             .map_or_else(|| self.dir.path().to_path_buf(), PathBuf::from);
         let log = std::fs::File::options()
@@ -184,7 +196,7 @@ impl Cluster {
         self.running.remove(&i).unwrap().kill();
     }
 
-    /// SIGTERM, and how it ended.
+    /// Sends SIGTERM to node `i` and returns its exit status.
     pub async fn terminate(&mut self, i: usize) -> std::process::ExitStatus {
         let pid = self.pid(i).to_string();
         assert!(
@@ -194,11 +206,11 @@ impl Cluster {
                 .unwrap()
                 .success()
         );
-        self.ended(i).await
+        self.wait_for_exit(i).await
     }
 
-    /// Waits until a node ends by itself, and says how it did.
-    pub async fn ended(&mut self, i: usize) -> std::process::ExitStatus {
+    /// Waits up to a minute for node `i` to exit, and returns its exit status.
+    pub async fn wait_for_exit(&mut self, i: usize) -> std::process::ExitStatus {
         let mut process = self.running.remove(&i).unwrap();
         for _ in 0..1200 {
             if let Some(status) = process.0.try_wait().unwrap() {
@@ -213,7 +225,7 @@ impl Cluster {
         self.running[&i].0.id()
     }
 
-    /// For `etcdctl --endpoints`.
+    /// Returns the client addresses in the format of `etcdctl --endpoints`.
     pub fn endpoints(&self) -> String {
         self.clients
             .iter()
@@ -223,7 +235,7 @@ impl Cluster {
     }
 }
 
-/// The resident memory of a process, in MB.
+/// Returns the resident memory of a process, in MB.
 pub fn resident_mb(pid: u32) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
     let line = status
@@ -238,10 +250,10 @@ pub fn resident_mb(pid: u32) -> u64 {
         >> 10
 }
 
-/// A channel to a server.
+/// Returns a gRPC channel to `addr`.
 pub fn channel(addr: SocketAddr) -> Channel<TokioEnv> {
-    // etcd ends a connection that pings more often than every five seconds.
-    // The deadline only guards against a hang.
+    // etcd closes a connection that pings more often than every five seconds. The deadline only
+    // guards against a hang.
     let options = ChannelOptions {
         ping_after: Duration::from_secs(30),
         default_deadline: Some(Duration::from_secs(30)),
@@ -250,25 +262,25 @@ pub fn channel(addr: SocketAddr) -> Channel<TokioEnv> {
     Channel::new(squall_env::real::RealNet, addr, options)
 }
 
-/// Asks one server after the other until one answers, for at most a minute.
-pub async fn persist<T, F>(clients: &[SocketAddr], mut ask: impl FnMut(Channel<TokioEnv>) -> F) -> T
+/// Calls `send` on each server in turn until it succeeds. Panics after a minute.
+pub async fn retry<T, F>(clients: &[SocketAddr], mut send: impl FnMut(Channel<TokioEnv>) -> F) -> T
 where
     F: Future<Output = Result<T, Status>>,
 {
-    let begun = TokioEnv::now();
-    for turn in 0.. {
-        match ask(channel(clients[turn % clients.len()])).await {
-            Ok(answer) => return answer,
-            Err(status) if TokioEnv::now().since(begun) > Duration::from_secs(60) => {
-                panic!("no node served for a minute: {status:?}")
+    let start = TokioEnv::now();
+    for attempt in 0.. {
+        match send(channel(clients[attempt % clients.len()])).await {
+            Ok(response) => return response,
+            Err(status) if TokioEnv::now().since(start) > Duration::from_secs(60) => {
+                panic!("no request succeeded within a minute: {status:?}")
             }
             Err(_) => TokioEnv::sleep(Duration::from_millis(50)).await,
         }
     }
-    unreachable!("it goes on until it returns")
+    unreachable!("the loop only ends by returning")
 }
 
-/// A cluster of one etcd, with its data in this directory.
+/// Starts a single-member etcd with its data in `dir`. Returns the process and its client address.
 pub fn start_etcd(program: &Path, dir: &Path) -> (Process, SocketAddr) {
     let ports = free_ports(2);
     let (client, peer) = (
@@ -302,10 +314,10 @@ pub fn start_etcd(program: &Path, dir: &Path) -> (Process, SocketAddr) {
     (Process(child), ports[0])
 }
 
-/// Waits until each of them serves.
+/// Waits until every server in `clients` serves a linearizable read.
 pub async fn ready(clients: &[SocketAddr]) {
     for addr in clients {
-        persist(&[*addr], |channel| async move {
+        retry(&[*addr], |channel| async move {
             KvClient::new(channel)
                 .range(pb::RangeRequest {
                     key: "a".into(),
@@ -317,7 +329,7 @@ pub async fn ready(clients: &[SocketAddr]) {
     }
 }
 
-/// Waits until this node has seen everything that was acknowledged.
+/// Waits until `node` has applied all acknowledged writes.
 pub async fn up_to_date(node: &Channel<TokioEnv>) {
     KvClient::new(node.clone())
         .range(pb::RangeRequest {

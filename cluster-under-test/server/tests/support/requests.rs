@@ -1,17 +1,17 @@
-//! Random requests that two servers are to answer alike, over gRPC or as JSON.
+//! Generates random requests for comparing two servers, over gRPC or JSON.
 
 use bytes::Bytes;
-use pb::range_request::SortTarget;
+use pb::{range_request::SortTarget, request_op::Request::RequestRange};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use squall_cluster::pb::{etcdserverpb as pb, v3electionpb as election, v3lockpb as lock};
 
-/// What every key begins with where the data is in shards.
+/// The prefix of all keys in tests with shards. It puts them into the same shard.
 pub const TAG: &str = "{t}";
 
-/// One request, for both servers.
+/// A request to send to both servers.
 #[derive(Clone, Debug)]
-pub enum Ask {
+pub enum EtcdRequest {
     Range(pb::RangeRequest),
     Put(pb::PutRequest),
     Delete(pb::DeleteRangeRequest),
@@ -32,39 +32,44 @@ pub enum Ask {
     Unlock(lock::UnlockRequest),
 }
 
-impl Ask {
-    /// Whether a node may answer with what it has seen itself.
-    pub fn is_answered_alone(&self) -> bool {
+impl EtcdRequest {
+    /// Returns true if a node may serve this request from its local, possibly stale, state.
+    pub fn is_served_locally(&self) -> bool {
         match self {
-            // One that reads serializably, and, in etcd, one that does nothing.
-            Ask::Txn(txn) => txn
-                .success
-                .iter()
-                .chain(&txn.failure)
-                .all(|op| matches!(&op.request, Some(pb::request_op::Request::RequestRange(range)) if range.serializable)),
-            ask => matches!(ask, Ask::KeepAlive(_) | Ask::TimeToLive(_) | Ask::Leases),
+            // Applies if all operations are serializable reads or, in etcd, if there are none.
+            EtcdRequest::Txn(txn) => {
+                txn.success.iter().chain(&txn.failure).all(
+                    |op| matches!(&op.request, Some(RequestRange(range)) if range.serializable),
+                )
+            }
+            request => matches!(
+                request,
+                EtcdRequest::KeepAlive(_) | EtcdRequest::TimeToLive(_) | EtcdRequest::Leases
+            ),
         }
     }
 
-    /// What a node says of itself may be a little old: of several of them only what all must say is asked.
-    pub fn of_several(self) -> Ask {
+    /// Replaces a request whose response may differ between nodes with one on which they must
+    /// agree.
+    pub fn for_multiple_nodes(self) -> EtcdRequest {
         match self {
-            Ask::Range(range) => Ask::Range(pb::RangeRequest {
+            EtcdRequest::Range(range) => EtcdRequest::Range(pb::RangeRequest {
                 serializable: false,
                 ..range
             }),
-            Ask::HashKv(_) | Ask::Alarms => Ask::Leases,
-            ask => ask,
+            EtcdRequest::HashKv(_) | EtcdRequest::Alarms => EtcdRequest::Leases,
+            request => request,
         }
     }
 }
 
-/// Random requests over few keys, so that they meet.
+/// A generator of random requests. It uses few keys, so that requests interact.
 pub struct Generator {
     pub rng: ChaCha8Rng,
-    /// What every key begins with; with one there are no others.
+    /// The prefix of every generated key. If it is empty, edge cases such as the empty key occur
+    /// too.
     pub tag: &'static str,
-    /// What it believes to be the revision; it need not be right.
+    /// The last observed revision of the store, which may be out of date.
     revision: i64,
     leases: Vec<i64>,
     leaders: Vec<election::LeaderKey>,
@@ -84,10 +89,16 @@ impl Generator {
         }
     }
 
-    /// Takes in what an answer said: the store's revision, and that of a leader's key.
-    pub fn learn(&mut self, ask: &Ask, revision: Option<i64>, rev: Option<i64>) {
+    /// Records the store's revision from a response and, for a campaign, the new leader key.
+    pub fn observe(
+        &mut self,
+        request: &EtcdRequest,
+        revision: Option<i64>,
+        leader_revision: Option<i64>,
+    ) {
         self.revision = revision.unwrap_or(self.revision);
-        if let (Ask::Campaign(campaign), Some(rev)) = (ask, rev) {
+        if let (EtcdRequest::Campaign(campaign), Some(leader_revision)) = (request, leader_revision)
+        {
             let key = [
                 campaign.name.as_ref(),
                 format!("/{:x}", campaign.lease).as_bytes(),
@@ -97,13 +108,14 @@ impl Generator {
             self.leaders.push(election::LeaderKey {
                 name: campaign.name.clone(),
                 key,
-                rev,
+                rev: leader_revision,
                 lease: campaign.lease,
             });
         }
     }
 
-    pub fn one_of(&mut self, percent: u32) -> bool {
+    /// Returns true with a probability of `percent` %.
+    pub fn chance(&mut self, percent: u32) -> bool {
         self.rng.random_range(0..100) < percent
     }
 
@@ -126,7 +138,7 @@ impl Generator {
     }
 
     fn value(&mut self) -> Bytes {
-        let length = if self.one_of(3) {
+        let length = if self.chance(3) {
             60
         } else {
             self.rng.random_range(0..6)
@@ -136,8 +148,8 @@ impl Generator {
     }
 
     fn lease(&mut self, percent: u32) -> i64 {
-        match self.one_of(percent) {
-            true if self.one_of(90) && !self.leases.is_empty() => {
+        match self.chance(percent) {
+            true if self.chance(90) && !self.leases.is_empty() => {
                 self.leases[self.rng.random_range(0..self.leases.len())]
             }
             true => 999,
@@ -157,11 +169,11 @@ impl Generator {
     }
 
     fn range(&mut self) -> pb::RangeRequest {
-        let bound = |g: &mut Self| if g.one_of(12) { g.some_revision() } else { 0 };
+        let bound = |g: &mut Self| if g.chance(12) { g.some_revision() } else { 0 };
         pb::RangeRequest {
             key: self.key(),
             range_end: self.range_end(),
-            limit: if self.one_of(30) {
+            limit: if self.chance(30) {
                 self.rng.random_range(0..5)
             } else {
                 0
@@ -169,9 +181,9 @@ impl Generator {
             revision: self.some_revision(),
             sort_order: self.rng.random_range(0..3),
             sort_target: self.rng.random_range(0..5),
-            serializable: self.one_of(20),
-            keys_only: self.one_of(15),
-            count_only: self.one_of(10),
+            serializable: self.chance(20),
+            keys_only: self.chance(15),
+            count_only: self.chance(10),
             min_mod_revision: bound(self),
             max_mod_revision: bound(self),
             min_create_revision: bound(self),
@@ -180,27 +192,27 @@ impl Generator {
     }
 
     fn put(&mut self) -> pb::PutRequest {
-        let (ignore_value, ignore_lease) = (self.one_of(6), self.one_of(6));
+        let (ignore_value, ignore_lease) = (self.chance(6), self.chance(6));
         pb::PutRequest {
             key: self.key(),
-            value: if ignore_value && self.one_of(80) {
+            value: if ignore_value && self.chance(80) {
                 Bytes::new()
             } else {
                 self.value()
             },
-            lease: if ignore_lease && self.one_of(80) {
+            lease: if ignore_lease && self.chance(80) {
                 0
             } else {
                 self.lease(25)
             },
-            prev_kv: self.one_of(40),
+            prev_kv: self.chance(40),
             ignore_value,
             ignore_lease,
         }
     }
 
     fn delete(&mut self) -> pb::DeleteRangeRequest {
-        let range_end = if self.one_of(75) {
+        let range_end = if self.chance(75) {
             Bytes::new()
         } else {
             self.range_end()
@@ -208,7 +220,7 @@ impl Generator {
         pb::DeleteRangeRequest {
             key: self.key(),
             range_end,
-            prev_kv: self.one_of(40),
+            prev_kv: self.chance(40),
         }
     }
 
@@ -226,7 +238,7 @@ impl Generator {
             result: self.rng.random_range(0..4),
             target,
             key: self.key(),
-            range_end: if self.one_of(15) {
+            range_end: if self.chance(15) {
                 self.range_end()
             } else {
                 Bytes::new()
@@ -252,34 +264,35 @@ impl Generator {
         }
     }
 
-    /// Leaves out what one of the two servers cannot answer.
-    fn whole_txn(&mut self) -> pb::TxnRequest {
-        fn updates(txn: &mut pb::TxnRequest, strip: bool) -> bool {
+    /// Generates a transaction that both servers can handle. If it deletes an open-ended range, its
+    /// puts do not use `ignore_value` or `ignore_lease`.
+    fn comparable_txn(&mut self) -> pb::TxnRequest {
+        fn scan_ops(txn: &mut pb::TxnRequest, strip: bool) -> bool {
             use pb::request_op::Request;
-            let mut from_key_on = false;
+            let mut has_open_delete = false;
             for op in txn.success.iter_mut().chain(&mut txn.failure) {
                 match &mut op.request {
                     Some(Request::RequestDeleteRange(delete)) => {
-                        from_key_on |= delete.range_end.as_ref() == [0]
+                        has_open_delete |= delete.range_end.as_ref() == [0]
                     }
                     Some(Request::RequestPut(put)) if strip => {
                         (put.ignore_value, put.ignore_lease) = (false, false)
                     }
-                    Some(Request::RequestTxn(inner)) => from_key_on |= updates(inner, strip),
+                    Some(Request::RequestTxn(inner)) => has_open_delete |= scan_ops(inner, strip),
                     _ => {}
                 }
             }
-            from_key_on
+            has_open_delete
         }
         let mut txn = self.txn(2);
-        if updates(&mut txn, false) {
-            updates(&mut txn, true);
+        if scan_ops(&mut txn, false) {
+            scan_ops(&mut txn, true);
         }
         txn
     }
 
     fn txn(&mut self, depth: u32) -> pb::TxnRequest {
-        let count = |g: &mut Self, most: usize| g.rng.random_range(0..=most);
+        let count = |g: &mut Self, max: usize| g.rng.random_range(0..=max);
         let compare = (0..count(self, 2)).map(|_| self.compare()).collect();
         let success = (0..count(self, 4)).map(|_| self.op(depth)).collect();
         let failure = (0..count(self, 3)).map(|_| self.op(depth)).collect();
@@ -290,77 +303,77 @@ impl Generator {
         }
     }
 
-    pub fn ask(&mut self) -> Ask {
+    pub fn next_request(&mut self) -> EtcdRequest {
         match self.rng.random_range(0..1000) {
-            0..250 => Ask::Range(self.range()),
-            250..500 => Ask::Put(self.put()),
-            500..600 => Ask::Delete(self.delete()),
-            600..790 => Ask::Txn(self.whole_txn()),
+            0..250 => EtcdRequest::Range(self.range()),
+            250..500 => EtcdRequest::Put(self.put()),
+            500..600 => EtcdRequest::Delete(self.delete()),
+            600..790 => EtcdRequest::Txn(self.comparable_txn()),
             790..800 => {
                 let revision = self.some_revision();
-                Ask::Compact(pb::CompactionRequest {
+                EtcdRequest::Compact(pb::CompactionRequest {
                     revision,
-                    physical: self.one_of(20),
+                    physical: self.chance(20),
                 })
             }
             800..830 => {
                 let id = self.rng.random_range(1..40);
                 self.leases.push(id);
-                let ttl = if self.one_of(5) {
+                let ttl = if self.chance(5) {
                     9_000_000_001
                 } else {
                     self.rng.random_range(3600..7200)
                 };
-                Ask::Grant(pb::LeaseGrantRequest { ttl, id })
+                EtcdRequest::Grant(pb::LeaseGrantRequest { ttl, id })
             }
-            830..850 => Ask::Revoke(pb::LeaseRevokeRequest { id: self.lease(95) }),
-            850..870 => Ask::KeepAlive(self.lease(95)),
-            870..890 => Ask::TimeToLive(pb::LeaseTimeToLiveRequest {
+            830..850 => EtcdRequest::Revoke(pb::LeaseRevokeRequest { id: self.lease(95) }),
+            850..870 => EtcdRequest::KeepAlive(self.lease(95)),
+            870..890 => EtcdRequest::TimeToLive(pb::LeaseTimeToLiveRequest {
                 id: self.lease(95),
-                keys: self.one_of(70),
+                keys: self.chance(70),
             }),
-            890..900 => Ask::Leases,
-            900..910 => Ask::HashKv(self.some_revision()),
-            910..915 => Ask::Alarms,
+            890..900 => EtcdRequest::Leases,
+            900..910 => EtcdRequest::HashKv(self.some_revision()),
+            910..915 => EtcdRequest::Alarms,
             915..935 => {
                 let lease = self.lease(100);
-                Ask::Campaign(election::CampaignRequest {
-                    name: self.line(lease),
+                EtcdRequest::Campaign(election::CampaignRequest {
+                    name: self.queue_name(lease),
                     lease,
                     value: self.value(),
                 })
             }
             935..950 => match self.leader() {
-                Some(leader) => Ask::Proclaim(election::ProclaimRequest {
+                Some(leader) => EtcdRequest::Proclaim(election::ProclaimRequest {
                     leader: Some(leader),
                     value: self.value(),
                 }),
-                None => Ask::Proclaim(election::ProclaimRequest::default()),
+                None => EtcdRequest::Proclaim(election::ProclaimRequest::default()),
             },
             950..960 => {
                 let lease = self.lease(100);
-                Ask::Leader(election::LeaderRequest {
-                    name: self.line(lease),
+                EtcdRequest::Leader(election::LeaderRequest {
+                    name: self.queue_name(lease),
                 })
             }
-            960..975 => Ask::Resign(election::ResignRequest {
+            960..975 => EtcdRequest::Resign(election::ResignRequest {
                 leader: self.leader(),
             }),
             975..990 => {
                 let lease = self.lease(100);
-                Ask::Lock(lock::LockRequest {
-                    name: self.line(lease),
+                EtcdRequest::Lock(lock::LockRequest {
+                    name: self.queue_name(lease),
                     lease,
                 })
             }
-            _ => Ask::Unlock(lock::UnlockRequest {
+            _ => EtcdRequest::Unlock(lock::UnlockRequest {
                 key: self.leader().map_or_else(|| self.key(), |l| l.key),
             }),
         }
     }
 
-    /// One line a lease: nobody waits for ever here.
-    fn line(&mut self, lease: i64) -> Bytes {
+    /// Returns a lock or election name that is unique to `lease`, so that no request blocks.
+    fn queue_name(&mut self, lease: i64) -> Bytes {
         format!("{}line{lease}", self.tag).into()
     }
 
@@ -372,13 +385,16 @@ impl Generator {
         }
     }
 
-    /// On a new stream there are none.
+    /// Clears the known watch ids. Call this when opening a new stream.
     pub fn forget_watches(&mut self) {
         self.watches.clear();
     }
 
-    /// A watch that a compaction cancelled keeps its id in etcd until its client cancels it too; here it is
-    /// gone. So ids are used again only of watches that no compaction can reach.
+    /// Generates a request that creates or cancels a watch.
+    ///
+    /// After a compaction cancels a watch, etcd reserves its id until the client cancels it too,
+    /// while `squall-node` frees the id. So only the ids of watches that no compaction can cancel
+    /// are reused.
     pub fn watch(&mut self) -> pb::WatchRequest {
         use pb::watch_request::RequestUnion;
         let union = match self.rng.random_range(0..10) {
@@ -391,9 +407,9 @@ impl Generator {
                     filters: (0..2)
                         .filter(|_| self.rng.random_range(0..6) == 0)
                         .collect(),
-                    prev_kv: self.one_of(50),
+                    prev_kv: self.chance(50),
                     watch_id: 0,
-                    fragment: self.one_of(20),
+                    fragment: self.chance(20),
                 };
                 match self.rng.random_range(0..10) {
                     0 if !self.watches.is_empty() => {
@@ -406,8 +422,9 @@ impl Generator {
                     }
                     _ => {}
                 }
-                // Before all revisions: compacted away, or none at all.
-                if create.watch_id == 0 && self.one_of(12) {
+                // A negative start revision precedes all revisions, whether or not any were
+                // compacted.
+                if create.watch_id == 0 && self.chance(12) {
                     create.start_revision = -self.rng.random_range(1..4);
                 }
                 RequestUnion::CreateRequest(create)

@@ -1,4 +1,4 @@
-//! Messages that are known by their descriptors alone: from JSON, over gRPC, and back.
+//! gRPC and JSON encoding of protobuf messages whose types are known only at run time.
 
 use prost_reflect::{
     DynamicMessage, MessageDescriptor, SerializeOptions,
@@ -9,49 +9,50 @@ use tonic::{
     codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
 };
 
-/// For a method whose answers are these.
+/// A tonic codec for dynamic messages. The descriptor is the type of the responses to decode.
 #[derive(Clone, Debug)]
-pub(super) struct Dynamic(pub(super) MessageDescriptor);
+pub(super) struct DynamicCodec(pub(super) MessageDescriptor);
 
-impl Codec for Dynamic {
+impl Codec for DynamicCodec {
     type Encode = DynamicMessage;
     type Decode = DynamicMessage;
-    type Encoder = Dynamic;
-    type Decoder = Dynamic;
+    type Encoder = DynamicCodec;
+    type Decoder = DynamicCodec;
 
-    fn encoder(&mut self) -> Dynamic {
+    fn encoder(&mut self) -> DynamicCodec {
         self.clone()
     }
 
-    fn decoder(&mut self) -> Dynamic {
+    fn decoder(&mut self) -> DynamicCodec {
         self.clone()
     }
 }
 
-impl Encoder for Dynamic {
+impl Encoder for DynamicCodec {
     type Item = DynamicMessage;
     type Error = Status;
 
-    fn encode(&mut self, message: DynamicMessage, into: &mut EncodeBuf<'_>) -> Result<(), Status> {
+    fn encode(&mut self, message: DynamicMessage, buf: &mut EncodeBuf<'_>) -> Result<(), Status> {
         message
-            .encode(into)
+            .encode(buf)
             .map_err(|e| Status::internal(e.to_string()))
     }
 }
 
-impl Decoder for Dynamic {
+impl Decoder for DynamicCodec {
     type Item = DynamicMessage;
     type Error = Status;
 
-    fn decode(&mut self, from: &mut DecodeBuf<'_>) -> Result<Option<DynamicMessage>, Status> {
-        let whole = from.copy_to_bytes(from.remaining());
-        DynamicMessage::decode(self.0.clone(), whole)
+    fn decode(&mut self, buf: &mut DecodeBuf<'_>) -> Result<Option<DynamicMessage>, Status> {
+        let bytes = buf.copy_to_bytes(buf.remaining());
+        DynamicMessage::decode(self.0.clone(), bytes)
             .map(Some)
             .map_err(|e| Status::internal(e.to_string()))
     }
 }
 
-/// As etcd's gateway writes it: names as they are in the .proto files, 64-bit numbers as strings, defaults left out.
+/// Serializes a message as etcd's gateway does: with the field names of the .proto files, 64-bit
+/// integers as strings, and default values omitted.
 pub(super) fn to_json(message: &DynamicMessage) -> Result<Vec<u8>, Status> {
     let mut text = vec![];
     let options = SerializeOptions::new().use_proto_field_name(true);
