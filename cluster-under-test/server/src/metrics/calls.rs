@@ -1,69 +1,85 @@
 //! Counts gRPC calls by method, with the metric names of Go's gRPC middleware.
 
+use super::{VALID_METRIC, register};
 use http::HeaderMap;
+use prometheus::{IntCounter, IntCounterVec, Opts, Registry};
 use prost_reflect::{DescriptorPool, MethodDescriptor};
 use squall_rpc::CallObserver;
-use std::{
-    collections::BTreeMap,
-    fmt::Write as _,
-    sync::{Mutex, MutexGuard},
-};
+use std::collections::BTreeMap;
 use tonic::Code;
 
 /// The header that marks a probe's internal calls, which are not counted.
 pub(crate) const PROBE_HEADER: &str = "squall-probe";
 
-/// The labels and counters of one gRPC method.
+/// A gRPC method whose calls are counted.
 #[derive(Debug)]
 struct Method {
-    /// `grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"`.
-    labels: String,
-    started: u64,
-    /// By code, as Go names it.
-    handled: BTreeMap<&'static str, u64>,
+    labels: [String; 3],
+    started: IntCounter,
 }
 
-/// The counters of client calls. Every etcd method is listed from startup.
+/// The counters of client calls. Every etcd method is listed in `started` from startup.
 #[derive(Debug)]
-pub(super) struct CallMetrics(Mutex<BTreeMap<String, Method>>);
+pub(super) struct CallMetrics {
+    /// The counted methods, by `package.Service/Method`.
+    methods: BTreeMap<String, Method>,
+    started: IntCounterVec,
+    handled: IntCounterVec,
+}
 
-fn grpc_type(method: &MethodDescriptor) -> &'static str {
-    match (method.is_client_streaming(), method.is_server_streaming()) {
+/// Returns the values of the labels `grpc_method`, `grpc_service` and `grpc_type`.
+fn labels(method: &MethodDescriptor) -> [String; 3] {
+    let grpc_type = match (method.is_client_streaming(), method.is_server_streaming()) {
         (false, false) => "unary",
         (true, false) => "client_stream",
         (false, true) => "server_stream",
         (true, true) => "bidi_stream",
-    }
+    };
+    [
+        method.name(),
+        method.parent_service().full_name(),
+        grpc_type,
+    ]
+    .map(str::to_string)
 }
 
 impl Default for CallMetrics {
     fn default() -> Self {
+        let counters = |name: &str, help: &str, labels: &[&str]| {
+            IntCounterVec::new(Opts::new(name, help), labels).expect(VALID_METRIC)
+        };
+        let started = counters(
+            "grpc_server_started_total",
+            "Number of gRPC calls started.",
+            &["grpc_method", "grpc_service", "grpc_type"],
+        );
+        let handled = counters(
+            "grpc_server_handled_total",
+            "Number of gRPC calls completed, by status code.",
+            &["grpc_code", "grpc_method", "grpc_service", "grpc_type"],
+        );
         let pool = DescriptorPool::decode(squall_cluster::DESCRIPTORS)
             .expect("generated descriptors are valid");
         // Skip the peer services, which use a different port.
-        let of_clients = |name: &str| name.starts_with("etcdserverpb.") || name.starts_with("v3");
-        let methods = pool
+        let is_for_clients =
+            |name: &str| name.starts_with("etcdserverpb.") || name.starts_with("v3");
+        let mut methods = BTreeMap::new();
+        for service in pool
             .services()
-            .filter(|service| of_clients(service.full_name()))
-            .flat_map(|service| {
-                let all: Vec<MethodDescriptor> = service.methods().collect();
-                all.into_iter().map(move |method| {
-                    let (service, name) = (service.full_name().to_string(), method.name());
-                    let labels = format!(
-                        "grpc_method=\"{name}\",grpc_service=\"{service}\",grpc_type=\"{}\"",
-                        grpc_type(&method)
-                    );
-                    (
-                        format!("{service}/{name}"),
-                        Method {
-                            labels,
-                            started: 0,
-                            handled: BTreeMap::new(),
-                        },
-                    )
-                })
-            });
-        CallMetrics(Mutex::new(methods.collect()))
+            .filter(|service| is_for_clients(service.full_name()))
+        {
+            for descriptor in service.methods() {
+                let path = format!("{}/{}", service.full_name(), descriptor.name());
+                let labels = labels(&descriptor);
+                let started = started.with_label_values(&labels);
+                methods.insert(path, Method { labels, started });
+            }
+        }
+        CallMetrics {
+            methods,
+            started,
+            handled,
+        }
     }
 }
 
@@ -91,33 +107,10 @@ fn go_name(code: Code) -> &'static str {
 }
 
 impl CallMetrics {
-    fn methods(&self) -> MutexGuard<'_, BTreeMap<String, Method>> {
-        self.0.lock().expect("nobody panics while counting")
-    }
-
-    pub(super) fn text(&self, out: &mut String) {
-        let methods = self.methods();
-        let mut put =
-            |line: String| writeln!(out, "{line}").expect("a String takes whatever is written");
-        put("# HELP grpc_server_started_total Number of gRPC calls started.\n# TYPE grpc_server_started_total counter".to_string());
-        for Method {
-            labels, started, ..
-        } in methods.values()
-        {
-            put(format!("grpc_server_started_total{{{labels}}} {started}"));
-        }
-        put("# HELP grpc_server_handled_total Number of gRPC calls completed, by status code.\n# TYPE grpc_server_handled_total counter"
-            .to_string());
-        for Method {
-            labels, handled, ..
-        } in methods.values()
-        {
-            for (code, count) in handled {
-                put(format!(
-                    "grpc_server_handled_total{{grpc_code=\"{code}\",{labels}}} {count}"
-                ));
-            }
-        }
+    /// Adds the call counters to `registry`.
+    pub(super) fn register(&self, registry: &Registry) {
+        register(registry, self.started.clone());
+        register(registry, self.handled.clone());
     }
 }
 
@@ -127,14 +120,16 @@ impl CallObserver for CallMetrics {
         if headers.contains_key(PROBE_HEADER) {
             return false;
         }
-        let mut methods = self.methods();
-        let method = methods.get_mut(method);
-        method.map(|method| method.started += 1).is_some()
+        let method = self.methods.get(method);
+        method.map(|method| method.started.inc()).is_some()
     }
 
     fn ended(&self, method: &str, code: Code) {
-        if let Some(method) = self.methods().get_mut(method) {
-            *method.handled.entry(go_name(code)).or_default() += 1;
+        if let Some(method) = self.methods.get(method) {
+            let [name, service, grpc_type] = &method.labels;
+            self.handled
+                .with_label_values::<&str>(&[go_name(code), name, service, grpc_type])
+                .inc();
         }
     }
 }

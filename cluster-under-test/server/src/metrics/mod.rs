@@ -2,18 +2,19 @@
 //! dashboards expect. Metrics that this server cannot measure are omitted.
 
 mod calls;
-mod histogram;
 
 pub(crate) use calls::PROBE_HEADER;
 
 use crate::Logged;
 use calls::CallMetrics;
-use histogram::Histogram;
+use prometheus::{
+    Counter, Gauge, Histogram, HistogramOpts, Opts, Registry, TextEncoder, core::Collector,
+};
 use squall_cluster::{LogMark, Observer, RaftRole, pb::etcdserverpb::StatusResponse};
 use squall_rpc::Calls;
 use std::{
-    fmt::Write as _,
     fs,
+    panic::{RefUnwindSafe, UnwindSafe},
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering::Relaxed},
@@ -21,8 +22,10 @@ use std::{
     time::Duration,
 };
 
+const VALID_METRIC: &str = "metric names and labels are valid and unique";
+
 /// The metrics that a running node collects.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Metrics {
     /// The current leader's member id, or 0 if no leader is known.
     leader: AtomicU64,
@@ -30,14 +33,39 @@ pub struct Metrics {
     leader_changes: AtomicU64,
     committed: AtomicU64,
     applied: AtomicU64,
-    syncs: Histogram,
+    wal_syncs: Histogram,
     calls: Arc<CallMetrics>,
+}
+
+// A panic cannot leave independent counters inconsistent. These impls are explicit because the
+// locks in `prometheus` lack them.
+impl UnwindSafe for Metrics {}
+impl RefUnwindSafe for Metrics {}
+
+impl Default for Metrics {
+    fn default() -> Self {
+        // The buckets of etcd's disk metrics: 1 ms, 2 ms, 4 ms and so on, up to 8.192 s.
+        let buckets = (0..14).map(|n| f64::from(1 << n) / 1e3).collect();
+        let wal_syncs = HistogramOpts::new(
+            "etcd_disk_wal_fsync_duration_seconds",
+            "Latency of Raft log syncs in seconds.",
+        );
+        Metrics {
+            leader: AtomicU64::new(0),
+            is_leader: AtomicU64::new(0),
+            leader_changes: AtomicU64::new(0),
+            committed: AtomicU64::new(0),
+            applied: AtomicU64::new(0),
+            wal_syncs: Histogram::with_opts(wal_syncs.buckets(buckets)).expect(VALID_METRIC),
+            calls: Arc::default(),
+        }
+    }
 }
 
 impl Metrics {
     /// Records the duration of one sync of the Raft log.
     pub(crate) fn observe_wal_sync(&self, duration: Duration) {
-        self.syncs.add(duration);
+        self.wal_syncs.observe(duration.as_secs_f64());
     }
 }
 
@@ -156,108 +184,160 @@ impl Metrics {
     /// Returns all metrics in Prometheus' text format. Those that depend on `status` are omitted if
     /// it is `None`.
     pub(crate) fn encode(&self, status: Option<&StatusResponse>) -> String {
-        let mut out = String::new();
-        let mut tell = |name: &str, kind: &str, help: &str, value: f64| {
-            writeln!(
-                out,
-                "# HELP {name} {help}\n# TYPE {name} {kind}\n{name} {value}"
-            )
-            .expect("a String takes whatever is written");
+        // Most values are sampled at scrape time, so each scrape builds its own registry.
+        let registry = Registry::new();
+        let gauge_with = |opts: Opts, value: f64| {
+            let gauge = Gauge::with_opts(opts).expect(VALID_METRIC);
+            gauge.set(value);
+            register(&registry, gauge);
         };
-        let known = |value: &AtomicU64| value.load(Relaxed) as f64;
+        let gauge = |name: &str, help: &str, value: f64| gauge_with(Opts::new(name, help), value);
+        let counter = |name: &str, help: &str, value: f64| {
+            let counter = Counter::new(name, help).expect(VALID_METRIC);
+            counter.inc_by(value);
+            register(&registry, counter);
+        };
+        let load = |value: &AtomicU64| value.load(Relaxed) as f64;
         let has_leader = f64::from(u8::from(self.leader.load(Relaxed) != 0));
-        tell(
+        gauge(
             "etcd_server_has_leader",
-            "gauge",
             "Whether this member knows of a leader (1) or not (0).",
             has_leader,
         );
-        tell(
+        gauge(
             "etcd_server_is_leader",
-            "gauge",
             "Whether this member is the leader (1) or not (0).",
-            known(&self.is_leader),
+            load(&self.is_leader),
         );
-        tell(
+        counter(
             "etcd_server_leader_changes_seen_total",
-            "counter",
             "Number of leader changes seen.",
-            known(&self.leader_changes),
+            load(&self.leader_changes),
         );
-        tell(
+        counter(
             "etcd_server_proposals_committed_total",
-            "counter",
             "Index of the last committed log entry.",
-            known(&self.committed),
+            load(&self.committed),
         );
-        tell(
+        counter(
             "etcd_server_proposals_applied_total",
-            "counter",
             "Index of the last applied log entry.",
-            known(&self.applied),
+            load(&self.applied),
         );
         if let Some(status) = status {
-            tell(
+            gauge(
                 "etcd_server_is_learner",
-                "gauge",
                 "Whether this member is a learner (1) or not (0).",
                 f64::from(u8::from(status.is_learner)),
             );
-            tell(
+            gauge(
                 "etcd_mvcc_db_total_size_in_bytes",
-                "gauge",
                 "Total size of the store in bytes.",
                 status.db_size as f64,
             );
-            tell(
+            gauge(
                 "etcd_mvcc_db_total_size_in_use_in_bytes",
-                "gauge",
                 "Size of the store that is in use, in bytes.",
                 status.db_size_in_use as f64,
             );
         }
-        if let Some([cpu, resident, whole]) = process_usage() {
-            tell(
+        if let Some([cpu, resident, virtual_size]) = process_usage() {
+            counter(
                 "process_cpu_seconds_total",
-                "counter",
                 "Total user and system CPU time in seconds.",
                 cpu,
             );
-            tell(
+            gauge(
                 "process_resident_memory_bytes",
-                "gauge",
                 "Resident memory size in bytes.",
                 resident,
             );
-            tell(
+            gauge(
                 "process_virtual_memory_bytes",
-                "gauge",
                 "Virtual memory size in bytes.",
-                whole,
+                virtual_size,
             );
         }
         if let Ok(open) = fs::read_dir("/proc/self/fd") {
-            tell(
+            gauge(
                 "process_open_fds",
-                "gauge",
                 "Number of open file descriptors.",
                 open.count() as f64,
             );
         }
         if let Some(StatusResponse { version, .. }) = status {
-            let labelled = "# HELP etcd_server_version The etcd version that is reported to clients.\n# TYPE etcd_server_version gauge\n";
-            writeln!(
-                out,
-                "{labelled}etcd_server_version{{server_version=\"{version}\"}} 1"
-            )
-            .expect("a String takes whatever is written");
+            let opts = Opts::new(
+                "etcd_server_version",
+                "The etcd version that is reported to clients.",
+            );
+            gauge_with(opts.const_label("server_version", version), 1.0);
         }
-        self.syncs.text(
-            &mut out,
-            "etcd_disk_wal_fsync_duration_seconds",
-            "Latency of Raft log syncs in seconds.",
+        register(&registry, self.wal_syncs.clone());
+        self.calls.register(&registry);
+        TextEncoder::new()
+            .encode_to_string(&registry.gather())
+            .expect(VALID_METRIC)
+    }
+}
+
+fn register(registry: &Registry, metric: impl Collector + 'static) {
+    registry.register(Box::new(metric)).expect(VALID_METRIC);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn assert_lines(text: &str, expected: &[&str]) {
+        for line in expected {
+            assert!(
+                text.lines().any(|found| found == *line),
+                "{line} is not in\n{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn sync_buckets_are_cumulative_and_include_their_bound() {
+        let metrics = Metrics::default();
+        for millis in [1, 2, 3, 9000] {
+            metrics.observe_wal_sync(Duration::from_millis(millis));
+        }
+        let text = metrics
+            .encode(None)
+            .replace("etcd_disk_wal_fsync_duration_seconds", "x");
+        assert_lines(
+            &text,
+            &[
+                "# TYPE x histogram",
+                "x_bucket{le=\"0.001\"} 1",
+                "x_bucket{le=\"0.002\"} 2",
+                "x_bucket{le=\"0.004\"} 3",
+                "x_bucket{le=\"8.192\"} 3",
+            ],
         );
-        self.calls.text(&mut out);
-        out
+        assert!(
+            text.contains("x_bucket{le=\"+Inf\"} 4\nx_sum 9.006\nx_count 4\n"),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn sampled_metrics_have_their_types_and_labels() {
+        let status = StatusResponse {
+            version: "3.5.0".into(),
+            db_size: 4096,
+            ..Default::default()
+        };
+        assert_lines(
+            &Metrics::default().encode(Some(&status)),
+            &[
+                "# TYPE etcd_server_is_leader gauge",
+                "etcd_server_is_leader 0",
+                "# TYPE etcd_server_proposals_applied_total counter",
+                "etcd_mvcc_db_total_size_in_bytes 4096",
+                "etcd_server_version{server_version=\"3.5.0\"} 1",
+            ],
+        );
     }
 }
