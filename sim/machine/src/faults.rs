@@ -1,6 +1,7 @@
 //! Applies and reverts faults on a machine's clocks, network and disks.
 
 use crate::{
+    clock::PERFECT_RATE_PPM,
     ids::HostId,
     machine::{Machine, State},
     net::LinkProfile,
@@ -179,5 +180,31 @@ impl Machine {
     /// Returns whether [`Machine::wipe_disk`] has been called for the host.
     pub fn was_wiped(&self, host: HostId) -> bool {
         self.lock().1.hosts[host.0].disk.wiped
+    }
+}
+
+impl Machine {
+    /// Asserts that a host is not paused, has no armed failpoint, and has no fault on its clock
+    /// rate, its disk, its listeners or its outgoing links.
+    ///
+    /// # Panics
+    /// If such a fault is active.
+    #[doc(hidden)]
+    pub fn assert_no_faults(&self, host: HostId) {
+        let (_, state) = self.lock();
+        state.net.assert_no_faults(host.0);
+        let host = &state.hosts[host.0];
+        let (label, rate, disk) = (&host.label, host.clock.rate_ppm(), host.disk.faults());
+        let (pauses, armed) = (host.pauses, host.failpoints.len());
+        assert!(pauses == 0, "{label} is still paused by {pauses} faults");
+        assert!(armed == 0, "{label} still has {armed} armed failpoints");
+        assert!(
+            rate == PERFECT_RATE_PPM,
+            "the clock of {label} still runs at {rate} ppm"
+        );
+        assert!(
+            disk.is_empty(),
+            "the disk of {label} still has the faults {disk:?}"
+        );
     }
 }

@@ -259,6 +259,18 @@ impl State {
         }
     }
 
+    /// Asserts that a process that is about to do I/O is the running process of a powered host.
+    #[inline]
+    pub(crate) fn assert_running(&self, host: usize, incarnation: u32) {
+        let running = self.hosts[host].boot.as_ref().map(|boot| boot.incarnation);
+        let powered = self.net.nics[host].powered;
+        assert!(
+            running == Some(incarnation) && powered,
+            "boot {incarnation} of {} does I/O, but the host runs {running:?} (powered: {powered})",
+            self.hosts[host].label
+        );
+    }
+
     /// Restarts all random streams from the pending seed, if its time has come.
     pub(crate) fn reseed_if_due(&mut self, now: SimTime) {
         let Some((_, seed)) = self.pending_reseed.take_if(|(from, _)| *from <= now) else {

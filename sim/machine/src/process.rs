@@ -318,6 +318,17 @@ impl Machine {
                 "cannot boot {}: it is already running",
                 entry.label
             );
+            assert!(
+                entry.pauses == 0,
+                "{} boots with {} pauses left from its previous process",
+                entry.label,
+                entry.pauses
+            );
+            assert!(
+                !entry.disk.has_blocking_syncs(),
+                "{} boots with a blocking sync left from its previous process",
+                entry.label
+            );
             entry.incarnations += 1;
             entry.saw_injected_error = false;
             let data = if entry.disk.is_empty() {

@@ -83,6 +83,10 @@ pub(crate) struct Queue {
     slots: Vec<Option<(u64, TimerEvent)>>,
     free: Vec<usize>,
     next: u64,
+    /// The time of the latest [`Queue::pop`].
+    now: SimTime,
+    /// The key of the latest event that fired.
+    last_fired: Option<Key>,
     /// The time that the pump's timer is set to, if it is set.
     armed: Option<SimTime>,
     pump: Option<Waker>,
@@ -90,6 +94,11 @@ pub(crate) struct Queue {
 
 impl Queue {
     pub(crate) fn push(&mut self, at: SimTime, event: TimerEvent) -> Key {
+        assert!(
+            at >= self.now,
+            "{event:?} is scheduled for {at}, but it is already {}",
+            self.now
+        );
         let slot = self.free.pop().unwrap_or_else(|| {
             self.slots.push(None);
             self.slots.len() - 1
@@ -120,9 +129,36 @@ impl Queue {
 
     /// Removes and returns the earliest event that is due at `now`.
     pub(crate) fn pop(&mut self, now: SimTime) -> Option<TimerEvent> {
+        assert!(
+            now >= self.now,
+            "simulated time went back from {} to {now}",
+            self.now
+        );
+        self.now = now;
         let key = self.first().filter(|key| key.at() <= now)?;
+        let previous = self.last_fired.replace(key);
+        assert!(
+            previous < Some(key),
+            "event {} at {} fired after a later one, at {:?}",
+            key.sequence(),
+            key.at(),
+            previous.map(Key::at)
+        );
         self.order.pop();
         self.take(key)
+    }
+
+    /// Asserts that every slot is either free or holds an event that is still in the heap.
+    pub(crate) fn audit(&self) {
+        let is_pending = |Reverse(key): &&Reverse<Key>| {
+            self.slots[key.slot()].is_some_and(|(sequence, _)| sequence == key.sequence())
+        };
+        let pending = self.order.iter().filter(is_pending).count();
+        let (free, slots) = (self.free.len(), self.slots.len());
+        assert!(
+            pending + free == slots,
+            "the event queue has {slots} slots, but {pending} pending events and {free} free slots"
+        );
     }
 
     /// Returns the key of the earliest event, discarding the keys of cancelled ones.

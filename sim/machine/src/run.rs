@@ -208,6 +208,13 @@ impl Machine {
         for host in 0..hosts {
             self.end_process(HostId(host), true);
         }
+        // A panic under the lock leaves the state inconsistent, and is the better error to report.
+        self.assert_not_poisoned();
+        {
+            let (_, state) = self.lock();
+            state.queue.audit();
+            state.net.audit_powered_off();
+        }
         madsim::time::sleep(Duration::from_millis(5)).await;
     }
 }
@@ -216,9 +223,14 @@ impl State {
     fn handle_event(&mut self, now: SimTime, event: TimerEvent) {
         match event {
             TimerEvent::Timer(id) => {
-                if let Some((host, set)) = self.timers.fire(id) {
-                    self.emit(now, host, DeviceEvent::Rings(set));
-                }
+                let (host, started_at, deadline) = self.timers.fire(id);
+                let local = self.hosts[host].clock.local(now);
+                assert!(
+                    local >= deadline,
+                    "a timer of {} fired at {local:?}, before its deadline {deadline:?}",
+                    self.hosts[host].label
+                );
+                self.emit(now, host, DeviceEvent::Rings(started_at));
             }
             TimerEvent::Arrival { conn, end } => self.traffic().segments_arrive(now, conn, end),
             TimerEvent::Retransmit { conn, end } => self.traffic().retransmit(now, conn, end),

@@ -5,6 +5,7 @@
 //! ```
 
 use crate::{
+    audit,
     capture::Capture,
     clients::Clients,
     context::RunContext,
@@ -341,7 +342,9 @@ fn run_observed(
         let holdings = is_cut
             .await
             .then(|| director.interpreter.membership.holdings());
-        (run_recorder.take(), holdings, machine.now())
+        let recorded = run_recorder.take();
+        audit::assert_well_formed(&recorded.history);
+        (recorded, holdings, machine.now())
     });
     let ((recorded, holdings, sim), cpu) = ran.map_err(|panic| {
         let text = panic

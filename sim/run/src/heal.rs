@@ -104,6 +104,7 @@ impl<'r> Healer<'r> {
             running.push(id);
         }
         context.recorder.clear_fault_exits();
+        self.assert_no_faults();
         context.record_effect(
             &FaultRef::heal(),
             vec![],
@@ -115,6 +116,27 @@ impl<'r> Healer<'r> {
             nodes: running,
         });
         context.now()
+    }
+
+    /// Asserts that the heal has left no fault on the load, a client or a started node.
+    fn assert_no_faults(&self) {
+        let Interpreter {
+            context,
+            membership,
+            load_factor,
+            ..
+        } = self.interpreter;
+        let (factor, _) = load_factor.current();
+        assert!(
+            factor == 1,
+            "the load factor is still {factor} after the heal"
+        );
+        let machine = &context.machine;
+        let nodes = membership.started().into_iter().map(|id| machine.node(id));
+        let clients = (1..=context.plan.clients()).map(|id| machine.client_host(id));
+        nodes
+            .chain(clients)
+            .for_each(|host| machine.assert_no_faults(host));
     }
 
     /// Returns the time by which the cluster must have recovered: `liveness.within` after the heal,

@@ -86,6 +86,7 @@
 //! ```
 
 mod agenda;
+mod audit;
 mod capture;
 mod clients;
 mod context;

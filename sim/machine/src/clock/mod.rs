@@ -50,6 +50,10 @@ impl Clock {
         LocalInstant(self.base_local + elapsed)
     }
 
+    pub(crate) fn rate_ppm(&self) -> u64 {
+        self.rate_ppm
+    }
+
     pub(crate) fn wall(&self, now: SimTime) -> WallTime {
         WallTime(self.local(now).0 as i64 + self.wall_offset)
     }
@@ -69,6 +73,11 @@ impl Clock {
     }
 
     fn rebase(&mut self, now: SimTime) {
+        assert!(
+            now >= self.base_time,
+            "a clock is changed at {now}, before its previous change at {}",
+            self.base_time
+        );
         self.base_local = self.local(now).0;
         self.base_time = now;
     }

@@ -61,12 +61,14 @@ impl Timers {
         }
     }
 
-    /// Wakes the task of a timer that is due. Returns the timer's host and the time at which it was
-    /// started.
-    pub(crate) fn fire(&self, id: TimerId) -> Option<(usize, SimTime)> {
-        let timer = self.slots[id.0].as_ref()?;
+    /// Wakes the task of a timer that is due. Returns the timer's host, the time at which it was
+    /// started, and its deadline.
+    pub(crate) fn fire(&self, id: TimerId) -> (usize, SimTime, LocalInstant) {
+        let Some(timer) = &self.slots[id.0] else {
+            panic!("{id:?} fired after it was cancelled");
+        };
         timer.waker.wake_by_ref();
-        Some((timer.host, timer.started_at))
+        (timer.host, timer.started_at, timer.deadline)
     }
 
     /// Cancels a timer and frees its slot.

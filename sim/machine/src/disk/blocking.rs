@@ -38,6 +38,11 @@ impl DiskState {
         }
     }
 
+    /// Returns whether the process is running ahead of a blocking sync.
+    pub(crate) fn has_blocking_syncs(&self) -> bool {
+        !self.blocking.is_empty()
+    }
+
     /// Records that the process runs ahead of this sync. Returns false if it is already ahead of a
     /// later one, which covers it.
     pub(super) fn block_on(&mut self, ticket: u64) -> bool {

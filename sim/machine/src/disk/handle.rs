@@ -215,6 +215,7 @@ pub(super) fn on_disk<T>(
         return Err(io::Error::other("the process is dead"));
     }
     let (now, mut state) = process.machine().lock();
+    state.assert_running(process.host, process.incarnation);
     act(now, &mut state, process.host)
 }
 

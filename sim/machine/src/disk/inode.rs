@@ -189,6 +189,11 @@ impl Inode {
     /// Removes `layer` and all older layers, and returns their sectors, each with its oldest
     /// contents.
     fn take_covered(&mut self, layer: u64) -> BTreeMap<usize, OldSector> {
+        assert!(
+            self.syncing.iter().any(|(n, _)| *n == layer),
+            "a sync completed for layer {layer} of {}, which is not being synced",
+            self.layers
+        );
         let mut layers = self.syncing.extract_if(.., |(n, _)| *n <= layer);
         let mut covered = layers
             .next()

@@ -119,6 +119,8 @@ pub(crate) struct DiskState {
     free_at: SimTime,
     syncs: BTreeMap<u64, Box<PendingSync>>,
     next_ticket: u64,
+    /// The ticket of the latest sync that completed, or 0.
+    last_completed: u64,
 }
 
 impl DiskState {
@@ -148,6 +150,7 @@ impl DiskState {
             free_at: SimTime(0),
             syncs: BTreeMap::new(),
             next_ticket: 1,
+            last_completed: 0,
         }
     }
 
@@ -260,6 +263,11 @@ impl DiskState {
             .any(|w| matches!(w, DiskChange::Full { .. }))
     }
 
+    /// Returns the active faults.
+    pub(crate) fn faults(&self) -> &[DiskChange] {
+        &self.faults
+    }
+
     /// Allocates `bytes` of space, or fails with `StorageFull`.
     fn allocate(&mut self, bytes: usize) -> io::Result<()> {
         if self.is_full() {
@@ -280,6 +288,11 @@ impl DiskState {
         let Some(sync) = self.syncs.get_mut(&ticket) else {
             return false;
         };
+        let previous = std::mem::replace(&mut self.last_completed, ticket);
+        assert!(
+            ticket > previous,
+            "sync {ticket} completed after sync {previous}, but syncs complete once and in order"
+        );
         sync.done = true;
         if let Some(waker) = sync.waker.take() {
             waker.wake();
@@ -337,6 +350,11 @@ impl DiskState {
     /// Applies a power loss. Syncs in flight never complete, and `mode` decides what happens to
     /// unsynced sectors and names.
     fn cut_power(&mut self, mode: PowerLoss) {
+        assert!(
+            self.blocking.is_empty(),
+            "{} blocking syncs were not reverted before a power loss",
+            self.blocking.len()
+        );
         self.syncs.clear();
         self.free_at = SimTime(0);
         let kept = self.draws.below(self.names.pending() as u64 + 1) as usize;

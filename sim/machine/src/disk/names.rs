@@ -275,6 +275,11 @@ impl Names {
     /// Completes a sync of `dir` that began after change number `upto`. A rename belongs to its
     /// target's directory.
     pub(super) fn synced(&mut self, dir: u64, upto: u64) {
+        assert!(
+            upto <= self.changes,
+            "a directory sync covers {upto} name changes, but only {} were made",
+            self.changes
+        );
         self.commit(|change| {
             change.ordinal <= upto
                 && change

@@ -28,6 +28,8 @@ impl Body {
 /// A unit of transmission.
 pub(super) struct Segment {
     pub(super) body: Body,
+    /// The number of data bytes that precede this segment in its stream.
+    pub(super) offset: u64,
     pub(super) sent: SimTime,
     /// The arrival time, or `SimTime::MAX` while the segment waits for a retransmission.
     pub(super) arrives: SimTime,
@@ -48,6 +50,10 @@ pub(super) enum EndState {
 #[derive(Default)]
 pub(super) struct Pipe {
     pub(super) queue: VecDeque<Segment>,
+    /// The total number of data bytes put into the pipe.
+    pub(super) written: u64,
+    /// The total number of data bytes that have reached the peer's inbox.
+    pub(super) delivered: u64,
     /// Bytes written and not yet both read and acknowledged.
     pub(super) unacked: usize,
     /// Bytes that the peer has read while its acknowledgements could not get through.

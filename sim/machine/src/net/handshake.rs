@@ -244,6 +244,10 @@ impl Traffic<'_> {
         );
         match self.net.listening.receiving(conn.ends[1].host, addr) {
             Some(listening) if open && listening.incarnation == incarnation => {
+                assert!(
+                    listening.ready.len() < BACKLOG,
+                    "{id:?} joins the full accept queue of {addr}"
+                );
                 listening.ready.push_back(id);
                 std::mem::take(&mut listening.waiters)
                     .into_values()

@@ -20,6 +20,8 @@ impl Traffic<'_> {
         output: Output,
     ) {
         let Some(ticket) = self.net.nics[host].blocked_on else {
+            let held = self.net.nics[host].held.len();
+            assert!(held == 0, "output on {id:?} overtakes {held} held outputs");
             return match output {
                 Output::Send(body) => self.send(now, id, end, body),
                 Output::Close => self.close(now, id, end),

@@ -71,6 +71,11 @@ impl Link {
         self.cuts > 0
     }
 
+    /// Returns the changes made by active faults.
+    pub(super) fn changes(&self) -> &[LinkChange] {
+        &self.changes
+    }
+
     pub(crate) fn cut(&mut self) {
         self.cuts += 1;
     }

@@ -59,6 +59,11 @@ impl Listeners {
             .collect()
     }
 
+    /// Returns the number of listeners on all hosts.
+    pub(super) fn count(&self) -> usize {
+        self.0.len()
+    }
+
     pub(super) fn insert(&mut self, host: usize, addr: SocketAddr, incarnation: u32) {
         self.0.insert(
             (host, addr),

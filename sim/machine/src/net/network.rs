@@ -253,6 +253,38 @@ impl Network {
         };
     }
 
+    /// Asserts that no fault affects `host`'s listeners or outgoing links.
+    pub(crate) fn assert_no_faults(&self, host: usize) {
+        let from = &self.nics[host].label;
+        assert!(!self.refuses(host), "{from} still refuses connections");
+        for (link, to) in self.links[host * self.nics.len()..].iter().zip(&self.nics) {
+            let (to, changes) = (&to.label, link.changes());
+            assert!(!link.is_cut(), "the link {from}>{to} is still cut");
+            assert!(
+                changes.is_empty(),
+                "the link {from}>{to} still has the faults {changes:?}"
+            );
+        }
+    }
+
+    /// Asserts that the count of cut links is right, and that no socket is left after all hosts
+    /// have lost power.
+    pub(crate) fn audit_powered_off(&self) {
+        let cuts = self.links.iter().filter(|link| link.is_cut()).count();
+        assert!(
+            cuts == self.cuts,
+            "{cuts} links are cut, but the count is {}",
+            self.cuts
+        );
+        let conns = self.conns.iter().count();
+        let (connecting, listeners) = (self.connecting.len(), self.listening.count());
+        assert!(
+            conns + connecting + listeners == 0,
+            "{conns} connections, {connecting} connection attempts and {listeners} listeners \
+             outlived their hosts"
+        );
+    }
+
     /// Returns the live connections between two hosts.
     pub(crate) fn between(&self, a: usize, b: usize) -> Vec<ConnId> {
         let ends = [[a, b], [b, a]];

@@ -363,6 +363,7 @@ impl SimStream {
         let Some((now, mut state)) = self.live() else {
             return Poll::Pending;
         };
+        state.assert_running(self.process.host, self.process.incarnation);
         let Some(conn) = state.net.conns.get_mut(self.id) else {
             return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
         };
@@ -406,6 +407,7 @@ impl AsyncRead for SimStream {
         let Some((now, mut state)) = self.live() else {
             return Poll::Pending;
         };
+        state.assert_running(self.process.host, self.process.incarnation);
         let Some(conn) = state.net.conns.get_mut(self.id) else {
             return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
         };

@@ -7,7 +7,7 @@
 //! ```
 
 use super::{
-    RTO_MAX,
+    RTO_MAX, WINDOW,
     conn::{Body, Conn, EndState, Segment, Stall},
     network::Network,
 };
@@ -59,11 +59,23 @@ impl Traffic<'_> {
         let cut = self.net.is_cut(from, to);
         let is_throttled = self.net.link(from, to).bandwidth().is_some();
         let pipe = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end].pipe;
+        assert!(
+            !pipe.fin_queued,
+            "end {end} of {id:?} sends a segment of {size} bytes after its FIN"
+        );
+        let offset = pipe.written;
+        pipe.written += size as u64;
         pipe.unacked += size;
+        assert!(
+            pipe.unacked <= WINDOW,
+            "end {end} of {id:?} has {} unacknowledged bytes, but the window is {WINDOW}",
+            pipe.unacked
+        );
         pipe.fin_queued |= matches!(body, Body::Fin);
         if pipe.stall.is_some() {
             pipe.queue.push_back(Segment {
                 body,
+                offset,
                 sent: now,
                 arrives: SimTime::MAX,
             });
@@ -77,6 +89,7 @@ impl Traffic<'_> {
                     body: Body::Data(last),
                     sent,
                     arrives,
+                    ..
                 }),
             ) = (&body, pipe.queue.back_mut())
             && *sent == now
@@ -87,6 +100,7 @@ impl Traffic<'_> {
         }
         pipe.queue.push_back(Segment {
             body,
+            offset,
             sent: now,
             arrives: SimTime::MAX,
         });
@@ -222,6 +236,17 @@ impl Traffic<'_> {
                 self.stall(now, id, end);
                 break;
             }
+            assert!(
+                segment.offset == sender.pipe.delivered,
+                "end {end} of {id:?} delivers stream offset {}, expected {}",
+                segment.offset,
+                sender.pipe.delivered
+            );
+            assert!(
+                !peer.fin_received,
+                "end {end} of {id:?} delivers a segment after its FIN"
+            );
+            sender.pipe.delivered += segment.body.len() as u64;
             sender.pipe.stall = None;
             peer.last_received = now;
             match sender.pipe.queue.pop_front().map(|s| s.body) {
@@ -352,6 +377,13 @@ impl Traffic<'_> {
         let cut = self.net.is_cut(to, from);
         let Some(conn) = self.conn(id) else { return };
         let sender = &mut conn.ends[end];
+        let unread = sender.pipe.unacked - sender.pipe.unreported;
+        let undelivered = (sender.pipe.written - sender.pipe.delivered) as usize;
+        assert!(
+            read + undelivered <= unread,
+            "{read} bytes were read from end {end} of {id:?}, but of its {unread} unread bytes \
+             {undelivered} have not arrived"
+        );
         if cut || sender.pipe.ack_stall.is_some() {
             sender.pipe.unreported += read;
             return self.acknowledge(now, id, end);
