@@ -60,7 +60,8 @@ impl Env for SimEnv {
             return Ok(());
         };
         match strike {
-            // The delay ends early if the failpoint is disarmed.
+            // The delay ends early if the failpoint is disarmed. This avoids `select!`, which
+            // would add a yield in a hosted tokio task that has used up its cooperative budget.
             Strike::Delay(by) => {
                 let (mut held, mut disarmed) = (
                     SimEnv::sleep_until(SimEnv::now() + by),

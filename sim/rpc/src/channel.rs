@@ -264,13 +264,9 @@ async fn within<E: Env, F: Future>(deadline: Option<LocalInstant>, future: F) ->
 
 /// Runs `future`, or returns an error if a fault cancels the call first.
 async fn unless_dropped<F: Future>(call: &Listed, future: F) -> Result<F::Output, Status> {
-    let mut future = std::pin::pin!(future);
-    poll_fn(|cx| {
-        if call.poll_over(cx).is_ready() {
-            Poll::Ready(Err(dropped()))
-        } else {
-            future.as_mut().poll(cx).map(Ok)
-        }
-    })
-    .await
+    tokio::select! {
+        biased;
+        () = poll_fn(|cx| call.poll_over(cx)) => Err(dropped()),
+        output = future => Ok(output),
+    }
 }

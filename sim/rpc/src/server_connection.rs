@@ -103,15 +103,11 @@ async fn shutdown_requested(options: &ServerOptions, registration: Option<&Liste
     let Some(registration) = registration else {
         return options.stopping.requested().await;
     };
-    let mut requested = pin!(options.stopping.requested());
-    poll_fn(|cx| {
-        if registration.poll_over(cx).is_ready() {
-            Poll::Ready(())
-        } else {
-            requested.as_mut().poll(cx)
-        }
-    })
-    .await;
+    tokio::select! {
+        biased;
+        () = poll_fn(|cx| registration.poll_over(cx)) => {}
+        () = options.stopping.requested() => {}
+    }
 }
 
 /// Serves one call until the response is complete or the client cancels it.
@@ -129,20 +125,11 @@ async fn call<E: Env>(
     let deadline = requested
         .map(|requested| E::now() + deadline_max.map_or(requested, |max| requested.min(max)));
     let expired = observed.as_ref().map(|call| call.expired.clone());
-    let pending_response = {
-        let mut response = pin!(handle_request::<E>(
-            routes,
-            request.map(Incoming::new),
-            deadline_max
-        ));
-        poll_fn(|cx| match response.as_mut().poll(cx) {
-            Poll::Ready(response) => Poll::Ready(Some(response)),
-            Poll::Pending => respond.poll_reset(cx).map(|_| None),
-        })
-        .await
-    };
-    let Some(response) = pending_response else {
-        return;
+    let request = request.map(Incoming::new);
+    let response = tokio::select! {
+        biased;
+        response = handle_request::<E>(routes, request, deadline_max) => response,
+        _ = poll_fn(|cx| respond.poll_reset(cx)) => return,
     };
     let (head, body) = match observed {
         Some(call) => call.observe_response(response),

@@ -32,7 +32,7 @@ use squall_machine::{
 };
 use squall_scenario::{ClientOptions, Number, Plan, faults::Family, yaml::suggest};
 use squall_wire::{Packets, Told};
-use std::{future::Future as _, sync::Arc, task::Poll, time::Duration};
+use std::{sync::Arc, time::Duration};
 use tokio::sync::Notify;
 
 /// The result of running a plan.
@@ -333,15 +333,12 @@ fn run_observed(
             .for_each(|should_continue| run_recorder.monitor(should_continue, schedule));
         let mut whole =
             std::pin::pin!(run_recorder.unless_stopped(director.direct(overrides.clients_leave)));
-        let mut ends = std::pin::pin!(machine.sleep_until(until.unwrap_or(SimTime::MAX)));
-        let is_cut = std::future::poll_fn(|cx| match whole.as_mut().poll(cx) {
-            Poll::Ready(()) => Poll::Ready(false),
-            Poll::Pending if until.is_some() => ends.as_mut().poll(cx).map(|()| true),
-            Poll::Pending => Poll::Pending,
-        });
-        let holdings = is_cut
-            .await
-            .then(|| director.interpreter.membership.holdings());
+        let is_cut = tokio::select! {
+            biased;
+            () = &mut whole => false,
+            () = machine.sleep_until(until.unwrap_or(SimTime::MAX)), if until.is_some() => true,
+        };
+        let holdings = is_cut.then(|| director.interpreter.membership.holdings());
         let recorded = run_recorder.take();
         audit::assert_well_formed(&recorded.history);
         (recorded, holdings, machine.now())
@@ -593,13 +590,10 @@ impl Director {
     ) {
         let mut late = std::pin::pin!(self.context.machine.sleep_until(deadline));
         while !done() {
-            let mut changed = std::pin::pin!(driver.changed());
-            let waited = std::future::poll_fn(|cx| match changed.as_mut().poll(cx) {
-                std::task::Poll::Ready(()) => std::task::Poll::Ready(true),
-                std::task::Poll::Pending => late.as_mut().poll(cx).map(|()| false),
-            });
-            if !waited.await {
-                return;
+            tokio::select! {
+                biased;
+                () = driver.changed() => {}
+                () = &mut late => return,
             }
         }
     }
@@ -632,11 +626,10 @@ impl Director {
                 + poll_timeout
                 + (driver.abandon_timeout() + driver.read_grace()) * (count + nodes_total + 1),
         );
-        let (mut late, mut done) = (std::pin::pin!(late), std::pin::pin!(finished.notified()));
-        std::future::poll_fn(|cx| match done.as_mut().poll(cx) {
-            std::task::Poll::Ready(()) => std::task::Poll::Ready(()),
-            std::task::Poll::Pending => late.as_mut().poll(cx),
-        })
-        .await;
+        tokio::select! {
+            biased;
+            () = finished.notified() => {}
+            () = late => {}
+        }
     }
 }

@@ -7,7 +7,7 @@ use squall_effect::ClockChange;
 use squall_effect::Party;
 use squall_history::{EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, SimTime};
 use squall_scenario::Heal;
-use std::{future::Future, sync::Mutex, task::Poll, time::Duration};
+use std::{future::Future, sync::Mutex, time::Duration};
 
 /// The delay before restarting a node that exits after the heal because of an injected error.
 const RESTART_DELAY: Duration = Duration::from_millis(100);
@@ -192,14 +192,13 @@ pub(crate) async fn with_background(
     main: impl Future<Output = ()>,
     background: impl Future<Output = ()>,
 ) {
-    let (mut main, mut background) = (std::pin::pin!(main), std::pin::pin!(background));
-    let mut is_done = false;
-    std::future::poll_fn(|cx| {
-        if main.as_mut().poll(cx).is_ready() {
-            return Poll::Ready(());
-        }
-        is_done = is_done || background.as_mut().poll(cx).is_ready();
-        Poll::Pending
-    })
-    .await;
+    let background = async {
+        background.await;
+        std::future::pending().await
+    };
+    tokio::select! {
+        biased;
+        () = main => {}
+        () = background => {}
+    }
 }

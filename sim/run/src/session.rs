@@ -9,7 +9,7 @@ use crate::{
 use squall_env::{Env, LocalInstant};
 use squall_history::{Answer, ClientId, EntryKind, Failure, Op, OpId, Outcome, SimTime};
 use squall_scenario::workloads::Pace;
-use std::{future::Future, marker::PhantomData, pin::pin, sync::Arc, task::Poll, time::Duration};
+use std::{marker::PhantomData, pin::pin, sync::Arc, time::Duration};
 use tokio::sync::Notify;
 
 /// The pause between two probes.
@@ -159,15 +159,11 @@ impl<E: Env> Session<E> {
 
     /// Sleeps until `until`, or until the heal or the end of the load wakes all clients.
     async fn pause(&self, until: LocalInstant) {
-        let (mut sleep, mut woken) = (
-            pin!(E::sleep_until(until)),
-            pin!(self.shared.wake_clients.notified()),
-        );
-        std::future::poll_fn(|cx| match woken.as_mut().poll(cx) {
-            Poll::Ready(()) => Poll::Ready(()),
-            Poll::Pending => sleep.as_mut().poll(cx),
-        })
-        .await;
+        tokio::select! {
+            biased;
+            () = self.shared.wake_clients.notified() => {}
+            () = E::sleep_until(until) => {}
+        }
     }
 
     /// Waits while the load factor is 0, unless the run is waiting for this client.
@@ -185,11 +181,11 @@ impl<E: Env> Session<E> {
             {
                 return;
             }
-            std::future::poll_fn(|cx| match woken.as_mut().poll(cx) {
-                Poll::Ready(()) => Poll::Ready(()),
-                Poll::Pending => changed.as_mut().poll(cx),
-            })
-            .await;
+            tokio::select! {
+                biased;
+                () = woken => {}
+                () = changed => {}
+            }
         }
     }
 
