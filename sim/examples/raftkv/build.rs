@@ -1,4 +1,4 @@
-//! The stubs of the service, without protoc.
+//! Generates the gRPC stubs. It uses protox, so protoc need not be installed.
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=proto/raftkv.proto");

@@ -1,6 +1,6 @@
 format: 1
 name: d-engine-faults
-about: Partitions, process deaths, pauses, clocks and slow disks, all at once. The machines keep their power.
+about: Partitions, kills, pauses, clock drift and slow disks together, without power loss.
 cluster: { nodes: [3, 5] }
 workloads:
   - mixed: { clients: 4, think: 10ms }

@@ -1,6 +1,6 @@
 format: 1
 name: d-engine-gentle
-about: What d-engine stood in every seed so far. Slow links, slow disks, clocks that drift.
+about: Slow links, slow disks and clock drift, which d-engine has tolerated in every seed so far.
 cluster: { nodes: 3 }
 workloads:
   - mixed: { clients: 4, think: 10ms }

@@ -1,6 +1,6 @@
 format: 1
 name: d-engine-swarm
-about: A few kinds of faults in each seed. No machine loses its power, which d-engine says that it does not stand, and no disk fails.
+about: A few random kinds of fault in each seed, except disk errors and power loss, which d-engine does not claim to tolerate.
 cluster: { nodes: [3, 5] }
 workloads:
   - mixed: { clients: 5, think: 5ms..40ms }

@@ -1,10 +1,12 @@
-//! The harness of quorumkv: once on the ports of the simulated machine, and once, as `quorumkv-on-tokio`, on a tokio runtime in each node.
-//! It is the same service and the same client both times.
+//! The harness for quorumkv.
+//!
+//! It registers the same service and client as two systems: `quorumkv` runs directly on the
+//! simulated machine, and `quorumkv-on-tokio` runs on a tokio runtime in each node.
 
 use quorumkv::pb::{GetRequest, PutRequest, kv_client::KvClient};
 use serde::{Deserialize, Serialize};
 use squall::{
-    Client, Draws, Harness, Operation, SimDisk, SimEnv, SimNet, Unanswered,
+    CallError, Client, Harness, Operation, Rng, SimDisk, SimEnv, SimNet,
     host::ports::{HostDisk, HostEnv, HostNet},
 };
 use squall_env::Env;
@@ -15,6 +17,7 @@ use squall_rpc::{
 use std::process::ExitCode;
 use tonic::{Code, Status};
 
+/// An operation that a client can invoke.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum Op {
@@ -32,36 +35,38 @@ impl Operation for Op {
         Some(key.clone())
     }
 
-    fn looked_at_by(&self) -> Option<Op> {
+    fn final_read(&self) -> Option<Op> {
         let (Op::Get { key } | Op::Put { key, .. }) = self;
         Some(Op::Get { key: key.clone() })
     }
 }
 
-struct User<E: Env>(KvClient<Channel<E>>);
+/// A gRPC client of one node.
+struct NodeClient<E: Env>(KvClient<Channel<E>>);
 
-/// The service says FailedPrecondition before it writes anything; a request that was never sent did nothing either.
-fn ended(status: Status) -> Unanswered {
+/// Classifies a gRPC error. A request had no effect if it was never sent, or if quorumkv returned
+/// `FailedPrecondition`, which it does only before writing.
+fn to_call_error(status: Status) -> CallError {
     let is_certain = status.code() == Code::FailedPrecondition
         || classify(&status, &Refusals::NONE) == Certainty::Definite;
     if is_certain {
-        Unanswered::refused(status.message())
+        CallError::refused(status.message())
     } else {
         status.into()
     }
 }
 
-impl<E: Env> Client for User<E> {
+impl<E: Env> Client for NodeClient<E> {
     type Op = Op;
     type Answer = Option<u64>;
 
-    async fn call(&mut self, op: &Op) -> Result<Option<u64>, Unanswered> {
+    async fn call(&mut self, op: &Op) -> Result<Option<u64>, CallError> {
         match op.clone() {
             Op::Get { key } => Ok(self
                 .0
                 .get(GetRequest { key })
                 .await
-                .map_err(ended)?
+                .map_err(to_call_error)?
                 .into_inner()
                 .value),
             Op::Put { key, value } => self
@@ -69,24 +74,36 @@ impl<E: Env> Client for User<E> {
                 .put(PutRequest { key, value })
                 .await
                 .map(|_| None)
-                .map_err(ended),
+                .map_err(to_call_error),
         }
     }
 }
 
-fn mixed(draws: &mut Draws) -> Op {
-    let key = format!("k{}", draws.in_range(1..=4));
-    if draws.below(2) == 0 {
+/// The specification of one key. Returns its value after `op`, or `None` if `response` is wrong.
+/// `response` is `None` if the outcome is unknown.
+fn register(state: &Option<u64>, op: &Op, response: Option<&Option<u64>>) -> Option<Option<u64>> {
+    match op {
+        Op::Put { value, .. } => Some(Some(*value)),
+        Op::Get { .. } => response
+            .is_none_or(|response| response == state)
+            .then_some(*state),
+    }
+}
+
+/// Generates a client's next operation.
+fn mixed(rng: &mut Rng) -> Op {
+    let key = format!("k{}", rng.in_range(1..=4));
+    if rng.below(2) == 0 {
         Op::Get { key }
     } else {
         Op::Put {
             key,
-            value: draws.below(1_000_000_000),
+            value: rng.below(1_000_000_000),
         }
     }
 }
 
-/// The harness of the service on these ports.
+/// Builds a harness that runs the service and its clients on the environment `E`.
 fn harness<E: Env>(
     name: &str,
     about: &str,
@@ -99,45 +116,45 @@ fn harness<E: Env>(
             quorumkv::run::<E>(node.id(), &node.members(), net(), disk()).await
         })
         .client(move |addr| {
-            User::<E>(KvClient::new(Channel::new(
+            NodeClient::<E>(KvClient::new(Channel::new(
                 net(),
                 addr,
                 ChannelOptions::default(),
             )))
         })
         .workload("mixed", "gets and puts of four keys", mixed)
-        .specification(None, |held: &Option<u64>, op, answer| match op {
-            Op::Put { value, .. } => Some(Some(*value)),
-            Op::Get { .. } => answer.is_none_or(|answer| answer == held).then_some(*held),
-        })
+        .specification(None, register)
         .bug(
             "local-read",
-            "a node answers from what it holds, and asks nobody",
+            "a node serves reads without contacting a quorum",
         )
         .bug(
             "no-write-back",
-            "a reader leaves what it found where it was",
+            "a read does not write its result back to a quorum",
         )
         .bug(
             "ack-early",
-            "a write is acknowledged when one replica has it",
+            "a write is acknowledged after only one replica has it",
         )
-        .bug("no-sync", "a version counts before it is durable")
+        .bug(
+            "no-sync",
+            "a replica acknowledges a version before it is durable",
+        )
 }
 
 fn main() -> ExitCode {
-    let on_ports = harness::<SimEnv>(
+    let on_env = harness::<SimEnv>(
         "quorumkv",
-        "quorum registers, written on the ports",
+        "quorum registers, running directly on the simulated `Env`",
         SimNet::current,
         SimDisk::current,
     )
-    .on_ports();
+    .use_env();
     let on_tokio = harness::<HostEnv>(
         "quorumkv-on-tokio",
-        "the same, on a tokio runtime in each node",
+        "quorum registers, running on a tokio runtime in each node",
         HostNet::default,
         HostDisk::current,
     );
-    squall::squall_cli::main(vec![on_ports.pack(), on_tokio.pack()])
+    squall::main(vec![on_env.pack(), on_tokio.pack()])
 }

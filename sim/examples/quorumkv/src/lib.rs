@@ -1,18 +1,20 @@
-//! A key-value service written on the ports of `squall-env`: it knows neither tokio's runtime nor a simulator, only an [`Env`].
+//! A leaderless key-value service that is generic over [`Env`], so it depends on neither tokio's
+//! runtime nor a simulator.
 //!
-//! Each key is a register of Attiya, Bar-Noy and Dolev (1995), with several writers. There is no leader. Any node answers: it asks a majority
-//! for the newest version, and gives a majority the version that it wrote or is about to answer.
+//! Each key is a multi-writer ABD register (Attiya, Bar-Noy and Dolev, 1995). Any node can serve a
+//! request. It first fetches the newest version from a majority. Then it sends a majority either
+//! the new version (for a write) or the version that it found (for a read).
 
 mod log;
 
-/// What is said on the wire.
+/// The generated gRPC messages and stubs.
 pub mod pb {
     tonic::include_proto!("quorumkv");
 }
 
 use log::{Log, Versions};
 use pb::{
-    GetAnswer, GetRequest, PutAnswer, PutRequest, Version, kv_server,
+    GetRequest, GetResponse, PutRequest, PutResponse, Version, kv_server,
     replica_client::ReplicaClient, replica_server,
 };
 use rand_chacha::rand_core::Rng;
@@ -28,23 +30,23 @@ use std::{
 use tokio::sync::mpsc;
 use tonic::{Request, Response, Status};
 
-/// How long a node waits for another one.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// The timeout of a request to another replica.
+const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 
 struct Node<E: Env> {
-    /// What is durable here.
+    /// The newest durable version of each key on this replica.
     versions: Mutex<Versions>,
     log: tokio::sync::Mutex<Log<E>>,
     /// The other replicas.
     peers: Vec<ReplicaClient<Channel<E>>>,
-    /// Hears of an error of the disk.
-    ends: mpsc::UnboundedSender<io::Error>,
+    /// Reports a disk error to [`run`], which then stops the node.
+    disk_errors: mpsc::UnboundedSender<io::Error>,
 }
 
-/// The life of a node: it ends with an error of its disk, or when it cannot listen.
+/// Runs node `id` until it fails.
 ///
 /// # Errors
-/// Those.
+/// Fails after a disk error, or if the node cannot listen on its address.
 pub async fn run<E: Env>(
     id: u64,
     members: &BTreeMap<u64, SocketAddr>,
@@ -53,36 +55,36 @@ pub async fn run<E: Env>(
 ) -> io::Result<()> {
     let (log, versions) = Log::<E>::open(&disk).await?;
     let options = ChannelOptions {
-        default_deadline: Some(PATIENCE),
+        default_deadline: Some(PEER_TIMEOUT),
         ..Default::default()
     };
     let peers = members.iter().filter(|(peer, _)| **peer != id);
     let peers = peers
         .map(|(_, addr)| ReplicaClient::new(Channel::new(net.clone(), *addr, options.clone())))
         .collect();
-    let (ends, mut ended) = mpsc::unbounded_channel();
+    let (disk_errors, mut disk_error_receiver) = mpsc::unbounded_channel();
     let node = Arc::new(Node {
         versions: Mutex::new(versions),
         log: tokio::sync::Mutex::new(log),
         peers,
-        ends,
+        disk_errors,
     });
     let routes = Routes::new(kv_server::KvServer::new(node.clone()))
         .add_service(replica_server::ReplicaServer::new(node));
     let listener = net.listen(members[&id]).await?;
     tokio::select! {
         biased;
-        Some(error) = ended.recv() => Err(error),
-        served = serve::<E>(listener, routes, ServerOptions::default()) => served,
+        Some(error) = disk_error_receiver.recv() => Err(error),
+        result = serve::<E>(listener, routes, ServerOptions::default()) => result,
     }
 }
 
 impl<E: Env> Node<E> {
     fn versions(&self) -> MutexGuard<'_, Versions> {
-        self.versions.lock().expect("no panic under this lock")
+        self.versions.lock().expect("the mutex is not poisoned")
     }
 
-    fn held(&self, key: &str) -> Version {
+    fn local_version(&self, key: &str) -> Version {
         self.versions()
             .get(key)
             .cloned()
@@ -92,44 +94,52 @@ impl<E: Env> Node<E> {
             })
     }
 
-    /// Keeps a version durably, if it is newer, and answers with the newer one of both.
+    /// Stores `version` durably if it is newer than the local one, and returns the newer of the
+    /// two.
     async fn merge(self: Arc<Self>, version: Version) -> Result<Version, Status> {
-        let held = self.held(&version.key);
-        if version.place() <= held.place() {
-            return Ok(held);
+        let stored = self.local_version(&version.key);
+        if version.timestamp() <= stored.timestamp() {
+            return Ok(stored);
         }
         let mut log = self.log.lock().await;
         if let Err(error) = log.append(&version).await {
             let status = Status::internal(error.to_string());
-            drop(self.ends.send(error));
+            drop(self.disk_errors.send(error));
             return Err(status);
         }
         log::merge(&mut self.versions(), version.clone());
-        Ok(self.held(&version.key))
+        Ok(self.local_version(&version.key))
     }
 
-    /// Gives a version to every replica. Once so many have answered: the newest one that they hold.
-    async fn spread(self: &Arc<Self>, version: Version, answers: usize) -> Result<Version, Status> {
-        let (tell, mut told) = mpsc::unbounded_channel();
-        let (own, tell_own) = (self.clone().merge(version.clone()), tell.clone());
-        drop(E::spawn(async move { drop(tell_own.send(own.await)) }));
+    /// Sends `version` to every replica, waits for `quorum` successful responses, and returns the
+    /// newest version among them.
+    async fn broadcast(
+        self: &Arc<Self>,
+        version: Version,
+        quorum: usize,
+    ) -> Result<Version, Status> {
+        let (sender, mut receiver) = mpsc::unbounded_channel();
+        let (local_merge, local_sender) = (self.clone().merge(version.clone()), sender.clone());
+        drop(E::spawn(async move {
+            drop(local_sender.send(local_merge.await))
+        }));
         for mut peer in self.peers.iter().cloned() {
-            let (version, tell) = (version.clone(), tell.clone());
+            let (version, sender) = (version.clone(), sender.clone());
             drop(E::spawn(async move {
-                drop(tell.send(peer.merge(version).await.map(Response::into_inner)))
+                drop(sender.send(peer.merge(version).await.map(Response::into_inner)))
             }));
         }
-        drop(tell);
-        let (mut newest, mut missing) = (version, answers);
+        drop(sender);
+        let (mut newest, mut missing) = (version, quorum);
         while missing > 0 {
-            let answer = told
+            let response = receiver
                 .recv()
                 .await
                 .ok_or_else(|| Status::unavailable("too few replicas answer"))?;
-            if let Ok(held) = answer {
+            if let Ok(stored) = response {
                 missing -= 1;
-                newest = if held.place() > newest.place() {
-                    held
+                newest = if stored.timestamp() > newest.timestamp() {
+                    stored
                 } else {
                     newest
                 };
@@ -145,15 +155,15 @@ impl<E: Env> Node<E> {
 
 #[tonic::async_trait]
 impl<E: Env> kv_server::Kv for Arc<Node<E>> {
-    async fn get(&self, request: Request<GetRequest>) -> Result<Response<GetAnswer>, Status> {
+    async fn get(&self, request: Request<GetRequest>) -> Result<Response<GetResponse>, Status> {
         let key = request.into_inner().key;
         if E::bug(Bug("local-read")) {
-            return Ok(Response::new(GetAnswer {
-                value: self.held(&key).value,
+            return Ok(Response::new(GetResponse {
+                value: self.local_version(&key).value,
             }));
         }
         let newest = self
-            .spread(
+            .broadcast(
                 Version {
                     key,
                     ..Default::default()
@@ -161,19 +171,20 @@ impl<E: Env> kv_server::Kv for Arc<Node<E>> {
                 self.majority(),
             )
             .await?;
-        // Maybe only one replica has it yet: who reads next must not find an older one.
+        // Only one replica may have this version so far. Write it back to a majority, so that a
+        // later read cannot return an older one.
         if !E::bug(Bug("no-write-back")) {
-            self.spread(newest.clone(), self.majority()).await?;
+            self.broadcast(newest.clone(), self.majority()).await?;
         }
-        Ok(Response::new(GetAnswer {
+        Ok(Response::new(GetResponse {
             value: newest.value,
         }))
     }
 
-    async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutAnswer>, Status> {
+    async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
         let PutRequest { key, value } = request.into_inner();
         let newest = self
-            .spread(
+            .broadcast(
                 Version {
                     key: key.clone(),
                     ..Default::default()
@@ -188,7 +199,7 @@ impl<E: Env> kv_server::Kv for Arc<Node<E>> {
             writer: E::rng().next_u64(),
             value: Some(value),
         };
-        self.spread(
+        self.broadcast(
             version,
             if E::bug(Bug("ack-early")) {
                 1
@@ -197,14 +208,15 @@ impl<E: Env> kv_server::Kv for Arc<Node<E>> {
             },
         )
         .await?;
-        Ok(Response::new(PutAnswer {}))
+        Ok(Response::new(PutResponse {}))
     }
 }
 
 #[tonic::async_trait]
 impl<E: Env> replica_server::Replica for Arc<Node<E>> {
     async fn merge(&self, request: Request<Version>) -> Result<Response<Version>, Status> {
-        // A task: who asked may hang up, and the log must not be left in the middle of a record.
+        // Merge in a separate task, so that a caller that disconnects cannot cancel it halfway
+        // through a log record.
         let merged = E::spawn(self.clone().merge(request.into_inner())).await;
         merged
             .map_err(|error| Status::internal(error.to_string()))?

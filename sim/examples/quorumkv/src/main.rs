@@ -1,4 +1,5 @@
-//! One node as a process: `quorumkvd ID DIR ADDRESS...`, with the address of node 1, node 2, ...
+//! Runs one node as a real process: `quorumkvd ID DIR ADDRESS...`. The addresses are those of node
+//! 1, node 2 and so on.
 
 use squall_env::real::{RealDisk, RealNet, TokioEnv};
 use std::{collections::BTreeMap, error::Error, net::SocketAddr, path::Path};
@@ -19,7 +20,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         .collect();
     let id = id.parse()?;
     if !members.contains_key(&id) {
-        return Err(format!("there is no address of node {id}").into());
+        return Err(format!("no address was given for node {id}").into());
     }
     quorumkv::run::<TokioEnv>(id, &members, RealNet, RealDisk::open(Path::new(dir))?).await?;
     Ok(())

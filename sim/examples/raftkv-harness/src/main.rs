@@ -1,17 +1,21 @@
-//! The harness of raftkv: `cargo run --release -p raftkv-harness -- sweep scenarios/raftkv`.
+//! The harness for raftkv.
+//!
+//! Run `cargo test -p raftkv-harness` for a few seeds, or `cargo run --release -p raftkv-harness --
+//! sweep scenarios/raftkv` for a full sweep.
 
 use raftkv::{
-    Failed,
+    BoxError,
     pb::{GetRequest, PutRequest, kv_client::KvClient},
 };
 use serde::{Deserialize, Serialize};
-use squall::{Client, Draws, Harness, Node, Operation, Unanswered, host::rpc};
+use squall::{CallError, Client, Harness, Node, Operation, Rng, host::rpc};
 use std::{net::SocketAddr, path::Path, process::ExitCode};
 use tonic::{
     Code, Status,
     transport::{Channel, Endpoint},
 };
 
+/// An operation that a client can invoke.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum Op {
@@ -29,42 +33,44 @@ impl Operation for Op {
         Some(key.clone())
     }
 
-    fn looked_at_by(&self) -> Option<Op> {
+    fn final_read(&self) -> Option<Op> {
         let (Op::Get { key } | Op::Put { key, .. }) = self;
         Some(Op::Get { key: key.clone() })
     }
 }
 
-struct User(KvClient<Channel>);
+/// A gRPC client of one node.
+struct NodeClient(KvClient<Channel>);
 
-impl User {
-    fn of(addr: SocketAddr) -> User {
-        User(KvClient::new(rpc::connect_lazy(
-            Endpoint::from_shared(format!("http://{addr}")).expect("an address"),
+impl NodeClient {
+    fn new(addr: SocketAddr) -> NodeClient {
+        NodeClient(KvClient::new(rpc::connect_lazy(
+            Endpoint::from_shared(format!("http://{addr}"))
+                .expect("a socket address is a valid URI"),
         )))
     }
 }
 
-/// The service says FailedPrecondition before it begins anything.
-fn ended(status: Status) -> Unanswered {
+/// Classifies a gRPC error. raftkv returns `FailedPrecondition` only if the request had no effect.
+fn to_call_error(status: Status) -> CallError {
     if status.code() == Code::FailedPrecondition {
-        Unanswered::refused(status.message())
+        CallError::refused(status.message())
     } else {
         status.into()
     }
 }
 
-impl Client for User {
+impl Client for NodeClient {
     type Op = Op;
     type Answer = Option<u64>;
 
-    async fn call(&mut self, op: &Op) -> Result<Option<u64>, Unanswered> {
+    async fn call(&mut self, op: &Op) -> Result<Option<u64>, CallError> {
         match op.clone() {
             Op::Get { key } => Ok(self
                 .0
                 .get(GetRequest { key })
                 .await
-                .map_err(ended)?
+                .map_err(to_call_error)?
                 .into_inner()
                 .value),
             Op::Put { key, value } => self
@@ -72,32 +78,32 @@ impl Client for User {
                 .put(PutRequest { key, value })
                 .await
                 .map(|_| None)
-                .map_err(ended),
+                .map_err(to_call_error),
         }
     }
 }
 
-/// The life of a node. Its harness is told what it holds, and whether it leads.
-async fn life(node: Node) -> Result<(), Failed> {
-    let it = raftkv::Node::start(node.id(), &node.members(), Path::new("data")).await?;
-    let values = it.values.clone();
-    node.holds(move || {
-        let state = values.state();
+/// Runs one node, and reports its state and leadership to the harness.
+async fn run_node(node: Node) -> Result<(), BoxError> {
+    let server = raftkv::Node::start(node.id(), &node.members(), Path::new("data")).await?;
+    let state_machine = server.state_machine.clone();
+    node.state_probe(move || {
+        let state = state_machine.state();
         (state.applied(), state.values.clone())
     });
-    let mut metrics = it.raft.metrics();
+    let mut metrics = server.raft.metrics();
     tokio::spawn(async move {
-        let mut before = None;
+        let mut previous = None;
         loop {
-            let (term, leads) = {
+            let (term, is_leader) = {
                 let metrics = metrics.borrow_and_update();
                 (metrics.current_term, metrics.state.is_leader())
             };
-            if before.replace((term, leads)) != Some((term, leads)) {
-                if leads {
-                    node.leads(term)
+            if previous.replace((term, is_leader)) != Some((term, is_leader)) {
+                if is_leader {
+                    node.report_leader(term)
                 } else {
-                    node.follows(term)
+                    node.report_follower(term)
                 }
             }
             if metrics.changed().await.is_err() {
@@ -105,31 +111,48 @@ async fn life(node: Node) -> Result<(), Failed> {
             }
         }
     });
-    it.serve().await
+    server.serve().await
 }
 
-fn mixed(draws: &mut Draws) -> Op {
-    let key = format!("k{}", draws.in_range(1..=4));
-    if draws.below(2) == 0 {
+/// The specification of one key. Returns its value after `op`, or `None` if `response` is wrong.
+/// `response` is `None` if the outcome is unknown.
+fn register(state: &Option<u64>, op: &Op, response: Option<&Option<u64>>) -> Option<Option<u64>> {
+    match op {
+        Op::Put { value, .. } => Some(Some(*value)),
+        Op::Get { .. } => response
+            .is_none_or(|response| response == state)
+            .then_some(*state),
+    }
+}
+
+/// Generates a client's next operation.
+fn mixed(rng: &mut Rng) -> Op {
+    let key = format!("k{}", rng.in_range(1..=4));
+    if rng.below(2) == 0 {
         Op::Get { key }
     } else {
         Op::Put {
             key,
-            value: draws.below(1_000_000_000),
+            value: rng.below(1_000_000_000),
         }
     }
 }
 
-fn main() -> ExitCode {
+fn harness() -> Harness<Op, Option<u64>> {
     Harness::new("raftkv")
         .about("a key-value service on openraft 0.9, tokio and tonic")
         .has_leaders()
-        .service(life)
-        .client(User::of)
+        .service(run_node)
+        .client(NodeClient::new)
         .workload("mixed", "gets and puts of four keys", mixed)
-        .specification(None, |held: &Option<u64>, op, answer| match op {
-            Op::Put { value, .. } => Some(Some(*value)),
-            Op::Get { .. } => answer.is_none_or(|answer| answer == held).then_some(*held),
-        })
-        .main()
+        .specification(None, register)
+}
+
+fn main() -> ExitCode {
+    harness().main()
+}
+
+#[test]
+fn survives_faults() {
+    harness().test(squall::Scenario::file("../scenarios/raftkv/faults.yaml").seeds(3));
 }

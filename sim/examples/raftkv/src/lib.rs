@@ -1,11 +1,13 @@
-//! A key-value service: openraft 0.9, tonic, tokio, and files of std. Written as it would be without a simulator; what was changed for one is
-//! in docs/guides/porting.md.
+//! A key-value service built on openraft 0.9, tonic, tokio and std's files.
+//!
+//! It is an ordinary service. docs/guides/porting.md lists the few changes that it needs to run in
+//! a simulation.
 
 mod network;
 mod server;
 mod store;
 mod types;
 
-pub use server::{Failed, Node};
-pub use store::{State, Values};
+pub use server::{BoxError, Node};
+pub use store::{State, StateMachine};
 pub use types::{Put, TypeConfig, pb};

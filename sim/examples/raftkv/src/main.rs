@@ -1,9 +1,10 @@
-//! One node as a process: `raftkvd ID DIR ADDRESS...`, with the address of node 1, node 2, ...
+//! Runs one node as a real process: `raftkvd ID DIR ADDRESS...`. The addresses are those of node 1,
+//! node 2 and so on.
 
 use std::{collections::BTreeMap, net::SocketAddr, path::Path};
 
 #[tokio::main]
-async fn main() -> Result<(), raftkv::Failed> {
+async fn main() -> Result<(), raftkv::BoxError> {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let [id, dir, addresses @ ..] = &args[..] else {
         return Err("usage: raftkvd ID DIR ADDRESS...".into());
@@ -18,7 +19,7 @@ async fn main() -> Result<(), raftkv::Failed> {
         .collect();
     let id = id.parse()?;
     if !members.contains_key(&id) {
-        return Err(format!("there is no address of node {id}").into());
+        return Err(format!("no address was given for node {id}").into());
     }
     raftkv::Node::start(id, &members, Path::new(dir))
         .await?

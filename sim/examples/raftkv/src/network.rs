@@ -1,4 +1,4 @@
-//! How nodes reach each other: openraft's messages as JSON over gRPC.
+//! The Raft transport, which sends openraft's messages as JSON over gRPC.
 
 use crate::types::{
     TypeConfig,
@@ -20,7 +20,7 @@ use tonic::{
     transport::{Channel, Endpoint},
 };
 
-/// Makes connections.
+/// A factory for connections to other nodes.
 pub struct Network;
 
 /// A connection to one node.
@@ -34,7 +34,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 
     async fn new_client(&mut self, id: u64, node: &BasicNode) -> Peer {
         let endpoint = Endpoint::from_shared(format!("http://{}", node.addr))
-            .expect("an address")
+            .expect("a node's address is a valid URI")
             .connect_timeout(Duration::from_millis(300))
             .http2_keep_alive_interval(Duration::from_secs(1));
         Peer {
@@ -44,24 +44,24 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     }
 }
 
-fn message(what: &impl Serialize) -> Message {
+fn encode(rpc: &impl Serialize) -> Message {
     Message {
-        json: serde_json::to_vec(what).expect("openraft's messages have a JSON form"),
+        json: serde_json::to_vec(rpc).expect("openraft's messages serialize to JSON"),
     }
 }
 
-fn request(what: &impl Serialize, option: &RPCOption) -> Request<Message> {
-    let mut request = Request::new(message(what));
+fn request(rpc: &impl Serialize, option: &RPCOption) -> Request<Message> {
+    let mut request = Request::new(encode(rpc));
     request.set_timeout(option.hard_ttl());
     request
 }
 
-/// What a peer answered: a result of its Raft.
-fn answer<T: DeserializeOwned, E: Error + DeserializeOwned + 'static>(
+/// Decodes a peer's response, and converts failures to openraft's errors.
+fn decode<T: DeserializeOwned, E: Error + DeserializeOwned + 'static>(
     peer: u64,
-    answered: Result<Response<Message>, Status>,
+    response: Result<Response<Message>, Status>,
 ) -> Result<T, RPCError<u64, BasicNode, E>> {
-    match answered {
+    match response {
         Ok(reply) => {
             let result: Result<T, E> = serde_json::from_slice(&reply.into_inner().json)
                 .map_err(|e| RPCError::Network(NetworkError::new(&e)))?;
@@ -80,7 +80,7 @@ impl RaftNetwork<TypeConfig> for Peer {
         rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<u64>, RPCError<u64, BasicNode, RaftError<u64>>> {
-        answer(self.id, self.client.append(request(&rpc, &option)).await)
+        decode(self.id, self.client.append(request(&rpc, &option)).await)
     }
 
     async fn install_snapshot(
@@ -91,7 +91,7 @@ impl RaftNetwork<TypeConfig> for Peer {
         InstallSnapshotResponse<u64>,
         RPCError<u64, BasicNode, RaftError<u64, InstallSnapshotError>>,
     > {
-        answer(self.id, self.client.snapshot(request(&rpc, &option)).await)
+        decode(self.id, self.client.snapshot(request(&rpc, &option)).await)
     }
 
     async fn vote(
@@ -99,6 +99,6 @@ impl RaftNetwork<TypeConfig> for Peer {
         rpc: VoteRequest<u64>,
         option: RPCOption,
     ) -> Result<VoteResponse<u64>, RPCError<u64, BasicNode, RaftError<u64>>> {
-        answer(self.id, self.client.vote(request(&rpc, &option)).await)
+        decode(self.id, self.client.vote(request(&rpc, &option)).await)
     }
 }

@@ -1,8 +1,8 @@
-//! One node: its Raft, and what it answers.
+//! One node: its Raft instance and its gRPC services.
 
 use crate::{
     network::Network,
-    store::{Log, Values},
+    store::{Log, StateMachine},
     types::{
         Put, TypeConfig,
         pb::{GetReply, GetRequest, Message, PutReply, PutRequest, kv_server, raft_server},
@@ -17,30 +17,30 @@ use squall_host::bug;
 use std::{collections::BTreeMap, error::Error, net::SocketAddr, path::Path, sync::Arc};
 use tonic::{Request, Response, Status, transport::Server};
 
-/// Why a node ends.
-pub type Failed = Box<dyn Error + Send + Sync>;
+/// The error with which a node stops.
+pub type BoxError = Box<dyn Error + Send + Sync>;
 
 /// A node that has started.
 #[derive(Clone)]
 pub struct Node {
-    /// Its Raft: whether it leads, and how far it is, can be seen there.
+    /// The Raft instance, whose metrics show the node's role and progress.
     pub raft: Raft<TypeConfig>,
-    /// What it holds.
-    pub values: Values,
+    /// The node's replica of the data.
+    pub state_machine: StateMachine,
     addr: SocketAddr,
 }
 
-fn read<T: DeserializeOwned>(request: Request<Message>) -> Result<T, Status> {
+fn decode<T: DeserializeOwned>(request: Request<Message>) -> Result<T, Status> {
     serde_json::from_slice(&request.into_inner().json)
         .map_err(|e| Status::invalid_argument(e.to_string()))
 }
 
-fn written(result: &impl Serialize) -> Result<Response<Message>, Status> {
+fn encode(result: &impl Serialize) -> Result<Response<Message>, Status> {
     let json = serde_json::to_vec(result).map_err(|e| Status::internal(e.to_string()))?;
     Ok(Response::new(Message { json }))
 }
 
-/// Whoever asked may ask another node: here nothing happened.
+/// Returns the status for a request that had no effect, which the client may retry on another node.
 fn not_the_leader() -> Status {
     Status::failed_precondition("not the leader")
 }
@@ -48,36 +48,36 @@ fn not_the_leader() -> Status {
 #[tonic::async_trait]
 impl raft_server::Raft for Node {
     async fn append(&self, request: Request<Message>) -> Result<Response<Message>, Status> {
-        written(&self.raft.append_entries(read(request)?).await)
+        encode(&self.raft.append_entries(decode(request)?).await)
     }
 
     async fn vote(&self, request: Request<Message>) -> Result<Response<Message>, Status> {
-        written(&self.raft.vote(read(request)?).await)
+        encode(&self.raft.vote(decode(request)?).await)
     }
 
     async fn snapshot(&self, request: Request<Message>) -> Result<Response<Message>, Status> {
-        written(&self.raft.install_snapshot(read(request)?).await)
+        encode(&self.raft.install_snapshot(decode(request)?).await)
     }
 }
 
 #[tonic::async_trait]
 impl kv_server::Kv for Node {
     async fn get(&self, request: Request<GetRequest>) -> Result<Response<GetReply>, Status> {
-        let answer = || {
+        let read_locally = || {
             Ok(Response::new(GetReply {
                 value: self
-                    .values
+                    .state_machine
                     .state()
                     .values
                     .get(&request.get_ref().key)
                     .copied(),
             }))
         };
-        if bug!("stale-read", "any node answers reads, from what it holds") {
-            return answer();
+        if bug!("stale-read", "any node serves reads from its local state") {
+            return read_locally();
         }
         match self.raft.ensure_linearizable().await {
-            Ok(_) => answer(),
+            Ok(_) => read_locally(),
             Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(_))) => {
                 Err(not_the_leader())
             }
@@ -92,7 +92,7 @@ impl kv_server::Kv for Node {
         }
         if bug!(
             "ack-before-quorum",
-            "a write is acknowledged before anybody else has it"
+            "a write is acknowledged before it is replicated"
         ) {
             self.raft
                 .client_write_ff(Put { key, value })
@@ -100,8 +100,9 @@ impl kv_server::Kv for Node {
                 .map_err(|e| Status::unknown(e.to_string()))?;
             return Ok(Response::new(PutReply {}));
         }
-        // From here on no error is certain. openraft says that there is another leader, too, when it drops an entry that was written here;
-        // but somebody else may have that entry, and be the leader after the next one.
+        // From here on, an error does not prove that the write failed. openraft also returns
+        // `ForwardToLeader` when it drops an entry from this log, but another node may have that
+        // entry and commit it as a later leader.
         self.raft
             .client_write(Put { key, value })
             .await
@@ -111,15 +112,16 @@ impl kv_server::Kv for Node {
 }
 
 impl Node {
-    /// Starts one on what is in its directory. Node 1 founds the cluster of these members, if there is none yet.
+    /// Starts node `id` from the files in `dir`. Node 1 initializes the cluster with `members` on
+    /// its first start.
     ///
     /// # Errors
-    /// When its files cannot be opened.
+    /// Fails if the files cannot be opened or Raft cannot start.
     pub async fn start(
         id: u64,
         members: &BTreeMap<u64, SocketAddr>,
         dir: &Path,
-    ) -> Result<Node, Failed> {
+    ) -> Result<Node, BoxError> {
         let config = Config {
             heartbeat_interval: 100,
             election_timeout_min: 400,
@@ -128,13 +130,13 @@ impl Node {
             max_in_snapshot_log_to_keep: 50,
             ..Config::default()
         };
-        let (log, values) = (Log::open(dir)?, Values::open(dir)?);
+        let (log, state_machine) = (Log::open(dir)?, StateMachine::open(dir)?);
         let raft = Raft::new(
             id,
             Arc::new(config.validate()?),
             Network,
             log,
-            values.clone(),
+            state_machine.clone(),
         )
         .await?;
         if id == 1 && !raft.is_initialized().await? {
@@ -146,23 +148,25 @@ impl Node {
         }
         Ok(Node {
             raft,
-            values,
+            state_machine,
             addr: members[&id],
         })
     }
 
-    /// Answers, for as long as its Raft lives.
+    /// Serves requests until Raft stops.
     ///
     /// # Errors
-    /// When it cannot listen, or its Raft has given up, such as after an error of the disk.
-    pub async fn serve(self) -> Result<(), Failed> {
+    /// Fails if the address cannot be bound, or if Raft hits a fatal error, such as a disk error.
+    pub async fn serve(self) -> Result<(), BoxError> {
         let mut metrics = self.raft.metrics();
         let router = Server::builder()
             .add_service(raft_server::RaftServer::new(self.clone()))
             .add_service(kv_server::KvServer::new(self.clone()));
         tokio::select! {
-            served = squall_host::rpc::serve(router, self.addr) => served?,
-            ended = metrics.wait_for(|metrics| metrics.running_state.is_err()) => ended?.running_state.clone()?,
+            result = squall_host::rpc::serve(router, self.addr) => result?,
+            stopped = metrics.wait_for(|metrics| metrics.running_state.is_err()) => {
+                stopped?.running_state.clone()?
+            }
         }
         Ok(())
     }

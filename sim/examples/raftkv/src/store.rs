@@ -1,4 +1,4 @@
-//! The log and the snapshot, in files; the values, in memory.
+//! Storage: the log and the snapshot are files, and the state machine is in memory.
 
 use crate::types::{Put, TypeConfig};
 use openraft::{
@@ -19,37 +19,38 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
-type Of<T> = Result<T, StorageError<u64>>;
+type StorageResult<T> = Result<T, StorageError<u64>>;
 
-fn failed(e: io::Error) -> StorageError<u64> {
+fn storage_error(e: io::Error) -> StorageError<u64> {
     StorageIOError::write(&e).into()
 }
 
-/// Writes a file so that it is there as a whole, or not at all.
-fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+/// Replaces a file atomically and durably.
+fn replace_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let new = path.with_extension("new");
     let mut file = File::create(&new)?;
     file.write_all(bytes)?;
     file.sync_all()?;
     fs::rename(&new, path)?;
-    File::open(path.parent().expect("it is in a directory"))?.sync_all()
+    File::open(path.parent().expect("a file has a parent directory"))?.sync_all()
 }
 
-/// All of a file, if there is one.
-fn contents(path: &Path) -> io::Result<Option<Vec<u8>>> {
+/// Reads a whole file, or returns `None` if it does not exist.
+fn read_if_exists(path: &Path) -> io::Result<Option<Vec<u8>>> {
     match fs::read(path) {
         Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(None),
         read => read.map(Some),
     }
 }
 
-/// The lines of a log; what the power left of the last ones was never told to anybody.
-fn records<T: DeserializeOwned>(path: &Path) -> io::Result<Vec<T>> {
-    let text = contents(path)?.unwrap_or_default();
-    let whole = text
+/// Reads a log's records, one per line. It stops at a line torn by a power loss, which was never
+/// acknowledged.
+fn read_records<T: DeserializeOwned>(path: &Path) -> io::Result<Vec<T>> {
+    let text = read_if_exists(path)?.unwrap_or_default();
+    let complete_lines = text
         .split_inclusive(|byte| *byte == b'\n')
         .filter(|line| line.ends_with(b"\n"));
-    Ok(whole
+    Ok(complete_lines
         .map_while(|line| serde_json::from_slice(line).ok())
         .collect())
 }
@@ -58,18 +59,18 @@ fn records<T: DeserializeOwned>(path: &Path) -> io::Result<Vec<T>> {
 enum Record {
     Vote(Vote<u64>),
     Entry(Entry<TypeConfig>),
-    /// From here on nothing holds any more.
+    /// Removes the entries at and after this index.
     Truncate(u64),
-    /// What is in the snapshot.
+    /// Removes the entries up to and including this one, which the snapshot covers.
     Purge(LogId<u64>),
     Committed(Option<LogId<u64>>),
 }
 
 /// The log of a node.
 #[derive(Clone)]
-pub struct Log(Arc<Mutex<Held>>);
+pub struct Log(Arc<Mutex<LogInner>>);
 
-struct Held {
+struct LogInner {
     file: File,
     vote: Option<Vote<u64>>,
     purged: Option<LogId<u64>>,
@@ -77,8 +78,8 @@ struct Held {
     entries: BTreeMap<u64, Entry<TypeConfig>>,
 }
 
-impl Held {
-    fn holds(&mut self, record: Record) {
+impl LogInner {
+    fn apply(&mut self, record: Record) {
         match record {
             Record::Vote(vote) => self.vote = Some(vote),
             Record::Entry(entry) => _ = self.entries.insert(entry.log_id.index, entry),
@@ -96,12 +97,12 @@ impl Held {
         for record in records {
             serde_json::to_writer(&mut lines, &record)?;
             lines.push(b'\n');
-            self.holds(record);
+            self.apply(record);
         }
         self.file.write_all(&lines)?;
         if bug!(
             "no-fsync",
-            "what is in the log is told as durable before it is"
+            "log records are acknowledged before they are durable"
         ) {
             return Ok(());
         }
@@ -110,43 +111,44 @@ impl Held {
 }
 
 impl Log {
-    /// That of a directory.
+    /// Opens the log in `dir`, and creates both if necessary.
     pub fn open(dir: &Path) -> io::Result<Log> {
         fs::create_dir_all(dir)?;
-        // A new directory survives a power loss only once its parent is synced. An earlier start may have died before doing that.
+        // A new directory survives a power loss only once its parent is synced. An earlier start
+        // may have died before doing that.
         for parent in dir.ancestors().skip(1) {
             File::open(Path::new(".").join(parent))?.sync_all()?;
         }
         let path = dir.join("log");
         let file = File::create(dir.join("log.new"))?;
-        let mut held = Held {
+        let mut inner = LogInner {
             file,
             vote: None,
             purged: None,
             committed: None,
             entries: BTreeMap::new(),
         };
-        records(&path)?
+        read_records(&path)?
             .into_iter()
-            .for_each(|record| held.holds(record));
-        // What is left of it, in a new file: the torn end of the old one is gone.
-        let kept = held
+            .for_each(|record| inner.apply(record));
+        // Rewrite the live records to a new file, which drops any torn tail.
+        let live = inner
             .vote
             .map(Record::Vote)
             .into_iter()
-            .chain(held.purged.map(Record::Purge))
-            .chain([Record::Committed(held.committed)]);
-        let kept: Vec<Record> = kept
-            .chain(held.entries.values().cloned().map(Record::Entry))
+            .chain(inner.purged.map(Record::Purge))
+            .chain([Record::Committed(inner.committed)]);
+        let live: Vec<Record> = live
+            .chain(inner.entries.values().cloned().map(Record::Entry))
             .collect();
-        held.write(kept)?;
+        inner.write(live)?;
         fs::rename(dir.join("log.new"), &path)?;
         File::open(dir)?.sync_all()?;
-        Ok(Log(Arc::new(Mutex::new(held))))
+        Ok(Log(Arc::new(Mutex::new(inner))))
     }
 
-    fn held(&self) -> MutexGuard<'_, Held> {
-        self.0.lock().expect("no panic under this lock")
+    fn lock(&self) -> MutexGuard<'_, LogInner> {
+        self.0.lock().expect("the mutex is not poisoned")
     }
 }
 
@@ -154,9 +156,9 @@ impl RaftLogReader<TypeConfig> for Log {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
-    ) -> Of<Vec<Entry<TypeConfig>>> {
+    ) -> StorageResult<Vec<Entry<TypeConfig>>> {
         Ok(self
-            .held()
+            .lock()
             .entries
             .range(range)
             .map(|(_, entry)| entry.clone())
@@ -167,16 +169,16 @@ impl RaftLogReader<TypeConfig> for Log {
 impl RaftLogStorage<TypeConfig> for Log {
     type LogReader = Log;
 
-    async fn get_log_state(&mut self) -> Of<LogState<TypeConfig>> {
-        let held = self.held();
-        let last = held
+    async fn get_log_state(&mut self) -> StorageResult<LogState<TypeConfig>> {
+        let inner = self.lock();
+        let last = inner
             .entries
             .values()
             .next_back()
             .map(|entry| entry.log_id)
-            .or(held.purged);
+            .or(inner.purged);
         Ok(LogState {
-            last_purged_log_id: held.purged,
+            last_purged_log_id: inner.purged,
             last_log_id: last,
         })
     }
@@ -185,69 +187,71 @@ impl RaftLogStorage<TypeConfig> for Log {
         self.clone()
     }
 
-    async fn save_vote(&mut self, vote: &Vote<u64>) -> Of<()> {
+    async fn save_vote(&mut self, vote: &Vote<u64>) -> StorageResult<()> {
         if bug!(
             "forgotten-vote",
-            "a vote is not written down: who restarts votes twice"
+            "votes are not persisted, so a node can vote twice after a restart"
         ) {
-            self.held().vote = Some(*vote);
+            self.lock().vote = Some(*vote);
             return Ok(());
         }
-        self.held().write(vec![Record::Vote(*vote)]).map_err(failed)
+        self.lock()
+            .write(vec![Record::Vote(*vote)])
+            .map_err(storage_error)
     }
 
-    async fn read_vote(&mut self) -> Of<Option<Vote<u64>>> {
-        Ok(self.held().vote)
+    async fn read_vote(&mut self) -> StorageResult<Option<Vote<u64>>> {
+        Ok(self.lock().vote)
     }
 
-    /// Who leads goes on as the leader after a restart, and its values are those of the snapshot then: without this it would answer reads from
-    /// them.
-    async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Of<()> {
-        self.held()
+    /// Persists the commit index. A restarted leader resumes as leader with only the snapshot's
+    /// state, so without this it would serve stale reads.
+    async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> StorageResult<()> {
+        self.lock()
             .write(vec![Record::Committed(committed)])
-            .map_err(failed)
+            .map_err(storage_error)
     }
 
-    async fn read_committed(&mut self) -> Of<Option<LogId<u64>>> {
-        Ok(self.held().committed)
+    async fn read_committed(&mut self) -> StorageResult<Option<LogId<u64>>> {
+        Ok(self.lock().committed)
     }
 
-    async fn append<I>(&mut self, entries: I, callback: LogFlushed<TypeConfig>) -> Of<()>
+    async fn append<I>(&mut self, entries: I, callback: LogFlushed<TypeConfig>) -> StorageResult<()>
     where
         I: IntoIterator<Item = Entry<TypeConfig>> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
         let written = self
-            .held()
+            .lock()
             .write(entries.into_iter().map(Record::Entry).collect());
         callback.log_io_completed(written);
         Ok(())
     }
 
-    async fn truncate(&mut self, log_id: LogId<u64>) -> Of<()> {
-        self.held()
+    async fn truncate(&mut self, log_id: LogId<u64>) -> StorageResult<()> {
+        self.lock()
             .write(vec![Record::Truncate(log_id.index)])
-            .map_err(failed)
+            .map_err(storage_error)
     }
 
-    async fn purge(&mut self, log_id: LogId<u64>) -> Of<()> {
-        self.held()
+    async fn purge(&mut self, log_id: LogId<u64>) -> StorageResult<()> {
+        self.lock()
             .write(vec![Record::Purge(log_id)])
-            .map_err(failed)
+            .map_err(storage_error)
     }
 }
 
-/// What a node holds, and up to where it has come.
+/// The contents of the state machine.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct State {
     applied: Option<LogId<u64>>,
     membership: StoredMembership<u64, BasicNode>,
-    /// The values.
+    /// The value of each key.
     pub values: BTreeMap<String, u64>,
 }
 
 impl State {
-    /// The index of the last entry that is in it.
+    /// Returns the index of the last applied entry.
     pub fn applied(&self) -> u64 {
         self.applied.map_or(0, |log_id| log_id.index)
     }
@@ -264,34 +268,34 @@ impl State {
     }
 }
 
-/// The values, and the snapshot's file.
+/// The in-memory state, and the path of its snapshot.
 #[derive(Clone)]
-pub struct Values {
+pub struct StateMachine {
     path: PathBuf,
     state: Arc<Mutex<State>>,
 }
 
-impl Values {
-    /// Those of a directory's snapshot, if there is one.
-    pub fn open(dir: &Path) -> io::Result<Values> {
+impl StateMachine {
+    /// Loads the snapshot in `dir`, or starts empty if there is none.
+    pub fn open(dir: &Path) -> io::Result<StateMachine> {
         let path = dir.join("snapshot");
-        let state = contents(&path)?.map_or_else(
+        let state = read_if_exists(&path)?.map_or_else(
             || Ok(State::default()),
             |bytes| serde_json::from_slice(&bytes),
         )?;
-        Ok(Values {
+        Ok(StateMachine {
             path,
             state: Arc::new(Mutex::new(state)),
         })
     }
 
-    /// What it holds now.
+    /// Locks and returns the current state.
     pub fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("no panic under this lock")
+        self.state.lock().expect("the mutex is not poisoned")
     }
 
-    fn snapshot_of(&self, state: &State) -> Of<Snapshot<TypeConfig>> {
-        let bytes = serde_json::to_vec(state).map_err(|e| failed(e.into()))?;
+    fn snapshot_of(&self, state: &State) -> StorageResult<Snapshot<TypeConfig>> {
+        let bytes = serde_json::to_vec(state).map_err(|e| storage_error(e.into()))?;
         Ok(Snapshot {
             meta: state.meta(),
             snapshot: Box::new(Cursor::new(bytes)),
@@ -299,27 +303,28 @@ impl Values {
     }
 }
 
-impl RaftSnapshotBuilder<TypeConfig> for Values {
-    async fn build_snapshot(&mut self) -> Of<Snapshot<TypeConfig>> {
-        // Under the lock: a newer one that is installed meanwhile would be lost.
+impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
+    async fn build_snapshot(&mut self) -> StorageResult<Snapshot<TypeConfig>> {
+        // Hold the lock while writing, or this could overwrite a newer snapshot that is installed
+        // meanwhile.
         let state = self.state();
         let snapshot = self.snapshot_of(&state)?;
-        replace(&self.path, snapshot.snapshot.get_ref()).map_err(failed)?;
+        replace_file(&self.path, snapshot.snapshot.get_ref()).map_err(storage_error)?;
         Ok(snapshot)
     }
 }
 
-impl RaftStateMachine<TypeConfig> for Values {
-    type SnapshotBuilder = Values;
+impl RaftStateMachine<TypeConfig> for StateMachine {
+    type SnapshotBuilder = StateMachine;
 
     async fn applied_state(
         &mut self,
-    ) -> Of<(Option<LogId<u64>>, StoredMembership<u64, BasicNode>)> {
+    ) -> StorageResult<(Option<LogId<u64>>, StoredMembership<u64, BasicNode>)> {
         let state = self.state();
         Ok((state.applied, state.membership.clone()))
     }
 
-    async fn apply<I>(&mut self, entries: I) -> Of<Vec<()>>
+    async fn apply<I>(&mut self, entries: I) -> StorageResult<Vec<()>>
     where
         I: IntoIterator<Item = Entry<TypeConfig>> + OptionalSend,
         I::IntoIter: OptionalSend,
@@ -340,13 +345,13 @@ impl RaftStateMachine<TypeConfig> for Values {
         Ok(results)
     }
 
-    async fn get_snapshot_builder(&mut self) -> Values {
+    async fn get_snapshot_builder(&mut self) -> StateMachine {
         self.clone()
     }
 
     async fn begin_receiving_snapshot(
         &mut self,
-    ) -> Of<Box<<TypeConfig as RaftTypeConfig>::SnapshotData>> {
+    ) -> StorageResult<Box<<TypeConfig as RaftTypeConfig>::SnapshotData>> {
         Ok(Box::new(Cursor::new(Vec::new())))
     }
 
@@ -354,20 +359,20 @@ impl RaftStateMachine<TypeConfig> for Values {
         &mut self,
         _meta: &SnapshotMeta<u64, BasicNode>,
         snapshot: Box<Cursor<Vec<u8>>>,
-    ) -> Of<()> {
+    ) -> StorageResult<()> {
         let bytes = snapshot.into_inner();
         let mut state = self.state();
-        let installed = serde_json::from_slice(&bytes).map_err(|e| failed(e.into()))?;
-        replace(&self.path, &bytes).map_err(failed)?;
+        let installed = serde_json::from_slice(&bytes).map_err(|e| storage_error(e.into()))?;
+        replace_file(&self.path, &bytes).map_err(storage_error)?;
         *state = installed;
         Ok(())
     }
 
-    async fn get_current_snapshot(&mut self) -> Of<Option<Snapshot<TypeConfig>>> {
-        let Some(bytes) = contents(&self.path).map_err(failed)? else {
+    async fn get_current_snapshot(&mut self) -> StorageResult<Option<Snapshot<TypeConfig>>> {
+        let Some(bytes) = read_if_exists(&self.path).map_err(storage_error)? else {
             return Ok(None);
         };
-        let state = serde_json::from_slice(&bytes).map_err(|e| failed(e.into()))?;
+        let state = serde_json::from_slice(&bytes).map_err(|e| storage_error(e.into()))?;
         self.snapshot_of(&state).map(Some)
     }
 }

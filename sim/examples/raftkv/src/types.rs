@@ -1,25 +1,25 @@
-//! What goes over the wire, and through the log.
+//! The types of gRPC messages and log entries.
 
 use serde::{Deserialize, Serialize};
 use std::io::Cursor;
 
-/// The messages, as the build makes them.
+/// The generated gRPC messages and stubs.
 #[allow(missing_docs)]
 pub mod pb {
     tonic::include_proto!("raftkv");
 }
 
-/// What goes through the log.
+/// A write, as stored in the Raft log.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Put {
-    /// Which key.
+    /// The key to write.
     pub key: String,
-    /// Its value from then on.
+    /// The new value.
     pub value: u64,
 }
 
 openraft::declare_raft_types!(
-    /// openraft's types here.
+    /// The openraft type configuration of this service.
     pub TypeConfig:
         D = Put,
         R = (),

@@ -1,6 +1,6 @@
 format: 1
 name: quorumkv-swarm
-about: A few kinds of faults in each seed, of all that a service without spare disks is to stand.
+about: A few random kinds of fault in each seed, from those that quorumkv should tolerate.
 cluster: { nodes: [3, 5] }
 workloads:
   - mixed: { clients: 5, think: 5ms..40ms }

@@ -1,6 +1,6 @@
 format: 1
 name: raftkv-faults
-about: Partitions, power losses, pauses, clocks, and disks that are slow or fail, all at once.
+about: Partitions, power losses, pauses, clock faults, and slow or failing disks together.
 cluster: { nodes: [3, 5] }
 workloads:
   - mixed: { clients: 4, think: 10ms }
@@ -23,6 +23,6 @@ faults:
   - every: 4s..10s
     disk: { slow: { target: one, latency: 20ms..80ms, for: 2s } }
   - every: 6s..15s
-    disk: { io-error: { target: one, fails: [write, sync], for: 500ms..2s, restart_after: 500ms } }
+    disk: { io-error: { target: one, operations: [write, sync], for: 500ms..2s, restart_after: 500ms } }
 liveness: { within: 15s }
 sometimes: [leader-changed, node-restarted, write-during-partition]

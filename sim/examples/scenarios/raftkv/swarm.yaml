@@ -1,6 +1,6 @@
 format: 1
 name: raftkv-swarm
-about: A few kinds of faults in each seed, of all that a service without checksums and without spare disks is to stand.
+about: A few random kinds of fault in each seed, from those that raftkv should tolerate. It has no checksums and no spare disks.
 cluster: { nodes: [3, 5] }
 workloads:
   - mixed: { clients: 5, think: 5ms..40ms }

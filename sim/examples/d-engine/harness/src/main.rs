@@ -1,5 +1,7 @@
-//! The harness of d-engine, which nobody of us wrote: its server with its own file storage, three or five nodes of it, and its promise that
-//! writes and reads of the policy LinearizableRead are linearizable.
+//! The harness for d-engine, a third-party Raft key-value server.
+//!
+//! It runs the server with its file storage, and checks that writes and `LinearizableRead` reads
+//! are linearizable.
 
 use d_engine_proto::client::{
     ClientReadRequest, ClientResponse, ClientWriteRequest, ReadConsistencyPolicy, WriteCommand,
@@ -11,7 +13,7 @@ use d_engine_proto::error::ErrorCode;
 use d_engine_server::{FileStateMachine, FileStorageEngine, NodeBuilder, StateMachine};
 use serde::{Deserialize, Serialize};
 use squall::{
-    Client, Draws, Harness, Node, Operation, Unanswered,
+    CallError, Client, Harness, Node, Operation, Rng,
     host::{fs, rpc_0_13 as rpc},
 };
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, process::ExitCode, sync::Arc};
@@ -22,6 +24,7 @@ use tonic::{
 
 const KEYS: u64 = 4;
 
+/// An operation that a client can invoke.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum Op {
@@ -39,31 +42,34 @@ impl Operation for Op {
         Some(key.clone())
     }
 
-    fn looked_at_by(&self) -> Option<Op> {
+    fn final_read(&self) -> Option<Op> {
         let (Op::Get { key } | Op::Put { key, .. }) = self;
         Some(Op::Get { key: key.clone() })
     }
 }
 
-struct User(RaftClientServiceClient<Channel>);
+/// A gRPC client of one node.
+struct NodeClient(RaftClientServiceClient<Channel>);
 
-impl User {
-    fn of(addr: SocketAddr) -> User {
-        User(RaftClientServiceClient::new(rpc::connect_lazy(
-            Endpoint::from_shared(format!("http://{addr}")).expect("an address"),
+impl NodeClient {
+    fn new(addr: SocketAddr) -> NodeClient {
+        NodeClient(RaftClientServiceClient::new(rpc::connect_lazy(
+            Endpoint::from_shared(format!("http://{addr}"))
+                .expect("a socket address is a valid URI"),
         )))
     }
 }
 
-/// What d-engine says before it begins anything: it is not the leader, or not ready. All else is unknown.
-fn ended(status: Status) -> Unanswered {
-    let why = format!("{:?}: {}", status.code(), status.message());
+/// Classifies a gRPC error. A request had no effect if the node was not the leader, was not ready,
+/// or refused the connection. After any other error its outcome is unknown.
+fn to_call_error(status: Status) -> CallError {
+    let reason = format!("{:?}: {}", status.code(), status.message());
     match (status.code(), status.message()) {
         (Code::FailedPrecondition, "Not leader") | (Code::Unavailable, "Service is not ready") => {
-            Unanswered::refused(why)
+            CallError::refused(reason)
         }
-        _ if never_connected(&status) => Unanswered::refused(why),
-        _ => Unanswered::unknown(why),
+        _ if never_connected(&status) => CallError::refused(reason),
+        _ => CallError::unknown(reason),
     }
 }
 
@@ -81,19 +87,19 @@ fn never_connected(status: &Status) -> bool {
     false
 }
 
-fn succeeded(response: ClientResponse) -> Result<Option<SuccessResult>, Unanswered> {
+fn into_result(response: ClientResponse) -> Result<Option<SuccessResult>, CallError> {
     match ErrorCode::try_from(response.error) {
         Ok(ErrorCode::Success) => Ok(response.success_result),
-        Ok(ErrorCode::NotLeader) => Err(Unanswered::refused("not the leader")),
-        code => Err(Unanswered::unknown(format!("{code:?}"))),
+        Ok(ErrorCode::NotLeader) => Err(CallError::refused("not the leader")),
+        code => Err(CallError::unknown(format!("{code:?}"))),
     }
 }
 
-impl Client for User {
+impl Client for NodeClient {
     type Op = Op;
     type Answer = Option<u64>;
 
-    async fn call(&mut self, op: &Op) -> Result<Option<u64>, Unanswered> {
+    async fn call(&mut self, op: &Op) -> Result<Option<u64>, CallError> {
         match op.clone() {
             Op::Get { key } => {
                 let consistency_policy = Some(ReadConsistencyPolicy::LinearizableRead as i32);
@@ -102,18 +108,18 @@ impl Client for User {
                     keys: vec![key.into()],
                     consistency_policy,
                 };
-                match succeeded(
+                match into_result(
                     self.0
                         .handle_client_read(request)
                         .await
-                        .map_err(ended)?
+                        .map_err(to_call_error)?
                         .into_inner(),
                 )? {
                     Some(SuccessResult::ReadData(read)) => Ok(read
                         .results
                         .first()
                         .and_then(|r| std::str::from_utf8(&r.value).ok()?.parse().ok())),
-                    other => Err(Unanswered::unknown(format!("{other:?}"))),
+                    other => Err(CallError::unknown(format!("{other:?}"))),
                 }
             }
             Op::Put { key, value } => {
@@ -128,24 +134,24 @@ impl Client for User {
                         operation: Some(Write::Insert(insert)),
                     }),
                 };
-                match succeeded(
+                match into_result(
                     self.0
                         .handle_client_write(request)
                         .await
-                        .map_err(ended)?
+                        .map_err(to_call_error)?
                         .into_inner(),
                 )? {
                     Some(SuccessResult::WriteResult(write)) if write.succeeded => Ok(None),
-                    other => Err(Unanswered::unknown(format!("{other:?}"))),
+                    other => Err(CallError::unknown(format!("{other:?}"))),
                 }
             }
         }
     }
 }
 
-type Failed = Box<dyn std::error::Error + Send + Sync>;
+type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
-/// The configuration of a node, as d-engine's own examples write it. Snapshots are off.
+/// Returns a node's configuration file, based on d-engine's examples. Snapshots are disabled.
 fn config(node: &Node) -> String {
     let members: Vec<_> = node
         .members()
@@ -155,7 +161,8 @@ fn config(node: &Node) -> String {
         })
         .collect();
     format!(
-        "[cluster]\nnode_id = {}\nlisten_address = '{}'\ninitial_cluster = [{}]\ndb_root_dir = 'db'\nlog_dir = 'logs'\n\
+        "[cluster]\nnode_id = {}\nlisten_address = '{}'\ninitial_cluster = [{}]\n\
+         db_root_dir = 'db'\nlog_dir = 'logs'\n\
          [raft.snapshot]\nenable = false\nsnapshots_dir = 'db/snapshots'\n",
         node.id(),
         node.addr(),
@@ -163,44 +170,47 @@ fn config(node: &Node) -> String {
     )
 }
 
-/// The life of a node: what `StandaloneEngine::run_custom` does, step by step, so that the harness is told who leads and what each holds.
-async fn life(node: Node) -> Result<(), Failed> {
+/// Runs one node. This repeats the steps of `StandaloneEngine::run_custom`, so that it can report
+/// the node's state and leadership to the harness.
+async fn run_node(node: Node) -> Result<(), BoxError> {
     let storage = Arc::new(FileStorageEngine::new(PathBuf::from("db/storage"))?);
-    let machine = Arc::new(FileStateMachine::new(PathBuf::from("db/state_machine")).await?);
-    // Not the machine itself: it writes its files when it is dropped, and the harness drops this when the node is long gone.
-    let held = Arc::downgrade(&machine);
-    node.holds(move || {
-        let Some(held) = held.upgrade() else {
+    let state_machine = Arc::new(FileStateMachine::new(PathBuf::from("db/state_machine")).await?);
+    // The probe outlives the node, so it holds a weak reference: the state machine writes its files
+    // when it is dropped.
+    let weak = Arc::downgrade(&state_machine);
+    node.state_probe(move || {
+        let Some(state) = weak.upgrade() else {
             return (0, BTreeMap::new());
         };
         let value = |n: u64| {
-            held.get(format!("k{n}").as_bytes())
+            state
+                .get(format!("k{n}").as_bytes())
                 .ok()
                 .flatten()
                 .map(|v| String::from_utf8_lossy(&v).into_owned())
         };
         let values: BTreeMap<u64, Option<String>> = (1..=KEYS).map(|n| (n, value(n))).collect();
-        (held.last_applied().index, values)
+        (state.last_applied().index, values)
     });
     fs::write("d-engine.toml", config(&node))?;
     let (_stop, stopped) = tokio::sync::watch::channel(());
-    let it = NodeBuilder::new(Some("d-engine.toml"), stopped)
+    let server = NodeBuilder::new(Some("d-engine.toml"), stopped)
         .storage_engine(storage)
-        .state_machine(machine)
+        .state_machine(state_machine)
         .start()
         .await?;
-    let mut leader = it.leader_change_notifier();
+    let mut leader = server.leader_change_notifier();
     tokio::spawn(async move {
         loop {
-            let seen = leader
+            let current = leader
                 .borrow_and_update()
                 .as_ref()
-                .map(|it| (it.leader_id, it.term));
-            if let Some((id, term)) = seen {
+                .map(|info| (info.leader_id, info.term));
+            if let Some((id, term)) = current {
                 if u64::from(id) == node.id() {
-                    node.leads(term)
+                    node.report_leader(term)
                 } else {
-                    node.follows(term)
+                    node.report_follower(term)
                 }
             }
             if leader.changed().await.is_err() {
@@ -208,24 +218,36 @@ async fn life(node: Node) -> Result<(), Failed> {
             }
         }
     });
-    it.run().await?;
+    server.run().await?;
     Ok(())
 }
 
-fn mixed(draws: &mut Draws) -> Op {
-    let key = format!("k{}", draws.in_range(1..=KEYS));
-    if draws.below(2) == 0 {
+/// The specification of one key. Returns its value after `op`, or `None` if `response` is wrong.
+/// `response` is `None` if the outcome is unknown.
+fn register(state: &Option<u64>, op: &Op, response: Option<&Option<u64>>) -> Option<Option<u64>> {
+    match op {
+        Op::Put { value, .. } => Some(Some(*value)),
+        Op::Get { .. } => response
+            .is_none_or(|response| response == state)
+            .then_some(*state),
+    }
+}
+
+/// Generates a client's next operation.
+fn mixed(rng: &mut Rng) -> Op {
+    let key = format!("k{}", rng.in_range(1..=KEYS));
+    if rng.below(2) == 0 {
         Op::Get { key }
     } else {
         Op::Put {
             key,
-            value: draws.below(1_000_000_000),
+            value: rng.below(1_000_000_000),
         }
     }
 }
 
 fn main() -> ExitCode {
-    // With RUST_LOG, what d-engine itself says goes to standard error.
+    // Set RUST_LOG to print d-engine's log to standard error.
     let filter = tracing_subscriber::EnvFilter::from_default_env();
     tracing_subscriber::fmt()
         .with_env_filter(filter)
@@ -236,12 +258,9 @@ fn main() -> ExitCode {
     Harness::new("d-engine")
         .about("d-engine 0.2.4, a published Raft key-value server, with its own file storage")
         .has_leaders()
-        .service(life)
-        .client(User::of)
+        .service(run_node)
+        .client(NodeClient::new)
         .workload("mixed", "linearizable gets and puts of four keys", mixed)
-        .specification(None, |held: &Option<u64>, op, answer| match op {
-            Op::Put { value, .. } => Some(Some(*value)),
-            Op::Get { .. } => answer.is_none_or(|answer| answer == held).then_some(*held),
-        })
+        .specification(None, register)
         .main()
 }

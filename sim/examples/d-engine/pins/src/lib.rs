@@ -1,1 +1,1 @@
-//! Nothing: the manifest beside it is all there is.
+//! An empty crate. Only its manifest and lock file are used.

@@ -1,8 +1,9 @@
-# Terms and votes are only written down when a node ends in peace. A leader has an entry that nobody else has when all processes are killed;
-# another one leads the same term afterwards, with another entry at that place, and nobody can tell the two apart.
+# d-engine persists its term and vote only on a clean shutdown. All processes are killed while the
+# leader has an unreplicated entry. Another node then leads the same term and writes a different
+# entry at that index, and Raft cannot distinguish the two.
 format: 1
 name: d-engine-forgotten-votes
-about: All processes are killed at once; the machines keep their power. A term that had a leader gets another one.
+about: All processes are killed at once, without power loss, and a second leader is elected in the same term.
 cluster: { nodes: 3 }
 workloads:
   - script:

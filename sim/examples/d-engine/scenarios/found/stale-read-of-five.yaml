@@ -1,7 +1,8 @@
-# A leader of five that is cut off with one follower takes that follower's word for a majority's.
+# In a cluster of five, a leader that is cut off with one follower treats that follower's response
+# as a majority.
 format: 1
 name: d-engine-stale-read-of-five
-about: A leader and one follower are cut off from the other three, and go on answering linearizable reads.
+about: A leader and one follower are cut off from the other three nodes, but keep serving linearizable reads.
 cluster: { nodes: 5 }
 workloads:
   - mixed: { clients: 5, think: 20ms }

@@ -1,6 +1,6 @@
 format: 1
 name: quorumkv-ack-early
-about: Nodes lose their power just after they said that a write is done, which only they had.
+about: A node loses power after acknowledging a write that no other replica has.
 bugs: [ack-early]
 cluster: { nodes: 3 }
 workloads:

@@ -1,6 +1,6 @@
 format: 1
 name: quorumkv-local-read
-about: A node is cut off from the others, not from its clients, and answers reads from what it holds.
+about: A node that is cut off from its peers, but not from clients, serves stale reads.
 bugs: [local-read]
 cluster: { nodes: 3 }
 workloads:

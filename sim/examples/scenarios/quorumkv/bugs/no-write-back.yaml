@@ -1,8 +1,8 @@
-# One node has a write that the others have not yet: it is read there, and then an older value elsewhere. A slow network keeps it that way for
-# long enough.
+# A read returns a write that only one node has, and a later read elsewhere returns an older value.
+# The faults keep the write from spreading for long enough.
 format: 1
 name: quorumkv-no-write-back
-about: Writes stop half way, at one replica; two readers then ask different majorities, the first one's with the write.
+about: A write reaches only one replica. A read sees it, and a later read from another majority does not.
 bugs: [no-write-back]
 cluster: { nodes: 3 }
 workloads:

@@ -1,6 +1,6 @@
 format: 1
 name: raftkv-ack-before-quorum
-about: A leader is cut off, and acknowledges what only it has.
+about: An isolated leader acknowledges writes that it cannot replicate.
 bugs: [ack-before-quorum]
 cluster: { nodes: 3 }
 workloads:

@@ -1,8 +1,9 @@
-# n1 leads, and is cut off. n2 and n3 vote for one of them, who serves writes. Then both lose their power, and their votes with it: when n1 is
-# back, which leads since before all that, they follow it, and throw away what was acknowledged meanwhile.
+# The leader n1 is isolated. n2 and n3 elect a new leader, which accepts writes. Then both lose
+# power and forget their votes. When n1 returns, they follow it in its old term and discard the
+# acknowledged writes.
 format: 1
 name: raftkv-forgotten-vote
-about: The first leader is cut off; who elected another one meanwhile loses its power when it comes back.
+about: The first leader is isolated. The other nodes elect a new one, then lose power around the time it returns.
 bugs: [forgotten-vote]
 cluster: { nodes: 3 }
 workloads:

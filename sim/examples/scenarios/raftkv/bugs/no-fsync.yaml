@@ -1,6 +1,6 @@
 format: 1
 name: raftkv-no-fsync
-about: The power goes everywhere at once; what was acknowledged must be there afterwards.
+about: All nodes lose power at once. Acknowledged writes must survive.
 bugs: [no-fsync]
 cluster: { nodes: 3 }
 workloads:

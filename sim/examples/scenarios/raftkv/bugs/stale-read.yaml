@@ -1,6 +1,6 @@
 format: 1
 name: raftkv-stale-read
-about: A leader is cut off from its peers, not from its clients, and answers reads from what it holds.
+about: A leader that is cut off from its peers, but not from clients, serves stale reads.
 bugs: [stale-read]
 cluster: { nodes: 3 }
 workloads:
