@@ -1,7 +1,8 @@
-//! Says how a binary that has this crate is linked: its own functions stand before those of madsim, which have the same names.
+//! Lets this crate's tests link. It defines some of the same libc functions as madsim, and its
+//! definitions must win.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     println!("cargo::rustc-check-cfg=cfg(tokio_unstable)");
-    println!("cargo::rustc-link-arg-tests=-Wl,--allow-multiple-definition");
+    println!("cargo::rustc-link-arg=-Wl,--allow-multiple-definition");
 }

@@ -1,9 +1,10 @@
-//! libc's clock and sleep functions. In a node they use the node's clocks, with their drift and jumps.
+//! libc's clock and sleep functions. In a node they use the node's clocks, with their drift and
+//! jumps.
 
-#![allow(unsafe_code, reason = "functions of libc, in their place")]
+#![allow(unsafe_code, reason = "replaces functions of libc")]
 
 use crate::{
-    inside::{As, is_inside},
+    context::{ContextGuard, is_inside},
     jobs::{self, Wait},
     real::{duration, real},
     turn,
@@ -13,7 +14,8 @@ use squall_env::{Env, LocalInstant};
 use squall_machine::{SimEnv, virtual_time};
 use std::time::Duration;
 
-/// A blocking job that spins lets the rest of the simulation catch up after this long.
+/// The simulated time that a blocking job may spin before it lets the rest of the simulation catch
+/// up.
 const JOB_SLICE: Duration = Duration::from_millis(1);
 
 /// Reads the node's monotonic clock on behalf of its code.
@@ -29,8 +31,9 @@ pub(crate) fn sleep(duration: Duration) {
     jobs::block(Wait::until(turn::now() + duration));
 }
 
-/// Returns the simulated value of a system clock, or `None` if the real one applies. In a node, CPU clocks follow the monotonic one.
-pub(crate) fn shown(clock: clockid_t) -> Option<Duration> {
+/// Returns the simulated value of a system clock, or `None` if the real one applies. In a node, CPU
+/// clocks follow the monotonic one.
+pub(crate) fn simulated_time(clock: clockid_t) -> Option<Duration> {
     let is_wall = match clock {
         libc::CLOCK_REALTIME
         | libc::CLOCK_REALTIME_COARSE
@@ -45,7 +48,7 @@ pub(crate) fn shown(clock: clockid_t) -> Option<Duration> {
     };
     if is_inside() {
         let now = read();
-        let _as_machine = As::machine();
+        let _as_machine = ContextGuard::machine();
         let wall = || SimEnv::wall_now().0 + now.since(SimEnv::now()).as_nanos() as i64;
         let nanos = if is_wall {
             u64::try_from(wall()).unwrap_or(0)
@@ -58,11 +61,11 @@ pub(crate) fn shown(clock: clockid_t) -> Option<Duration> {
     Some(if is_wall { wall } else { monotonic })
 }
 
-// SAFETY: libc's signature; `to` is what the caller gave to be written.
+// SAFETY: this has libc's signature, and the caller guarantees that `to` is writable.
 #[unsafe(no_mangle)]
 #[inline(never)]
 pub(crate) unsafe extern "C" fn clock_gettime(clock: clockid_t, to: *mut timespec) -> c_int {
-    match shown(clock) {
+    match simulated_time(clock) {
         Some(at) => {
             unsafe {
                 to.write(timespec {
@@ -80,11 +83,11 @@ pub(crate) unsafe extern "C" fn clock_gettime(clock: clockid_t, to: *mut timespe
     }
 }
 
-// SAFETY: libc's signature; `to` is what the caller gave to be written, or nothing.
+// SAFETY: this has libc's signature, and the caller guarantees that `to` is writable or null.
 #[unsafe(no_mangle)]
 #[inline(never)]
 pub(crate) unsafe extern "C" fn gettimeofday(to: *mut timeval, zone: *mut c_void) -> c_int {
-    match shown(libc::CLOCK_REALTIME) {
+    match simulated_time(libc::CLOCK_REALTIME) {
         Some(_) if to.is_null() => 0,
         Some(at) => {
             unsafe {
@@ -103,7 +106,7 @@ pub(crate) unsafe extern "C" fn gettimeofday(to: *mut timeval, zone: *mut c_void
     }
 }
 
-// SAFETY: libc's signature; `to` is writable or null.
+// SAFETY: this has libc's signature, and the caller guarantees that `to` is writable or null.
 #[unsafe(no_mangle)]
 #[inline(never)]
 pub(crate) unsafe extern "C" fn time(to: *mut time_t) -> time_t {
@@ -121,14 +124,17 @@ pub(crate) unsafe extern "C" fn time(to: *mut time_t) -> time_t {
 // SAFETY: libc's signature.
 #[unsafe(no_mangle)]
 #[inline(never)]
-pub(crate) unsafe extern "C" fn nanosleep(wanted: *const timespec, left: *mut timespec) -> c_int {
-    if is_inside() && !wanted.is_null() {
-        sleep(duration(unsafe { *wanted }));
+pub(crate) unsafe extern "C" fn nanosleep(
+    requested: *const timespec,
+    remaining: *mut timespec,
+) -> c_int {
+    if is_inside() && !requested.is_null() {
+        sleep(duration(unsafe { *requested }));
         return 0;
     }
     let real: unsafe extern "C" fn(*const timespec, *mut timespec) -> c_int =
         unsafe { std::mem::transmute(real(c"nanosleep")) };
-    unsafe { real(wanted, left) }
+    unsafe { real(requested, remaining) }
 }
 
 // SAFETY: libc's signature.
@@ -137,19 +143,19 @@ pub(crate) unsafe extern "C" fn nanosleep(wanted: *const timespec, left: *mut ti
 pub(crate) unsafe extern "C" fn clock_nanosleep(
     clock: clockid_t,
     flags: c_int,
-    wanted: *const timespec,
-    left: *mut timespec,
+    requested: *const timespec,
+    remaining: *mut timespec,
 ) -> c_int {
-    if is_inside() && !wanted.is_null() {
+    if is_inside() && !requested.is_null() {
         let start = if flags & libc::TIMER_ABSTIME == 0 {
             None
         } else {
-            shown(clock)
+            simulated_time(clock)
         };
-        sleep(duration(unsafe { *wanted }).saturating_sub(start.unwrap_or_default()));
+        sleep(duration(unsafe { *requested }).saturating_sub(start.unwrap_or_default()));
         return 0;
     }
     type Sleep = unsafe extern "C" fn(clockid_t, c_int, *const timespec, *mut timespec) -> c_int;
     let real: Sleep = unsafe { std::mem::transmute(real(c"clock_nanosleep")) };
-    unsafe { real(clock, flags, wanted, left) }
+    unsafe { real(clock, flags, requested, remaining) }
 }

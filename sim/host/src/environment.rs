@@ -1,7 +1,8 @@
-//! Hides the process's environment variables from nodes, so that a run does not depend on the terminal.
+//! Hides the process's environment variables from nodes, so that a run does not depend on the
+//! terminal.
 //!
-//! `getenv` is replaced, but `std::env::vars` reads libc's `environ` directly. So the first node swaps that pointer for an empty list, once,
-//! and the rest of the process uses a copy.
+//! `getenv` is replaced, but `std::env::vars` reads libc's `environ` directly. So the first node
+//! swaps that pointer for an empty list, once, and the rest of the process uses a copy.
 
 #![allow(unsafe_code, reason = "accesses a variable of libc")]
 
@@ -27,10 +28,10 @@ static IS_REQUESTED: AtomicBool = AtomicBool::new(false);
 /// A copy of the list, in the same layout. It is never modified, and libc never frees the strings.
 static HIDDEN: OnceLock<Vec<AtomicPtr<c_char>>> = OnceLock::new();
 
-/// Makes `std::env::vars` empty from the start of the first node on.
+/// Makes `std::env::vars` return nothing once the first node has started.
 ///
-/// Outside of nodes, `std::env::var` and child processes still see the variables. A child that is given variables with `Command::env` has
-/// only those.
+/// Outside of nodes, `std::env::var` and child processes still see the variables. A child that is
+/// given variables with `Command::env` has only those.
 pub fn hide_environment() {
     IS_REQUESTED.store(true, Ordering::Relaxed);
 }
@@ -40,8 +41,9 @@ pub(crate) fn hide_if_requested() {
     if !IS_REQUESTED.load(Ordering::Relaxed) {
         return;
     }
-    // SAFETY: the list is valid unless another thread calls `set_var`, whose contract forbids that. The copy is published before the one
-    // atomic store, and the old list stays intact, so a concurrent reader always finds a complete list.
+    // SAFETY: the list is valid unless another thread calls `set_var`, whose contract forbids that.
+    // The copy is published before the one atomic store, and the old list stays intact, so a
+    // concurrent reader always finds a complete list.
     ONCE.call_once(|| unsafe {
         let list = environ.load(Ordering::Acquire);
         let variables = (0..).map_while(|i| {
@@ -61,7 +63,7 @@ pub(crate) fn variable(name: &CStr) -> Option<&'static CStr> {
         .iter()
         .map(|variable| variable.load(Ordering::Relaxed))
         .take_while(|variable| !variable.is_null());
-    // SAFETY: they are C strings that are never freed.
+    // SAFETY: the entries are C strings that are never freed.
     variables
         .map(|variable| unsafe { CStr::from_ptr(variable) })
         .find_map(|variable| {
@@ -75,7 +77,8 @@ pub(crate) fn variable(name: &CStr) -> Option<&'static CStr> {
         })
 }
 
-/// Returns the variables for a child process that is `given` these: the hidden ones instead of the empty list.
+/// Returns the environment for a child process: the hidden variables if `given` is null or the
+/// substituted empty list, and otherwise `given`.
 pub(crate) fn for_child(given: *const *mut c_char) -> *const *mut c_char {
     match HIDDEN.get() {
         Some(hidden) if given.is_null() || given == EMPTY.as_ptr().cast_const() => {

@@ -1,26 +1,30 @@
 //! libc's `exit` and `abort`. In a node they end only that node.
 //!
-//! The process is marked dead first, so nothing that runs afterwards has an effect. Then the stack is unwound to the runtime, as for a panic.
-//! Rust callers of `std::process::{exit, abort}` are compiled to expect that. If a frame is not, such as a direct caller of `libc::exit`, the
+//! The process is marked dead first, so nothing that runs afterwards has an effect. Then the stack
+//! is unwound to the runtime, as for a panic. Rust callers of `std::process::{exit, abort}` are
+//! compiled to expect that. If a frame is not, such as a direct caller of `libc::exit`, the
 //! unwinder stops before it has changed anything and calls `abort`, which then abandons the run.
 
 #![allow(unsafe_code, reason = "replaces functions of libc")]
 
 use crate::{
-    inside::{As, end_turn, is_inside},
+    context::{ContextGuard, end_turn, is_inside},
     real::real,
 };
 use libc::c_int;
 use squall_machine::{Process, take_panic};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+/// Ends the running node. `record` marks its process as dead, and then the stack is unwound.
 fn end_node(record: impl FnOnce()) -> ! {
-    let as_machine = As::machine();
+    let as_machine = ContextGuard::machine();
     if std::thread::panicking() {
         let panic = take_panic().map_or(String::new(), |message| format!(" ({message})"));
         let why = format!(
-            "exit or abort was called where the stack cannot be unwound{panic}, so it cannot be confined to the node. Under cfg(madsim), call \
-             std::process::exit instead of libc::exit, install no panic hook that exits, and do not build with panic = \"abort\""
+            "exit or abort was called where the stack cannot be unwound{panic}, so it cannot be \
+             confined to the node. Under cfg(madsim), call std::process::exit instead of \
+             libc::exit, install no panic hook that exits, and do not build with panic = \
+             \"abort\""
         );
         Process::abandon(why.into());
     }
@@ -34,8 +38,9 @@ fn end_node(record: impl FnOnce()) -> ! {
 
 /// Lets `std::process::exit` be called again.
 ///
-/// std records the exiting thread in a private static, as the address of its `errno`. A second call then aborts, and returning from `main`
-/// blocks for ever. Nothing else stores that address in a static, so this finds the static by its value and clears it.
+/// std records the exiting thread in a private static, as the address of its `errno`. A second call
+/// then aborts, and returning from `main` blocks for ever. Nothing else stores that address in a
+/// static, so this finds the static by its value and clears it.
 fn reset_std_exit_guard() {
     unsafe extern "C" {
         /// The bounds of the program's zero-initialized statics, from the linker.
@@ -54,7 +59,7 @@ fn reset_std_exit_guard() {
     }
 }
 
-// SAFETY: libc's signature, apart from unwinding, which the module's comment explains.
+// SAFETY: this has libc's signature, apart from unwinding, which the module docs explain.
 #[unsafe(no_mangle)]
 #[inline(never)]
 unsafe extern "C-unwind" fn exit(code: c_int) -> ! {
@@ -66,7 +71,7 @@ unsafe extern "C-unwind" fn exit(code: c_int) -> ! {
     unsafe { real(code) }
 }
 
-// SAFETY: as for `exit`.
+// SAFETY: see `exit`.
 #[unsafe(no_mangle)]
 #[inline(never)]
 unsafe extern "C-unwind" fn abort() -> ! {

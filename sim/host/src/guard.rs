@@ -1,13 +1,14 @@
-//! libc functions that would reach real files, sockets, threads or processes. In a node they fail and abort the run.
+//! Replaces the libc functions that would reach real files, sockets, threads or processes. In a
+//! node they fail and abort the run.
 //!
-//! The system call trap catches the same calls and many more. These also work on kernels without it.
+//! The system call trap catches the same calls and many more, but these replacements also work on
+//! kernels that lack it.
 
 #![allow(unsafe_code, reason = "replaces functions of libc")]
 
 use crate::{
-    environment,
-    inside::is_inside,
-    jobs,
+    context::is_inside,
+    environment, jobs,
     real::real,
     reject::{self, Resource},
 };
@@ -15,15 +16,15 @@ use libc::{c_char, c_int, c_uint, c_void, mode_t, pid_t};
 use std::ffi::CStr;
 
 fn fail(errno: c_int) -> c_int {
-    // SAFETY: the thread's own errno.
+    // SAFETY: the pointer refers to this thread's `errno`.
     unsafe { *libc::__errno_location() = errno };
     -1
 }
 
-/// Returns -1 and sets `errno` if the calling code may not use `path`.
+/// Sets `errno` and returns `Some(-1)` if the calling code may not use `path`.
 ///
 /// # Safety
-/// `path` is null or a C string.
+/// `path` must be null or a C string.
 unsafe fn reject_path(call: &str, path: *const c_char) -> Option<c_int> {
     if is_inside() && !path.is_null() {
         reject::path(call, unsafe { CStr::from_ptr(path) }).map(fail)
@@ -32,42 +33,64 @@ unsafe fn reject_path(call: &str, path: *const c_char) -> Option<c_int> {
     }
 }
 
-macro_rules! opens {
+/// Returns the real libc function `$name`.
+macro_rules! real_function {
+    ($name:ident) => {{
+        let name = concat!(stringify!($name), "\0").as_bytes();
+        real(CStr::from_bytes_with_nul(name).expect("an identifier contains no NUL"))
+    }};
+}
+
+/// Replaces variants of `open`. A name in parentheses is the directory argument of an `*at` call.
+macro_rules! guard_open_calls {
     ($($name:ident ($($at:ident)?)),*) => {$(
-        // SAFETY: libc's signature; the mode is only looked at where the flags say that there is one.
+        // SAFETY: this has libc's signature. libc reads `mode` only if `flags` requires one.
         #[unsafe(no_mangle)]
         #[inline(never)]
-        unsafe extern "C" fn $name($($at: c_int,)? path: *const c_char, flags: c_int, mode: mode_t) -> c_int {
+        unsafe extern "C" fn $name(
+            $($at: c_int,)?
+            path: *const c_char,
+            flags: c_int,
+            mode: mode_t,
+        ) -> c_int {
             if let Some(failed) = unsafe { reject_path(stringify!($name), path) } {
                 return failed;
             }
-            let name = CStr::from_bytes_with_nul(concat!(stringify!($name), "\0").as_bytes()).expect("a name");
-            let real: unsafe extern "C" fn($(opens!(@ $at c_int),)? *const c_char, c_int, mode_t) -> c_int = unsafe { std::mem::transmute(real(name)) };
+            let real: unsafe extern "C" fn($($at: c_int,)? *const c_char, c_int, mode_t) -> c_int =
+                unsafe { std::mem::transmute(real_function!($name)) };
             unsafe { real($($at,)? path, flags, mode) }
         }
     )*};
-    (@ $at:ident $type:ty) => { $type };
 }
 
-opens!(open(), open64(), openat(dir), openat64(dir));
+guard_open_calls!(open(), open64(), openat(dir), openat64(dir));
 
-macro_rules! take_a_path {
-    ($($name:ident($($before:ident: $of:ty,)* @path $(, $argument:ident: $type:ty)*) -> $result:ty, or $refused:expr;)*) => {$(
+/// Replaces functions that take a path. `@path` marks that argument, and the value after `or` is
+/// returned if the call is rejected.
+macro_rules! guard_path_calls {
+    ($(
+        $name:ident($($before:ident: $of:ty,)* @path $(, $argument:ident: $type:ty)*)
+            -> $result:ty, or $rejected:expr;
+    )*) => {$(
         // SAFETY: libc's signature.
         #[unsafe(no_mangle)]
         #[inline(never)]
-        unsafe extern "C" fn $name($($before: $of,)* path: *const c_char $(, $argument: $type)*) -> $result {
+        unsafe extern "C" fn $name(
+            $($before: $of,)*
+            path: *const c_char
+            $(, $argument: $type)*
+        ) -> $result {
             if unsafe { reject_path(stringify!($name), path) }.is_some() {
-                return $refused;
+                return $rejected;
             }
-            let name = CStr::from_bytes_with_nul(concat!(stringify!($name), "\0").as_bytes()).expect("a name");
-            let real: unsafe extern "C" fn($($of,)* *const c_char $(, $type)*) -> $result = unsafe { std::mem::transmute(real(name)) };
+            let real: unsafe extern "C" fn($($of,)* *const c_char $(, $type)*) -> $result =
+                unsafe { std::mem::transmute(real_function!($name)) };
             unsafe { real($($before,)* path $(, $argument)*) }
         }
     )*};
 }
 
-take_a_path! {
+guard_path_calls! {
     mkdir(@path, mode: mode_t) -> c_int, or -1;
     rmdir(@path) -> c_int, or -1;
     unlink(@path) -> c_int, or -1;
@@ -146,15 +169,16 @@ unsafe extern "C" fn posix_spawnp(
     }
 }
 
-// SAFETY: libc's signature. A thread begins with this.
+// SAFETY: libc's signature. std calls this before it creates a thread, so failing here prevents
+// that.
 #[unsafe(no_mangle)]
 #[inline(never)]
 unsafe extern "C" fn pthread_attr_init(attributes: *mut libc::pthread_attr_t) -> c_int {
     if is_inside() {
         return reject::call("pthread_create", Resource::Thread);
     }
-    if squall_machine::virtual_time().is_some() && !jobs::starts_worker() {
-        // As madsim does, whose function of this name this one takes the place of.
+    if squall_machine::virtual_time().is_some() && !jobs::is_starting_worker() {
+        // This function overrides madsim's, which also prevents new threads in a simulation.
         return libc::EAGAIN;
     }
     let real: unsafe extern "C" fn(*mut libc::pthread_attr_t) -> c_int =

@@ -1,12 +1,13 @@
 //! A node's blocking jobs.
 //!
-//! Each job runs on a real thread, so it can block in the middle of a call. Only one thread of a simulation runs at a time: the machine's
-//! thread resumes a job and waits until it finishes or blocks, so the order is deterministic.
+//! Each job runs on a real thread, so it can block in the middle of a call. Only one thread of a
+//! simulation runs at a time: the machine's thread resumes a job and waits until it finishes or
+//! blocks, so the order is deterministic.
 
 use crate::{
-    bell::{Bell, Within},
-    inside::{As, on_machine},
+    context::{ContextGuard, on_machine},
     turn,
+    waker::{ProcessWaker, WakerScope},
 };
 use squall_env::LocalInstant;
 use squall_machine::{Process, take_panic};
@@ -20,15 +21,17 @@ use std::{
 
 /// The size of tokio's blocking pool.
 const THREADS_MAX: usize = 512;
-/// When a node ends, its jobs are resumed this often so that they finish and release their locks. Those that do not stay blocked.
+/// The maximum number of times that a dying node's jobs are resumed, so that they finish and
+/// release their locks. Jobs that have not finished by then remain blocked.
 const DRAIN_ROUNDS: usize = 100;
 
 pub(crate) type Job = Box<dyn FnOnce() + Send>;
 
-/// What a thread of the node is blocked on.
+/// The condition on which a thread of the node is blocked.
 pub(crate) struct Wait {
     pub(crate) deadline: Option<LocalInstant>,
-    /// Returns whether the wait has ended early. It is only called while the waiting thread is blocked.
+    /// Returns whether the wait has ended early. It is only called while the waiting thread is
+    /// blocked.
     pub(crate) is_woken: Box<dyn Fn() -> bool + Send>,
 }
 
@@ -48,10 +51,12 @@ impl Wait {
     }
 }
 
-/// The node's clock, and a new job for an idle thread, which exits if it gets none.
+/// The message that resumes a worker: the node's clock and, for an idle worker, its next job. An
+/// idle worker that receives no job exits.
 type Resume = (LocalInstant, Option<Job>);
 
-/// Passes one value at a time. std's channels would not do: they park the thread, and the node's code may be in the middle of a `park`.
+/// A channel for one value at a time. std's channels are unsuitable: they park the thread, and the
+/// node's code may be in the middle of a `park`.
 struct Mailbox<T>(Mutex<Option<T>>, Condvar);
 
 impl<T> Mailbox<T> {
@@ -69,35 +74,37 @@ impl<T> Mailbox<T> {
             .1
             .wait_while(lock(&self.0), |value| value.is_none())
             .unwrap_or_else(PoisonError::into_inner);
-        value.take().expect("the wait has ended")
+        value
+            .take()
+            .expect("the wait ends only when there is a value")
     }
 }
 
 /// Hands control between the machine's thread and a worker.
-struct Link {
+struct Handoff {
     resume: Mailbox<Resume>,
     suspend: Mailbox<Option<Wait>>,
 }
 
-/// A thread for jobs.
+/// A thread that runs blocking jobs.
 struct Worker {
-    link: Arc<Link>,
+    handoff: Arc<Handoff>,
     thread: JoinHandle<()>,
-    /// `None` if it has no job.
+    /// The condition on which the worker's job is blocked, or `None` if the worker is idle.
     wait: Option<Wait>,
 }
 
 impl Worker {
     fn step(&mut self, job: Option<Job>) {
-        self.link.resume.put((turn::now(), job));
-        self.wait = self.link.suspend.take();
+        self.handoff.resume.put((turn::now(), job));
+        self.wait = self.handoff.suspend.take();
     }
 }
 
 /// The jobs and threads of one runtime.
 pub(crate) struct Pool {
     runtime: tokio::runtime::Handle,
-    bell: Arc<Bell>,
+    process_waker: Arc<ProcessWaker>,
     queue: Mutex<VecDeque<Job>>,
     /// Only the machine's thread locks this.
     workers: Mutex<Vec<Worker>>,
@@ -105,9 +112,9 @@ pub(crate) struct Pool {
 
 thread_local! {
     static POOL: RefCell<Option<Arc<Pool>>> = const { RefCell::new(None) };
-    static LINK: RefCell<Option<Arc<Link>>> = const { RefCell::new(None) };
+    static HANDOFF: RefCell<Option<Arc<Handoff>>> = const { RefCell::new(None) };
     static IS_JOB: Cell<bool> = const { Cell::new(false) };
-    static STARTS_WORKER: Cell<bool> = const { Cell::new(false) };
+    static IS_STARTING_WORKER: Cell<bool> = const { Cell::new(false) };
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -115,32 +122,35 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// Restores the previous pool when dropped.
-pub(crate) struct Entered(Option<Arc<Pool>>);
+pub(crate) struct PoolGuard(Option<Arc<Pool>>);
 
-impl Drop for Entered {
+impl Drop for PoolGuard {
     fn drop(&mut self) {
         POOL.set(self.0.take());
     }
 }
 
 impl Pool {
-    pub(crate) fn new(runtime: tokio::runtime::Handle, bell: Arc<Bell>) -> Arc<Pool> {
+    pub(crate) fn new(
+        runtime: tokio::runtime::Handle,
+        process_waker: Arc<ProcessWaker>,
+    ) -> Arc<Pool> {
         Arc::new(Pool {
             runtime,
-            bell,
+            process_waker,
             queue: Mutex::default(),
             workers: Mutex::default(),
         })
     }
 
     /// Makes this the pool of the running code.
-    pub(crate) fn enter(self: &Arc<Pool>) -> Entered {
-        Entered(POOL.replace(Some(self.clone())))
+    pub(crate) fn enter(self: &Arc<Pool>) -> PoolGuard {
+        PoolGuard(POOL.replace(Some(self.clone())))
     }
 
     /// Resumes the jobs whose wait is over, and starts the queued ones. Returns whether any ran.
     pub(crate) fn run_ready(self: &Arc<Pool>) -> bool {
-        let _as_machine = As::machine();
+        let _as_machine = ContextGuard::machine();
         let (mut workers, mut ran) = (lock(&self.workers), false);
         for worker in workers
             .iter_mut()
@@ -176,32 +186,36 @@ impl Pool {
     }
 
     fn start_worker(self: &Arc<Pool>) -> Worker {
-        let link = Arc::new(Link {
+        let handoff = Arc::new(Handoff {
             resume: Mailbox::new(),
             suspend: Mailbox::new(),
         });
-        let (pool, shared, as_process) = (self.clone(), link.clone(), Process::helper_thread());
-        STARTS_WORKER.set(true);
+        let (pool, shared, as_process) = (self.clone(), handoff.clone(), Process::helper_thread());
+        IS_STARTING_WORKER.set(true);
         let thread = std::thread::spawn(move || as_process(Box::new(move || pool.serve(shared))));
-        STARTS_WORKER.set(false);
+        IS_STARTING_WORKER.set(false);
         Worker {
-            link,
+            handoff,
             thread,
             wait: None,
         }
     }
 
-    /// The main loop of a thread.
-    fn serve(self: Arc<Pool>, link: Arc<Link>) {
-        let _context = (self.enter(), Within::of(&self.bell), self.runtime.enter());
-        let mut next = link.resume.take();
-        LINK.set(Some(link));
+    /// Runs jobs on a worker thread until the pool shuts down.
+    fn serve(self: Arc<Pool>, handoff: Arc<Handoff>) {
+        let _context = (
+            self.enter(),
+            WakerScope::enter(&self.process_waker),
+            self.runtime.enter(),
+        );
+        let mut next = handoff.resume.take();
+        HANDOFF.set(Some(handoff));
         IS_JOB.set(true);
         while let (now, Some(job)) = next {
             turn::begin(now, false);
-            // The hook has recorded a panic, and `switch` reports it.
+            // If the job panics, the panic hook records it and `switch` reports it.
             drop(catch_unwind(AssertUnwindSafe(|| {
-                let _as_node = As::node();
+                let _as_node = ContextGuard::node();
                 job();
             })));
             next = switch(None);
@@ -220,12 +234,12 @@ impl Pool {
                 turn::advance_to(deadline);
             }
         }
-        let _as_machine = As::machine();
+        let _as_machine = ContextGuard::machine();
         for worker in std::mem::take(&mut *lock(&self.workers))
             .into_iter()
             .filter(|worker| worker.wait.is_none())
         {
-            worker.link.resume.put((turn::now(), None));
+            worker.handoff.resume.put((turn::now(), None));
             drop(worker.thread.join());
         }
     }
@@ -233,11 +247,13 @@ impl Pool {
 
 /// Hands control back to the machine's thread, and waits to be resumed.
 fn switch(wait: Option<Wait>) -> Resume {
-    let _as_machine = As::machine();
+    let _as_machine = ContextGuard::machine();
     take_panic().into_iter().for_each(Process::crash);
-    let link = LINK.with_borrow(Clone::clone).expect("only workers switch");
-    link.suspend.put(wait);
-    link.resume.take()
+    let handoff = HANDOFF
+        .with_borrow(Clone::clone)
+        .expect("only worker threads call `switch`");
+    handoff.suspend.put(wait);
+    handoff.resume.take()
 }
 
 /// Returns whether the calling thread runs blocking jobs.
@@ -246,22 +262,23 @@ pub(crate) fn is_job() -> bool {
 }
 
 /// Returns whether the thread that is being created is a worker.
-pub(crate) fn starts_worker() -> bool {
-    STARTS_WORKER.get()
+pub(crate) fn is_starting_worker() -> bool {
+    IS_STARTING_WORKER.get()
 }
 
 /// Queues a job in the pool of the running node.
 pub(crate) fn submit(job: Job) {
     let pool = POOL
         .with_borrow(Clone::clone)
-        .expect("a node's code runs in its pool");
+        .expect("a running node has a current pool");
     on_machine(|| lock(&pool.queue).push_back(job));
 }
 
-/// Blocks the calling thread of the node while the node's other threads run. Returns false if nothing in the node will ever end the wait.
+/// Blocks the calling thread of the node while the node's other threads run. Returns false if
+/// nothing in the node will ever end the wait.
 pub(crate) fn block(wait: Wait) -> bool {
     if is_job() {
-        // Time that the job has spent spinning passes first.
+        // First wait out the time that the job has spent spinning.
         let spun = (!turn::elapsed().is_zero()).then(|| Wait::until(turn::now()));
         for wait in spun.into_iter().chain([wait]) {
             let (now, _) = switch(Some(wait));

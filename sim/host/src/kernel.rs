@@ -1,10 +1,11 @@
-//! libc's `syscall`, `getpid` and `getenv`. std and parking_lot wait on futexes through `syscall`, and getrandom 0.2 draws through it.
+//! Replaces libc's `syscall`, `getpid` and `getenv`. std and parking_lot use `syscall` to wait on
+//! futexes, and getrandom 0.2 uses it for random bytes.
 
 #![allow(unsafe_code, reason = "replaces functions of libc")]
 
 use crate::{
+    context::is_inside,
     environment,
-    inside::is_inside,
     real::{raw_syscall, real},
     syscalls,
 };
@@ -30,7 +31,8 @@ unsafe extern "C" fn getenv(name: *const libc::c_char) -> *mut libc::c_char {
     }
     let real: unsafe extern "C" fn(*const libc::c_char) -> *mut libc::c_char =
         unsafe { std::mem::transmute(real(c"getenv")) };
-    // In this order a variable is found even while another thread hides the environment.
+    // Checking the real list first finds a variable even while another thread hides the
+    // environment.
     let found = unsafe { real(name) };
     if found.is_null() {
         environment::variable(unsafe { std::ffi::CStr::from_ptr(name) })
@@ -40,7 +42,8 @@ unsafe extern "C" fn getenv(name: *const libc::c_char) -> *mut libc::c_char {
     }
 }
 
-// SAFETY: libc's signature is variadic. On x86-64 Linux it is compatible with this one, and omitted arguments are ignored by the call.
+// SAFETY: libc's signature is variadic. On x86-64 Linux it is compatible with this one, and omitted
+// arguments are ignored by the call.
 #[unsafe(no_mangle)]
 #[inline(never)]
 unsafe extern "C" fn syscall(

@@ -1,41 +1,42 @@
-//! An ordinary tokio service inside a simulated process.
+//! Runs an ordinary tokio service inside a simulated process.
 //!
-//! ```text
-//!   a service: tokio::spawn, time, sync, select!, tonic::transport, hyper, openraft, ...
-//!        │ its own tokio runtime, one thread
-//!   run() ── follows the node's own clock (rate, leaps, pauses); what wakes a task wakes the process
-//!        │
-//!   net, fs, tokio_fs, rpc ── thin modules: sockets and files of the simulated machine
-//!        │
-//!   clock, kernel, lookup, exit, guard ── replace functions of libc while a node runs
-//!        │
-//!   sandbox, syscalls ── trap the system calls that bypass those functions; what cannot be simulated aborts the run
-//! ```
+//! A service keeps using tokio's tasks, timers and channels, and does its I/O through this crate:
 //!
-//! A node that runs under [`run`] is deterministic: what it sees of time, randomness, network and disk comes from the plan alone.
+//! | Instead of | Use |
+//! | --- | --- |
+//! | `tokio::net` | [`net`], and [`tcp`] for socket options |
+//! | `std::fs`, `tokio::fs` | [`fs`], [`tokio_fs`] |
+//! | `tokio::signal`, `tokio::task::spawn_blocking` | [`signal`], [`task`] |
+//! | tonic's `connect` and `serve` | `rpc`, or `rpc_0_13` for tonic 0.13 |
 //!
-//! Its author may give names to places of it: [`bug!`], [`failpoint!`] and [`sometimes!`].
+//! [`run`] gives each node a single-threaded runtime. The node's time, randomness, network and disk
+//! then depend only on the plan. To ensure that, this crate replaces libc functions and traps raw
+//! system calls while a node runs. A call that cannot be simulated aborts the run.
 //!
-//! Without `--cfg madsim` the thin modules are the originals: `net` is `tokio::net`, `fs` is `std::fs`, `tokio_fs` is `tokio::fs`, `signal` is `tokio::signal`, [`run`]
-//! only awaits, and places with a name are nothing.
+//! A service can also declare planted bugs with [`bug!`], failpoints with [`failpoint!`], and
+//! coverage events with [`sometimes!`].
 //!
-//! A binary that links this crate needs `-C link-arg=-Wl,--allow-multiple-definition` beside `--cfg madsim`: some functions of libc are
-//! defined by madsim, too, and this crate's are to come first. (Without it, the linker says `duplicate symbol: clock_gettime`.) Add
-//! `--cfg tokio_unstable` and each runtime's own random numbers, by which `tokio::select!` picks a branch, come from the node's stream, too;
-//! without it, they are the same in each process that makes one run, but not in the second run of one process.
+//! # Build flags
+//!
+//! Without `--cfg madsim`, the modules forward to std, tokio and tonic, [`run`] only awaits its
+//! argument, and the macros do nothing. A simulation is built with these flags:
+//!
+//! * `--cfg madsim` enables the simulator.
+//! * `-C link-arg=-Wl,--allow-multiple-definition` lets this crate's libc functions override
+//!   madsim's. Without it, linking fails with `duplicate symbol: clock_gettime`.
+//! * `--cfg tokio_unstable` seeds each runtime's random numbers, with which `tokio::select!` picks
+//!   a branch. Without it, only the first run in each process is reproducible.
 
 #[cfg(madsim)]
-mod bell;
-#[cfg(madsim)]
 mod clock;
+#[cfg(madsim)]
+mod context;
 #[cfg(madsim)]
 mod environment;
 #[cfg(madsim)]
 mod exit;
 #[cfg(madsim)]
 mod guard;
-#[cfg(madsim)]
-mod inside;
 #[cfg(madsim)]
 mod jobs;
 #[cfg(madsim)]
@@ -60,6 +61,8 @@ mod transport;
 mod turn;
 #[cfg(madsim)]
 mod vdso;
+#[cfg(madsim)]
+mod waker;
 
 #[cfg(madsim)]
 pub mod fs;
@@ -83,18 +86,18 @@ pub mod tokio_fs;
 pub mod tcp;
 
 #[cfg(madsim)]
-pub use bell::outside;
+pub use context::{is_inside, on_machine};
 #[cfg(madsim)]
 pub use environment::hide_environment;
-#[cfg(madsim)]
-pub use inside::{is_inside, on_machine};
 #[cfg(madsim)]
 #[doc(hidden)]
 pub use linkme as __linkme;
 #[cfg(madsim)]
 pub use runtime::{run, spawn};
+#[cfg(madsim)]
+pub use waker::outside;
 
 #[cfg(not(madsim))]
-mod originals;
+mod production;
 #[cfg(not(madsim))]
-pub use originals::*;
+pub use production::*;

@@ -1,9 +1,10 @@
-//! libc's `getaddrinfo`, which std's `to_socket_addrs` calls. In a node it resolves the names of simulated hosts.
+//! libc's `getaddrinfo`, which std's `to_socket_addrs` calls. In a node it resolves the names of
+//! simulated hosts.
 
 #![allow(unsafe_code, reason = "replaces a function of libc")]
 
 use crate::{
-    inside::{As, is_inside},
+    context::{ContextGuard, is_inside},
     net::lookup_host,
     real::real,
 };
@@ -29,7 +30,8 @@ fn resolve(name: &CStr) -> Option<CString> {
     CString::new(found.ok()?.next()?.ip().to_string()).ok()
 }
 
-// SAFETY: libc's signature. libc builds the result from the numeric address, so its `freeaddrinfo` can free it.
+// SAFETY: libc's signature. libc builds the result from the numeric address, so its `freeaddrinfo`
+// can free it.
 #[unsafe(no_mangle)]
 #[inline(never)]
 unsafe extern "C" fn getaddrinfo(
@@ -48,7 +50,7 @@ unsafe extern "C" fn getaddrinfo(
     if !is_inside() {
         return unsafe { real(name, service, hints, to) };
     }
-    let _as_machine = As::machine();
+    let _as_machine = ContextGuard::machine();
     let address = if name.is_null() {
         None
     } else {

@@ -1,47 +1,48 @@
-//! Places in the code of a service that have a name: planted bugs, failpoints, and places that a sweep should come to. Whoever links the
-//! service into a harness finds all of them, whether they are passed or not.
+//! Named sites in a service's code: planted bugs, failpoints and coverage events.
+//!
+//! The macros register each site at link time, so a harness can list all of them before any runs.
 
 use crate::{
-    bell::outside,
-    inside::{As, is_inside},
+    context::{ContextGuard, is_inside},
+    waker::outside,
 };
 use linkme::distributed_slice;
 use squall_env::{Bug, Env, Failpoint};
 use squall_machine::{Process, SimEnv};
 use std::io;
 
-/// What a place is.
+/// The macro that declared a site.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PlaceKind {
-    /// A planted bug: see [`bug!`](crate::bug).
+    /// A planted bug, from [`bug!`](crate::bug).
     Bug,
-    /// See [`failpoint!`](crate::failpoint).
+    /// A failpoint, from [`failpoint!`](crate::failpoint).
     Failpoint,
-    /// See [`sometimes!`](crate::sometimes).
+    /// A coverage event, from [`sometimes!`](crate::sometimes).
     Sometimes,
 }
 
-/// A place that has a name.
+/// A named site in a service's code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
-    /// What it is.
+    /// The macro that declared the site.
     pub kind: PlaceKind,
-    /// Its name.
+    /// The name by which scenarios refer to the site.
     pub name: &'static str,
-    /// One sentence; empty where its author wrote none.
+    /// A one-line description, or the empty string.
     pub about: &'static str,
-    /// Its file.
+    /// The source file.
     pub file: &'static str,
-    /// Its line.
+    /// The line number in `file`.
     pub line: u32,
 }
 
-/// Every place of the program, in no order.
+/// All sites in the program, in unspecified order.
 #[doc(hidden)]
 #[distributed_slice]
 pub static PLACES: [Place];
 
-/// Every place of the program: by kind and name, each name once.
+/// Returns the program's sites, sorted by kind and name. Sites that share both are listed once.
 pub fn places() -> Vec<Place> {
     let mut all = PLACES.to_vec();
     all.sort_unstable();
@@ -49,14 +50,16 @@ pub fn places() -> Vec<Place> {
     all
 }
 
+/// Implements [`bug!`](crate::bug).
 #[doc(hidden)]
 pub fn is_planted(name: &'static str) -> bool {
     is_inside() && {
-        let _as_machine = As::machine();
+        let _as_machine = ContextGuard::machine();
         SimEnv::bug(Bug(name))
     }
 }
 
+/// Implements [`failpoint!`](crate::failpoint).
 #[doc(hidden)]
 pub async fn passes(name: &'static str) -> io::Result<()> {
     if is_inside() {
@@ -66,15 +69,16 @@ pub async fn passes(name: &'static str) -> io::Result<()> {
     }
 }
 
+/// Implements [`sometimes!`](crate::sometimes).
 #[doc(hidden)]
 pub fn reaches(name: &'static str) {
     if is_inside() {
-        let _as_machine = As::machine();
+        let _as_machine = ContextGuard::machine();
         Process::reaches(name);
     }
 }
 
-/// Declares a place, where it stands.
+/// Registers a site with the caller's file and line.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __place {
@@ -91,11 +95,22 @@ macro_rules! __place {
     };
 }
 
-/// Whether a bug of this name is planted in the run: a scenario says `bugs: [NAME]`, `--bug NAME` does, too. `false` in production, where
-/// the wrong branch is compiled out.
+/// Returns whether the planted bug with this name is enabled.
 ///
-/// ```text
-/// if bug!("stale-read", "answers from its own state, without asking anybody") { return Ok(self.local(key)); }
+/// A scenario enables a bug with `bugs: [NAME]`, and the command line with `--bug NAME`. In a
+/// production build the macro expands to `false`, so the buggy branch is compiled out.
+///
+/// ```no_run
+/// use squall_host::{bug, fs::File};
+/// use std::io::{self, Write};
+///
+/// fn append(log: &mut File, record: &[u8]) -> io::Result<()> {
+///     log.write_all(record)?;
+///     if bug!("no-fsync", "a record is acknowledged before it is durable") {
+///         return Ok(());
+///     }
+///     log.sync_data()
+/// }
 /// ```
 #[macro_export]
 macro_rules! bug {
@@ -105,11 +120,19 @@ macro_rules! bug {
     }};
 }
 
-/// A seam: a fault may delay, pause or kill the node right here, or make what comes next fail. To be awaited; the result is an error where
-/// the fault says so. Nothing in production.
+/// Marks a point at which a fault can delay, pause or kill the node, or inject an error.
 ///
-/// ```text
-/// failpoint!("before-ack", "the write is durable, and nobody knows it yet").await?;
+/// The macro returns a future of `io::Result<()>`, which is `Err` only if a fault injects an error.
+/// In a production build the future is always ready with `Ok(())`.
+///
+/// ```no_run
+/// use squall_host::{failpoint, tokio_fs::File};
+///
+/// async fn commit(log: &File) -> std::io::Result<()> {
+///     log.sync_data().await?;
+///     failpoint!("before-ack", "the write is durable but not yet acknowledged").await?;
+///     Ok(())
+/// }
 /// ```
 #[macro_export]
 macro_rules! failpoint {
@@ -119,10 +142,20 @@ macro_rules! failpoint {
     }};
 }
 
-/// A place that a sweep should come to: an event of this name, for `sometimes:` and `when:`. Nothing in production.
+/// Emits an event with this name.
 ///
-/// ```text
-/// sometimes!("read-repair", "a reader found a replica that was behind");
+/// A scenario can require that a sweep reaches the event with `sometimes:`, or trigger a fault on
+/// it with `when:`. In a production build the macro does nothing.
+///
+/// ```no_run
+/// use squall_host::sometimes;
+///
+/// fn repair(version: &mut u64, newest: u64) {
+///     if *version < newest {
+///         sometimes!("read-repair", "a read found an outdated replica");
+///         *version = newest;
+///     }
+/// }
 /// ```
 #[macro_export]
 macro_rules! sometimes {

@@ -1,8 +1,27 @@
-//! `tokio::net` over the simulated machine's network. Hosts have names (`n1`, `c1`), and each has its own loopback addresses.
+//! A replacement for `tokio::net` that uses the simulated network.
+//!
+//! Hosts have names such as `n1` and `c1`, and each has its own loopback addresses.
+//!
+//! ```no_run
+//! use squall_host::net::{TcpListener, TcpStream};
+//! use tokio::io::{AsyncReadExt, AsyncWriteExt};
+//!
+//! async fn server() -> std::io::Result<()> {
+//!     let listener = TcpListener::bind("0.0.0.0:7000").await?;
+//!     loop {
+//!         let (mut stream, _) = listener.accept().await?;
+//!         stream.write_u64(42).await?;
+//!     }
+//! }
+//!
+//! async fn client() -> std::io::Result<u64> {
+//!     TcpStream::connect("n1:7000").await?.read_u64().await
+//! }
+//! ```
 
 use crate::{
-    bell::{outside, poll_outside},
-    inside::on_machine,
+    context::on_machine,
+    waker::{outside, poll_on_machine},
 };
 use squall_env::{Listener as _, Net as _};
 use squall_machine::{SimListener, SimNet, SimStream};
@@ -15,9 +34,9 @@ use std::{
 };
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// What can be made into addresses: an address, or a name and a port.
+/// A value that can be resolved to socket addresses: an address, or a host name and a port.
 pub trait ToSocketAddrs {
-    /// It, for people and for lookups: `n2:7000`.
+    /// Returns the value as `HOST:PORT`, such as `n2:7000`.
     fn written(&self) -> String;
 }
 
@@ -63,37 +82,37 @@ impl<T: ToSocketAddrs + ?Sized> ToSocketAddrs for &T {
     }
 }
 
-/// Whether this runs in a simulation, and not in a client of a cluster that really runs.
+/// Returns false outside of a simulation, as in a client of a real cluster.
 fn is_simulated() -> bool {
     squall_machine::virtual_time().is_some()
 }
 
-/// The addresses of a host, by its name. Outside of a simulation tokio looks it up.
+/// Resolves `HOST:PORT` to socket addresses. Outside of a simulation, tokio does the lookup.
 ///
 /// # Errors
-/// `InvalidInput` without a port; `NotFound` where no host has that name.
+/// Returns `InvalidInput` if the port is missing, or `NotFound` if no host has that name.
 pub async fn lookup_host(host: impl ToSocketAddrs) -> io::Result<impl Iterator<Item = SocketAddr>> {
-    let written = host.written();
+    let address = host.written();
     let found: Vec<SocketAddr> = if is_simulated() {
-        vec![resolve(&written)?]
+        vec![resolve(&address)?]
     } else {
-        tokio::net::lookup_host(written).await?.collect()
+        tokio::net::lookup_host(address).await?.collect()
     };
     Ok(found.into_iter())
 }
 
-fn resolve(written: &str) -> io::Result<SocketAddr> {
+fn resolve(address: &str) -> io::Result<SocketAddr> {
     let invalid = || {
         io::Error::new(
             io::ErrorKind::InvalidInput,
-            format!("{written}: an address is HOST:PORT"),
+            format!("{address}: an address is HOST:PORT"),
         )
     };
-    let (name, port) = written.rsplit_once(':').ok_or_else(invalid)?;
+    let (name, port) = address.rsplit_once(':').ok_or_else(invalid)?;
     let port = port.parse().map_err(|_| invalid())?;
     let net = SimNet::current();
-    let known = name.trim_matches(['[', ']']).parse::<IpAddr>().ok();
-    let ip = match known {
+    let literal_ip = name.trim_matches(['[', ']']).parse::<IpAddr>().ok();
+    let ip = match literal_ip {
         Some(ip) => ip,
         None if name == "localhost" => Ipv4Addr::LOCALHOST.into(),
         None => net.resolve(name).ok_or_else(|| {
@@ -118,12 +137,13 @@ impl TcpListener {
     /// Binds and listens. Port 0 selects a free port.
     ///
     /// # Errors
-    /// `AddrInUse`; `AddrNotAvailable` where the address is another host's; `Unsupported` outside of a simulation, where only clients are.
+    /// Returns `AddrInUse` if the port is taken, `AddrNotAvailable` if the address belongs to
+    /// another host, or `Unsupported` outside of a simulation.
     pub async fn bind(addr: impl ToSocketAddrs) -> io::Result<TcpListener> {
         if !is_simulated() {
             return Err(io::Error::new(
                 io::ErrorKind::Unsupported,
-                "a client of a cluster that really runs does not listen",
+                "cannot listen outside of a simulation: only clients run against a real cluster",
             ));
         }
         let addr = resolve(&addr.written())?;
@@ -132,29 +152,30 @@ impl TcpListener {
             .map(TcpListener)
     }
 
-    /// Returns the next connection and its peer's address. Any number of tasks may wait here at once.
+    /// Returns the next connection and its peer's address. Any number of tasks may wait here at
+    /// once.
     ///
     /// # Errors
-    /// As the machine's network has them.
+    /// Passes on any error from the simulated network.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         outside(self.0.accept_shared())
             .await
-            .map(|(stream, from)| (TcpStream(End::Simulated(stream)), from))
+            .map(|(stream, from)| (TcpStream(StreamKind::Simulated(stream)), from))
     }
 
     /// Polls for the next connection. As in tokio, only the most recent caller is woken.
     ///
     /// # Errors
-    /// As the machine's network has them.
+    /// Passes on any error from the simulated network.
     pub fn poll_accept(&self, cx: &mut Context<'_>) -> Poll<io::Result<(TcpStream, SocketAddr)>> {
-        poll_outside(cx, |cx| self.0.poll_accept(cx))
-            .map_ok(|(stream, from)| (TcpStream(End::Simulated(stream)), from))
+        poll_on_machine(cx, |cx| self.0.poll_accept(cx))
+            .map_ok(|(stream, from)| (TcpStream(StreamKind::Simulated(stream)), from))
     }
 
-    /// Where it listens.
+    /// Returns the address that the listener is bound to.
     ///
     /// # Errors
-    /// None.
+    /// Never fails. The `Result` matches tokio's signature.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         Ok(self.addr())
     }
@@ -184,18 +205,19 @@ impl axum::serve::Listener for TcpListener {
 pub mod tcp {
     /// The reading half from [`TcpStream::into_split`](super::TcpStream::into_split).
     pub type OwnedReadHalf = tokio::io::ReadHalf<super::TcpStream>;
-    /// The writing half from [`TcpStream::into_split`](super::TcpStream::into_split). Dropping it shuts down the writing side.
+    /// The writing half from [`TcpStream::into_split`](super::TcpStream::into_split). Dropping it
+    /// shuts down the writing side.
     pub type OwnedWriteHalf = tokio::io::WriteHalf<super::TcpStream>;
 }
 
 /// One end of a connection.
-pub struct TcpStream(End);
+pub struct TcpStream(StreamKind);
 
-enum End {
+enum StreamKind {
     Simulated(SimStream),
-    /// Of a client of a cluster that really runs.
+    /// A real socket, in a client of a real cluster.
     Real(tokio::net::TcpStream),
-    /// Inside a half from [`TcpStream::into_split`], where only reading and writing can reach it.
+    /// A half from [`TcpStream::into_split`], which supports only reading and writing.
     Half(Half),
 }
 
@@ -239,34 +261,35 @@ impl fmt::Debug for TcpStream {
 }
 
 impl TcpStream {
-    /// Connects. Without a response it fails with `TimedOut` after 127 s. Outside of a simulation it is tokio's own.
+    /// Opens a connection. Outside of a simulation, this uses a real socket.
     ///
     /// # Errors
-    /// `ConnectionRefused` where nothing listens; `NotFound` where no host has that name.
+    /// Returns `ConnectionRefused` if nothing listens on the port, `NotFound` if no host has that
+    /// name, or `TimedOut` after 127 s without a response.
     pub async fn connect(addr: impl ToSocketAddrs) -> io::Result<TcpStream> {
         if !is_simulated() {
             return tokio::net::TcpStream::connect(addr.written())
                 .await
-                .map(|stream| TcpStream(End::Real(stream)));
+                .map(|stream| TcpStream(StreamKind::Real(stream)));
         }
         let addr = resolve(&addr.written())?;
         outside(SimNet::current().connect(addr))
             .await
-            .map(|stream| TcpStream(End::Simulated(stream)))
+            .map(|stream| TcpStream(StreamKind::Simulated(stream)))
     }
 
     pub(crate) fn socket(&self) -> Socket<'_> {
         match &self.0 {
-            End::Simulated(stream) => Socket::Simulated(stream),
-            End::Real(stream) => Socket::Real(stream),
-            End::Half(_) => unreachable!("tokio's halves do not expose their stream"),
+            StreamKind::Simulated(stream) => Socket::Simulated(stream),
+            StreamKind::Real(stream) => Socket::Real(stream),
+            StreamKind::Half(_) => unreachable!("tokio's halves do not expose their stream"),
         }
     }
 
-    /// The address of this end.
+    /// Returns the local address.
     ///
     /// # Errors
-    /// None in a simulation.
+    /// Never fails in a simulation.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         match self.socket() {
             Socket::Simulated(stream) => Ok(stream.local_addr()),
@@ -274,10 +297,10 @@ impl TcpStream {
         }
     }
 
-    /// The address of the peer.
+    /// Returns the peer's address.
     ///
     /// # Errors
-    /// `NotConnected`, once the connection has been reset or has timed out.
+    /// Returns `NotConnected` once the connection has been reset or has timed out.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
         match self.socket() {
             Socket::Simulated(stream) => on_machine(|| stream.addrs()).map(|(_, peer)| peer),
@@ -285,10 +308,11 @@ impl TcpStream {
         }
     }
 
-    /// Sets `TCP_NODELAY`. The simulated network has no Nagle delay, so it always behaves as if this were set.
+    /// Sets `TCP_NODELAY`. The simulated network has no Nagle delay, so it always behaves as if
+    /// this were set.
     ///
     /// # Errors
-    /// None in a simulation.
+    /// Never fails in a simulation.
     pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
         match self.socket() {
             Socket::Simulated(_) => Ok(()),
@@ -306,18 +330,19 @@ impl TcpStream {
         tokio::io::split(self)
     }
 
-    /// Splits the stream into owned halves. Dropping the writing half sends FIN, and dropping both closes the socket.
-    /// The halves cannot be joined again.
+    /// Splits the stream into owned halves. Dropping the writing half sends FIN, and dropping both
+    /// closes the socket. The halves cannot be joined again.
     pub fn into_split(
         self,
     ) -> (
         tokio::io::ReadHalf<TcpStream>,
         tokio::io::WriteHalf<TcpStream>,
     ) {
-        // Each of tokio's generic halves is the only owner of its `Half`, so that its drop can be observed.
+        // Each of tokio's generic halves is the only owner of its `Half`, so that its drop can be
+        // observed.
         let stream = Arc::new(Mutex::new(self));
         let half = |is_writer| {
-            tokio::io::split(TcpStream(End::Half(Half {
+            tokio::io::split(TcpStream(StreamKind::Half(Half {
                 stream: stream.clone(),
                 is_writer,
             })))
@@ -326,13 +351,15 @@ impl TcpStream {
     }
 }
 
-/// Calls a `poll_*` method on whatever is behind a stream.
+/// Calls a `poll_*` method on the underlying stream.
 macro_rules! delegate {
     ($this:ident.$method:ident($cx:ident $(, $argument:ident)?)) => {
         match &mut $this.0 {
-            End::Simulated(stream) => poll_outside($cx, |cx| Pin::new(stream).$method(cx $(, $argument)?)),
-            End::Real(stream) => Pin::new(stream).$method($cx $(, $argument)?),
-            End::Half(half) => half.with(|stream| stream.$method($cx $(, $argument)?)),
+            StreamKind::Simulated(stream) => {
+                poll_on_machine($cx, |cx| Pin::new(stream).$method(cx $(, $argument)?))
+            }
+            StreamKind::Real(stream) => Pin::new(stream).$method($cx $(, $argument)?),
+            StreamKind::Half(half) => half.with(|stream| stream.$method($cx $(, $argument)?)),
         }
     };
 }

@@ -1,11 +1,13 @@
-//! The ports of `squall-env` on a node's own tokio runtime. What is written on them, `squall-rpc` or a whole service, runs there beside ordinary
-//! code.
+//! Implements the `squall-env` traits on a node's tokio runtime.
+//!
+//! This lets code that is generic over [`Env`], such as `squall-rpc`, run together with ordinary
+//! tokio code.
 
 use crate::{
-    bell::outside,
-    inside::{is_inside, on_machine},
+    context::{is_inside, on_machine},
     net::{TcpListener, TcpStream},
     runtime,
+    waker::outside,
 };
 use rand_chacha::ChaCha8Rng;
 use squall_env::{
@@ -15,13 +17,14 @@ use squall_env::{
 use squall_machine::{SimDisk, SimEnv, SimFile};
 use std::{future::Future, io, net::SocketAddr, pin::Pin, time::Duration};
 
-/// The marker of a tokio runtime inside a node. Of a client of a cluster that really runs, it is [`TokioEnv`].
+/// The [`Env`] of a tokio runtime inside a node. Outside of a node, as in a client of a real
+/// cluster, it behaves like [`TokioEnv`].
 #[derive(Clone, Copy, Debug)]
 pub struct HostEnv;
 
 #[allow(
     clippy::disallowed_methods,
-    reason = "timers of the runtime within: simulated"
+    reason = "these timers belong to the simulated runtime"
 )]
 impl Env for HostEnv {
     type Sleep = Pin<Box<tokio::time::Sleep>>;
@@ -38,7 +41,7 @@ impl Env for HostEnv {
     }
 
     fn wall_now() -> WallTime {
-        // std's clock is the node's.
+        // In a node, std's clock is already simulated.
         TokioEnv::wall_now()
     }
 
@@ -79,7 +82,7 @@ impl Env for HostEnv {
     }
 }
 
-/// The node's network: [`net`](crate::net), as a port.
+/// The node's network, as a [`Net`] built on [`net`](crate::net).
 #[derive(Clone, Copy, Debug, Default)]
 pub struct HostNet;
 
@@ -112,15 +115,15 @@ impl Listener for TcpListener {
     }
 }
 
-/// The node's disk. While a sync lasts, only the task that asked for it waits.
+/// The node's [`Disk`]. A sync blocks only the calling task.
 #[derive(Clone)]
 pub struct HostDisk(SimDisk);
 
 impl HostDisk {
-    /// The disk of the node that runs.
+    /// Returns the disk of the running node.
     ///
     /// # Panics
-    /// Outside of any node.
+    /// Panics outside of a node.
     pub fn current() -> HostDisk {
         HostDisk(on_machine(SimDisk::current))
     }
@@ -129,7 +132,8 @@ impl HostDisk {
 /// An open file of [`HostDisk`].
 pub struct HostFile(SimFile);
 
-macro_rules! as_the_machine_does {
+/// Implements methods by awaiting the wrapped simulated disk or file.
+macro_rules! delegate {
     ($($name:ident($($argument:ident: $type:ty),*) -> $result:ty;)*) => {$(
         async fn $name(&self, $($argument: $type),*) -> io::Result<$result> {
             outside(self.0.$name($($argument),*)).await
@@ -148,7 +152,7 @@ impl Disk for HostDisk {
         outside(self.0.open(path, mode)).await.map(HostFile)
     }
 
-    as_the_machine_does! {
+    delegate! {
         create_dir(path: &str) -> ();
         rename(from: &str, to: &str) -> ();
         remove(path: &str) -> ();
@@ -158,7 +162,7 @@ impl Disk for HostDisk {
 }
 
 impl File for HostFile {
-    as_the_machine_does! {
+    delegate! {
         read_at(offset: u64, len: usize) -> Vec<u8>;
         write_at(offset: u64, data: Vec<u8>) -> ();
         append(data: Vec<u8>) -> u64;

@@ -5,10 +5,10 @@
 use libc::{c_long, c_void};
 use std::{ffi::CStr, time::Duration};
 
-/// Longer timeouts are cut to this, about 30 years, so that deadlines do not overflow.
+/// The longest timeout, about 30 years. Longer ones are clamped so that deadlines do not overflow.
 const SECONDS_MAX: i64 = 1_000_000_000;
 
-/// Returns libc's own function of this name.
+/// Returns the address of the real libc function `name`.
 pub(crate) fn real(name: &CStr) -> *mut c_void {
     // SAFETY: the name is a C string.
     let found = unsafe { libc::dlsym(libc::RTLD_NEXT, name.as_ptr()) };

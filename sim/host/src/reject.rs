@@ -1,10 +1,11 @@
-//! The errors for calls that cannot be simulated: what was called, and what to use instead.
+//! The errors for calls that cannot be simulated. Each names the call and an alternative.
 
-use crate::inside::unsupported;
+use crate::context::unsupported;
 use libc::c_int;
 use std::ffi::CStr;
 
-/// Paths that describe the real machine. They appear to be absent, so libraries use their defaults, such as UTC.
+/// Paths that describe the real machine. They appear to be absent, so libraries use their defaults,
+/// such as UTC.
 const ABSENT: [&str; 12] = [
     "/proc",
     "/sys",
@@ -20,7 +21,7 @@ const ABSENT: [&str; 12] = [
     "/usr/lib/ssl",
 ];
 
-/// What a rejected call would have used.
+/// The kind of real resource that a rejected call would have used.
 #[derive(Clone, Copy)]
 pub(crate) enum Resource {
     File,
@@ -45,29 +46,34 @@ impl Resource {
     fn explanation(self) -> &'static str {
         match self {
             Resource::File => {
-                "would use the real disk. In your own code, use squall_host::fs or squall_host::tokio_fs. A library that opens files itself \
-                 (SQLite, RocksDB, tempfile) cannot run in a node: give it a storage backend built on squall_host::fs if it accepts one, as \
-                 redb does, or replace it under cfg(madsim)"
+                "would use the real disk. In your own code, use squall_host::fs or \
+                 squall_host::tokio_fs. A library that opens files itself (SQLite, RocksDB, \
+                 tempfile) cannot run in a node: give it a storage backend built on \
+                 squall_host::fs if it accepts one, as redb does, or replace it under cfg(madsim)"
             }
             Resource::Tcp => {
-                "would open a real socket. Use squall_host::net or squall_host::rpc, and pass their streams to libraries that would connect \
-                 by themselves"
+                "would open a real socket. Use squall_host::net or squall_host::rpc, and pass \
+                 their streams to libraries that would connect by themselves"
             }
             Resource::OtherSocket => {
-                "would open a UDP, Unix or raw socket, and only TCP is simulated. Under cfg(madsim), send these messages over \
-                 squall_host::net::TcpStream, or disable the feature"
+                "would open a UDP, Unix or raw socket, and only TCP is simulated. Under \
+                 cfg(madsim), send these messages over squall_host::net::TcpStream, or disable the \
+                 feature"
             }
             Resource::Poller => {
-                "would wait for real I/O, as a second runtime or event loop does. Use the node's runtime (tokio::runtime::Handle::current) \
-                 and squall_host::net"
+                "would wait for real I/O, as a second runtime or event loop does. Use the node's \
+                 runtime (tokio::runtime::Handle::current) and squall_host::net"
             }
             Resource::Thread => {
-                "would start a thread that the simulator cannot schedule. Use tokio::spawn, or squall_host::task::spawn_blocking for code \
-                 that blocks. tokio::fs and tokio's spawn_blocking start threads too: use squall_host::tokio_fs and squall_host::task. \
-                 Replace thread pools such as rayon with sequential code under cfg(madsim)"
+                "would start a thread that the simulator cannot schedule. Use tokio::spawn, or \
+                 squall_host::task::spawn_blocking for code that blocks. tokio::fs and tokio's \
+                 spawn_blocking start threads too: use squall_host::tokio_fs and \
+                 squall_host::task. Replace thread pools such as rayon with sequential code under \
+                 cfg(madsim)"
             }
             Resource::Process => {
-                "would start another process. Under cfg(madsim), do that work in a task or leave it out"
+                "would start another process. Under cfg(madsim), do that work in a task or leave \
+                 it out"
             }
             Resource::Kernel => {
                 "is not simulated. Leave out the code that makes this call under cfg(madsim)"

@@ -1,8 +1,9 @@
-//! tonic's own transport over the simulated machine's network.
+//! Runs tonic's transport over the simulated network.
 
 crate::transport::transport!(tonic, keepalive_of);
 
-/// The endpoint's TCP keepalive settings. tonic applies them only in its own connector.
+/// Returns the endpoint's TCP keepalive settings, which tonic applies only in its built-in
+/// connector.
 fn keepalive_of(endpoint: &Endpoint) -> Option<Keepalive> {
     let (idle, interval, retries) = (
         endpoint.get_tcp_keepalive(),

@@ -1,18 +1,19 @@
-//! A tokio runtime inside one simulated process. It uses the node's clock, and where it would wait, the process waits.
+//! A tokio runtime inside one simulated process. It uses the node's clock, and whenever it would
+//! block, the process yields to the simulator instead.
 //!
-//! ```text
-//!   run ── polls the runtime until nothing is ready
-//!            tokio's driver waits on a futex until its next timer is due
-//!            the futex returns at once, records the deadline (`turn::park`), and ends the turn
-//!   run ── resumes the blocking jobs that are ready
-//!   run ── awaits the node's timer, or whatever wakes a task (`Bell`), and repeats
-//! ```
+//! [`run`] repeats these steps:
+//!
+//! 1. It polls the runtime until no task is ready. tokio's driver then waits on a futex for its
+//!    next timer. The simulated futex records the deadline (`turn::park`), returns at once and ends
+//!    the turn.
+//! 2. It resumes the blocking jobs that are ready.
+//! 3. It sleeps until the deadline, or until the machine wakes a task (see [`ProcessWaker`]).
 
 use crate::{
-    bell::{Bell, Within},
-    inside::{As, on_machine, set_turn_waker},
+    context::{ContextGuard, on_machine, set_turn_waker},
     jobs::{self, Pool, Wait},
     turn::{self, DRIVER, Driver},
+    waker::{ProcessWaker, WakerScope},
 };
 use squall_env::{Env, LocalInstant};
 use squall_machine::{Process, SimEnv, SimSleep, take_panic};
@@ -31,8 +32,9 @@ const GRANULARITY: Duration = Duration::from_millis(1);
 /// The time that passes between a step of a blocking job and the next turn.
 const THREAD_SWITCH: Duration = Duration::from_micros(10);
 
-/// Blocks the calling thread of the node until `at`. If that is the runtime's thread, all tasks wait.
-pub(crate) fn blocks_until(at: LocalInstant) {
+/// Blocks the calling thread of the node until `at`. If that is the runtime's thread, all tasks
+/// wait.
+pub(crate) fn block_until(at: LocalInstant) {
     if jobs::is_job() {
         _ = jobs::block(Wait::until(at))
     } else {
@@ -41,30 +43,30 @@ pub(crate) fn blocks_until(at: LocalInstant) {
 }
 
 /// A node's runtime and blocking jobs. Their destructors run as the node's code.
-struct Own {
+struct NodeRuntime {
     runtime: Option<tokio::runtime::Runtime>,
     pool: Arc<Pool>,
 }
 
-impl Own {
+impl NodeRuntime {
     fn get(&self) -> &tokio::runtime::Runtime {
         self.runtime
             .as_ref()
             .expect("the runtime is only taken at the end")
     }
 
-    fn end(&mut self) {
-        let (_entered, _as_node) = (self.pool.enter(), As::node());
+    fn shut_down(&mut self) {
+        let (_entered, _as_node) = (self.pool.enter(), ContextGuard::node());
         drop(self.runtime.take());
         self.pool.shut_down();
         turn::end();
     }
 }
 
-impl Drop for Own {
-    /// A real process that is killed runs no destructors, so a panic in one of them is ignored.
+impl Drop for NodeRuntime {
+    /// Ignores panics in the node's destructors, because a real process that is killed runs none.
     fn drop(&mut self) {
-        self.end();
+        self.shut_down();
         if !std::thread::panicking() {
             drop(take_panic());
         }
@@ -88,7 +90,7 @@ fn runtime() -> Result<tokio::runtime::Runtime, String> {
         SimEnv::rng().fill_bytes(&mut seed);
         builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&seed));
     }
-    let _as_node = As::node();
+    let _as_node = ContextGuard::node();
     builder
         .build()
         .map_err(|e| format!("no tokio runtime: {e}"))
@@ -102,17 +104,36 @@ async fn stop_if_dead() {
     }
 }
 
-/// Runs `main`, and whatever it spawns, on a tokio runtime of the current process, until `main` completes.
+/// Runs `main` on a new tokio runtime in the current simulated process, and returns its output.
 ///
-/// The runtime uses the node's clock, with its drift and jumps. Timers have tokio's resolution of one millisecond. A panic in any task ends
-/// the process, as with `panic = "abort"`. What cannot be simulated, such as a real file, socket or thread, aborts the whole run: see
-/// [`squall_machine::take_abort`].
+/// The runtime uses the node's clock, with its drift and jumps. Timers have tokio's resolution of
+/// one millisecond. A panic in any task ends the process, as with `panic = "abort"`. Using a real
+/// file, socket or thread aborts the whole run: see [`squall_machine::take_abort`].
+///
+/// A `Harness` calls this for you. Call it yourself when you boot nodes directly:
+///
+/// ```no_run
+/// use squall_history::NodeId;
+/// use squall_machine::{Machine, MachineConfig};
+/// use std::time::Duration;
+///
+/// Machine::run(MachineConfig::bare(7), |machine| async move {
+///     machine.boot(machine.node(NodeId(1)), |_| {
+///         squall_host::run(async {
+///             tokio::time::sleep(Duration::from_secs(60)).await;
+///             println!("a simulated minute has passed");
+///         })
+///     });
+///     machine.sleep_until(machine.now() + Duration::from_secs(61)).await;
+/// })
+/// .expect("the simulation does not panic");
+/// ```
 ///
 /// # Errors
-/// If the runtime cannot be built.
+/// Fails if the runtime cannot be built.
 ///
 /// # Panics
-/// Outside of a simulated process.
+/// Panics outside of a simulated process.
 #[allow(
     clippy::disallowed_methods,
     reason = "these timers belong to the simulated runtime"
@@ -121,30 +142,35 @@ pub async fn run<T: Send + 'static>(
     main: impl Future<Output = T> + Send + 'static,
 ) -> Result<T, String> {
     crate::environment::hide_if_requested();
-    let (runtime, bell) = (runtime()?, Arc::new(Bell::default()));
-    let mut own = Own {
-        pool: Pool::new(runtime.handle().clone(), bell.clone()),
+    let (runtime, process_waker) = (runtime()?, Arc::new(ProcessWaker::default()));
+    let mut node = NodeRuntime {
+        pool: Pool::new(runtime.handle().clone(), process_waker.clone()),
         runtime: Some(runtime),
     };
-    // With a timer, tokio's driver always waits with a timeout. It would retry a wait without one.
-    drop(own.get().spawn(async {
+    // This task keeps a timer pending, so that tokio's driver always waits with a timeout. The
+    // driver would retry a wait that has none.
+    drop(node.get().spawn(async {
         loop {
             tokio::time::sleep(Duration::from_secs(3_600)).await;
         }
     }));
-    let main = own.get().spawn(main);
-    let mut due: Option<(LocalInstant, SimSleep)> = None;
+    let main = node.get().spawn(main);
+    let mut timer: Option<(LocalInstant, SimSleep)> = None;
     let mut was_busy = false;
     loop {
         turn::begin(SimEnv::now(), was_busy);
         {
-            let (_within, _entered, _as_node) = (Within::of(&bell), own.pool.enter(), As::node());
+            let (_waker_scope, _entered, _as_node) = (
+                WakerScope::enter(&process_waker),
+                node.pool.enter(),
+                ContextGuard::node(),
+            );
             let is_over = |cx: &Context<'_>| {
                 set_turn_waker(cx.waker());
                 matches!(DRIVER.get(), Driver::Parked(_) | Driver::Busy)
                     || !on_machine(Process::current_is_alive)
             };
-            own.get().block_on(poll_fn(|cx| {
+            node.get().block_on(poll_fn(|cx| {
                 if is_over(cx) {
                     Poll::Ready(())
                 } else {
@@ -156,16 +182,17 @@ pub async fn run<T: Send + 'static>(
         was_busy = driver == Driver::Busy;
         stop_if_dead().await;
         if main.is_finished() {
-            let result = own.get().block_on(main).map_err(|e| e.to_string());
-            own.end();
+            let result = node.get().block_on(main).map_err(|e| e.to_string());
+            node.shut_down();
             stop_if_dead().await;
             return result;
         }
         if let Some(until) = ahead {
             SimEnv::sleep_until(until).await;
         }
-        // A node that never waits is polled once per tick of tokio's timers, so that messages and timers reach it.
-        let jobs_ran = own.pool.run_ready();
+        // A node that never waits is polled once per tick of tokio's timers, so that messages and
+        // timers reach it.
+        let jobs_ran = node.pool.run_ready();
         if was_busy || jobs_ran {
             SimEnv::sleep(if was_busy { GRANULARITY } else { THREAD_SWITCH }).await;
             continue;
@@ -173,39 +200,40 @@ pub async fn run<T: Send + 'static>(
         let (Driver::Parked(until), None) = (driver, ahead) else {
             continue;
         };
-        // The last turn's timer is reused if it stands for the same timer of tokio, which is the common case.
+        // Reuse the previous turn's timer if tokio still waits for the same deadline, which is the
+        // common case.
         let is_same = |at: LocalInstant| {
             until.is_some_and(|until| at.since(until).max(until.since(at)) < GRANULARITY)
         };
-        due = due
+        timer = timer
             .filter(|(at, _)| is_same(*at))
             .or_else(|| until.map(|at| (at, SimEnv::sleep_until(at))));
-        let mut job_due = own.pool.deadline().map(SimEnv::sleep_until);
-        let mut waits = false;
-        let is_due = poll_fn(|cx| {
-            let rang = std::mem::replace(&mut waits, true) && bell.rang();
-            if rang
-                || job_due
+        let mut job_timer = node.pool.deadline().map(SimEnv::sleep_until);
+        let mut was_polled = false;
+        let timer_fired = poll_fn(|cx| {
+            let was_woken = std::mem::replace(&mut was_polled, true) && process_waker.was_woken();
+            if was_woken
+                || job_timer
                     .as_mut()
-                    .is_some_and(|due| Pin::new(due).poll(cx).is_ready())
+                    .is_some_and(|timer| Pin::new(timer).poll(cx).is_ready())
             {
                 return Poll::Ready(false);
             }
-            bell.is_answered_by(cx.waker());
-            due.as_mut().map_or(Poll::Pending, |(_, due)| {
-                Pin::new(due).poll(cx).map(|()| true)
+            process_waker.register(cx.waker());
+            timer.as_mut().map_or(Poll::Pending, |(_, timer)| {
+                Pin::new(timer).poll(cx).map(|()| true)
             })
         });
-        if is_due.await {
-            due = None;
+        if timer_fired.await {
+            timer = None;
         }
     }
 }
 
-/// Runs `main` as [`run`] does, beside whatever else the process does.
+/// Spawns a task of the current simulated process that passes `main` to [`run`].
 ///
 /// # Panics
-/// Outside of a simulated process.
+/// Panics outside of a simulated process.
 pub fn spawn<T: Send + 'static>(main: impl Future<Output = T> + Send + 'static) {
     drop(SimEnv::spawn(run(main)));
 }

@@ -1,13 +1,15 @@
-//! Traps what bypasses the replaced libc functions: raw system calls, the `rdtsc` instruction, and crashes.
+//! Traps what bypasses the replaced libc functions: raw system calls, the `rdtsc` instruction, and
+//! crashes.
 //!
-//! System calls are trapped with Syscall User Dispatch (Linux 5.11). The kernel checks a selector byte on each call, and raises SIGSYS
-//! instead of making the call if it is set. The selector is the flag that marks a node's code, so entering a node costs nothing extra.
+//! System calls are trapped with Syscall User Dispatch (Linux 5.11). The kernel checks a selector
+//! byte on each call, and raises SIGSYS instead of making the call if it is set. The selector is
+//! the flag that marks a node's code, so entering a node costs nothing extra.
 
 #![allow(unsafe_code, reason = "signal handlers")]
 
 use crate::{
     clock,
-    inside::{self, As, is_inside, on_machine},
+    context::{self, ContextGuard, is_inside, on_machine},
     real::raw_syscall,
     stack, syscalls, vdso,
 };
@@ -23,13 +25,14 @@ const PR_SET_SYSCALL_USER_DISPATCH: c_int = 59;
 const PR_SYS_DISPATCH_ON: c_ulong = 1;
 /// The `si_code` of a trapped system call.
 const SYS_USER_DISPATCH: c_int = 2;
-/// Covers libc's signal trampoline, whose `rt_sigreturn` must not be trapped.
+/// The size in bytes of the code range that is exempt from trapping. It covers libc's signal
+/// trampoline, whose `rt_sigreturn` must not be trapped.
 const TRAMPOLINE_LENGTH: c_ulong = 16;
 const FAULTS: [c_int; 4] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGILL, libc::SIGFPE];
 
-/// Set if the vDSO could not be patched.
+/// The error from patching the vDSO, if that failed.
 static VDSO_ERROR: OnceLock<io::Error> = OnceLock::new();
-/// The handlers of `FAULTS` that were installed before ours.
+/// The previously installed handlers of `FAULTS`.
 static PREVIOUS: OnceLock<[libc::sigaction; 4]> = OnceLock::new();
 
 /// Runs before `main`, while the process has one thread.
@@ -62,8 +65,8 @@ fn run_thread(work: &mut dyn FnMut()) {
 fn install_traps() -> Result<(), String> {
     let unavailable = |why: String| {
         format!(
-            "system calls are not trapped ({why}). Files, clocks and randomness that a node uses through rustix or C libraries may be real, \
-             which can hide bugs"
+            "system calls are not trapped ({why}). Files, clocks and randomness that a node uses \
+             through rustix or C libraries may be real, which can hide bugs"
         )
     };
     if std::env::var_os("SQUALL_NO_TRAPS").is_some() {
@@ -91,7 +94,7 @@ fn install_traps() -> Result<(), String> {
             PR_SYS_DISPATCH_ON,
             trampoline,
             TRAMPOLINE_LENGTH,
-            inside::selector(),
+            context::selector(),
         ) != 0
         {
             return Err(unavailable(format!(
@@ -109,7 +112,7 @@ fn install_traps() -> Result<(), String> {
     Ok(())
 }
 
-/// Returns whether the kernel made the change.
+/// Enables or disables the trap on `rdtsc` for this thread. Returns whether that succeeded.
 fn trap_rdtsc(on: bool) -> bool {
     // SAFETY: it affects only this thread, and `on_fault` emulates the instruction.
     unsafe {
@@ -126,9 +129,10 @@ fn trap_rdtsc(on: bool) -> bool {
 
 type Handler = unsafe extern "C" fn(c_int, *mut siginfo_t, *mut c_void);
 
-/// Returns the previous action.
+/// Installs a signal handler, and returns the previous action.
 fn set_handler(signal: c_int, handler: Handler, flags: c_int) -> libc::sigaction {
-    // SAFETY: zeroes are a valid action, and the handler has the signature that SA_SIGINFO requires.
+    // SAFETY: zeroes are a valid action, and the handler has the signature that SA_SIGINFO
+    // requires.
     unsafe {
         let (mut action, mut previous): (libc::sigaction, libc::sigaction) = std::mem::zeroed();
         (action.sa_sigaction, action.sa_flags) = (handler as usize, flags | libc::SA_SIGINFO);
@@ -137,12 +141,14 @@ fn set_handler(signal: c_int, handler: Handler, flags: c_int) -> libc::sigaction
     }
 }
 
-/// Handles a trapped system call. The signal is synchronous, so this may do whatever a function that is called there may do.
+/// Handles a trapped system call. The signal is synchronous, so the handler may do anything that an
+/// ordinary function could do at that point.
 unsafe extern "C" fn on_syscall(signal: c_int, info: *mut siginfo_t, context: *mut c_void) {
-    // SAFETY: the kernel passes the signal's details and the interrupted registers, which hold the arguments of a system call.
+    // SAFETY: the kernel passes the signal's details and the interrupted registers, which hold the
+    // arguments of a system call.
     unsafe {
         if (*info).si_code != SYS_USER_DISPATCH {
-            let _as_machine = As::machine();
+            let _as_machine = ContextGuard::machine();
             libc::signal(signal, libc::SIG_DFL);
             libc::raise(signal);
             return;
@@ -159,7 +165,8 @@ unsafe extern "C" fn on_syscall(signal: c_int, info: *mut siginfo_t, context: *m
         ]
         .map(|r| registers[r as usize]);
         let errno = *libc::__errno_location();
-        // libc's own locks, such as those of `malloc`, are contended by real threads at unpredictable times.
+        // libc's own locks, such as those of `malloc`, are contended by real threads at
+        // unpredictable times.
         let is_real = number == libc::SYS_futex && syscalls::is_untimed_wait(args);
         registers[libc::REG_RAX as usize] = if is_real {
             on_machine(|| raw_syscall(number, args))
@@ -179,33 +186,37 @@ unsafe extern "C" fn on_fault(signal: c_int, info: *mut siginfo_t, context: *mut
             &mut (*context.cast::<ucontext_t>()).uc_mcontext.gregs,
         )
     };
-    // SAFETY: with this code, the instruction was fetched and then rejected.
+    // SAFETY: `SI_KERNEL` means that the instruction was fetched and then rejected, so it is
+    // readable.
     if signal == libc::SIGSEGV && code == libc::SI_KERNEL && unsafe { emulate_rdtsc(registers) } {
         return;
     }
-    let _as_machine = As::machine();
+    let _as_machine = ContextGuard::machine();
     let why = if stack::has_overflowed(registers[libc::REG_RSP as usize] as usize) {
-        "stack overflow, which cannot be confined to the node. Look for unbounded recursion, or box a value that does not fit in 8 MiB"
+        "stack overflow, which cannot be confined to the node. Look for unbounded recursion, or \
+         box a value that does not fit in 8 MiB"
     } else {
-        "crashed with an invalid memory access or instruction, which cannot be confined to the node. Look for the bug in unsafe or C code \
-         with a debugger"
+        "crashed with an invalid memory access or instruction, which cannot be confined to the \
+         node. Look for the bug in unsafe or C code with a debugger"
     };
     Process::abandon(why.into());
-    // No node is running. The fault repeats, and goes to the previous handler.
+    // `abandon` returns only if no node is running. Restore the previous handler, which receives
+    // the fault when the instruction is retried.
     let previous = FAULTS
         .iter()
         .zip(PREVIOUS.get().into_iter().flatten())
         .find(|(fault, _)| **fault == signal);
-    // SAFETY: that action was installed before.
+    // SAFETY: the action came from `sigaction`.
     previous
         .into_iter()
         .for_each(|(_, action)| _ = unsafe { libc::sigaction(signal, action, null_mut()) });
 }
 
-/// Returns false if the instruction is neither `rdtsc` nor `rdtscp`. In a node, the counter is its monotonic clock in nanoseconds.
+/// Emulates `rdtsc` or `rdtscp`, and returns false for any other instruction. In a node, the
+/// counter is the node's monotonic clock in nanoseconds.
 ///
 /// # Safety
-/// The instruction pointer in `registers` points to an instruction.
+/// The instruction pointer in `registers` must point to an instruction.
 unsafe fn emulate_rdtsc(registers: &mut [i64; 23]) -> bool {
     let instruction = registers[libc::REG_RIP as usize] as *const u8;
     let is = |bytes: &[u8]| {
@@ -226,7 +237,7 @@ unsafe fn emulate_rdtsc(registers: &mut [i64; 23]) -> bool {
         clock::read().0
     } else {
         trap_rdtsc(false);
-        // SAFETY: every x86-64 processor has it.
+        // SAFETY: every x86-64 processor has `rdtsc`.
         let ticks = unsafe { std::arch::x86_64::_rdtsc() };
         trap_rdtsc(true);
         ticks

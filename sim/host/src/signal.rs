@@ -1,10 +1,11 @@
-//! `tokio::signal` for a simulated node, which the fault `stop` asks to end.
+//! A replacement for `tokio::signal` that receives simulated signals, such as those of the `stop`
+//! fault.
 
 pub use unix::ctrl_c;
 
-/// `tokio::signal::unix`.
+/// A replacement for `tokio::signal::unix`.
 pub mod unix {
-    use crate::{bell::poll_outside, inside::on_machine};
+    use crate::{context::on_machine, waker::poll_on_machine};
     use squall_machine::SignalListener;
     use std::{
         future::poll_fn,
@@ -13,16 +14,16 @@ pub mod unix {
     };
     pub use tokio::signal::unix::SignalKind;
 
-    /// Listens for one kind of signal.
+    /// A listener for one kind of signal.
     pub struct Signal(SignalListener);
 
-    /// Listens for a signal, which does not end the node from now on.
+    /// Starts listening for a signal. From then on, that signal no longer terminates the node.
     ///
     /// # Errors
-    /// For what no process may listen for, such as SIGKILL.
+    /// Fails for signals that cannot be handled, such as SIGKILL.
     pub fn signal(kind: SignalKind) -> io::Result<Signal> {
         let number = kind.as_raw_value();
-        // As those that tokio refuses.
+        // tokio rejects the same signals.
         if [
             libc::SIGKILL,
             libc::SIGSTOP,
@@ -40,21 +41,21 @@ pub mod unix {
     }
 
     impl Signal {
-        /// Waits until it comes.
+        /// Waits for the next signal.
         pub async fn recv(&mut self) -> Option<()> {
             poll_fn(|cx| self.poll_recv(cx)).await
         }
 
-        /// Whether it came.
+        /// Polls for the next signal.
         pub fn poll_recv(&mut self, cx: &mut Context<'_>) -> Poll<Option<()>> {
-            poll_outside(cx, |cx| self.0.poll_recv(cx)).map(Some)
+            poll_on_machine(cx, |cx| self.0.poll_recv(cx)).map(Some)
         }
     }
 
-    /// Waits for Ctrl-C, which is SIGINT.
+    /// Waits for Ctrl-C (SIGINT).
     ///
     /// # Errors
-    /// None.
+    /// Never fails. The `Result` matches tokio's signature.
     pub async fn ctrl_c() -> io::Result<()> {
         signal(SignalKind::interrupt())?.recv().await;
         Ok(())

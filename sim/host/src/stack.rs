@@ -1,7 +1,8 @@
 //! Runs a simulation's threads on stacks at fixed addresses.
 //!
-//! hashbrown and ahash seed their hashers from the address of a local variable. The address of an ordinary thread's stack depends on what
-//! the process has mapped before, so `run` and `sweep` would iterate over the same map in different orders.
+//! hashbrown and ahash seed their hashers from the address of a local variable. The address of an
+//! ordinary thread's stack depends on what the process has mapped before, so `run` and `sweep`
+//! would iterate over the same map in different orders.
 
 #![allow(unsafe_code, reason = "maps and switches stacks")]
 
@@ -14,14 +15,15 @@ use std::{
     ptr::null_mut,
 };
 
-/// Far from where Linux puts programs, heaps and libraries.
+/// The address of the first mapping, far from where Linux puts programs, heaps and libraries.
 const FIRST_ADDRESS: usize = 0x2000_0000_0000;
-/// The parts of a mapping, from its lowest address: the stack of the fault handlers, an inaccessible gap, and the thread's stack.
+/// The size in bytes of the fault handlers' stack. A mapping holds, from its lowest address, this
+/// stack, an inaccessible guard region, and the thread's stack.
 const SIGNAL_STACK: usize = 256 << 10;
 const GUARD: usize = 1 << 20;
 const STACK: usize = 8 << 20;
 const MAPPING: usize = SIGNAL_STACK + GUARD + STACK;
-/// A fault with less stack than this left is an overflow.
+/// A fault counts as a stack overflow if fewer than this many bytes of stack remain.
 const RED_ZONE: usize = 32 << 10;
 
 thread_local! {
@@ -37,7 +39,7 @@ pub(crate) fn has_overflowed(stack_pointer: usize) -> bool {
     BASE.get() != 0 && (guard..guard + GUARD + RED_ZONE).contains(&stack_pointer)
 }
 
-/// Maps the lowest free slot. A system that ignores the address still provides a mapping.
+/// Maps memory for the stacks at the lowest free fixed address, or at any address if that fails.
 fn map() -> *mut c_void {
     let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE | libc::MAP_STACK;
     // SAFETY: neither call replaces an existing mapping.
@@ -69,7 +71,7 @@ fn map() -> *mut c_void {
 }
 
 extern "C" fn enter() {
-    // SAFETY: `run_on_fixed_stack` has set it, and is suspended until this returns.
+    // SAFETY: `run_on_fixed_stack` has set `WORK`, and is suspended until this returns.
     unsafe { (*WORK.get().cast::<&mut dyn FnMut()>())() }
 }
 
@@ -81,8 +83,9 @@ pub(crate) fn run_on_fixed_stack(work: &mut dyn FnMut()) {
     let base = map();
     BASE.set(base as usize);
     WORK.set((&raw mut catching).cast());
-    // SAFETY: all addresses are within the mapping, which is in use only until `swapcontext` returns. That happens once, when `enter`
-    // returns to `uc_link`. The contexts do not move meanwhile, and no panic crosses the switch.
+    // SAFETY: all addresses are within the mapping, which is in use only until `swapcontext`
+    // returns. That happens once, when `enter` returns to `uc_link`. The contexts do not move
+    // meanwhile, and no panic crosses the switch.
     unsafe {
         let (mut caller, mut callee) = (
             MaybeUninit::<libc::ucontext_t>::zeroed(),

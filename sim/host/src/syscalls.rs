@@ -1,10 +1,11 @@
-//! What each system call does in a node. A call that is neither simulated nor known to be harmless aborts the run.
+//! Dispatches a node's system calls. A call that is neither simulated nor known to be harmless
+//! aborts the run.
 
 #![allow(unsafe_code, reason = "system calls take raw pointers")]
 
 use crate::{
     clock,
-    inside::{As, on_machine},
+    context::{ContextGuard, on_machine},
     jobs::{self, Wait},
     real::{duration, raw_syscall},
     reject::{self, Resource},
@@ -20,9 +21,9 @@ use std::{
     time::Duration,
 };
 
-/// Each node is a machine with one process.
+/// The process ID that every node sees, because each is the only process on its host.
 pub(crate) const PID: libc::pid_t = 1;
-/// How long a blocking job waits when it yields its thread.
+/// The time for which a blocking job waits when it yields its thread.
 const YIELD: Duration = Duration::from_micros(10);
 
 /// Lists system calls with their names.
@@ -32,40 +33,51 @@ macro_rules! calls {
 
 type Calls = &'static [(c_long, &'static str)];
 
-/// Memory, signal masks, facts about the process, and output to descriptors that were opened outside of the node.
+/// Calls that are passed to the kernel: memory management, signal masks, process information, and
+/// output to descriptors that were opened outside of the node.
 const HARMLESS: Calls = calls!(
-    SYS_mmap SYS_munmap SYS_mremap SYS_mprotect SYS_madvise SYS_brk SYS_mlock SYS_munlock SYS_mincore SYS_mbind SYS_get_mempolicy
-    SYS_membarrier SYS_rt_sigaction SYS_rt_sigprocmask SYS_prctl SYS_arch_prctl SYS_getuid SYS_geteuid SYS_getgid SYS_getegid SYS_uname
-    SYS_sysinfo SYS_getrlimit SYS_prlimit64 SYS_sched_getaffinity SYS_getcpu SYS_clock_getres SYS_write SYS_writev SYS_close SYS_fstat
-    SYS_fcntl SYS_ioctl SYS_lseek
+    SYS_mmap SYS_munmap SYS_mremap SYS_mprotect SYS_madvise SYS_brk SYS_mlock SYS_munlock
+    SYS_mincore SYS_mbind SYS_get_mempolicy SYS_membarrier SYS_rt_sigaction SYS_rt_sigprocmask
+    SYS_prctl SYS_arch_prctl SYS_getuid SYS_geteuid SYS_getgid SYS_getegid SYS_uname SYS_sysinfo
+    SYS_getrlimit SYS_prlimit64 SYS_sched_getaffinity SYS_getcpu SYS_clock_getres SYS_write
+    SYS_writev SYS_close SYS_fstat SYS_fcntl SYS_ioctl SYS_lseek
 );
+/// Calls whose first argument is a path.
 const PATH_FIRST: Calls = calls!(
-    SYS_open SYS_creat SYS_stat SYS_lstat SYS_statfs SYS_access SYS_readlink SYS_mkdir SYS_rmdir SYS_unlink SYS_rename SYS_link SYS_truncate
-    SYS_chmod SYS_chown SYS_lchown SYS_chdir SYS_mknod SYS_utime SYS_utimes SYS_getxattr SYS_setxattr SYS_listxattr
+    SYS_open SYS_creat SYS_stat SYS_lstat SYS_statfs SYS_access SYS_readlink SYS_mkdir SYS_rmdir
+    SYS_unlink SYS_rename SYS_link SYS_truncate SYS_chmod SYS_chown SYS_lchown SYS_chdir SYS_mknod
+    SYS_utime SYS_utimes SYS_getxattr SYS_setxattr SYS_listxattr
 );
+/// Calls whose second argument is a path.
 const PATH_SECOND: Calls = calls!(
-    SYS_openat SYS_openat2 SYS_newfstatat SYS_statx SYS_faccessat SYS_faccessat2 SYS_readlinkat SYS_mkdirat SYS_unlinkat SYS_renameat
-    SYS_renameat2 SYS_linkat SYS_symlink SYS_fchmodat SYS_fchownat SYS_mknodat SYS_utimensat
+    SYS_openat SYS_openat2 SYS_newfstatat SYS_statx SYS_faccessat SYS_faccessat2 SYS_readlinkat
+    SYS_mkdirat SYS_unlinkat SYS_renameat SYS_renameat2 SYS_linkat SYS_symlink SYS_fchmodat
+    SYS_fchownat SYS_mknodat SYS_utimensat
 );
+/// Calls whose third argument is a path.
 const PATH_THIRD: Calls = calls!(SYS_symlinkat);
 const REJECTED: [(Calls, Resource); 5] = [
     (
         calls!(
-            SYS_read SYS_readv SYS_pread64 SYS_preadv SYS_pwrite64 SYS_pwritev SYS_fsync SYS_fdatasync SYS_sync SYS_syncfs SYS_ftruncate
-            SYS_fallocate SYS_flock SYS_msync SYS_getdents64 SYS_sendfile SYS_copy_file_range SYS_memfd_create SYS_inotify_init1
+            SYS_read SYS_readv SYS_pread64 SYS_preadv SYS_pwrite64 SYS_pwritev SYS_fsync
+            SYS_fdatasync SYS_sync SYS_syncfs SYS_ftruncate SYS_fallocate SYS_flock SYS_msync
+            SYS_getdents64 SYS_sendfile SYS_copy_file_range SYS_memfd_create SYS_inotify_init1
             SYS_io_uring_setup SYS_io_setup
         ),
         Resource::File,
     ),
     (
-        calls!(SYS_connect SYS_bind SYS_listen SYS_accept SYS_accept4 SYS_sendto SYS_sendmsg SYS_recvfrom SYS_recvmsg),
+        calls!(
+            SYS_connect SYS_bind SYS_listen SYS_accept SYS_accept4 SYS_sendto SYS_sendmsg
+            SYS_recvfrom SYS_recvmsg
+        ),
         Resource::Tcp,
     ),
     (calls!(SYS_socketpair), Resource::OtherSocket),
     (
         calls!(
-            SYS_epoll_create SYS_epoll_create1 SYS_epoll_wait SYS_epoll_pwait SYS_eventfd2 SYS_timerfd_create SYS_poll SYS_ppoll SYS_select
-            SYS_pselect6 SYS_pipe SYS_pipe2
+            SYS_epoll_create SYS_epoll_create1 SYS_epoll_wait SYS_epoll_pwait SYS_eventfd2
+            SYS_timerfd_create SYS_poll SYS_ppoll SYS_select SYS_pselect6 SYS_pipe SYS_pipe2
         ),
         Resource::Poller,
     ),
@@ -123,7 +135,7 @@ pub(crate) unsafe fn dispatch(number: c_long, args: [c_long; 6]) -> c_long {
         }
         libc::SYS_getrandom => {
             if a != 0 && b > 0 {
-                let _as_machine = As::machine();
+                let _as_machine = ContextGuard::machine();
                 SimEnv::rng().fill_bytes(unsafe {
                     std::slice::from_raw_parts_mut(a as *mut u8, b as usize)
                 });
@@ -164,8 +176,8 @@ pub(crate) unsafe fn dispatch(number: c_long, args: [c_long; 6]) -> c_long {
         | libc::SYS_kill
         | libc::SYS_tkill
         | libc::SYS_tgkill => {
-            let why = "_exit, kill, raise or a failed C assertion would end the whole simulation. To end one node, return from its future \
-                       or call std::process::exit";
+            let why = "_exit, kill, raise or a failed C assertion would end the whole simulation. \
+                To end one node, return from its future or call std::process::exit";
             on_machine(|| Process::abandon(why.into()));
             fail(libc::EPERM)
         }
@@ -181,7 +193,7 @@ pub(crate) unsafe fn dispatch(number: c_long, args: [c_long; 6]) -> c_long {
     }
 }
 
-/// Returns whether these arguments of `futex` ask for a wait without a timeout.
+/// Returns whether these `futex` arguments describe a wait without a timeout.
 pub(crate) fn is_untimed_wait([_, operation, _, timeout, ..]: [c_long; 6]) -> bool {
     matches!(
         operation as c_int & libc::FUTEX_CMD_MASK,
@@ -200,7 +212,7 @@ unsafe fn futex([address, operation, value, timeout, ..]: [c_long; 6]) -> Option
         libc::FUTEX_WAIT_BITSET => true,
         _ => return None,
     };
-    // SAFETY: the futex outlives the wait, and this is only called during it.
+    // SAFETY: the futex outlives the wait, and the closure is only called during the wait.
     let has_changed =
         move || unsafe { &*(address as *const AtomicU32) }.load(Ordering::SeqCst) != value as u32;
     if has_changed() {
@@ -212,7 +224,9 @@ unsafe fn futex([address, operation, value, timeout, ..]: [c_long; 6]) -> Option
             (time, true) if operation & libc::FUTEX_CLOCK_REALTIME == 0 => LocalInstant(0) + time,
             (time, true) => {
                 turn::now()
-                    + time.saturating_sub(clock::shown(libc::CLOCK_REALTIME).unwrap_or_default())
+                    + time.saturating_sub(
+                        clock::simulated_time(libc::CLOCK_REALTIME).unwrap_or_default(),
+                    )
             }
         }
     });
@@ -222,7 +236,9 @@ unsafe fn futex([address, operation, value, timeout, ..]: [c_long; 6]) -> Option
         deadline,
         is_woken: Box::new(has_changed),
     }) {
-        // Another run in this process may hold the lock, such as that of standard output. If not, the watchdog reports the deadlock.
+        // Nothing in the node can end the wait, so wait for real. Another run in this process may
+        // hold the lock, such as that of standard output. If not, the watchdog reports the
+        // deadlock.
         return None;
     } else if deadline.is_none_or(|deadline| turn::now() < deadline) {
         return Some(0);

@@ -1,12 +1,13 @@
 //! `tokio::task`, with blocking functions that work in a node.
 
-use crate::{clock, inside::is_inside, jobs, turn};
+use crate::{clock, context::is_inside, jobs, turn};
 use std::time::Duration;
 pub use tokio::task::*;
 
 /// Runs `work` on a thread where it may block, like tokio's function.
 ///
-/// In a node, the thread runs only while the node's tasks and other jobs wait, and blocks in simulated time.
+/// In a node, the thread runs only while the node's tasks and other jobs wait, and blocks in
+/// simulated time.
 pub fn spawn_blocking<F, R>(work: F) -> JoinHandle<R>
 where
     F: FnOnce() -> R + Send + 'static,
@@ -33,7 +34,8 @@ where
     })
 }
 
-/// Runs `work` on the node's thread. All tasks of the node wait meanwhile, so it must not wait for one of them.
+/// Runs `work` on the node's thread. All tasks of the node wait meanwhile, so it must not wait for
+/// one of them.
 pub fn block_in_place<F, R>(work: F) -> R
 where
     F: FnOnce() -> R,

@@ -1,6 +1,8 @@
-//! Options of a [`TcpStream`] that tokio has no methods for. These functions work in simulations and in normal builds.
+//! Options of a [`TcpStream`] that tokio has no methods for. These functions work in simulations
+//! and in production builds.
 //!
-//! Without them a socket has Linux's defaults: it retransmits for about 15 minutes, and never notices a dead peer while it is idle.
+//! By default a socket behaves as on Linux: it retransmits for about 15 minutes, and never notices
+//! a dead peer while it is idle.
 
 use crate::net::TcpStream;
 use socket2::{SockRef, TcpKeepalive};
@@ -9,11 +11,11 @@ use std::{io, time::Duration};
 /// TCP keepalive settings. The default values are Linux's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Keepalive {
-    /// How long the connection is idle before the first probe: 1 to 32,767 whole seconds.
+    /// The idle time before the first probe: 1 to 32,767 whole seconds.
     pub idle: Duration,
     /// The time between unanswered probes: 1 to 32,767 whole seconds.
     pub interval: Duration,
-    /// How many unanswered probes end the connection: 1 to 127.
+    /// The number of unanswered probes after which the connection fails: 1 to 127.
     pub retries: u32,
 }
 
@@ -27,8 +29,8 @@ impl Default for Keepalive {
     }
 }
 
-/// Sets how long sent data may stay unacknowledged before the connection fails with `TimedOut` (`TCP_USER_TIMEOUT`).
-/// `None` restores the default.
+/// Sets how long sent data may stay unacknowledged before the connection fails with `TimedOut`
+/// (`TCP_USER_TIMEOUT`). `None` restores the default.
 ///
 /// # Errors
 /// `Unsupported` on systems other than Linux, or the kernel's error.
@@ -36,7 +38,7 @@ pub fn set_user_timeout(stream: &TcpStream, timeout: Option<Duration>) -> io::Re
     #[cfg(madsim)]
     let stream = match stream.socket() {
         crate::net::Socket::Simulated(stream) => {
-            crate::inside::on_machine(|| stream.set_user_timeout(timeout));
+            crate::context::on_machine(|| stream.set_user_timeout(timeout));
             return Ok(());
         }
         crate::net::Socket::Real(stream) => stream,
@@ -61,23 +63,23 @@ pub fn set_keepalive(stream: &TcpStream, settings: Option<Keepalive>) -> io::Res
     let stream = match stream.socket() {
         crate::net::Socket::Simulated(stream) => {
             let whole = |time: Duration| Duration::from_secs(time.as_secs());
-            let settings = settings.map(|it| squall_machine::Keepalive {
-                idle: whole(it.idle),
-                interval: whole(it.interval),
-                retries: it.retries,
+            let settings = settings.map(|keepalive| squall_machine::Keepalive {
+                idle: whole(keepalive.idle),
+                interval: whole(keepalive.interval),
+                retries: keepalive.retries,
             });
-            return crate::inside::on_machine(|| stream.set_keepalive(settings));
+            return crate::context::on_machine(|| stream.set_keepalive(settings));
         }
         crate::net::Socket::Real(stream) => stream,
     };
     let socket = SockRef::from(stream);
     match settings {
         None => socket.set_keepalive(false),
-        Some(it) => socket.set_tcp_keepalive(
+        Some(keepalive) => socket.set_tcp_keepalive(
             &TcpKeepalive::new()
-                .with_time(it.idle)
-                .with_interval(it.interval)
-                .with_retries(it.retries),
+                .with_time(keepalive.idle)
+                .with_interval(keepalive.interval)
+                .with_retries(keepalive.retries),
         ),
     }
 }

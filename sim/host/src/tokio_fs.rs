@@ -1,6 +1,7 @@
-//! `tokio::fs` on the node's simulated disk: as [`fs`], but while a sync lasts only the task that asked for it waits.
+//! A replacement for `tokio::fs` that uses the node's simulated disk. It behaves like [`fs`],
+//! except that a sync blocks only the calling task.
 
-use crate::{bell::outside, fs};
+use crate::{fs, waker::outside};
 pub use fs::Metadata;
 use squall_env::File as _;
 use std::{
@@ -11,7 +12,7 @@ use std::{
 };
 use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 
-/// An open file, or directory.
+/// An open file or directory.
 #[derive(Debug)]
 pub struct File {
     inner: fs::File,
@@ -24,18 +25,18 @@ impl From<fs::File> for File {
 }
 
 impl File {
-    /// Opens it to read.
+    /// Opens a file for reading.
     ///
     /// # Errors
-    /// `NotFound`.
+    /// Returns `NotFound` if the file does not exist.
     pub async fn open(path: impl AsRef<Path>) -> io::Result<File> {
         fs::File::open(path).map(File::from)
     }
 
-    /// Opens it to write, empty.
+    /// Opens a file for writing, and creates or truncates it.
     ///
     /// # Errors
-    /// `NotFound` without its directory.
+    /// Returns `NotFound` if the parent directory does not exist.
     pub async fn create(path: impl AsRef<Path>) -> io::Result<File> {
         fs::File::create(path).map(File::from)
     }
@@ -48,47 +49,47 @@ impl File {
     /// Returns another handle that shares this one's position.
     ///
     /// # Errors
-    /// None.
+    /// Never fails. The `Result` matches tokio's signature.
     pub async fn try_clone(&self) -> io::Result<File> {
         self.inner.try_clone().map(File::from)
     }
 
-    /// Cuts it, or extends it with zeros.
+    /// Truncates the file, or extends it with zeros.
     ///
     /// # Errors
-    /// As [`fs::File::set_len`].
+    /// See [`fs::File::set_len`].
     pub async fn set_len(&self, len: u64) -> io::Result<()> {
         self.inner.set_len(len)
     }
 
-    /// What was written is durable once this ends; of a directory: its names.
+    /// Makes a file's contents or a directory's entries durable.
     ///
     /// # Errors
-    /// Where a fault makes it fail.
+    /// If a fault makes the sync fail.
     pub async fn sync_data(&self) -> io::Result<()> {
-        match self.inner.what() {
-            fs::What::File(file) => outside(file.sync_data()).await,
-            fs::What::Dir(dir) => outside(dir.sync()).await,
+        match self.inner.target() {
+            fs::OpenTarget::File(file) => outside(file.sync_data()).await,
+            fs::OpenTarget::Dir(dir) => outside(dir.sync()).await,
         }
     }
 
-    /// The same: the machine keeps a file's length with its data.
+    /// Calls [`File::sync_data`], because the simulated disk stores a file's length with its data.
     ///
     /// # Errors
-    /// Where a fault makes it fail.
+    /// If a fault makes the sync fail.
     pub async fn sync_all(&self) -> io::Result<()> {
         self.sync_data().await
     }
 
-    /// What it is.
+    /// Returns the type and length.
     ///
     /// # Errors
-    /// None.
+    /// Never fails. The `Result` matches tokio's signature.
     pub async fn metadata(&self) -> io::Result<Metadata> {
         self.inner.metadata()
     }
 
-    /// The same, for code that does not await.
+    /// Converts this into a blocking [`fs::File`].
     pub async fn into_std(self) -> fs::File {
         self.inner
     }
@@ -134,49 +135,50 @@ impl AsyncSeek for File {
     }
 }
 
-/// How to open a file.
+/// Options for opening a file, like `tokio::fs::OpenOptions`.
 #[derive(Clone, Debug, Default)]
 pub struct OpenOptions(fs::OpenOptions);
 
 impl OpenOptions {
-    /// Nothing is allowed.
+    /// Returns options with every flag unset.
     pub fn new() -> OpenOptions {
         OpenOptions::default()
     }
 
-    fs::open_options! { 0 wanted }
+    fs::open_options! { 0 flags }
 
-    /// Opens a file, or to read a directory.
+    /// Opens a file. A directory can be opened too, but only for reading.
     ///
     /// # Errors
-    /// As [`fs::OpenOptions::open`].
+    /// See [`fs::OpenOptions::open`].
     pub async fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
         self.0.open(path).map(File::from)
     }
 }
 
-macro_rules! as_of_std {
+/// Defines async wrappers around functions of [`fs`].
+macro_rules! async_wrappers {
     ($($(#[$doc:meta])* $name:ident($($argument:ident),*) -> $result:ty;)*) => {$(
         $(#[$doc])*
         ///
         /// # Errors
-        /// As the function of this name in [`fs`].
+        /// See the function of the same name in [`fs`].
         pub async fn $name($($argument: impl AsRef<Path>),*) -> io::Result<$result> {
             fs::$name($($argument),*)
         }
     )*};
 }
 
-as_of_std! {
-    /// What there is of this name.
+async_wrappers! {
+    /// Returns the type and length of the file or directory at `path`.
     metadata(path) -> Metadata;
-    /// All of a file.
+    /// Reads a whole file.
     read(path) -> Vec<u8>;
-    /// All of a file, as text.
+    /// Reads a whole file into a string.
     read_to_string(path) -> String;
-    /// Makes a directory and those above it.
+    /// Creates a directory and its missing parents.
     create_dir_all(path) -> ();
-    /// Makes a directory.
+    /// Creates a directory.
     create_dir(path) -> ();
     /// Removes an empty directory.
     remove_dir(path) -> ();
@@ -186,22 +188,22 @@ as_of_std! {
     copy(from, to) -> u64;
     /// Renames a file or a directory.
     rename(from, to) -> ();
-    /// Unlinks a file.
+    /// Removes a file.
     remove_file(path) -> ();
 }
 
-/// Whether there is something of this name.
+/// Returns whether `path` exists.
 ///
 /// # Errors
-/// As [`fs::exists`].
+/// See [`fs::exists`].
 pub async fn try_exists(path: impl AsRef<Path>) -> io::Result<bool> {
     fs::exists(path)
 }
 
-/// Makes a file of this, or replaces what is in it. Nothing is durable by that.
+/// Creates a file with these contents, or replaces its contents. It does not sync the file.
 ///
 /// # Errors
-/// As [`fs::write`].
+/// See [`fs::write`].
 pub async fn write(path: impl AsRef<Path>, data: impl AsRef<[u8]>) -> io::Result<()> {
     fs::write(path, data)
 }

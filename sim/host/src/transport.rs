@@ -1,4 +1,5 @@
-//! tonic's own transport over the simulated machine's network: the same lines for each version of tonic that a service may have.
+//! A macro that runs tonic's transport over the simulated network, instantiated once for each
+//! supported version of tonic.
 
 macro_rules! transport {
     ($tonic:ident, $keepalive_of:ident) => {
@@ -38,14 +39,15 @@ macro_rules! transport {
                 uri.port_u16().unwrap_or(default_port),
             ))
             .await?;
-            // tonic also ignores invalid settings, which leave keepalive enabled with the kernel's defaults.
+            // tonic also ignores invalid settings, which leave keepalive enabled with the kernel's
+            // defaults.
             if keepalive.is_some() && set_keepalive(&stream, keepalive).is_err() {
                 set_keepalive(&stream, Some(Keepalive::default()))?;
             }
             Ok(TokioIo::new(stream))
         }
 
-        /// Connects when it is first used, as [`Endpoint::connect_lazy`] does.
+        /// Like [`Endpoint::connect_lazy`], but over the simulated network.
         pub fn connect_lazy(endpoint: Endpoint) -> Channel {
             let keepalive = $keepalive_of(&endpoint);
             endpoint.connect_with_connector_lazy(tower::service_fn(move |uri| {
@@ -53,10 +55,10 @@ macro_rules! transport {
             }))
         }
 
-        /// Connects, as [`Endpoint::connect`] does.
+        /// Like [`Endpoint::connect`], but over the simulated network.
         ///
         /// # Errors
-        /// As tonic's.
+        /// Fails if the connection cannot be established.
         pub async fn connect(endpoint: Endpoint) -> Result<Channel, $tonic::transport::Error> {
             let keepalive = $keepalive_of(&endpoint);
             endpoint
@@ -64,10 +66,10 @@ macro_rules! transport {
                 .await
         }
 
-        /// Serves, as [`Router::serve`] does.
+        /// Like [`Router::serve`], but over the simulated network.
         ///
         /// # Errors
-        /// When it cannot listen there, or tonic gives up.
+        /// Fails if `addr` cannot be bound, or if tonic's server fails.
         pub async fn serve(
             router: Router,
             addr: SocketAddr,
@@ -75,10 +77,10 @@ macro_rules! transport {
             serve_with_shutdown(router, addr, std::future::pending()).await
         }
 
-        /// Serves until the signal, as [`Router::serve_with_shutdown`] does.
+        /// Like [`Router::serve_with_shutdown`], but over the simulated network.
         ///
         /// # Errors
-        /// When it cannot listen there, or tonic gives up.
+        /// Fails if `addr` cannot be bound, or if tonic's server fails.
         pub async fn serve_with_shutdown(
             router: Router,
             addr: SocketAddr,

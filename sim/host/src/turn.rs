@@ -1,49 +1,51 @@
-//! A node's turn: the time between two waits of its runtime, and the clock that the node sees meanwhile.
+//! A node's turn, which is the period between two waits of its runtime, and the node's clock during
+//! it.
 //!
-//! The machine's clock stands still during a turn. The node's clock runs ahead of it when the node blocks or spins, and the node then sits
-//! out the difference.
+//! The machine's clock does not advance during a turn. The node's clock runs ahead of it when the
+//! node blocks or spins. After the turn, the node sleeps until the machine has caught up.
 
-use crate::inside::{As, end_turn, on_machine};
+use crate::context::{ContextGuard, end_turn, on_machine};
 use squall_env::{Env, LocalInstant};
 use squall_machine::SimEnv;
 use std::{cell::Cell, time::Duration};
 
-/// After this many clock reads in one turn the node is spinning. Ordinary turns stay far below it, and take no simulated time.
+/// The number of clock reads in one turn after which the node counts as spinning. Ordinary turns
+/// make far fewer, and take no simulated time.
 const SPIN_READS: u32 = 20_000;
-/// What each further read takes.
+/// The simulated time that each clock read takes once the node is spinning.
 const READ_COST: Duration = Duration::from_nanos(100);
-/// The scheduler's clock reads in each turn of a node that is known to yield in a loop.
+/// The number of scheduler clock reads that ends a turn if the previous turn was [`Driver::Busy`].
 const BUSY_READS: u32 = 16;
 
-/// What the runtime's driver is doing.
+/// The state of the runtime's driver.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Driver {
-    /// Tasks run.
+    /// Tasks are running.
     Running,
-    /// It is about to wait.
+    /// The driver is about to wait.
     Parking,
-    /// It waits until the deadline, or until it is woken.
+    /// The driver is waiting until the deadline, if any, or until it is woken.
     Parked(Option<LocalInstant>),
-    /// It always has a task to run, so it will not wait.
+    /// A task is always ready, so the driver will not wait.
     Busy,
 }
 
 thread_local! {
     pub(crate) static DRIVER: Cell<Driver> = const { Cell::new(Driver::Running) };
     /// The node's clock at the start of the turn.
-    static BEGAN: Cell<Option<LocalInstant>> = const { Cell::new(None) };
+    static STARTED_AT: Cell<Option<LocalInstant>> = const { Cell::new(None) };
     /// The node's clock, if it has run ahead.
     static AHEAD: Cell<Option<LocalInstant>> = const { Cell::new(None) };
     static TASK_READS: Cell<u32> = const { Cell::new(0) };
     static SCHEDULER_READS: Cell<u32> = const { Cell::new(0) };
-    /// The result of the next clock read only.
+    /// An override for the next clock read.
     static NEXT_READ: Cell<Option<LocalInstant>> = const { Cell::new(None) };
 }
 
-/// Starts a turn. `was_busy`: the last one ended as [`Driver::Busy`].
+/// Starts a turn. `was_busy` is true if the previous turn ended as [`Driver::Busy`].
 pub(crate) fn begin(now: LocalInstant, was_busy: bool) {
     DRIVER.set(Driver::Running);
-    BEGAN.set(Some(now));
+    STARTED_AT.set(Some(now));
     AHEAD.set(None);
     TASK_READS.set(0);
     SCHEDULER_READS.set(if was_busy { SPIN_READS - BUSY_READS } else { 0 });
@@ -51,7 +53,7 @@ pub(crate) fn begin(now: LocalInstant, was_busy: bool) {
 
 /// Ends the turn. Returns the driver's state, and the node's clock if it has run ahead.
 pub(crate) fn end() -> (Driver, Option<LocalInstant>) {
-    BEGAN.set(None);
+    STARTED_AT.set(None);
     NEXT_READ.set(None);
     TASK_READS.set(0);
     SCHEDULER_READS.set(0);
@@ -60,13 +62,13 @@ pub(crate) fn end() -> (Driver, Option<LocalInstant>) {
 
 /// Returns the node's monotonic clock.
 pub(crate) fn now() -> LocalInstant {
-    let now = BEGAN.get().unwrap_or_else(|| on_machine(SimEnv::now));
+    let now = STARTED_AT.get().unwrap_or_else(|| on_machine(SimEnv::now));
     AHEAD.get().map_or(now, |ahead| now.max(ahead))
 }
 
 /// Returns how far the node's clock has advanced in this turn.
 pub(crate) fn elapsed() -> Duration {
-    BEGAN
+    STARTED_AT
         .get()
         .map_or(Duration::ZERO, |began| now().since(began))
 }
@@ -76,7 +78,8 @@ pub(crate) fn advance_to(at: LocalInstant) {
     AHEAD.set(AHEAD.get().max(Some(at)));
 }
 
-/// Like [`now`], for a read by the node's own code. Time passes for code that keeps reading the clock.
+/// Like [`now`], for a read by the node's own code. Time passes for code that keeps reading the
+/// clock.
 pub(crate) fn read_clock() -> LocalInstant {
     if let Some(at) = NEXT_READ.take() {
         return at;
@@ -85,7 +88,8 @@ pub(crate) fn read_clock() -> LocalInstant {
     if TASK_READS.get() > SPIN_READS {
         advance_to(now() + READ_COST);
     }
-    // tokio's scheduler looks at its timers whenever tasks yield, so its reads count the rounds of a loop that never waits.
+    // tokio's scheduler reads the clock to check its timers whenever tasks yield, so its reads
+    // count the iterations of a loop that never waits.
     if tokio::task::try_id().is_none() {
         SCHEDULER_READS.set(SCHEDULER_READS.get().saturating_add(1));
         if SCHEDULER_READS.get() > SPIN_READS && DRIVER.get() == Driver::Running {
@@ -103,9 +107,11 @@ pub(crate) fn is_parking() -> bool {
 
 /// Ends the turn, because the driver waits until `deadline`.
 pub(crate) fn park(deadline: Option<LocalInstant>) {
-    let _as_machine = As::machine();
+    let _as_machine = ContextGuard::machine();
     if let Driver::Parked(_) = DRIVER.replace(Driver::Parked(deadline)) {
-        // Unlike std, parking_lot waits again until the clock confirms the timeout. tokio's timers read it later, and see the real value.
+        // Unlike std, parking_lot retries the wait until the clock confirms the timeout, so the
+        // next read returns the deadline. tokio's timers read the clock later, and see the true
+        // value.
         NEXT_READ.set(deadline);
     }
     end_turn();

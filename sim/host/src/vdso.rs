@@ -1,4 +1,5 @@
-//! Turns the vDSO's clock functions into system calls, which can be trapped. rustix calls the vDSO directly, without going through libc.
+//! Turns the vDSO's clock functions into system calls, which can be trapped. rustix calls the vDSO
+//! directly, without going through libc.
 
 #![allow(unsafe_code, reason = "looks up and patches the vDSO")]
 
@@ -26,9 +27,10 @@ pub(crate) fn redirect_clocks() -> io::Result<()> {
         (c"__vdso_time", libc::SYS_time),
     ];
     for (name, number) in clocks {
-        // SAFETY: a handle from `dlopen`, and a C string.
+        // SAFETY: the handle comes from `dlopen`, and the name is a C string.
         let function = unsafe { libc::dlsym(vdso, name.as_ptr()) } as u64;
-        // A function may be as short as one jump, so only its alignment guarantees space for the patch.
+        // A function may be as short as one jump, so only its alignment guarantees space for the
+        // patch.
         if !function.is_multiple_of(16) {
             return Err(io::Error::other("its functions are not aligned"));
         }

@@ -1,10 +1,10 @@
-//! What works inside a node, and what does not: each row of `docs/reference/host.md` is a test here.
+//! Tests which features work inside a node. Each row of `docs/reference/host.md` names a test here.
 
 #![cfg(madsim)]
 #![allow(
     clippy::disallowed_methods,
     clippy::disallowed_types,
-    reason = "what services use is what is tried here"
+    reason = "the tests call the same APIs as ordinary services"
 )]
 
 mod ports;
@@ -20,7 +20,7 @@ use std::{
     },
     time::{Duration, Instant, SystemTime},
 };
-use support::{aborts_with, boot, ends_with, n, on_machine, on_node, sleep};
+use support::{abort_message_of, boot, node_host, on_machine, on_node, panic_message_of, sleep};
 use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
 
 const fn ms(ms: u64) -> Duration {
@@ -30,7 +30,7 @@ const fn ms(ms: u64) -> Duration {
 // ---- Time.
 
 #[test]
-fn timers_tasks_and_channels_are_tokios_own() {
+fn tokio_timers_tasks_and_channels_work() {
     let (took, sum) = on_node(|| async {
         let began = tokio::time::Instant::now();
         let (tx, mut rx) = tokio::sync::mpsc::channel(1);
@@ -60,7 +60,8 @@ fn timers_tasks_and_channels_are_tokios_own() {
         (began.elapsed(), sum)
     });
     assert_eq!(sum, 45);
-    // 90 ms for the tasks, 5 for the timeout, 40 for the interval, whose first tick is at once; a millisecond more for each wait.
+    // 90 ms for the tasks, 5 ms for the timeout and 40 ms for the interval, whose first tick is
+    // immediate. Each wait may add a millisecond.
     assert!((ms(135)..ms(145)).contains(&took), "{took:?}");
 }
 
@@ -80,10 +81,10 @@ fn an_unbiased_select_takes_each_branch() {
 }
 
 #[test]
-fn every_clock_is_the_nodes_own() {
-    let shown = Arc::new(Mutex::new(None));
-    let told = shown.clone();
-    let (std_, tokio_, wall, really) = on_machine(7, move |machine| async move {
+fn all_clocks_follow_the_nodes_clock() {
+    let readings = Arc::new(Mutex::new(None));
+    let node_readings = readings.clone();
+    let (std_, tokio_, wall, machine_time) = on_machine(7, move |machine| async move {
         let run = move || async move {
             let (std_, tokio_, wall) = (
                 Instant::now(),
@@ -91,22 +92,22 @@ fn every_clock_is_the_nodes_own() {
                 SystemTime::now(),
             );
             tokio::time::sleep(ms(5_500)).await;
-            *told.lock().unwrap() =
+            *node_readings.lock().unwrap() =
                 Some((std_.elapsed(), tokio_.elapsed(), wall.elapsed().unwrap()));
         };
         support::boot(&machine, 1, run);
-        // A tenth too fast.
-        machine.change_clock(n(&machine, 1), ClockChange::Rate(100_000));
+        // The node's clock runs 10% fast.
+        machine.change_clock(node_host(&machine, 1), ClockChange::Rate(100_000));
         let began = machine.now();
-        while shown.lock().unwrap().is_none() {
+        while readings.lock().unwrap().is_none() {
             sleep(&machine, 1).await;
         }
-        let (std_, tokio_, wall) = shown.lock().unwrap().unwrap();
+        let (std_, tokio_, wall) = readings.lock().unwrap().unwrap();
         (std_, tokio_, wall, machine.now().since(began))
     });
     assert!(
-        (ms(4_995)..ms(5_010)).contains(&really),
-        "5.5 s of its clock are 5 s: {really:?}"
+        (ms(4_995)..ms(5_010)).contains(&machine_time),
+        "5.5 s on the node should take 5 s, but took {machine_time:?}"
     );
     for clock in [std_, tokio_, wall] {
         assert!((ms(5_499)..ms(5_503)).contains(&clock), "{clock:?}");
@@ -114,52 +115,58 @@ fn every_clock_is_the_nodes_own() {
 }
 
 #[test]
-fn a_leap_of_the_clock_makes_timers_due() {
-    let really = on_machine(7, |machine| async move {
+fn a_clock_leap_fires_timers() {
+    let machine_time = on_machine(7, |machine| async move {
         let done = Arc::new(AtomicU32::new(0));
-        let told = done.clone();
+        let node_done = done.clone();
         support::boot(&machine, 1, move || async move {
             tokio::time::sleep(Duration::from_secs(60)).await;
-            told.store(1, Ordering::Relaxed);
+            node_done.store(1, Ordering::Relaxed);
         });
         sleep(&machine, 100).await;
-        machine.change_clock(n(&machine, 1), ClockChange::Leap(Duration::from_secs(59)));
+        machine.change_clock(
+            node_host(&machine, 1),
+            ClockChange::Leap(Duration::from_secs(59)),
+        );
         while done.load(Ordering::Relaxed) == 0 {
             sleep(&machine, 1).await;
         }
         machine.now()
     });
-    assert!((995..1_010).contains(&(really.0 / 1_000_000)), "{really}");
+    assert!(
+        (995..1_010).contains(&(machine_time.0 / 1_000_000)),
+        "{machine_time}"
+    );
 }
 
 #[test]
-fn a_pause_stops_it_and_a_kill_ends_it() {
-    let (before, still, after, dead) = on_machine(7, |machine| async move {
+fn pause_suspends_the_runtime_and_kill_drops_it() {
+    let (before, paused, after, dead) = on_machine(7, |machine| async move {
         let ticks = Arc::new(AtomicU32::new(0));
-        let told = ticks.clone();
+        let node_ticks = ticks.clone();
         support::boot(&machine, 1, move || async move {
             loop {
                 tokio::time::sleep(ms(10)).await;
-                told.fetch_add(1, Ordering::Relaxed);
+                node_ticks.fetch_add(1, Ordering::Relaxed);
             }
         });
-        let n1 = n(&machine, 1);
+        let n1 = node_host(&machine, 1);
         let after = async |ms| {
             sleep(&machine, ms).await;
             ticks.load(Ordering::Relaxed)
         };
         let before = after(1_000).await;
         machine.pause(n1);
-        let still = after(1_000).await;
+        let paused = after(1_000).await;
         machine.resume(n1);
-        let after_it = after(1_000).await;
+        let resumed = after(1_000).await;
         machine.end(n1, None);
         let dead = after(1_000).await;
-        (before, still, after_it, dead)
+        (before, paused, resumed, dead)
     });
     assert!((85..=100).contains(&before), "{before}");
-    assert!(still <= before + 1, "{before}, then {still}");
-    assert!(after > still + 80, "{still}, then {after}");
+    assert!(paused <= before + 1, "{before}, then {paused}");
+    assert!(after > paused + 80, "{paused}, then {after}");
     assert_eq!(dead, after);
 }
 
@@ -181,7 +188,7 @@ fn a_thread_that_sleeps_blocks_the_node() {
 }
 
 #[test]
-fn a_blocking_job_runs_beside_the_tasks() {
+fn a_blocking_job_runs_concurrently_with_tasks() {
     let took = on_node(|| async {
         let began = Instant::now();
         let mut sleeper = task::spawn_blocking(|| std::thread::sleep(ms(200)));
@@ -243,37 +250,37 @@ fn a_blocking_job_ends_with_its_node() {
             job.await
         });
         sleep(&machine, 50).await;
-        machine.end(n(&machine, 1), None);
+        machine.end(node_host(&machine, 1), None);
         sleep(&machine, 100).await;
         support::result_of(&machine, 1, || async { fs::exists("late").unwrap() }).await
     });
     assert!(!exists);
-    let why = ends_with(|| async { task::spawn_blocking(|| panic!("in a job")).await });
-    assert!(why.starts_with("in a job"), "{why}");
+    let message = panic_message_of(|| async { task::spawn_blocking(|| panic!("in a job")).await });
+    assert!(message.starts_with("in a job"), "{message}");
 }
 
 // ---- Randomness.
 
 #[test]
-fn randomness_is_the_nodes_own_and_the_same_in_each_run() {
+fn randomness_depends_only_on_the_seed() {
     let drawn = |seed| {
         on_machine(seed, |machine| async move {
             support::result_of(&machine, 1, || async {
-                let mut by_number = [0_u8; 16];
-                #[allow(unsafe_code, reason = "as getrandom 0.2 asks")]
-                // SAFETY: a buffer of this length.
+                let mut from_syscall = [0_u8; 16];
+                #[allow(unsafe_code, reason = "getrandom 0.2 makes this call")]
+                // SAFETY: the pointer and the length describe a writable buffer.
                 let got = unsafe {
                     libc::syscall(
                         libc::SYS_getrandom,
-                        by_number.as_mut_ptr(),
-                        by_number.len(),
+                        from_syscall.as_mut_ptr(),
+                        from_syscall.len(),
                         0,
                     )
                 };
                 assert_eq!(got, 16);
                 let map: std::collections::HashMap<u32, u32> = (0..50).map(|i| (i, i)).collect();
                 (
-                    by_number,
+                    from_syscall,
                     rand::TryRng::try_next_u64(&mut rand::rngs::SysRng).unwrap(),
                     map.into_keys().collect::<Vec<_>>(),
                 )
@@ -289,7 +296,7 @@ fn randomness_is_the_nodes_own_and_the_same_in_each_run() {
 // ---- The network.
 
 #[test]
-fn connections_by_name_and_on_every_address() {
+fn connects_by_host_name_to_a_wildcard_listener() {
     let echoed = on_machine(7, |machine| async move {
         support::boot(&machine, 1, || async {
             let listener = net::TcpListener::bind("0.0.0.0:7000").await.unwrap();
@@ -304,14 +311,18 @@ fn connections_by_name_and_on_every_address() {
             }
         });
         support::result_of(&machine, 2, || async {
-            let known: Vec<String> = net::lookup_host("n1:7000")
+            let addresses: Vec<String> = net::lookup_host("n1:7000")
                 .await
                 .unwrap()
                 .map(|addr| addr.to_string())
                 .collect();
-            assert_eq!(known, ["10.0.0.1:7000"]);
+            assert_eq!(addresses, ["10.0.0.1:7000"]);
             assert_eq!(
-                net::lookup_host("nobody:1").await.err().unwrap().kind(),
+                net::lookup_host("unknown-host:1")
+                    .await
+                    .err()
+                    .unwrap()
+                    .kind(),
                 std::io::ErrorKind::NotFound
             );
             assert_eq!(
@@ -325,12 +336,13 @@ fn connections_by_name_and_on_every_address() {
             let stream = net::TcpStream::connect("n1:7000").await.unwrap();
             stream.set_nodelay(true).unwrap();
             assert_eq!(stream.peer_addr().unwrap().to_string(), "10.0.0.1:7000");
-            let mut answer = vec![0; 300_000];
-            let asked: Vec<u8> = (0..answer.len()).map(|i| i as u8).collect();
+            let mut response = vec![0; 300_000];
+            let request: Vec<u8> = (0..response.len()).map(|i| i as u8).collect();
             let (mut from, mut to) = stream.into_split();
-            let sends = tokio::spawn(async move { to.write_all(&asked).await.map(|()| asked) });
-            from.read_exact(&mut answer).await.unwrap();
-            sends.await.unwrap().unwrap() == answer
+            let sender =
+                tokio::spawn(async move { to.write_all(&request).await.map(|()| request) });
+            from.read_exact(&mut response).await.unwrap();
+            sender.await.unwrap().unwrap() == response
         })
         .await
     });
@@ -338,7 +350,7 @@ fn connections_by_name_and_on_every_address() {
 }
 
 #[test]
-fn tonics_own_client_and_server_talk_over_the_machines_network() {
+fn tonic_uses_the_simulated_network() {
     let (before, cut, healed) = on_machine(7, |machine| async move {
         support::boot(&machine, 1, || async {
             let router =
@@ -347,9 +359,9 @@ fn tonics_own_client_and_server_talk_over_the_machines_network() {
                 .await
                 .unwrap();
         });
-        let (n1, n2) = (n(&machine, 1), n(&machine, 2));
-        let told = Arc::new(Mutex::new(vec![]));
-        let tells = told.clone();
+        let (n1, n2) = (node_host(&machine, 1), node_host(&machine, 2));
+        let codes = Arc::new(Mutex::new(vec![]));
+        let client_codes = codes.clone();
         support::boot(&machine, 2, move || async move {
             let endpoint = tonic::transport::Endpoint::from_static("http://n1:7000")
                 .connect_timeout(ms(200))
@@ -360,7 +372,7 @@ fn tonics_own_client_and_server_talk_over_the_machines_network() {
                     Err(_) => tonic::Code::Unavailable,
                     Ok(()) => {
                         let codec = tonic_prost::ProstCodec::<(), ()>::default();
-                        let path = http::uri::PathAndQuery::from_static("/nobody.Serves/This");
+                        let path = http::uri::PathAndQuery::from_static("/unknown.Service/Method");
                         client
                             .unary(tonic::Request::new(()), path, codec)
                             .await
@@ -368,11 +380,11 @@ fn tonics_own_client_and_server_talk_over_the_machines_network() {
                             .code()
                     }
                 };
-                tells.lock().unwrap().push(code);
+                client_codes.lock().unwrap().push(code);
                 tokio::time::sleep(ms(100)).await;
             }
         });
-        let last = || *told.lock().unwrap().last().unwrap();
+        let last = || *codes.lock().unwrap().last().unwrap();
         sleep(&machine, 1_000).await;
         let before = last();
         machine.cut(n1, n2);
@@ -383,7 +395,7 @@ fn tonics_own_client_and_server_talk_over_the_machines_network() {
         sleep(&machine, 5_000).await;
         (before, cut, last())
     });
-    // Nobody serves it: the server said so.
+    // The server has no routes, so `Unimplemented` shows that the request reached it.
     assert_eq!(
         (before, healed),
         (tonic::Code::Unimplemented, tonic::Code::Unimplemented)
@@ -398,7 +410,7 @@ fn tonics_own_client_and_server_talk_over_the_machines_network() {
 }
 
 #[test]
-fn tonic_0_13_talks_too_and_a_server_ends_by_its_signal() {
+fn tonic_0_13_connects_and_shuts_down() {
     let connected = on_machine(7, |machine| async move {
         support::boot(&machine, 1, || async {
             let router = tonic_0_13::transport::Server::builder()
@@ -428,7 +440,7 @@ fn tonic_0_13_talks_too_and_a_server_ends_by_its_signal() {
 }
 
 #[test]
-fn a_client_of_a_cluster_that_really_runs_has_the_originals() {
+fn clients_use_real_sockets_outside_a_simulation() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let addr = listener.local_addr().unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -518,8 +530,8 @@ fn files_are_read_written_renamed_and_listed() {
 }
 
 #[test]
-fn what_was_not_synced_is_lost_with_the_power() {
-    let (synced, not, named) = on_machine(7, |machine| async move {
+fn power_loss_drops_unsynced_data() {
+    let (synced, unsynced, name_survived) = on_machine(7, |machine| async move {
         support::result_of(&machine, 1, || async {
             fs::create_dir_all("d").unwrap();
             fs::File::open(".").unwrap().sync_all().unwrap();
@@ -536,7 +548,7 @@ fn what_was_not_synced_is_lost_with_the_power() {
             fs::File::open("d/unnamed").unwrap().sync_all().unwrap();
         })
         .await;
-        machine.end(n(&machine, 1), Some(PowerLoss::Everything));
+        machine.end(node_host(&machine, 1), Some(PowerLoss::Everything));
         support::result_of(&machine, 1, || async {
             (
                 fs::read("d/synced").ok(),
@@ -547,18 +559,18 @@ fn what_was_not_synced_is_lost_with_the_power() {
         .await
     });
     assert_eq!(synced.as_deref(), Some(&b"kept"[..]));
-    assert_eq!((not, named), (None, false));
+    assert_eq!((unsynced, name_survived), (None, false));
 }
 
 #[test]
-fn a_sync_takes_its_time_of_the_node_or_of_the_task() {
-    let (blocking, meanwhile, waiting, others) = on_node(|| async {
+fn a_sync_blocks_the_node_in_fs_and_the_task_in_tokio_fs() {
+    let (blocking, ticks_while_blocking, waiting, ticks_while_waiting) = on_node(|| async {
         let ticks = Arc::new(AtomicU32::new(0));
-        let counts = ticks.clone();
+        let task_ticks = ticks.clone();
         tokio::spawn(async move {
             loop {
                 tokio::time::sleep(ms(1)).await;
-                counts.fetch_add(1, Ordering::Relaxed);
+                task_ticks.fetch_add(1, Ordering::Relaxed);
             }
         });
         let mut file = fs::OpenOptions::new()
@@ -572,7 +584,8 @@ fn a_sync_takes_its_time_of_the_node_or_of_the_task() {
             file.write_all(b"x").unwrap();
             file.sync_data().unwrap();
         }
-        let (blocking, meanwhile) = (began.elapsed(), ticks.load(Ordering::Relaxed) - before);
+        let (blocking, ticks_while_blocking) =
+            (began.elapsed(), ticks.load(Ordering::Relaxed) - before);
         tokio::time::sleep(ms(10)).await;
         let file = tokio_fs::File::from(file);
         let (began, before) = (Instant::now(), ticks.load(Ordering::Relaxed));
@@ -581,24 +594,24 @@ fn a_sync_takes_its_time_of_the_node_or_of_the_task() {
         }
         (
             blocking,
-            meanwhile,
+            ticks_while_blocking,
             began.elapsed(),
             ticks.load(Ordering::Relaxed) - before,
         )
     });
     // A sync of this disk takes 2 ms.
     assert!(
-        (ms(20)..ms(22)).contains(&blocking) && meanwhile == 0,
-        "{blocking:?}, meanwhile {meanwhile}"
+        (ms(20)..ms(22)).contains(&blocking) && ticks_while_blocking == 0,
+        "{blocking:?}, meanwhile {ticks_while_blocking}"
     );
     assert!(
-        (ms(20)..ms(24)).contains(&waiting) && others > 5,
-        "{waiting:?}, meanwhile {others}"
+        (ms(20)..ms(24)).contains(&waiting) && ticks_while_waiting > 5,
+        "{waiting:?}, meanwhile {ticks_while_waiting}"
     );
 }
 
 #[test]
-fn the_ports_of_the_machine_can_be_awaited() {
+fn a_task_can_await_a_sim_env_future() {
     let slept = on_node(|| async {
         use squall_env::Env;
         let began = Instant::now();
@@ -608,17 +621,17 @@ fn the_ports_of_the_machine_can_be_awaited() {
     assert!((ms(50)..ms(53)).contains(&slept), "{slept:?}");
 }
 
-// ---- What cannot be simulated ends the node, with what to use.
+// ---- Panics, and calls that cannot be simulated.
 
 #[test]
 fn a_panic_anywhere_ends_the_node() {
-    let why = ends_with(|| async {
-        tokio::spawn(async { panic!("in a task that nobody waits for") });
+    let message = panic_message_of(|| async {
+        tokio::spawn(async { panic!("in a detached task") });
         tokio::time::sleep(ms(10)).await;
     });
     assert!(
-        why.starts_with("in a task that nobody waits for at probes.rs:"),
-        "{why}"
+        message.starts_with("in a detached task at probes.rs:"),
+        "{message}"
     );
 }
 
@@ -658,11 +671,11 @@ fn a_real_file_aborts_the_run() {
     ];
     for call in calls {
         let file = path.clone();
-        let why = aborts_with(move || async move { call(&file) });
+        let message = abort_message_of(move || async move { call(&file) });
         assert!(
-            why.contains(&format!("({path:?}) would use the real disk"))
-                && why.contains("squall_host::fs"),
-            "{why}"
+            message.contains(&format!("({path:?}) would use the real disk"))
+                && message.contains("squall_host::fs"),
+            "{message}"
         );
     }
     assert!(path.symlink_metadata().is_err());
@@ -673,17 +686,25 @@ fn a_real_file_aborts_the_run() {
 fn raw_syscall(number: i64, [a, b, c]: [i64; 3]) -> i64 {
     let result;
     unsafe {
-        std::arch::asm!("syscall", inlateout("rax") number => result, in("rdi") a, in("rsi") b, in("rdx") c, out("rcx") _, out("r11") _);
+        std::arch::asm!(
+            "syscall",
+            inlateout("rax") number => result,
+            in("rdi") a, in("rsi") b, in("rdx") c,
+            out("rcx") _, out("r11") _,
+        );
     }
     result
 }
 
 #[test]
 fn any_other_system_call_aborts_the_run() {
-    let why = aborts_with(|| async { raw_syscall(libc::SYS_getpriority, [0; 3]) });
-    assert!(why.contains("system call 140 is not simulated"), "{why}");
-    let why = aborts_with(|| async { drop(std::io::pipe()) });
-    assert!(why.contains("pipe2"), "{why}");
+    let message = abort_message_of(|| async { raw_syscall(libc::SYS_getpriority, [0; 3]) });
+    assert!(
+        message.contains("system call 140 is not simulated"),
+        "{message}"
+    );
+    let message = abort_message_of(|| async { drop(std::io::pipe()) });
+    assert!(message.contains("pipe2"), "{message}");
 }
 
 #[test]
@@ -788,15 +809,18 @@ fn exit_and_abort_end_only_the_node() {
                 std::future::pending::<()>().await;
             });
             sleep(&machine, 10).await;
-            assert!(!machine.is_running(n(&machine, 1)) && machine.is_running(n(&machine, 2)));
+            assert!(
+                !machine.is_running(node_host(&machine, 1))
+                    && machine.is_running(node_host(&machine, 2))
+            );
         }
-        // A clean exit on request is no error.
+        // Exiting with code 0 after a signal is not an error.
         boot(&machine, 1, || async {
             squall_host::signal::ctrl_c().await.unwrap();
             std::process::exit(0)
         });
         sleep(&machine, 10).await;
-        machine.signal(n(&machine, 1), squall_effect::Signal::Interrupt);
+        machine.signal(node_host(&machine, 1), squall_effect::Signal::Interrupt);
         sleep(&machine, 10).await;
         support::result_of(&machine, 1, || async { fs::exists("destructor").unwrap() }).await
     };
@@ -809,8 +833,8 @@ fn exit_and_abort_end_only_the_node() {
     let errors: Vec<_> = seen
         .all()
         .into_iter()
-        .map(|(.., saw)| saw)
-        .filter(|saw| matches!(saw, Refused { .. } | Panicked { .. }))
+        .map(|(.., observation)| observation)
+        .filter(|observation| matches!(observation, Refused { .. } | Panicked { .. }))
         .collect();
     let exit = |code: u8| Refused {
         why: format!("called process::exit({code})"),
@@ -863,66 +887,66 @@ fn time_passes_for_a_node_that_spins() {
     assert!((ms(50)..ms(100)).contains(&received), "{received:?}");
 }
 
-/// Touches a real file when it is dropped.
-struct Untidy(std::path::PathBuf);
+/// Writes a real file when dropped.
+struct WritesRealFileOnDrop(std::path::PathBuf);
 
-impl Drop for Untidy {
+impl Drop for WritesRealFileOnDrop {
     fn drop(&mut self) {
         let _ = std::fs::write(&self.0, "x");
     }
 }
 
 #[test]
-fn what_is_dropped_with_a_node_touches_nothing_either() {
+fn destructors_cannot_write_real_files() {
     let path = std::env::temp_dir().join("squall-no-dropped-task-writes-this");
     let file = path.clone();
     let killed = on_machine(7, move |machine| async move {
         support::boot(&machine, 1, move || async move {
-            let _untidy = Untidy(file);
+            let _guard = WritesRealFileOnDrop(file);
             std::future::pending::<()>().await;
         });
         sleep(&machine, 100).await;
-        machine.end(n(&machine, 1), None);
-        // The next node knows nothing of it.
+        machine.end(node_host(&machine, 1), None);
+        // The rejected write does not affect the next node.
         support::result_of(&machine, 2, || async { 7 }).await
     });
     assert_eq!(killed, 7);
     assert!(!path.exists());
     let file = path.clone();
-    let why = aborts_with(move || async move {
-        let untidy = Untidy(file);
+    let message = abort_message_of(move || async move {
+        let guard = WritesRealFileOnDrop(file);
         drop(tokio::spawn(async move {
             std::future::pending::<()>().await;
-            drop(untidy);
+            drop(guard);
         }));
     });
-    assert!(why.contains("would use the real disk"), "{why}");
+    assert!(message.contains("would use the real disk"), "{message}");
     assert!(!path.exists());
 }
 
-/// Writes a file of the node's when it is dropped, as a store does that saves its state then.
+/// Writes to the simulated disk when dropped, like a store that saves its state on shutdown.
 #[derive(Debug)]
-struct Saves(fs::File);
+struct SavesOnDrop(fs::File);
 
-impl Drop for Saves {
+impl Drop for SavesOnDrop {
     fn drop(&mut self) {
         assert!(fs::write("saved", "x").is_err() && self.0.write_all(b"x").is_err());
     }
 }
 
 #[test]
-fn what_outlives_its_node_writes_nothing_and_does_not_panic() {
+fn writes_after_a_kill_fail_without_panicking() {
     let (held, exists) = on_machine(7, |machine| async move {
-        let kept = Arc::new(Mutex::new(None));
-        let keeps = kept.clone();
+        let slot = Arc::new(Mutex::new(None));
+        let node_slot = slot.clone();
         support::boot(&machine, 1, move || async move {
-            *keeps.lock().unwrap() = Some(Saves(fs::File::create("log").unwrap()));
+            *node_slot.lock().unwrap() = Some(SavesOnDrop(fs::File::create("log").unwrap()));
             std::future::pending::<()>().await;
         });
         sleep(&machine, 100).await;
-        machine.end(n(&machine, 1), None);
+        machine.end(node_host(&machine, 1), None);
         sleep(&machine, 100).await;
-        let held = kept.lock().unwrap().take();
+        let held = slot.lock().unwrap().take();
         let text = format!("{held:?}");
         drop(held);
         (
@@ -933,13 +957,13 @@ fn what_outlives_its_node_writes_nothing_and_does_not_panic() {
     assert!(held.contains("File") && !exists, "{held}");
 }
 
-// ---- There is one thread.
+// ---- Blocking waits, threads and other real resources.
 
 #[test]
-fn a_lock_that_another_run_of_this_process_holds_is_waited_for() {
+fn waits_for_a_lock_held_by_another_run() {
     static LOCK: Mutex<u32> = Mutex::new(0);
     let held = LOCK.lock().unwrap();
-    let waits = std::thread::spawn(|| {
+    let waiter = std::thread::spawn(|| {
         on_node(|| async {
             let began = Instant::now();
             *LOCK.lock().unwrap() += 1;
@@ -948,12 +972,12 @@ fn a_lock_that_another_run_of_this_process_holds_is_waited_for() {
     });
     std::thread::sleep(ms(200));
     drop(held);
-    assert_eq!(waits.join().unwrap(), Duration::ZERO);
+    assert_eq!(waiter.join().unwrap(), Duration::ZERO);
     assert_eq!(*LOCK.lock().unwrap(), 1);
 }
 
 #[test]
-fn to_wait_for_another_thread_for_a_while_blocks_the_node() {
+fn a_timed_wait_blocks_the_node() {
     let waited = on_node(|| async {
         let began = Instant::now();
         let (_tx, rx) = std::sync::mpsc::channel::<()>();
@@ -973,68 +997,73 @@ fn to_wait_for_another_thread_for_a_while_blocks_the_node() {
 
 #[test]
 fn real_sockets_threads_and_processes_abort_the_run() {
-    let why = aborts_with(|| async { drop(std::net::TcpListener::bind("127.0.0.1:0")) });
-    assert!(why.contains("Use squall_host::net"), "{why}");
-    let why = aborts_with(|| async { drop(std::net::UdpSocket::bind("127.0.0.1:0")) });
-    assert!(why.contains("UDP"), "{why}");
-    let why = aborts_with(|| async { drop(std::thread::Builder::new().spawn(|| {})) });
-    assert!(why.contains("Use tokio::spawn"), "{why}");
-    let why = aborts_with(|| async { drop(tokio::task::spawn_blocking(|| {}).await) });
-    assert!(why.contains("squall_host::task::spawn_blocking"), "{why}");
-    let why = aborts_with(|| async { drop(std::process::Command::new("true").status()) });
-    assert!(why.contains("another process"), "{why}");
-    let why = aborts_with(|| async { drop(tokio::fs::read("x").await) });
-    assert!(why.contains("squall_host::tokio_fs"), "{why}");
-    let why = aborts_with(|| async { task::spawn_blocking(|| drop(std::fs::read("x"))).await });
-    assert!(why.contains("real disk"), "{why}");
-}
-
-#[test]
-fn tokios_own_sockets_say_what_to_use() {
-    let why = aborts_with(|| async { drop(tokio::net::TcpListener::bind("127.0.0.1:0").await) });
-    assert!(why.contains("squall_host::net"), "{why}");
-}
-
-#[test]
-fn tokios_own_signals_say_what_to_use() {
-    let why = ends_with(|| async { drop(tokio::signal::ctrl_c().await) });
+    let message = abort_message_of(|| async { drop(std::net::TcpListener::bind("127.0.0.1:0")) });
+    assert!(message.contains("Use squall_host::net"), "{message}");
+    let message = abort_message_of(|| async { drop(std::net::UdpSocket::bind("127.0.0.1:0")) });
+    assert!(message.contains("UDP"), "{message}");
+    let message = abort_message_of(|| async { drop(std::thread::Builder::new().spawn(|| {})) });
+    assert!(message.contains("Use tokio::spawn"), "{message}");
+    let message = abort_message_of(|| async { drop(tokio::task::spawn_blocking(|| {}).await) });
     assert!(
-        why.contains("squall_host::signal") || why.contains("IO is disabled"),
-        "{why}"
+        message.contains("squall_host::task::spawn_blocking"),
+        "{message}"
+    );
+    let message = abort_message_of(|| async { drop(std::process::Command::new("true").status()) });
+    assert!(message.contains("another process"), "{message}");
+    let message = abort_message_of(|| async { drop(tokio::fs::read("x").await) });
+    assert!(message.contains("squall_host::tokio_fs"), "{message}");
+    let message =
+        abort_message_of(|| async { task::spawn_blocking(|| drop(std::fs::read("x"))).await });
+    assert!(message.contains("real disk"), "{message}");
+}
+
+#[test]
+fn tokio_sockets_abort_the_run_with_a_hint() {
+    let message =
+        abort_message_of(|| async { drop(tokio::net::TcpListener::bind("127.0.0.1:0").await) });
+    assert!(message.contains("squall_host::net"), "{message}");
+}
+
+#[test]
+fn tokio_signals_panic() {
+    let message = panic_message_of(|| async { drop(tokio::signal::ctrl_c().await) });
+    assert!(
+        message.contains("squall_host::signal") || message.contains("IO is disabled"),
+        "{message}"
     );
 }
 
 // ---- Signals.
 
 #[test]
-fn who_listens_for_a_signal_ends_in_its_own_way_and_who_does_not_at_once() {
+fn a_signal_runs_its_handler_or_ends_the_node() {
     use squall_effect::Signal;
     use squall_host::signal::{self, unix::SignalKind};
-    let (told, running) = on_machine(7, |machine| async move {
-        let told = Arc::new(Mutex::new(Vec::new()));
-        let tell = told.clone();
-        machine.boot(n(&machine, 1), move |_| async move {
+    let (received, running) = on_machine(7, |machine| async move {
+        let received = Arc::new(Mutex::new(Vec::new()));
+        let node_received = received.clone();
+        machine.boot(node_host(&machine, 1), move |_| async move {
             squall_host::run(async move {
                 let mut terminate = signal::unix::signal(SignalKind::terminate()).unwrap();
                 tokio::select! {
-                    _ = signal::ctrl_c() => tell.lock().unwrap().push("Ctrl-C"),
-                    _ = terminate.recv() => tell.lock().unwrap().push("terminate"),
+                    _ = signal::ctrl_c() => node_received.lock().unwrap().push("Ctrl-C"),
+                    _ = terminate.recv() => node_received.lock().unwrap().push("terminate"),
                 }
-                // What it has to do yet.
+                // Simulates the work of a graceful shutdown.
                 tokio::time::sleep(ms(100)).await;
                 signal::ctrl_c().await.unwrap();
-                tell.lock().unwrap().push("Ctrl-C");
+                node_received.lock().unwrap().push("Ctrl-C");
             })
             .await
         });
         boot(&machine, 2, || tokio::time::sleep(ms(60_000)));
         sleep(&machine, 100).await;
-        let (one, two) = (n(&machine, 1), n(&machine, 2));
+        let (one, two) = (node_host(&machine, 1), node_host(&machine, 2));
         let running = || [machine.is_running(one), machine.is_running(two)];
         assert!(machine.signal(one, Signal::Terminate) && machine.signal(two, Signal::Terminate));
         sleep(&machine, 50).await;
         let mut seen = vec![running()];
-        // While it is stopped it hears nothing.
+        // A paused node handles a signal only after it resumes.
         sleep(&machine, 100).await;
         machine.pause(one);
         machine.signal(one, Signal::Interrupt);
@@ -1043,18 +1072,22 @@ fn who_listens_for_a_signal_ends_in_its_own_way_and_who_does_not_at_once() {
         machine.resume(one);
         sleep(&machine, 10).await;
         seen.push(running());
-        assert!(!machine.signal(one, Signal::Terminate), "nobody is there");
-        (told.lock().unwrap().clone(), seen)
+        assert!(
+            !machine.signal(one, Signal::Terminate),
+            "the node should have exited"
+        );
+        (received.lock().unwrap().clone(), seen)
     });
-    assert_eq!(told, ["terminate", "Ctrl-C"]);
+    assert_eq!(received, ["terminate", "Ctrl-C"]);
     assert_eq!(running, [[true, false], [true, false], [false, false]]);
 }
 
-// ---- All of it.
+// ---- Determinism.
 
 #[test]
 fn two_runs_of_one_seed_are_the_same_to_the_nanosecond() {
-    /// Two nodes ask a third one, which keeps what it is told in a file, loses power now and then, and counts.
+    /// Runs two clients against a server that appends each request to a file, responds with the
+    /// file's length, and repeatedly loses power. Returns each call's node, time and result.
     fn run(seed: u64) -> Vec<(u32, u64, String)> {
         on_machine(seed, |machine| async move {
             let log = Arc::new(Mutex::new(vec![]));
@@ -1069,14 +1102,14 @@ fn two_runs_of_one_seed_are_the_same_to_the_nanosecond() {
                 let listener = net::TcpListener::bind("0.0.0.0:7000").await.unwrap();
                 loop {
                     let (mut stream, _) = listener.accept().await.unwrap();
-                    let mut asked = [0; 8];
-                    if stream.read_exact(&mut asked).await.is_err() {
+                    let mut request = [0; 8];
+                    if stream.read_exact(&mut request).await.is_err() {
                         continue;
                     }
-                    file.write_all(&asked).unwrap();
+                    file.write_all(&request).unwrap();
                     file.sync_data().unwrap();
-                    let kept = fs::metadata("data/log").unwrap().len();
-                    let _ = stream.write_all(&kept.to_be_bytes()).await;
+                    let length = fs::metadata("data/log").unwrap().len();
+                    let _ = stream.write_all(&length.to_be_bytes()).await;
                 }
             };
             support::boot(&machine, 1, serve);
@@ -1085,30 +1118,30 @@ fn two_runs_of_one_seed_are_the_same_to_the_nanosecond() {
                 support::boot(&machine, i, move || async move {
                     let began = Instant::now();
                     loop {
-                        let ask = async {
+                        let call = async {
                             let mut stream = net::TcpStream::connect("n1:7000").await?;
                             let number =
                                 rand::TryRng::try_next_u64(&mut rand::rngs::SysRng).unwrap();
                             stream.write_all(&number.to_be_bytes()).await?;
-                            let kept = stream.read_u64().await?;
-                            std::io::Result::Ok(format!("{number}: {kept}"))
+                            let length = stream.read_u64().await?;
+                            std::io::Result::Ok(format!("{number}: {length}"))
                         };
-                        let said = match tokio::time::timeout(ms(80), ask).await {
-                            Ok(Ok(said)) => said,
+                        let result = match tokio::time::timeout(ms(80), call).await {
+                            Ok(Ok(result)) => result,
                             Ok(Err(e)) => e.kind().to_string(),
                             Err(late) => late.to_string(),
                         };
                         log.lock()
                             .unwrap()
-                            .push((i, began.elapsed().as_nanos() as u64, said));
+                            .push((i, began.elapsed().as_nanos() as u64, result));
                         tokio::time::sleep(ms(7)).await;
                     }
                 });
             }
             for _ in 0..5 {
                 sleep(&machine, 500).await;
-                machine.end(n(&machine, 1), Some(PowerLoss::Chance));
-                machine.change_clock(n(&machine, 2), ClockChange::Rate(50_000));
+                machine.end(node_host(&machine, 1), Some(PowerLoss::Chance));
+                machine.change_clock(node_host(&machine, 2), ClockChange::Rate(50_000));
                 sleep(&machine, 100).await;
                 support::boot(&machine, 1, serve);
             }
@@ -1118,15 +1151,15 @@ fn two_runs_of_one_seed_are_the_same_to_the_nanosecond() {
     let (one, again, other) = (run(11), run(11), run(12));
     assert!(one.len() > 100, "{}", one.len());
     assert!(
-        one.iter().any(|(_, _, said)| said.contains("deadline"))
-            && one.iter().any(|(_, _, said)| said.contains(": "))
+        one.iter().any(|(_, _, result)| result.contains("deadline"))
+            && one.iter().any(|(_, _, result)| result.contains(": "))
     );
     assert_eq!(one, again);
     assert_ne!(one, other);
 }
 
 #[test]
-fn each_row_of_the_page_names_a_test_and_each_test_has_a_row() {
+fn reference_page_lists_every_test() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/host.md");
     let page = std::fs::read_to_string(path).unwrap_or_else(|e| panic!("cannot read {path}: {e}"));
     // The section on stuck runs has its tests in squall-harness, because they need a process each.
@@ -1142,19 +1175,19 @@ fn each_row_of_the_page_names_a_test_and_each_test_has_a_row() {
         assert!(last_cell.contains('`'), "this row names no test: {row}");
         named.extend(last_cell.split('`').skip(1).step_by(2));
     }
-    let mut there: Vec<&str> = tests
+    let mut defined: Vec<&str> = tests
         .split("#[test]\nfn ")
         .skip(1)
         .filter_map(|rest| rest.split('(').next())
         .collect();
-    there.retain(|test| !test.starts_with("each_row_of_the_page"));
-    assert_eq!(named.len(), there.len(), "{named:?}");
-    there
+    defined.retain(|test| !test.starts_with("reference_page"));
+    assert_eq!(named.len(), defined.len(), "{named:?}");
+    defined
         .iter()
         .for_each(|test| assert!(named.contains(test), "no row of the page names {test}"));
 }
 
-// ---- The rest of the world, and places with names.
+// ---- The process environment and the macros.
 
 #[test]
 fn a_node_has_its_own_process_and_an_empty_environment() {
@@ -1165,9 +1198,9 @@ fn a_node_has_its_own_process_and_an_empty_environment() {
 }
 
 #[test]
-fn a_node_lists_no_variables_and_its_process_keeps_them() {
+fn environment_variables_are_hidden_only_from_nodes() {
     const CHILD: &str = "SQUALL_PROBE_VARIABLES";
-    // In a process of its own: others of this one list theirs.
+    // The checks run in a child process, because hiding the environment would affect other tests.
     if std::env::var(CHILD).is_ok() {
         squall_host::hide_environment();
         assert!(std::env::vars().count() > 0);
@@ -1175,14 +1208,14 @@ fn a_node_lists_no_variables_and_its_process_keeps_them() {
         assert_eq!(std::env::var(CHILD).as_deref(), Ok("1"));
         assert!(
             std::env::var("SQUALL_PROBE").is_err(),
-            "a name that another one begins with"
+            "a prefix of a variable's name must not match"
         );
         let child = std::process::Command::new("env").output().unwrap();
         assert!(String::from_utf8_lossy(&child.stdout).contains(CHILD));
         return;
     }
     let this = std::env::current_exe().unwrap();
-    let test = "a_node_lists_no_variables_and_its_process_keeps_them";
+    let test = "environment_variables_are_hidden_only_from_nodes";
     let child = std::process::Command::new(this)
         .args(["--exact", test, "--nocapture"])
         .env(CHILD, "1")
@@ -1196,18 +1229,18 @@ fn a_node_lists_no_variables_and_its_process_keeps_them() {
 }
 
 #[test]
-fn places_with_names_are_found_planted_struck_and_told() {
+fn bug_failpoint_and_sometimes_macros_work() {
     use squall_host::named::{PlaceKind, places};
-    async fn served(told: Arc<AtomicU32>) {
+    async fn count_rounds(counter: Arc<AtomicU32>) {
         loop {
             if squall_host::bug!("probe-bug", "it counts twice") {
-                told.fetch_add(1, Ordering::Relaxed);
+                counter.fetch_add(1, Ordering::Relaxed);
             }
-            told.fetch_add(1, Ordering::Relaxed);
+            counter.fetch_add(1, Ordering::Relaxed);
             squall_host::sometimes!("probe-place");
-            squall_host::failpoint!("probe-seam")
+            squall_host::failpoint!("probe-failpoint")
                 .await
-                .expect("nothing is armed");
+                .expect("no fault injects an error");
             tokio::time::sleep(ms(100)).await;
         }
     }
@@ -1217,29 +1250,29 @@ fn places_with_names_are_found_planted_struck_and_told() {
         .collect();
     let all = [
         (PlaceKind::Bug, "probe-bug", "it counts twice"),
-        (PlaceKind::Failpoint, "probe-seam", ""),
+        (PlaceKind::Failpoint, "probe-failpoint", ""),
         (PlaceKind::Sometimes, "probe-place", ""),
     ];
     assert_eq!(found, all);
     for planted in [false, true] {
         let seen = Arc::new(squall_machine::Seen::default());
-        let told = Arc::new(AtomicU32::new(0));
-        let count = told.clone();
+        let counter = Arc::new(AtomicU32::new(0));
+        let count = counter.clone();
         let mut config = squall_machine::MachineConfig::bare(7);
         config.bugs.extend(planted.then(|| "probe-bug".to_string()));
         let body = |machine: Arc<squall_machine::Machine>| async move {
-            support::boot(&machine, 1, move || served(count));
+            support::boot(&machine, 1, move || count_rounds(count));
             sleep(&machine, 450).await;
             let strike = squall_effect::Strike::Kill;
             let armed = squall_effect::Armed {
-                point: "probe-seam".to_string(),
+                point: "probe-failpoint".to_string(),
                 skip: 0,
                 times: 1,
                 strike,
                 restart_after: None,
             };
             machine.arm(
-                n(&machine, 1),
+                node_host(&machine, 1),
                 &squall_history::FaultRef {
                     id: "f".to_string(),
                     kind: "failpoint".to_string(),
@@ -1247,17 +1280,21 @@ fn places_with_names_are_found_planted_struck_and_told() {
                 armed,
             );
             sleep(&machine, 550).await;
-            machine.is_running(n(&machine, 1))
+            machine.is_running(node_host(&machine, 1))
         };
-        let (runs, _) =
+        let (is_running, _) =
             squall_machine::Machine::run_watched(config, seen.clone(), body).expect("no panic");
-        assert!(!runs, "it is killed at the failpoint");
-        // Of five rounds and the one in which it dies.
-        assert_eq!(told.load(Ordering::Relaxed), if planted { 12 } else { 6 });
-        let reached = seen.all().into_iter().filter(|(_, _, saw)| {
-            *saw == squall_history::Observation::Reached {
-                place: "probe-place".to_string(),
-            }
+        assert!(!is_running, "the node should die at the failpoint");
+        // The node completes five rounds and dies in the sixth.
+        assert_eq!(
+            counter.load(Ordering::Relaxed),
+            if planted { 12 } else { 6 }
+        );
+        let reached = seen.all().into_iter().filter(|(_, _, observation)| {
+            *observation
+                == squall_history::Observation::Reached {
+                    place: "probe-place".to_string(),
+                }
         });
         assert_eq!(reached.count(), 6);
     }

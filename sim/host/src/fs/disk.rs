@@ -1,6 +1,6 @@
-//! The machine's disk, as it is asked by code that does not wait.
+//! Synchronous access to the simulated disk.
 
-use crate::inside::As;
+use crate::context::ContextGuard;
 use squall_machine::SimDisk;
 use std::{
     future::Future,
@@ -10,24 +10,27 @@ use std::{
     task::{Context, Poll, Waker},
 };
 
-/// Everything on the simulated disk but a sync is done at once.
-pub(super) fn at_once<T>(future: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-    let _as_machine = As::machine();
+/// Polls a disk operation once and returns its result. Only syncs take simulated time, so every
+/// other operation is ready immediately.
+pub(super) fn poll_now<T>(future: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    let _as_machine = ContextGuard::machine();
     match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(done) => done,
         Poll::Pending => Err(io::Error::other("this takes time")),
     }
 }
 
-/// The disk of the node that runs. What a destructor writes when its node is long gone is an error, and no panic.
+/// Returns the disk of the running node. Fails instead of panicking if there is none, because a
+/// destructor may write after its node has died.
 pub(super) fn disk() -> io::Result<SimDisk> {
     SimDisk::try_current().ok_or_else(|| io::Error::other("no node runs here, so there is no disk"))
 }
 
-/// The path on the simulated disk, without `.`, `..` or a leading slash.
+/// Returns the path on the simulated disk, without `.`, `..` or a leading slash.
 ///
-/// As on Linux, the empty path does not exist, and whatever precedes `..` or a trailing slash must be a directory.
-pub(super) fn name(path: impl AsRef<Path>) -> io::Result<String> {
+/// As on Linux, the empty path does not exist, and a component before `..` or a trailing slash must
+/// be a directory.
+pub(super) fn normalize(path: impl AsRef<Path>) -> io::Result<String> {
     let path = path.as_ref();
     if path.as_os_str().is_empty() {
         return Err(io::Error::new(

@@ -1,10 +1,10 @@
 //! Open files and directories.
 
 use super::{
-    disk::{at_once, disk, name},
+    disk::{disk, normalize, poll_now},
     metadata::Metadata,
 };
-use crate::{inside::on_machine, runtime::blocks_until};
+use crate::{context::on_machine, runtime::block_until};
 use squall_env::{Disk, File as _, OpenMode};
 use squall_machine::{SimDir, SimFile};
 use std::{
@@ -18,9 +18,9 @@ use std::{
     },
 };
 
-/// What a file is to be opened for.
+/// The flags of an [`OpenOptions`].
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Wanted {
+pub(crate) struct OpenFlags {
     pub(crate) read: bool,
     pub(crate) write: bool,
     pub(crate) append: bool,
@@ -29,46 +29,47 @@ pub(crate) struct Wanted {
     pub(crate) create_new: bool,
 }
 
-/// How to open a file.
+/// Options for opening a file, like [`std::fs::OpenOptions`].
 #[derive(Clone, Debug, Default)]
 pub struct OpenOptions {
-    pub(crate) wanted: Wanted,
+    pub(crate) flags: OpenFlags,
 }
 
-/// The options of std's `OpenOptions`, kept in the [`Wanted`] at these fields of `self`.
+/// Defines the setters of std's `OpenOptions`. The arguments are the field path from `self` to the
+/// [`OpenFlags`].
 macro_rules! open_options {
     ($($at:tt)+) => {
-        /// To read.
+        /// Sets read access.
         pub fn read(&mut self, yes: bool) -> &mut Self {
             self.$($at).+.read = yes;
             self
         }
 
-        /// To write.
+        /// Sets write access.
         pub fn write(&mut self, yes: bool) -> &mut Self {
             self.$($at).+.write = yes;
             self
         }
 
-        /// To write at the end.
+        /// Sets append mode, in which every write goes to the end of the file.
         pub fn append(&mut self, yes: bool) -> &mut Self {
             self.$($at).+.append = yes;
             self
         }
 
-        /// Emptied.
+        /// Sets whether an existing file is truncated to length 0.
         pub fn truncate(&mut self, yes: bool) -> &mut Self {
             self.$($at).+.truncate = yes;
             self
         }
 
-        /// Made, if it is not there.
+        /// Sets whether the file is created if it does not exist.
         pub fn create(&mut self, yes: bool) -> &mut Self {
             self.$($at).+.create = yes;
             self
         }
 
-        /// Made; it must not be there.
+        /// Sets whether to create a new file, and fail if it already exists.
         pub fn create_new(&mut self, yes: bool) -> &mut Self {
             self.$($at).+.create_new = yes;
             self
@@ -78,26 +79,27 @@ macro_rules! open_options {
 pub(crate) use open_options;
 
 impl OpenOptions {
-    /// Nothing is allowed.
+    /// Returns options with every flag unset.
     pub fn new() -> OpenOptions {
         OpenOptions::default()
     }
 
-    open_options! { wanted }
+    open_options! { flags }
 
-    /// Opens a file, or to read a directory.
+    /// Opens a file. A directory can be opened too, but only for reading.
     ///
     /// # Errors
-    /// `NotFound`, `AlreadyExists`, `IsADirectory`, or `InvalidInput` for a combination of options that std rejects.
+    /// Returns `NotFound`, `AlreadyExists`, `IsADirectory`, or `InvalidInput` for a combination of
+    /// options that std rejects.
     pub fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
-        let Wanted {
+        let OpenFlags {
             read,
             write,
             append,
             truncate,
             create,
             create_new,
-        } = self.wanted;
+        } = self.flags;
         let writes = write || append;
         let invalid = |message| Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         if !writes && (truncate || create || create_new) {
@@ -109,24 +111,24 @@ impl OpenOptions {
         if append && truncate && !create_new {
             return invalid("a file cannot be opened with both append and truncate");
         }
-        let (disk, name) = (disk()?, name(path)?);
-        let what = match disk.open_dir(&name) {
-            Ok(dir) if !writes => What::Dir(dir),
+        let (disk, name) = (disk()?, normalize(path)?);
+        let target = match disk.open_dir(&name) {
+            Ok(dir) if !writes => OpenTarget::Dir(dir),
             _ => {
                 let mode = match (create_new, create) {
                     (true, _) => OpenMode::New,
                     (false, true) => OpenMode::OrCreate,
                     (false, false) => OpenMode::Existing,
                 };
-                let file = at_once(disk.open(&name, mode))?;
+                let file = poll_now(disk.open(&name, mode))?;
                 if truncate {
-                    at_once(file.truncate(0))?;
+                    poll_now(file.truncate(0))?;
                 }
-                What::File(file)
+                OpenTarget::File(file)
             }
         };
         Ok(File(Arc::new(Description {
-            what,
+            target,
             reads: read,
             writes,
             appends: append,
@@ -135,15 +137,15 @@ impl OpenOptions {
     }
 }
 
-/// What an open [`File`] refers to.
-pub(crate) enum What {
+/// The file or directory that an open [`File`] refers to.
+pub(crate) enum OpenTarget {
     File(SimFile),
     Dir(SimDir),
 }
 
 /// An open file description, which all clones of a [`File`] share.
 struct Description {
-    what: What,
+    target: OpenTarget,
     reads: bool,
     writes: bool,
     appends: bool,
@@ -153,7 +155,7 @@ struct Description {
 /// An open file or directory.
 pub struct File(Arc<Description>);
 
-// std's and tokio's files have it, so structs with a file derive it.
+// std's and tokio's files implement `Debug`, so services derive it for structs that hold a file.
 impl fmt::Debug for File {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("File")
@@ -163,18 +165,18 @@ impl fmt::Debug for File {
 }
 
 impl File {
-    /// Opens it to read.
+    /// Opens a file for reading.
     ///
     /// # Errors
-    /// `NotFound`.
+    /// Returns `NotFound` if the file does not exist.
     pub fn open(path: impl AsRef<Path>) -> io::Result<File> {
         OpenOptions::new().read(true).open(path)
     }
 
-    /// Opens it to write, empty.
+    /// Opens a file for writing, and creates or truncates it.
     ///
     /// # Errors
-    /// `NotFound` without its directory.
+    /// Returns `NotFound` if the parent directory does not exist.
     pub fn create(path: impl AsRef<Path>) -> io::Result<File> {
         OpenOptions::new()
             .write(true)
@@ -183,10 +185,10 @@ impl File {
             .open(path)
     }
 
-    /// The same; it must not be there.
+    /// Creates a new file, and opens it for reading and writing.
     ///
     /// # Errors
-    /// `AlreadyExists`.
+    /// Returns `AlreadyExists` if the path exists.
     pub fn create_new(path: impl AsRef<Path>) -> io::Result<File> {
         OpenOptions::new()
             .read(true)
@@ -195,13 +197,13 @@ impl File {
             .open(path)
     }
 
-    /// How to open one.
+    /// Returns a new [`OpenOptions`].
     pub fn options() -> OpenOptions {
         OpenOptions::new()
     }
 
-    pub(crate) fn what(&self) -> &What {
-        &self.0.what
+    pub(crate) fn target(&self) -> &OpenTarget {
+        &self.0.target
     }
 
     fn position(&self) -> u64 {
@@ -212,12 +214,13 @@ impl File {
         self.0.position.store(position, Ordering::Relaxed);
     }
 
-    /// The file, if it was opened with the access that `allowed` stands for.
+    /// Returns the simulated file. Fails with `EBADF` if the access is not `allowed`, or with
+    /// `EISDIR` for a directory.
     fn file_if(&self, allowed: bool) -> io::Result<&SimFile> {
-        match self.what() {
+        match self.target() {
             _ if !allowed => Err(io::Error::from_raw_os_error(libc::EBADF)),
-            What::File(file) => Ok(file),
-            What::Dir(_) => Err(io::Error::from_raw_os_error(libc::EISDIR)),
+            OpenTarget::File(file) => Ok(file),
+            OpenTarget::Dir(_) => Err(io::Error::from_raw_os_error(libc::EISDIR)),
         }
     }
 
@@ -229,24 +232,24 @@ impl File {
         if !self.0.writes || i64::try_from(len).is_err() {
             return Err(io::Error::from_raw_os_error(libc::EINVAL));
         }
-        at_once(self.file_if(true)?.truncate(len))
+        poll_now(self.file_if(true)?.truncate(len))
     }
 
-    /// Makes a file's contents or a directory's entries durable, and blocks the calling thread meanwhile. A power loss or a kill can
-    /// interrupt it.
+    /// Makes a file's contents or a directory's entries durable, and blocks the calling thread
+    /// meanwhile. A power loss or a kill can interrupt it.
     ///
     /// # Errors
     /// If a fault makes the sync fail.
     pub fn sync_data(&self) -> io::Result<()> {
-        let sync = on_machine(|| match self.what() {
-            What::File(file) => file.start_sync(),
-            What::Dir(dir) => dir.start_sync(),
+        let sync = on_machine(|| match self.target() {
+            OpenTarget::File(file) => file.start_sync(),
+            OpenTarget::Dir(dir) => dir.start_sync(),
         })?;
-        blocks_until(sync.completes_at());
+        block_until(sync.completes_at());
         on_machine(|| sync.finish()).map(drop)
     }
 
-    /// The same as [`File::sync_data`]: the simulated disk stores a file's length with its data.
+    /// Calls [`File::sync_data`], because the simulated disk stores a file's length with its data.
     ///
     /// # Errors
     /// If a fault makes the sync fail.
@@ -257,7 +260,7 @@ impl File {
     /// Returns another handle that shares this one's position.
     ///
     /// # Errors
-    /// None.
+    /// Never fails. The `Result` matches std's signature.
     pub fn try_clone(&self) -> io::Result<File> {
         Ok(File(self.0.clone()))
     }
@@ -265,11 +268,11 @@ impl File {
     /// Returns the type and length.
     ///
     /// # Errors
-    /// None.
+    /// Never fails. The `Result` matches std's signature.
     pub fn metadata(&self) -> io::Result<Metadata> {
-        match self.what() {
-            What::File(file) => Ok(Metadata(Some(at_once(file.len())?))),
-            What::Dir(_) => Ok(Metadata(None)),
+        match self.target() {
+            OpenTarget::File(file) => Ok(Metadata(Some(poll_now(file.len())?))),
+            OpenTarget::Dir(_) => Ok(Metadata(None)),
         }
     }
 
@@ -278,12 +281,13 @@ impl File {
     /// # Errors
     /// If the file is not open for reading, or a fault makes the call fail.
     pub fn read_at(&self, to: &mut [u8], at: u64) -> io::Result<usize> {
-        let data = at_once(self.file_if(self.0.reads)?.read_at(at, to.len()))?;
+        let data = poll_now(self.file_if(self.0.reads)?.read_at(at, to.len()))?;
         to[..data.len()].copy_from_slice(&data);
         Ok(data.len())
     }
 
-    /// Like [`FileExt::write_at`]. As on Linux, a file that was opened for appending ignores the offset.
+    /// Like [`FileExt::write_at`]. As on Linux, a file that was opened for appending ignores the
+    /// offset.
     ///
     /// # Errors
     /// If the file is not open for writing, or a fault makes the call fail.
@@ -295,9 +299,9 @@ impl File {
     fn write_from(&self, data: &[u8], at: u64) -> io::Result<u64> {
         let file = self.file_if(self.0.writes)?;
         if self.0.appends && !data.is_empty() {
-            return at_once(file.append(data.to_vec()));
+            return poll_now(file.append(data.to_vec()));
         }
-        at_once(file.write_at(at, data.to_vec())).map(|()| at)
+        poll_now(file.write_at(at, data.to_vec())).map(|()| at)
     }
 }
 
@@ -340,7 +344,9 @@ macro_rules! io_traits {
                     SeekFrom::Current(by) => self.position().checked_add_signed(by),
                     SeekFrom::End(by) => self.metadata()?.len().checked_add_signed(by),
                 };
-                let position = position.filter(|at| i64::try_from(*at).is_ok()).ok_or(io::Error::from_raw_os_error(libc::EINVAL))?;
+                let position = position
+                    .filter(|at| i64::try_from(*at).is_ok())
+                    .ok_or(io::Error::from_raw_os_error(libc::EINVAL))?;
                 self.set_position(position);
                 Ok(position)
             }

@@ -1,16 +1,34 @@
-//! `std::fs` on the node's simulated disk. What was written is seen at once and durable after a sync; names are durable after a sync of their
-//! directory. Everything but a sync takes no time; while one lasts, the node's only thread is blocked: whatever else it does happens
-//! after it.
+//! A replacement for `std::fs` that uses the node's simulated disk.
 //!
-//! A path names the same file however it begins: `/data/log`, `data/log` and `./data/log` are one.
+//! Writes are visible immediately, and durable once the file is synced. A new or renamed name is
+//! durable once its directory is synced. Only syncs take simulated time. A sync blocks the calling
+//! thread, so in a task it stalls all of the node's tasks; [`tokio_fs`](crate::tokio_fs) avoids
+//! that.
+//!
+//! The current directory is the root: `/data/log`, `data/log` and `./data/log` are the same file.
+//!
+//! ```no_run
+//! use squall_host::fs::{self, File};
+//! use std::io::{self, Write};
+//!
+//! /// Replaces the file `state` atomically and durably.
+//! fn save(state: &[u8]) -> io::Result<()> {
+//!     let mut file = File::create("state.tmp")?;
+//!     file.write_all(state)?;
+//!     file.sync_all()?;
+//!     fs::rename("state.tmp", "state")?;
+//!     // Without this sync, a power loss can undo the rename.
+//!     File::open(".")?.sync_all()
+//! }
+//! ```
 
 mod disk;
 mod file;
 mod metadata;
 
-use disk::{at_once, disk, name};
+use disk::{disk, normalize, poll_now};
 pub use file::{File, OpenOptions};
-pub(crate) use file::{What, open_options};
+pub(crate) use file::{OpenTarget, open_options};
 pub use metadata::Metadata;
 use squall_env::Disk;
 use std::{
@@ -18,18 +36,18 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// What there is of this name.
+/// Returns the type and length of the file or directory at `path`.
 ///
 /// # Errors
-/// `NotFound`.
+/// Returns `NotFound` if the path does not exist.
 pub fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
-    disk()?.look_up(&name(path)?).map(Metadata)
+    disk()?.look_up(&normalize(path)?).map(Metadata)
 }
 
-/// Whether there is something of this name.
+/// Returns whether `path` exists.
 ///
 /// # Errors
-/// As [`metadata`], but for `NotFound`.
+/// Returns any error of [`metadata`] other than `NotFound`.
 pub fn exists(path: impl AsRef<Path>) -> io::Result<bool> {
     match metadata(path) {
         Ok(_) => Ok(true),
@@ -38,28 +56,28 @@ pub fn exists(path: impl AsRef<Path>) -> io::Result<bool> {
     }
 }
 
-/// All of a file.
+/// Reads a whole file.
 ///
 /// # Errors
-/// `NotFound`, or where a fault makes it fail.
+/// Returns `NotFound`, or an error injected by a fault.
 pub fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
     let mut all = vec![];
     File::open(path)?.read_to_end(&mut all)?;
     Ok(all)
 }
 
-/// All of a file, as text.
+/// Reads a whole file into a string.
 ///
 /// # Errors
-/// `NotFound`; `InvalidData` where it is not UTF-8.
+/// Fails like [`read`], or with `InvalidData` if the contents are not UTF-8.
 pub fn read_to_string(path: impl AsRef<Path>) -> io::Result<String> {
     String::from_utf8(read(path)?).map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e))
 }
 
-/// Makes a file of this, or replaces what is in it. Nothing is durable by that.
+/// Creates a file with these contents, or replaces its contents. It does not sync the file.
 ///
 /// # Errors
-/// `NotFound` without its directory, or where a fault makes it fail.
+/// Returns `NotFound` if the parent directory does not exist, or an error injected by a fault.
 pub fn write(path: impl AsRef<Path>, data: impl AsRef<[u8]>) -> io::Result<()> {
     File::create(path)?.write_all(data.as_ref())
 }
@@ -79,7 +97,8 @@ pub fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<u64> {
     io::copy(&mut source, &mut File::create(to)?)
 }
 
-/// Creates a directory and its missing parents. A power loss can lose each new directory until its parent is synced.
+/// Creates a directory and its missing parents. A power loss can lose each new directory until its
+/// parent is synced.
 ///
 /// # Errors
 /// `AlreadyExists` or `NotADirectory` if a file is in the way.
@@ -103,13 +122,14 @@ pub fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     })
 }
 
-/// Creates a directory. A power loss can lose it, with everything in it, until its parent is synced.
+/// Creates a directory. A power loss can lose it, with everything in it, until its parent is
+/// synced.
 ///
 /// # Errors
 /// `AlreadyExists`, or `NotFound` or `NotADirectory` for its parent.
 pub fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
     // Without a trailing slash, so that an existing file gives `AlreadyExists`.
-    disk()?.mkdir(&name(path.as_ref().components().as_path())?)
+    disk()?.mkdir(&normalize(path.as_ref().components().as_path())?)
 }
 
 /// Removes an empty directory.
@@ -117,15 +137,16 @@ pub fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
 /// # Errors
 /// `NotFound`, `NotADirectory` or `DirectoryNotEmpty`.
 pub fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
-    disk()?.rmdir(&name(path)?)
+    disk()?.rmdir(&normalize(path)?)
 }
 
-/// Removes a directory and everything in it. This is not atomic: a power loss can keep some of the removals.
+/// Removes a directory and everything in it. This is not atomic: a power loss can keep some of the
+/// removals.
 ///
 /// # Errors
 /// `NotFound` or `NotADirectory`.
 pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
-    let dir = name(path)?;
+    let dir = normalize(path)?;
     for (entry, is_dir) in disk()?.read_dir(&dir)? {
         let entry = format!("{dir}/{entry}");
         if is_dir {
@@ -137,29 +158,31 @@ pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     disk()?.rmdir(&dir)
 }
 
-/// Renames a file or a directory. A file replaces a file, and a directory replaces an empty directory.
+/// Renames a file or a directory. A file replaces a file, and a directory replaces an empty
+/// directory.
 ///
 /// # Errors
-/// `NotFound`, `IsADirectory`, `NotADirectory`, `DirectoryNotEmpty`, or `InvalidInput` for moving a directory into itself.
+/// `NotFound`, `IsADirectory`, `NotADirectory`, `DirectoryNotEmpty`, or `InvalidInput` for moving a
+/// directory into itself.
 pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
-    at_once(disk()?.rename(&name(from)?, &name(to)?))
+    poll_now(disk()?.rename(&normalize(from)?, &normalize(to)?))
 }
 
-/// Unlinks a file.
+/// Removes a file.
 ///
 /// # Errors
-/// `NotFound`.
+/// Returns `NotFound` if the file does not exist.
 pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
-    at_once(disk()?.remove(&name(path)?))
+    poll_now(disk()?.remove(&normalize(path)?))
 }
 
-/// What is in a directory, in order of names.
+/// Returns the entries of a directory, sorted by name.
 ///
 /// # Errors
-/// `NotFound`.
+/// Returns `NotFound` if the directory does not exist.
 pub fn read_dir(path: impl AsRef<Path>) -> io::Result<impl Iterator<Item = io::Result<DirEntry>>> {
     let dir = path.as_ref().to_path_buf();
-    let all = disk()?.read_dir(&name(&dir)?)?;
+    let all = disk()?.read_dir(&normalize(&dir)?)?;
     Ok(all.into_iter().map(move |(name, _)| {
         Ok(DirEntry {
             path: dir.join(&name),
@@ -168,7 +191,7 @@ pub fn read_dir(path: impl AsRef<Path>) -> io::Result<impl Iterator<Item = io::R
     }))
 }
 
-/// A name in a directory.
+/// An entry returned by [`read_dir`].
 #[derive(Clone, Debug)]
 pub struct DirEntry {
     path: PathBuf,
@@ -176,20 +199,20 @@ pub struct DirEntry {
 }
 
 impl DirEntry {
-    /// With the directory's path.
+    /// Returns the directory's path joined with the entry's name.
     pub fn path(&self) -> PathBuf {
         self.path.clone()
     }
 
-    /// Without it.
+    /// Returns the entry's name, without the directory.
     pub fn file_name(&self) -> std::ffi::OsString {
         self.name.clone().into()
     }
 
-    /// What it stands for.
+    /// Returns the entry's type and length.
     ///
     /// # Errors
-    /// `NotFound`, once it is gone.
+    /// Returns `NotFound` if the entry has since been removed.
     pub fn metadata(&self) -> io::Result<Metadata> {
         metadata(&self.path)
     }

@@ -1,24 +1,27 @@
-//! The conformance suite of the ports on a node's own tokio runtime. `sim/env/tests/real.rs` and `sim/tests/tests/machine` run it elsewhere.
+//! Runs the `Env` conformance suite on `HostEnv`. `sim/env/tests/real.rs` and
+//! `sim/tests/tests/machine` run it on the other implementations.
 
 mod linux;
 
-use crate::support::{n, on_machine, on_node, result_of};
+use crate::support::{node_host, on_machine, on_node, result_of};
 use squall_env::conformance::{self, NetBed};
 use squall_host::ports::{HostDisk, HostEnv, HostNet};
 
-macro_rules! on_sockets {
+macro_rules! socket_tests {
     ($($case:ident),*) => {$(
         #[test]
         fn $case() {
             on_machine(7, |machine| async move {
-                let (addr, closed) = (machine.addr(n(&machine, 1), 80), machine.addr(n(&machine, 1), 81));
-                result_of(&machine, 1, move || conformance::$case::<HostEnv>(NetBed { net: HostNet, addr, closed })).await
+                let host = node_host(&machine, 1);
+                let (addr, closed) = (machine.addr(host, 80), machine.addr(host, 81));
+                let bed = NetBed { net: HostNet, addr, closed };
+                result_of(&machine, 1, move || conformance::$case::<HostEnv>(bed)).await
             });
         }
     )*};
 }
 
-on_sockets!(
+socket_tests!(
     connect_is_refused_where_nothing_listens,
     an_address_is_listened_on_once,
     bytes_arrive_in_order_and_a_half_close_ends_one_way,
@@ -28,7 +31,7 @@ on_sockets!(
 );
 
 #[test]
-fn timers_and_files_are_as_the_ports_have_them() {
+fn timers_and_files_conform_to_env() {
     on_node(|| async {
         conformance::timers_end_in_order_and_never_early::<HostEnv>().await;
         conformance::a_timeout_cuts_off::<HostEnv>().await;

@@ -1,12 +1,12 @@
-//! Nodes with a tokio runtime of their own, on a bare machine.
+//! Helpers that run tokio nodes directly on a simulated machine.
 
-#![allow(dead_code, reason = "each test file uses its part of this")]
+#![allow(dead_code, reason = "each test file uses only some helpers")]
 
 use squall_history::{NodeId, Observation};
 use squall_machine::{HostId, Machine, MachineConfig, Seen};
 use std::{future::Future, sync::Arc, time::Duration};
 
-/// Runs `body` on a machine of three bare nodes.
+/// Runs `body` on a new machine with three nodes, none of which is booted.
 pub fn on_machine<T: Send + 'static, F: Future<Output = T> + 'static>(
     seed: u64,
     body: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
@@ -15,7 +15,8 @@ pub fn on_machine<T: Send + 'static, F: Future<Output = T> + 'static>(
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
-pub fn n(machine: &Machine, i: u32) -> HostId {
+/// Returns the host of node `i`.
+pub fn node_host(machine: &Machine, i: u32) -> HostId {
     machine.node(NodeId(i))
 }
 
@@ -25,19 +26,19 @@ pub async fn sleep(machine: &Machine, ms: u64) {
         .await;
 }
 
-/// Boots a node that runs `main`, and then does nothing.
+/// Boots node `i`, which runs `main` and then idles.
 pub fn boot<F: Future<Output: Send> + Send + 'static>(
     machine: &Arc<Machine>,
     i: u32,
     main: impl FnOnce() -> F + Send + 'static,
 ) {
-    machine.boot(n(machine, i), |_| async move {
+    machine.boot(node_host(machine, i), |_| async move {
         squall_host::run(async move { main().await }).await?;
         std::future::pending().await
     });
 }
 
-/// The result of `main` on a node.
+/// Boots node `i` and returns the result of `main`.
 pub async fn result_of<T: Send + 'static, F>(
     machine: &Arc<Machine>,
     i: u32,
@@ -52,10 +53,10 @@ where
         i,
         move || async move { drop(tx.send(main().await)) },
     );
-    rx.await.expect("the node lives long enough to answer")
+    rx.await.expect("the node should finish `main`")
 }
 
-/// The result of `main` on a node of a machine of its own.
+/// Runs `main` on a node of a new machine, and returns its result.
 pub fn on_node<T: Send + 'static, F>(main: impl FnOnce() -> F + Send + 'static) -> T
 where
     F: Future<Output = T> + Send + 'static,
@@ -66,8 +67,8 @@ where
     )
 }
 
-/// Returns why the run is aborted as unsupported when a node runs `main`.
-pub fn aborts_with<F: Future<Output: Send> + Send + 'static>(
+/// Runs `main` on a node, expects the run to abort as unsupported, and returns the error message.
+pub fn abort_message_of<F: Future<Output: Send> + Send + 'static>(
     main: impl FnOnce() -> F + Send + 'static,
 ) -> String {
     let ran = Machine::run(MachineConfig::bare(7), |machine| async move {
@@ -84,21 +85,21 @@ pub fn aborts_with<F: Future<Output: Send> + Send + 'static>(
     abort.message
 }
 
-/// What a node panics with that runs `main`.
-pub fn ends_with<F: Future<Output: Send> + Send + 'static>(
+/// Runs `main` on a node, expects the node to panic, and returns the panic message.
+pub fn panic_message_of<F: Future<Output: Send> + Send + 'static>(
     main: impl FnOnce() -> F + Send + 'static,
 ) -> String {
     let seen = Arc::new(Seen::default());
     let body = |machine: Arc<Machine>| async move {
         boot(&machine, 1, main);
         sleep(&machine, 1_000).await;
-        machine.is_running(n(&machine, 1))
+        machine.is_running(node_host(&machine, 1))
     };
-    let (runs, _) = Machine::run_watched(MachineConfig::bare(7), seen.clone(), body)
+    let (is_running, _) = Machine::run_watched(MachineConfig::bare(7), seen.clone(), body)
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-    assert!(!runs, "the node lives on");
-    let panics = seen.all().into_iter().filter_map(|(_, _, saw)| {
-        if let Observation::Panicked { message } = saw {
+    assert!(!is_running, "the node is still running");
+    let panics = seen.all().into_iter().filter_map(|(_, _, observation)| {
+        if let Observation::Panicked { message } = observation {
             Some(message)
         } else {
             None

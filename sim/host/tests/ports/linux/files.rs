@@ -1,4 +1,4 @@
-//! File operations, compiled against both `squall_host` and the originals.
+//! File operations, compiled against both `squall_host` and std or tokio.
 
 use super::{super::Transcript, fs, tokio_fs};
 use std::{
@@ -36,7 +36,7 @@ fn fresh_tree(root: &Path) -> PathBuf {
     dir
 }
 
-/// The names and contents of everything below `dir`.
+/// Returns the names and contents of everything below `dir`.
 fn listing(dir: &Path) -> String {
     let describe = |entry: fs::DirEntry| match entry.metadata().unwrap().is_dir() {
         true => format!("{:?}[{}]", entry.file_name(), listing(&entry.path())),
@@ -54,7 +54,7 @@ fn listing(dir: &Path) -> String {
     entries.join(" ")
 }
 
-/// Runs calls on a fresh tree each, and records their results and effects.
+/// A runner that gives each call a fresh tree, and records its result and effects.
 struct Trials<'t> {
     root: &'t Path,
     dir: PathBuf,

@@ -1,5 +1,6 @@
-//! Conformance with Linux. The code in `files.rs` and `sockets.rs` is compiled twice: against `squall_host`, and against std and tokio.
-//! It runs in a simulated node and on the real kernel, and both must observe the same.
+//! Conformance with Linux. The code in `files.rs` and `sockets.rs` is compiled twice: against
+//! `squall_host`, and against std and tokio. It runs in a simulated node and on the real kernel,
+//! and both must observe the same.
 
 #![allow(
     clippy::duplicate_mod,
@@ -54,7 +55,8 @@ mod real {
     pub struct Host;
 
     impl Host {
-        /// An address of this host other than 127.0.0.1, with a socket that keeps the port closed.
+        /// Returns an address of this host other than 127.0.0.1, and a socket that keeps its port
+        /// closed.
         fn other_address(&self, port: u16) -> (SocketAddr, net::TcpSocket) {
             let (addr, socket) = (
                 SocketAddr::new(IpAddr::from([127, 0, 0, 2]), port),
@@ -64,7 +66,7 @@ mod real {
             (addr, socket)
         }
 
-        /// An address on which another process can reach this one.
+        /// Returns an address at which another process can reach this one.
         fn public_address(&self) -> &'static str {
             "127.0.0.1:0"
         }
@@ -91,17 +93,17 @@ mod simulated {
     pub mod files;
     pub mod sockets;
 
-    use crate::support::{boot, n};
+    use crate::support::{boot, node_host};
     use squall_host::{fs, net, on_machine, tokio_fs};
     use squall_machine::{HostId, Machine};
     use std::{net::SocketAddr, sync::Arc};
 
-    /// Node 1 of this machine. Its methods are those of the real host.
+    /// Node 1 of a simulated machine, with the same methods as the real `Host`.
     pub struct Host(pub Arc<Machine>);
 
     impl Host {
         fn other_address(&self, port: u16) -> (SocketAddr, ()) {
-            (self.0.addr(n(&self.0, 1), port), ())
+            (self.0.addr(node_host(&self.0, 1), port), ())
         }
 
         fn public_address(&self) -> &'static str {
@@ -114,7 +116,7 @@ mod simulated {
                 std::future::pending::<()>().await;
             };
             on_machine(|| boot(&self.0, 2, peer));
-            n(&self.0, 2)
+            node_host(&self.0, 2)
         }
 
         fn kill(&self, peer: HostId) {

@@ -1,6 +1,7 @@
-//! Linux behaviour that a test cannot provoke on a real kernel: power loss, partitions and other hosts.
+//! Linux behaviour that a test cannot provoke on a real kernel: power loss, partitions and other
+//! hosts.
 
-use crate::support::{boot, n, on_machine, on_node, result_of, sleep};
+use crate::support::{boot, node_host, on_machine, on_node, result_of, sleep};
 use squall_effect::{DiskChange, PowerLoss, Span};
 use squall_host::{fs, net, rpc, tcp};
 use squall_machine::Machine;
@@ -16,13 +17,13 @@ fn sync(path: &str) -> io::Result<()> {
     fs::File::open(path)?.sync_all()
 }
 
-/// The distinct results of `read` after `write` and a power loss, over several seeds.
+/// Returns the distinct results of `read` after `write` and a power loss, over several seeds.
 fn after_power_loss(write: fn() -> io::Result<()>, read: fn() -> String) -> Vec<String> {
     let outcome = |seed| {
         on_machine(seed, move |machine| async move {
             boot(&machine, 1, move || async move { write().unwrap() });
             sleep(&machine, 100).await;
-            machine.end(n(&machine, 1), Some(PowerLoss::Chance));
+            machine.end(node_host(&machine, 1), Some(PowerLoss::Chance));
             result_of(&machine, 1, move || async move { read() }).await
         })
     };
@@ -78,13 +79,13 @@ fn renaming_a_directory_is_atomic_and_durable_once_its_parent_is_synced() {
     );
 }
 
-/// On a request, node 1 replaces a file with blocking calls, acknowledges with a byte, appends to a log, and closes.
-/// Each of its three syncs takes 2 ms. It dies `micros` after the request.
-/// Returns the file, the log, and what the client received.
+/// On a request, node 1 replaces a file with blocking calls, acknowledges with a byte, appends to a
+/// log, and closes. Each of its three syncs takes 2 ms. It dies `micros` after the request. Returns
+/// the file, the log, and what the client received.
 async fn dies_while_replacing(
     machine: Arc<Machine>,
     micros: u64,
-    fate: Option<PowerLoss>,
+    power_loss: Option<PowerLoss>,
 ) -> (String, String, String) {
     let (started, start) = tokio::sync::oneshot::channel();
     boot(&machine, 1, || async {
@@ -117,7 +118,7 @@ async fn dies_while_replacing(
         machine
             .sleep_until(machine.now() + Duration::from_micros(micros))
             .await;
-        machine.end(n(&machine, 1), fate);
+        machine.end(node_host(&machine, 1), power_loss);
     };
     let (received, ()) = tokio::join!(client, fault);
     let [state, log] = result_of(&machine, 1, || async {
@@ -130,7 +131,7 @@ async fn dies_while_replacing(
 #[test]
 fn a_node_can_die_inside_a_blocking_sync() {
     let (loss, kill) = (Some(PowerLoss::Everything), None);
-    for (micros, fate, expected) in [
+    for (micros, power_loss, expected) in [
         (1_000, loss, ["old", "", ""]),
         (3_000, loss, ["old", "", ""]),
         (5_000, loss, ["new", "", "ack"]),
@@ -140,15 +141,15 @@ fn a_node_can_die_inside_a_blocking_sync() {
         (5_000, kill, ["new", "done", "ack"]),
     ] {
         let (state, log, received) = on_machine(1, move |machine| {
-            dies_while_replacing(machine, micros, fate)
+            dies_while_replacing(machine, micros, power_loss)
         });
         assert_eq!(
             [state, log, received],
             expected,
-            "{fate:?} after {micros} µs"
+            "{power_loss:?} after {micros} µs"
         );
     }
-    // Whatever a power loss keeps by chance, a rename never overtakes the sync before it.
+    // Whichever writes survive a power loss, a rename never persists without the sync before it.
     let states = |micros| {
         let state = |seed| {
             on_machine(seed, move |machine| {
@@ -176,14 +177,14 @@ fn an_exit_after_a_blocking_sync_does_not_undo_it() {
                 .and(sync("."))
                 .unwrap()
         };
-        machine.boot(n(&machine, 1), |_| {
+        machine.boot(node_host(&machine, 1), |_| {
             squall_host::run(async move { main().await })
         });
         sleep(&machine, 1).await;
-        if machine.is_running(n(&machine, 1)) {
+        if machine.is_running(node_host(&machine, 1)) {
             sleep(&machine, 10).await;
         }
-        machine.end(n(&machine, 1), Some(PowerLoss::Everything));
+        machine.end(node_host(&machine, 1), Some(PowerLoss::Everything));
         result_of(&machine, 1, || async { fs::read_to_string("b").ok() }).await
     });
     assert_eq!(found.as_deref(), Some("x"));
@@ -247,14 +248,14 @@ fn against_a_dying_host<T: Send + 'static, F: Future<Output = T> + Send + 'stati
         });
         let fault = async {
             sleep(&machine, 1_000).await;
-            machine.end_process(n(&machine, 1), true);
+            machine.end_process(node_host(&machine, 1), true);
         };
         tokio::join!(result_of(&machine, 2, client), fault).0
     })
 }
 
 #[test]
-fn sockets_give_up_after_linuxs_defaults_unless_they_are_configured() {
+fn sockets_time_out_as_on_linux_unless_configured() {
     let seconds = against_a_dying_host(|| async {
         let mut streams = Vec::new();
         for _ in 0..3 {
@@ -350,7 +351,10 @@ fn axum_serves_on_a_simulated_listener() {
 fn an_acknowledgement_can_overtake_a_sync_in_a_blocking_job() {
     for awaits_the_job in [false, true] {
         let found = on_machine(1, move |machine| async move {
-            machine.worsen_disk(n(&machine, 1), DiskChange::Slow(Span::millis(100, 100)));
+            machine.worsen_disk(
+                node_host(&machine, 1),
+                DiskChange::Slow(Span::millis(100, 100)),
+            );
             boot(&machine, 1, move || async move {
                 let listener = net::TcpListener::bind("n1:1").await.unwrap();
                 let mut log = fs::File::create("log").unwrap();
@@ -375,7 +379,7 @@ fn an_acknowledgement_can_overtake_a_sync_in_a_blocking_job() {
                     .unwrap()
             })
             .await;
-            machine.end(n(&machine, 1), Some(PowerLoss::Everything));
+            machine.end(node_host(&machine, 1), Some(PowerLoss::Everything));
             result_of(&machine, 1, || async { fs::read_to_string("log").unwrap() }).await
         });
         assert_eq!(found, if awaits_the_job { "entry" } else { "" });

@@ -1,4 +1,4 @@
-//! Socket operations, compiled against both `squall_host` and the originals.
+//! Socket operations, compiled against both `squall_host` and tokio.
 
 use super::{super::Transcript, Host, net};
 use std::{
@@ -8,7 +8,7 @@ use std::{
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// Lets what was sent arrive.
+/// Waits for data in flight to arrive.
 async fn settle() {
     tokio::time::sleep(Duration::from_millis(50)).await;
 }
@@ -104,7 +104,7 @@ async fn every_task_in_accept_is_served() -> io::Result<()> {
     let accept =
         |listener: Arc<net::TcpListener>| tokio::spawn(async move { listener.accept().await });
     let tasks = [(); 3].map(|()| accept(listener.clone()));
-    // The last task to wait gives up, which must not strand the others.
+    // Cancelling the most recent waiter must not leave the others waiting forever.
     let cancelled = accept(listener.clone());
     settle().await;
     cancelled.abort();

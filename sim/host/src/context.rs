@@ -1,4 +1,4 @@
-//! Whether the running code belongs to a node or to the simulator.
+//! Tracks whether the running code belongs to a node or to the simulator.
 
 use squall_machine::Process;
 use std::{
@@ -7,42 +7,46 @@ use std::{
 };
 
 thread_local! {
-    // It has no destructor, because libc functions read it at any time. The kernel reads it too: see `selector`.
+    // This has no destructor, because libc functions may read it at any time. The kernel reads it
+    // too: see `selector`.
     static INSIDE: Cell<bool> = const { Cell::new(false) };
     /// Wakes the future that ends the node's turn.
     static TURN_WAKER: RefCell<Option<Waker>> = const { RefCell::new(None) };
 }
 
-/// Returns whether the calling code belongs to a node: a task of its runtime, or one of its blocking jobs.
+/// Returns whether the calling code belongs to a node: a task of its runtime, or one of its
+/// blocking jobs.
 pub fn is_inside() -> bool {
     INSIDE.try_with(Cell::get).unwrap_or(false)
 }
 
-/// Runs `act` as part of the simulator, where clocks and system calls are not intercepted for the node.
+/// Runs `act` as part of the simulator, where clocks and system calls are not intercepted for the
+/// node.
 pub fn on_machine<T>(act: impl FnOnce() -> T) -> T {
-    let _as_machine = As::machine();
+    let _as_machine = ContextGuard::machine();
     act()
 }
 
-/// Returns the address of a byte that is 1 while this thread runs a node's code, and 0 otherwise. It is valid until the thread exits.
+/// Returns the address of a byte that is 1 while this thread runs a node's code, and 0 otherwise.
+/// It is valid until the thread exits.
 pub(crate) fn selector() -> *mut bool {
     INSIDE.with(Cell::as_ptr)
 }
 
-/// Until it is dropped, code counts as a node's or as the simulator's.
-pub(crate) struct As(bool);
+/// A guard that marks the running code as a node's or as the simulator's until it is dropped.
+pub(crate) struct ContextGuard(bool);
 
-impl As {
-    pub(crate) fn node() -> As {
-        As(INSIDE.replace(true))
+impl ContextGuard {
+    pub(crate) fn node() -> ContextGuard {
+        ContextGuard(INSIDE.replace(true))
     }
 
-    pub(crate) fn machine() -> As {
-        As(INSIDE.replace(false))
+    pub(crate) fn machine() -> ContextGuard {
+        ContextGuard(INSIDE.replace(false))
     }
 }
 
-impl Drop for As {
+impl Drop for ContextGuard {
     fn drop(&mut self) {
         INSIDE.set(self.0);
     }
@@ -50,7 +54,7 @@ impl Drop for As {
 
 /// Aborts the run as soon as the node yields, because it did something that cannot be simulated.
 pub(crate) fn unsupported(why: &str) {
-    let _as_machine = As::machine();
+    let _as_machine = ContextGuard::machine();
     // A panic is the more important finding, and its hook or destructors may touch anything.
     if !std::thread::panicking() {
         Process::unsupported(why);

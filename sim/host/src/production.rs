@@ -1,19 +1,19 @@
-//! What a service has without the simulator: the originals.
+//! The crate's API in production builds, where it forwards to std, tokio and tonic.
 
 pub use std::fs;
 pub use tokio::{fs as tokio_fs, net, signal, task};
 
-/// Awaits it, on the runtime that is there.
+/// Awaits `main` on the current runtime.
 ///
 /// # Errors
-/// None: what a simulated node may be told.
+/// Never fails. The `Result` matches the signature in simulations.
 pub async fn run<T: Send + 'static>(
     main: impl Future<Output = T> + Send + 'static,
 ) -> Result<T, String> {
     Ok(main.await)
 }
 
-/// Whether a bug of this name is planted: never.
+/// Expands to `false`. Planted bugs can be enabled only in simulations.
 #[macro_export]
 macro_rules! bug {
     ($name:literal $(, $about:literal)? $(,)?) => {
@@ -21,7 +21,7 @@ macro_rules! bug {
     };
 }
 
-/// A seam, to be awaited: nothing happens.
+/// Returns a future that is ready with `Ok(())`. Failpoints have an effect only in simulations.
 #[macro_export]
 macro_rules! failpoint {
     ($name:literal $(, $about:literal)? $(,)?) => {
@@ -29,7 +29,7 @@ macro_rules! failpoint {
     };
 }
 
-/// A place with a name: nothing.
+/// Does nothing. Events are recorded only in simulations.
 #[macro_export]
 macro_rules! sometimes {
     ($name:literal $(, $about:literal)? $(,)?) => {
@@ -43,31 +43,31 @@ macro_rules! transport {
         use std::{future::Future, net::SocketAddr};
         use $tonic::transport::{Channel, Endpoint, Error, server::Router};
 
-        /// Connects when it is first used.
+        /// Calls [`Endpoint::connect_lazy`].
         pub fn connect_lazy(endpoint: Endpoint) -> Channel {
             endpoint.connect_lazy()
         }
 
-        /// Connects.
+        /// Calls [`Endpoint::connect`].
         ///
         /// # Errors
-        /// When nobody is there.
+        /// Fails if the connection cannot be established.
         pub async fn connect(endpoint: Endpoint) -> Result<Channel, Error> {
             endpoint.connect().await
         }
 
-        /// Serves until it fails.
+        /// Calls [`Router::serve`].
         ///
         /// # Errors
-        /// When it cannot listen there.
+        /// Fails if `addr` cannot be bound.
         pub async fn serve(router: Router, addr: SocketAddr) -> Result<(), Error> {
             router.serve(addr).await
         }
 
-        /// Serves until the signal.
+        /// Calls [`Router::serve_with_shutdown`].
         ///
         /// # Errors
-        /// When it cannot listen there.
+        /// Fails if `addr` cannot be bound.
         pub async fn serve_with_shutdown(
             router: Router,
             addr: SocketAddr,
@@ -78,13 +78,13 @@ macro_rules! transport {
     };
 }
 
-/// tonic's own transport.
+/// Connects and serves with tonic's transport.
 #[cfg(feature = "tonic")]
 pub mod rpc {
     transport!(tonic);
 }
 
-/// The transport of tonic 0.13.
+/// Connects and serves with the transport of tonic 0.13.
 #[cfg(feature = "tonic-0-13")]
 pub mod rpc_0_13 {
     transport!(tonic_0_13);
