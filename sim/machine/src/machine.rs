@@ -135,7 +135,7 @@ impl Machine {
                 hosts.push(Host {
                     pauses: 0,
                     clock: Clock::new(start),
-                    disk: DiskState::new(config.disk.clone(), DiskState::draws(seed, &label)),
+                    disk: DiskState::new(config.disk.clone(), DiskState::rngs(seed, &label)),
                     boot: None,
                     failpoints: Vec::new(),
                     saw_injected_error: false,
@@ -279,7 +279,7 @@ impl State {
         self.seed = seed;
         self.net.reseed(seed);
         for host in &mut self.hosts {
-            host.disk.reseed(DiskState::draws(seed, &host.label));
+            host.disk.reseed(DiskState::rngs(seed, &host.label));
             if let Some(boot) = &host.boot {
                 boot.reseed(stream(
                     seed,

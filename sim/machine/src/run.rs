@@ -72,7 +72,7 @@ impl Machine {
     /// used.
     ///
     /// # Errors
-    /// The same as for [`Machine::run`].
+    /// Fails in the same cases as [`Machine::run`].
     pub fn run_watched<T, F>(
         config: MachineConfig,
         watcher: Arc<dyn Watcher>,

@@ -14,7 +14,7 @@ pub(crate) struct Incoming {
     stream: RecvStream,
     /// True once all data has been read, so that only trailers can follow.
     is_data_read: bool,
-    /// Whether the trailers have been read. A reset after them does not affect the call.
+    /// True if the trailers have been read. A reset after them does not affect the call.
     is_complete: bool,
 }
 

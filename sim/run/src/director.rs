@@ -137,7 +137,7 @@ fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
 /// returns false. The run is identical up to that point.
 ///
 /// # Errors
-/// The same as for [`run`].
+/// Fails in the same cases as [`run`].
 pub fn run_while(
     plan: &Plan,
     pack: Arc<dyn Pack>,
@@ -149,7 +149,7 @@ pub fn run_while(
 /// Like [`run_while`], with overrides applied to the plan.
 ///
 /// # Errors
-/// The same as for [`run`].
+/// Fails in the same cases as [`run`].
 pub fn run_otherwise(
     plan: &Plan,
     pack: Arc<dyn Pack>,
@@ -176,7 +176,7 @@ pub fn run_otherwise(
 /// Like [`run_while`], but calls `should_continue` only at the heal and before the final reads.
 ///
 /// # Errors
-/// The same as for [`run`].
+/// Fails in the same cases as [`run`].
 pub fn run_by_phases(
     plan: &Plan,
     pack: Arc<dyn Pack>,
@@ -201,7 +201,7 @@ pub fn run_by_phases(
 /// `to`.
 ///
 /// # Errors
-/// The same as for [`run`].
+/// Fails in the same cases as [`run`].
 pub fn run_traced(
     plan: &Plan,
     pack: Arc<dyn Pack>,
@@ -246,7 +246,7 @@ fn traced(
 /// Like [`run`], but also returns a packet capture of all network traffic.
 ///
 /// # Errors
-/// The same as for [`run`].
+/// Fails in the same cases as [`run`].
 pub fn run_captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, Packets), RunError> {
     let config = config(plan, &*pack)?;
     let capture = Arc::new(Capture::new(config.nodes));
@@ -270,7 +270,7 @@ pub type Inside = (Holdings, Vec<Told>);
 /// `None` if the run ended earlier.
 ///
 /// # Errors
-/// The same as for [`run`].
+/// Fails in the same cases as [`run`].
 pub fn run_to(
     plan: &Plan,
     pack: Arc<dyn Pack>,

@@ -238,8 +238,8 @@ impl<E: Env> Driver<E> {
                 for poll_op in &polls {
                     session.perform(&mut *client, poll_op).await;
                 }
-                let still = session.shared.lock().final_reads.looks();
-                polls.retain(|poll_op| still.contains(poll_op));
+                let remaining = session.shared.lock().final_reads.looks();
+                polls.retain(|poll_op| remaining.contains(poll_op));
                 if history.now() > poll_deadline {
                     break;
                 }

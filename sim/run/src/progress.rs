@@ -28,7 +28,7 @@ pub(crate) struct Progress {
     /// For each client, when its last successful operation was invoked.
     pub(crate) served: BTreeMap<ClientId, SimTime>,
     pub(crate) writes: WriteRecovery,
-    /// Whether a client probes the service after a blocking operation that did not succeed.
+    /// True if a client probes the service after a blocking operation that did not succeed.
     pub(crate) probes_after_waits: bool,
     /// Each client's operation in flight.
     pub(crate) in_flight: BTreeMap<ClientId, (OpId, Op)>,

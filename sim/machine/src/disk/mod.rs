@@ -104,8 +104,8 @@ struct Blocking {
 /// A host's disk, and the page cache in front of it.
 pub(crate) struct DiskState {
     profile: DiskProfile,
-    draws: SeededStream,
-    /// The active faults. They draw from `fault_rng`, so they do not shift the normal latencies.
+    rng: SeededStream,
+    /// The active faults. They use `fault_rng`, so they do not shift the normal latencies.
     faults: Vec<DiskChange>,
     fault_rng: SeededStream,
     /// The number of bytes that can still be allocated. Only used while a fault limits the space.
@@ -126,19 +126,19 @@ pub(crate) struct DiskState {
 impl DiskState {
     /// Returns the random streams for the disk of `host`: one for latencies and power losses, and
     /// one for faults.
-    pub(crate) fn draws(seed: u64, host: &str) -> [SeededStream; 2] {
-        ["disk", "slow disk"].map(|path| stream(seed, &format!("{path} {host}")))
+    pub(crate) fn rngs(seed: u64, host: &str) -> [SeededStream; 2] {
+        ["disk", "slow disk"].map(|label| stream(seed, &format!("{label} {host}")))
     }
 
     /// Replaces the disk's random streams.
     pub(crate) fn reseed(&mut self, rng: [SeededStream; 2]) {
-        [self.draws, self.fault_rng] = rng;
+        [self.rng, self.fault_rng] = rng;
     }
 
     pub(crate) fn new(profile: DiskProfile, [rng, fault_rng]: [SeededStream; 2]) -> DiskState {
         DiskState {
             profile,
-            draws: rng,
+            rng,
             faults: Vec::new(),
             fault_rng,
             free: 0,
@@ -184,7 +184,7 @@ impl DiskState {
     /// bring forward.
     fn sync_start(&mut self, now: SimTime, target: SyncTarget) -> (u64, SimTime) {
         let base_latency = self
-            .draws
+            .rng
             .duration(self.profile.sync_min, self.profile.sync_max);
         let slow = self.faults.iter().filter_map(|w| {
             if let DiskChange::Slow(by) = w {
@@ -357,7 +357,7 @@ impl DiskState {
         );
         self.syncs.clear();
         self.free_at = SimTime(0);
-        let kept = self.draws.below(self.names.pending() as u64 + 1) as usize;
+        let kept = self.rng.below(self.names.pending() as u64 + 1) as usize;
         let kept = if mode == PowerLoss::Everything {
             0
         } else {
@@ -367,7 +367,7 @@ impl DiskState {
         let live = self.names.inodes();
         self.inodes.retain(|id, _| live.contains(id));
         for inode in self.inodes.values_mut() {
-            inode.power_loss(mode, &mut self.draws);
+            inode.power_loss(mode, &mut self.rng);
         }
     }
 }

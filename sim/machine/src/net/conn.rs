@@ -114,9 +114,9 @@ pub(super) struct End {
     /// Linux returns a socket's error once. Later reads see end-of-file, and later writes
     /// `BrokenPipe`.
     error_reported: bool,
-    /// Whether `connect` or `accept` has handed this end to its process.
+    /// True if `connect` or `accept` has handed this end to its process.
     pub(super) is_owned: bool,
-    /// Whether the process has shut down its writing side.
+    /// True if the process has shut down its writing side.
     pub(super) is_shut_down: bool,
     /// Bytes written that wait for a blocking sync to complete.
     pub(super) held: usize,
