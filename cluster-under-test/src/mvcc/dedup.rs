@@ -1,6 +1,6 @@
 //! Applies a command at most once per session request, and only if its slot is served here.
 
-use super::{Applied, RequestError, Store, apply::apply_with_grants};
+use super::{Applied, RequestError, Store, apply::apply_with_grants, planted};
 use crate::{Bug, pb::internal, slot::Slot};
 use squall_env::Env;
 
@@ -13,15 +13,9 @@ pub fn apply_once<E: Env>(
     term: u64,
 ) -> Option<Applied> {
     let request = command.request.as_ref()?;
-    // Planted bug: a frozen slot still accepts writes.
-    let accepts_while_frozen = |mark: &internal::SlotMark| {
-        E::bug(Bug::ShardHandoffLoses)
-            && store.holding(Slot(mark.slot as u16)) == (mark.epoch + 1, false)
-    };
-    if command
-        .slot
-        .as_ref()
-        .is_some_and(|mark| !store.has(mark) && !accepts_while_frozen(mark))
+    if let Some(mark) = &command.slot
+        && !store.has(mark)
+        && !(E::bug(Bug::ShardHandoffLoses) && planted::is_just_frozen(store, mark))
     {
         return Some(Applied {
             result: Err(RequestError::ShardMoved),

@@ -13,11 +13,11 @@
 
 mod applied;
 mod apply;
-mod bugs;
 mod change_index;
 mod check;
 mod dedup;
 mod lease_steps;
+mod planted;
 mod range;
 mod rebalance;
 mod remote_leases;

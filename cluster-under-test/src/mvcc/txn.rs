@@ -1,9 +1,9 @@
 //! Transactions, evaluated in the same order as in etcd.
 
-use super::{RequestError, Version, range, write_batch::WriteBatch};
+use super::{RequestError, Version, planted, range, write_batch::WriteBatch};
 use crate::pb::etcdserverpb::{
-    Compare, DeleteRangeRequest, DeleteRangeResponse, PutResponse, RangeRequest, RangeResponse,
-    RequestOp, ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
+    Compare, DeleteRangeRequest, DeleteRangeResponse, PutResponse, RangeResponse, RequestOp,
+    ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
     compare::{CompareResult, CompareTarget, TargetUnion},
     request_op::Request,
     response_op::Response,
@@ -14,10 +14,10 @@ impl WriteBatch<'_> {
     /// Evaluates a transaction's compares, then runs the chosen operations in order at one
     /// revision.
     pub(super) fn txn(&mut self, txn: &TxnRequest) -> Result<TxnResponse, RequestError> {
-        // Validate everything before the first write, so that a rejected transaction has no effect.
         if self.bugs.not_atomic {
-            self.apply_first_write(txn)?;
+            planted::apply_first_write(self, txn)?;
         }
+        // Validate everything before the first write, so that a rejected transaction has no effect.
         let mut path = Vec::new();
         let succeeded = self.choose_branches(txn, &mut path);
         // Validate in etcd's order: puts, then reads.
@@ -43,18 +43,6 @@ impl WriteBatch<'_> {
             succeeded,
             responses,
         })
-    }
-
-    /// A planted bug: the first write is done before anything is compared.
-    fn apply_first_write(&mut self, txn: &TxnRequest) -> Result<(), RequestError> {
-        match txn.success.first().and_then(|op| op.request.as_ref()) {
-            Some(Request::RequestPut(put)) => self.put(put).map(drop),
-            Some(Request::RequestDeleteRange(delete)) => {
-                self.delete(delete);
-                Ok(())
-            }
-            Some(Request::RequestRange(_) | Request::RequestTxn(_)) | None => Ok(()),
-        }
     }
 
     /// Evaluates the compares against the state before the transaction, and appends the result of
@@ -150,25 +138,15 @@ impl WriteBatch<'_> {
     ) -> Result<Vec<ResponseOp>, RequestError> {
         let mut responses = Vec::with_capacity(ops.len());
         for op in ops {
-            if self.bugs.revision_per_op
-                && self.changed
-                && !matches!(op.request, Some(Request::RequestRange(_)))
-            {
-                self.store.revision = self.revision;
-                self.revision += 1;
+            if self.bugs.revision_per_op && !matches!(op.request, Some(Request::RequestRange(_))) {
+                planted::split_revision(self);
             }
             let response = match &op.request {
                 Some(Request::RequestRange(request)) => {
                     // Reads inside a transaction see its earlier writes.
                     let shown = std::mem::replace(&mut self.store.revision, self.revision);
                     let result = match self.bugs.reads_now {
-                        true => range(
-                            self.store,
-                            &RangeRequest {
-                                revision: 0,
-                                ..request.clone()
-                            },
-                        ),
+                        true => planted::range_ignoring_revision(self.store, request),
                         false => range(self.store, request),
                     };
                     self.store.revision = shown;
@@ -234,10 +212,7 @@ impl WriteBatch<'_> {
     }
 
     fn compare(&self, compare: &Compare) -> bool {
-        let expects_existing_key =
-            !matches!(compare.target_union, Some(TargetUnion::CreateRevision(0)));
-        if self.bugs.no_fencing && compare.target() == CompareTarget::Create && expects_existing_key
-        {
+        if self.bugs.no_fencing && planted::is_fencing_compare(compare) {
             return true;
         }
         let now = if self.bugs.not_atomic {

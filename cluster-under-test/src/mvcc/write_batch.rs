@@ -1,6 +1,9 @@
 //! Writes to the store: puts, deletions, leases, members, sessions and compaction.
 
-use super::{Lease, RequestError, Store, Version, bugs::Bugs};
+use super::{
+    Lease, RequestError, Store, Version,
+    planted::{self, Bugs},
+};
 use crate::pb::{
     KeyValue,
     etcdserverpb::{
@@ -91,11 +94,8 @@ impl WriteBatch<'_> {
                 sub: 0,
             },
         );
-        if self.bugs.overwrite_detaches
-            && old_lease == lease
-            && let Some(lease) = self.store.leases.get_mut(&lease)
-        {
-            lease.keys.remove(&put.key);
+        if self.bugs.overwrite_detaches && old_lease == lease {
+            planted::detach(self.store, lease, &put.key);
         }
         self.changed = true;
         Ok(PutResponse {
@@ -173,9 +173,8 @@ impl WriteBatch<'_> {
         self.store.remote_leases.begin_ending(id, lease.grant);
         self.store.fold(&id.to_le_bytes());
         for key in lease.keys {
-            if self.changed && self.bugs.lease_keys_one_by_one {
-                self.store.revision = self.revision;
-                self.revision += 1;
+            if self.bugs.lease_keys_one_by_one {
+                planted::split_revision(self);
             }
             self.write_tombstone(key);
         }

@@ -1,12 +1,12 @@
 //! openraft's log storage, backed by the write-ahead log. Unpurged entries are also kept in memory.
 
 use super::{
-    commit_file::CommitFile,
     convert::{
         Entry, LogId, Vote, entry_from_pb, entry_to_pb, log_id_from_pb, log_id_to_pb, log_mark,
         vote_from_pb, vote_to_pb,
     },
     log_reader::{Cache, LogReader, locked},
+    planted::CommitFile,
     state_machine::StateMachine,
     types::Types,
 };

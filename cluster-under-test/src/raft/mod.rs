@@ -3,7 +3,6 @@
 mod announced_commit;
 mod applied_state;
 mod beats;
-mod commit_file;
 pub(crate) mod convert;
 mod handle;
 mod heartbeats;
@@ -15,6 +14,7 @@ mod mutex;
 mod network;
 mod oneshot;
 mod pipeline;
+mod planted;
 mod progress;
 mod recent;
 mod report;

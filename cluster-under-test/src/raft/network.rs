@@ -12,6 +12,7 @@ use super::{
     },
     heartbeats::Heartbeats,
     pipeline::Pipeline,
+    planted,
     transport::{Duplicator, PIPELINE_DEPTH, rpc_error},
     types::Types,
 };
@@ -298,7 +299,9 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         mut rpc: VoteRequest<Types<E>>,
         option: RPCOption,
     ) -> Result<VoteResponse<Types<E>>, RPCError<Types<E>>> {
-        overstate_log::<E>(&mut rpc);
+        if E::bug(Bug::CandidateLies) {
+            planted::overstate_log::<E>(&mut rpc);
+        }
         let (duplicate, limit) = (vote_request_to_pb::<E>(&rpc), option.soft_ttl());
         self.0.duplicator.maybe_send(|mut client| async move {
             client.vote(with_deadline(duplicate, limit)).await.map(drop)
@@ -320,7 +323,9 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         mut rpc: VoteRequest<Types<E>>,
         option: RPCOption,
     ) -> Result<VoteResponse<Types<E>>, RPCError<Types<E>>> {
-        overstate_log::<E>(&mut rpc);
+        if E::bug(Bug::CandidateLies) {
+            planted::overstate_log::<E>(&mut rpc);
+        }
         let reply = self
             .0
             .client
@@ -406,16 +411,6 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
             .await
             .map_err(rpc_error::<E>)?;
         transfer_reply_from_pb::<E>(reply.get_ref()).map_err(rpc_error::<E>)
-    }
-}
-
-/// Implements the planted bug `candidate-lies`, if enabled: claims a log that no voter can beat.
-fn overstate_log<E: Env>(rpc: &mut VoteRequest<Types<E>>) {
-    if E::bug(Bug::CandidateLies)
-        && let Some(last) = &mut rpc.last_log_id
-    {
-        last.leader_id.term = rpc.vote.leader_id.term;
-        last.index += 1_000_000;
     }
 }
 

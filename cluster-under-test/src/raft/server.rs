@@ -8,6 +8,7 @@ use super::{
         transfer_reply_to_pb, vote_from_pb, vote_reply_to_pb, vote_request_from_pb, vote_to_pb,
     },
     handle::Raft,
+    planted,
     transport::decode_appends,
     types::Types,
 };
@@ -20,12 +21,8 @@ use bytes::BytesMut;
 use futures_util::{Stream, StreamExt, stream};
 use openraft::{
     EntryPayload,
-    raft::{
-        AppendEntriesRequest, AppendEntriesResponse, StreamAppendError, VoteRequest, VoteResponse,
-    },
-    storage::RaftStateMachine,
+    raft::{AppendEntriesRequest, AppendEntriesResponse, StreamAppendError},
 };
-use openraft_rt::WatchReceiver as _;
 use squall_env::{Env, LocalInstant};
 use std::{
     future::ready,
@@ -108,34 +105,6 @@ impl<E: Env> RaftService<E> {
     }
 }
 
-impl<E: Env> RaftService<E> {
-    /// Whether somebody stands for election who is no member.
-    fn is_from_non_member(&self, vote_request: &VoteRequest<Types<E>>) -> bool {
-        let state = self.machine.state();
-        let membership = state.membership.membership();
-        // Before the first election nobody is known.
-        membership.nodes().next().is_some()
-            && membership
-                .get_node(&vote_request.vote.leader_id.voted_for)
-                .is_none()
-    }
-
-    /// A planted bug: the higher term of a stranger counts, as in Raft before its section 4.2.3. It
-    /// has no vote for that.
-    async fn adopt_term_of_non_member(&self, vote_request: VoteRequest<Types<E>>) -> Status {
-        let last_log_id = self.raft.data_metrics().borrow_watched().last_log;
-        let _ = self
-            .raft
-            .vote(VoteRequest {
-                last_log_id,
-                leadership_transfer: true,
-                ..vote_request
-            })
-            .await;
-        raft_error("a vote for whoever is no member")
-    }
-}
-
 /// Returns the error for entries or snapshots that do not fit on the disk. Heartbeats and votes
 /// need almost no space, so they are still accepted.
 fn no_space() -> Status {
@@ -158,7 +127,7 @@ fn estimated_size<E: Env>(request: &AppendEntriesRequest<Types<E>>) -> usize {
         .sum()
 }
 
-fn raft_error(error: impl std::fmt::Display) -> Status {
+pub(super) fn raft_error(error: impl std::fmt::Display) -> Status {
     Status::unavailable(format!("raft: {error}"))
 }
 
@@ -255,8 +224,10 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         request: Request<pb::VoteRequest>,
     ) -> Result<Response<pb::VoteReply>, Status> {
         let vote_request = vote_request_from_pb::<E>(request.get_ref())?;
-        if E::bug(Bug::RemovedCampaigns) && self.is_from_non_member(&vote_request) {
-            return Err(self.adopt_term_of_non_member(vote_request).await);
+        if E::bug(Bug::RemovedCampaigns)
+            && planted::is_from_non_member(&self.machine, &vote_request)
+        {
+            return Err(planted::adopt_term(&self.raft, vote_request).await);
         }
         let reply = self.raft.vote(vote_request).await.map_err(raft_error)?;
         Ok(Response::new(vote_reply_to_pb::<E>(&reply)))
@@ -267,13 +238,10 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         request: Request<pb::VoteRequest>,
     ) -> Result<Response<pb::VoteReply>, Status> {
         let vote_request = vote_request_from_pb::<E>(request.get_ref())?;
-        if E::bug(Bug::RemovedCampaigns) && self.is_from_non_member(&vote_request) {
-            let granted = VoteResponse {
-                vote: vote_request.vote,
-                vote_granted: true,
-                last_log_id: vote_request.last_log_id,
-            };
-            return Ok(Response::new(vote_reply_to_pb::<E>(&granted)));
+        if E::bug(Bug::RemovedCampaigns)
+            && planted::is_from_non_member(&self.machine, &vote_request)
+        {
+            return Ok(Response::new(planted::grant_pre_vote::<E>(&vote_request)));
         }
         let reply = self.raft.pre_vote(vote_request).await.map_err(raft_error)?;
         Ok(Response::new(vote_reply_to_pb::<E>(&reply)))
@@ -314,11 +282,7 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         }
         let data = data.freeze();
         if E::bug(Bug::StaleSnapshotInstalls) {
-            self.machine
-                .clone()
-                .install_snapshot(&meta, data.clone())
-                .await
-                .map_err(raft_error)?;
+            planted::install_unchecked(&self.machine, &meta, &data).await?;
         }
         let snapshot = openraft::Snapshot {
             meta,

@@ -7,6 +7,7 @@ use super::{
     applied_state::AppliedState,
     convert::{LogId, SnapshotMeta, meta_to_pb},
     large_snapshot::LargeSnapshot,
+    planted,
     progress::{Progress, ProgressNotifier},
     recent::RecentChanges,
     report::{report_members, report_slot},
@@ -278,39 +279,20 @@ pub struct SnapshotBuilder<E: Env> {
     snapshot: internal::Snapshot,
 }
 
-impl<E: Env> SnapshotBuilder<E> {
-    /// A planted bug: the data goes to the disk as it was, then the applied index is looked up, as
-    /// it is now.
-    async fn write_data_first(&mut self) -> io::Result<()> {
-        let file = self
-            .machine
-            .shared
-            .disk
-            .open(&format!("{DIR}/data.tmp"), OpenMode::OrCreate)
-            .await?;
-        file.truncate(0).await?;
-        file.append(encode_file(&self.snapshot).to_vec()).await?;
-        file.sync_data().await?;
-        self.meta = self.machine.state().meta();
-        Ok(())
-    }
-}
-
 impl<E: Env> RaftSnapshotBuilder<Types<E>> for SnapshotBuilder<E> {
     type SnapshotData = Bytes;
 
     async fn build_snapshot(&mut self) -> Result<SnapshotOf<Types<E>, Bytes>, io::Error> {
         if E::bug(Bug::AppliedAheadOfData) {
-            self.write_data_first().await?;
+            let (machine, disk) = (&self.machine, &self.machine.shared.disk);
+            self.meta =
+                planted::read_meta_after_writing_data(machine, disk, &self.snapshot).await?;
         }
         if E::bug(Bug::SnapshotWithoutLeases) {
             self.snapshot.leases.clear();
         }
         if E::bug(Bug::SnapshotWithoutSessions) {
-            self.snapshot
-                .sessions
-                .iter_mut()
-                .for_each(|session| session.answers.clear());
+            planted::drop_cached_responses(&mut self.snapshot);
         }
         self.snapshot.meta = Some(meta_to_pb::<E>(&self.meta));
         let previous_file = self
@@ -378,9 +360,8 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
             }
             let reply = {
                 let mut state = self.state();
-                let is_first = E::bug(Bug::DivergedButReady)
-                    && state.recent.is_empty()
-                    && self.durable_snapshot() == state.last_applied;
+                let apply_twice =
+                    E::bug(Bug::DivergedButReady) && planted::is_at_snapshot(self, &state);
                 state.last_applied = Some(entry.log_id);
                 state.store.fold(&entry.log_id.index.to_le_bytes());
                 let reply = match entry.payload {
@@ -393,17 +374,14 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
                     }
                     EntryPayload::Normal(command) => {
                         let command = internal::Command::decode(command.0).map_err(bad_data)?;
-                        let AppliedState { store, recent, .. } = &mut *state;
-                        if is_first {
-                            let duplicate =
-                                apply_once::<E>(store, &command, entry.log_id.leader_id.term);
-                            duplicate
-                                .into_iter()
-                                .for_each(|applied| recent.record(store, applied.revision));
+                        let term = entry.log_id.leader_id.term;
+                        if apply_twice {
+                            planted::apply_extra_time(&mut state, &command, term);
                         }
+                        let AppliedState { store, recent, .. } = &mut *state;
                         let (before, floor, slots) =
                             (store.revision(), store.compacted(), store.slot_changes());
-                        let applied = apply_once::<E>(store, &command, entry.log_id.leader_id.term);
+                        let applied = apply_once::<E>(store, &command, term);
                         let applied =
                             applied.ok_or_else(|| bad_data("an empty command in the log"))?;
                         if store.slot_changes() != slots

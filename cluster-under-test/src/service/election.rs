@@ -145,21 +145,15 @@ impl<E: Env> election_server::Election for ElectionService<E> {
         // If the key is gone or was created again, there is nothing to resign, and this succeeds.
         let ticket = ticket_from(request.into_inner().leader)?;
         if E::bug(Bug::ResignAnsweredEarly) {
-            let queues = self.queues.clone();
-            let header = queues.lessor.replica.header_now();
-            drop(E::spawn(async move {
-                E::sleep(Duration::from_millis(200)).await;
-                drop(queues.resign(&ticket).await);
-            }));
-            return Ok(Response::new(ResignResponse { header }));
+            return Ok(Response::new(planted::resign_later(&self.queues, ticket)));
         }
         let header = self.queues.resign(&ticket).await?;
         Ok(Response::new(ResignResponse { header }))
     }
 }
 
-/// The delay before retrying a failed route lookup. Also the polling interval of a planted bug.
-const POLL_INTERVAL: Duration = Duration::from_millis(300);
+/// The delay before retrying a failed route lookup.
+const RETRY_INTERVAL: Duration = Duration::from_millis(300);
 
 /// The state of an `Observe` stream, which reports every leader and proclamation in order.
 struct LeaderObserver<E: Env> {
@@ -186,11 +180,8 @@ impl<E: Env> LeaderObserver<E> {
                 });
             }
             self.reroute().await;
-            if E::bug(Bug::ObservePolls) && self.seen.take().is_some() {
-                E::sleep(POLL_INTERVAL).await;
-                let last = self.leader.take();
-                self.collect_changes();
-                self.pending.retain(|kv| last.as_ref() != Some(&kv.key));
+            if E::bug(Bug::ObservePolls) && self.seen.is_some() {
+                planted::poll_leader(self).await;
             } else {
                 self.collect_changes();
             }
@@ -216,7 +207,7 @@ impl<E: Env> LeaderObserver<E> {
                 .await
                 .is_err()
             {
-                E::sleep(POLL_INTERVAL).await;
+                E::sleep(RETRY_INTERVAL).await;
             }
             self.route = self.shards.route(self.slot);
             self.progress = self.route.replica.machine.progress();
@@ -273,5 +264,33 @@ impl<E: Env> LeaderObserver<E> {
         }
         proclaimed.extend(updates);
         *seen = Some(now);
+    }
+}
+
+/// The faulty code of the planted bugs in elections.
+mod planted {
+    use super::{LeaderObserver, Ticket, WaitQueues};
+    use crate::pb::v3electionpb::ResignResponse;
+    use squall_env::Env;
+    use std::time::Duration;
+
+    /// Implements `resign-answered-early`: responds now, and resigns 200 ms later.
+    pub(super) fn resign_later<E: Env>(queues: &WaitQueues<E>, ticket: Ticket) -> ResignResponse {
+        let queues = queues.clone();
+        let header = queues.lessor.replica.header_now();
+        drop(E::spawn(async move {
+            E::sleep(Duration::from_millis(200)).await;
+            drop(queues.resign(&ticket).await);
+        }));
+        ResignResponse { header }
+    }
+
+    /// Implements `observe-polls`: sleeps, and then reports only the current leader, if it differs.
+    pub(super) async fn poll_leader<E: Env>(observer: &mut LeaderObserver<E>) {
+        observer.seen = None;
+        E::sleep(Duration::from_millis(300)).await;
+        let last = observer.leader.take();
+        observer.collect_changes();
+        observer.pending.retain(|kv| last.as_ref() != Some(&kv.key));
     }
 }

@@ -1,7 +1,7 @@
 //! Forwards proposals and read index requests to the leader, over one stream per Raft group.
 
 use super::{
-    Replica,
+    Replica, planted,
     replica::{Forwarder, timed_out},
 };
 use crate::{
@@ -20,7 +20,6 @@ use crate::{
     raft::Command,
 };
 use futures_util::{Stream, StreamExt};
-use openraft_rt::WatchReceiver as _;
 use prost::Message as _;
 use squall_env::{Env, timeout};
 use squall_rpc::Channel;
@@ -29,9 +28,6 @@ use tonic::{Code, Status, Streaming};
 
 /// The maximum number of one member's forwarded requests that are handled concurrently.
 const CONCURRENCY_MAX: usize = 4096;
-
-/// A planted bug: how long nothing was written before it is the turn of whoever waits.
-const IDLE_PERIOD: Duration = Duration::from_millis(300);
 
 /// Returns the error for a response that does not match its request.
 fn unexpected_response() -> Status {
@@ -144,7 +140,7 @@ impl<E: Env> Replica<E> {
                     .ok_or_else(|| Status::invalid_argument("an empty command"))?;
                 check_command(request)?;
                 if E::bug(Bug::StarvedWrite) && self.leader_term().is_some() {
-                    self.wait_until_log_is_idle().await;
+                    planted::wait_until_log_is_idle(self).await;
                 }
                 let entry = self
                     .propose_as_leader(Command::received(&proposal.command))
@@ -172,18 +168,6 @@ impl<E: Env> Replica<E> {
             None => Err(Status::unimplemented(
                 "a question that this member does not know",
             )),
-        }
-    }
-
-    /// A planted bug: who waits here has no place in a line.
-    async fn wait_until_log_is_idle(&self) {
-        let last = || self.raft.metrics().borrow_watched().last_log_index;
-        loop {
-            let before = last();
-            E::sleep(IDLE_PERIOD).await;
-            if last() == before {
-                return;
-            }
         }
     }
 }

@@ -5,6 +5,7 @@
 
 use super::{
     epoch::ShardTarget,
+    planted,
     replica::unexpected,
     session,
     shards::{Applied, Route, Shards},
@@ -22,7 +23,6 @@ use crate::{
     },
 };
 use squall_env::Env;
-use std::time::Duration;
 use tonic::{Request, Response, Status};
 
 /// The KV service of one node.
@@ -93,10 +93,8 @@ impl<E: Env> kv_server::Kv for KvService<E> {
                 route.replica.read_barrier().await?;
             }
             let mut response = read(&route, request)?;
-            // Planted bug: read the header's revision later than the data.
             if E::bug(Bug::SerializableHeaderLate) && request.serializable {
-                E::sleep(Duration::from_millis(2)).await;
-                response.header = route.replica.header_now();
+                response.header = planted::late_header(&route.replica).await;
             }
             Ok(response)
         };

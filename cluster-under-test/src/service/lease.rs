@@ -48,13 +48,10 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
 };
-use tonic::{Request, Response, Status, Streaming, metadata::MetadataMap};
+use tonic::{Request, Response, Status, Streaming};
 
 /// The default interval at which a leader checks for expired leases, as in etcd.
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-
-/// Under which name a planted bug tells the leader the time.
-const TIME_HEADER: &str = "squall-time";
 
 /// The lease deadlines that a leader tracks in memory.
 #[derive(Default)]
@@ -245,24 +242,6 @@ impl<E: Env> Lessor<E> {
         }
     }
 
-    /// A planted bug: whoever passes on a keep-alive says what time it is, and all leases go by
-    /// that.
-    pub(crate) fn expire_by_peer_clock(&self, metadata: &MetadataMap) {
-        let peer_time = metadata
-            .get(TIME_HEADER)
-            .and_then(|time| time.to_str().ok()?.parse::<i64>().ok());
-        let ahead = peer_time.map_or(0, |time| time - E::wall_now().0);
-        let (now, peer_now) = (
-            now::<E>(),
-            now::<E>() + Duration::from_nanos(ahead.max(0).unsigned_abs()),
-        );
-        self.deadlines()
-            .expires_at
-            .values_mut()
-            .filter(|end| **end <= peer_now)
-            .for_each(|end| *end = now.min(*end));
-    }
-
     /// Confirms leadership with a quorum, and returns the current term.
     async fn confirmed_term(&self) -> Result<u64, LeaderError> {
         self.replica.read_barrier_as_leader().await?;
@@ -280,16 +259,10 @@ impl<E: Env> Lessor<E> {
         loop {
             let received_at = now::<E>();
             let term = self.confirmed_term().await?;
-            if !self
-                .replica
-                .machine
-                .state()
-                .store
-                .leases()
-                .contains_key(&id)
-                && E::bug(Bug::LeaseRevives)
+            if E::bug(Bug::LeaseRevives)
+                && let Some(ttl) = planted::revive(self, id).await
             {
-                return self.grant_again(id).await;
+                return Ok(ttl);
             }
             {
                 let mut deadlines = self.deadlines();
@@ -320,14 +293,6 @@ impl<E: Env> Lessor<E> {
             // outcome.
             let _ = timeout::<E, _>(CHECK_INTERVAL, progress.changed()).await;
         }
-    }
-
-    /// A planted bug: whoever renews a lease that is gone gets it back.
-    async fn grant_again(&self, id: i64) -> Result<i64, LeaderError> {
-        Ok(self
-            .grant(None, id, self.ttl_min)
-            .await
-            .map_or(0, |granted| granted.ttl))
     }
 
     /// Returns a lease's remaining TTL. Fails if this node is not the leader.
@@ -388,9 +353,7 @@ impl<E: Env> Lessor<E> {
         let forward = |leader, time_left| async move {
             let mut request = member::with_deadline(LeaseRenewRequest { id }, time_left);
             if E::bug(Bug::OneClockRulesAllLocks) {
-                request
-                    .metadata_mut()
-                    .insert(TIME_HEADER, E::wall_now().0.into());
+                planted::add_wall_clock::<E>(request.metadata_mut());
             }
             Ok(self
                 .replica
@@ -597,5 +560,51 @@ impl<E: Env> lease_server::Lease for LeaseService<E> {
             .map(|id| LeaseStatus { id })
             .collect();
         Ok(Response::new(LeaseLeasesResponse { header, leases }))
+    }
+}
+
+/// The faulty code of the planted bugs in leases.
+pub(super) mod planted {
+    use super::{Lessor, now};
+    use squall_env::Env;
+    use std::time::Duration;
+    use tonic::metadata::MetadataMap;
+
+    /// The metadata key under which a forwarded keep-alive carries the sender's wall clock.
+    const TIME_HEADER: &str = "squall-time";
+
+    /// Implements `lease-revives`: grants a lease again if it is missing, and returns its new TTL.
+    /// Returns `None` if the lease exists.
+    pub(super) async fn revive<E: Env>(lessor: &Lessor<E>, id: i64) -> Option<i64> {
+        let machine = &lessor.replica.machine;
+        if machine.state().store.leases().contains_key(&id) {
+            return None;
+        }
+        let granted = lessor.grant(None, id, lessor.ttl_min).await;
+        Some(granted.map_or(0, |granted| granted.ttl))
+    }
+
+    /// Implements `one-clock-rules-all-locks` on a follower: sends its wall clock to the leader.
+    pub(super) fn add_wall_clock<E: Env>(metadata: &mut MetadataMap) {
+        metadata.insert(TIME_HEADER, E::wall_now().0.into());
+    }
+
+    /// Implements `one-clock-rules-all-locks` on the leader: expires every lease whose deadline has
+    /// passed according to the follower's wall clock.
+    pub(crate) fn expire_by_peer_clock<E: Env>(lessor: &Lessor<E>, metadata: &MetadataMap) {
+        let peer_time = metadata
+            .get(TIME_HEADER)
+            .and_then(|time| time.to_str().ok()?.parse::<i64>().ok());
+        let ahead = peer_time.map_or(0, |time| time - E::wall_now().0);
+        let (now, peer_now) = (
+            now::<E>(),
+            now::<E>() + Duration::from_nanos(ahead.max(0).unsigned_abs()),
+        );
+        lessor
+            .deadlines()
+            .expires_at
+            .values_mut()
+            .filter(|end| **end <= peer_now)
+            .for_each(|end| *end = now.min(*end));
     }
 }

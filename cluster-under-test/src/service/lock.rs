@@ -1,6 +1,7 @@
 //! etcd's Lock service. The client at the head of a wait queue holds the lock.
 
 use super::{
+    planted,
     replica::unexpected,
     wait_queue::{WaitQueues, as_unknown},
 };
@@ -26,13 +27,7 @@ impl<E: Env> lock_server::Lock for LockService<E> {
     async fn lock(&self, request: Request<LockRequest>) -> Result<Response<LockResponse>, Status> {
         let LockRequest { mut name, lease } = request.into_inner();
         if E::bug(Bug::LockPerMember) {
-            // Planted bug: use a separate queue for each member.
-            name = [
-                &name[..],
-                format!("/{}", self.queues.lessor.replica.id).as_bytes(),
-            ]
-            .concat()
-            .into();
+            name = planted::per_member_name(&name, self.queues.lessor.replica.id);
         }
         let ticket = self.queues.acquire(name, lease, None).await?;
         Ok(Response::new(LockResponse {

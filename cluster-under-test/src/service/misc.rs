@@ -1,6 +1,6 @@
 //! The small services: gRPC health, a greeting, and a stub for etcd's Auth.
 
-use super::replica::Replica;
+use super::{planted, replica::Replica};
 use crate::Bug;
 use crate::pb::{
     etcdserverpb::{AuthRequest, AuthResponse, auth_server},
@@ -13,7 +13,7 @@ use crate::pb::{
 use futures_util::{Stream, stream};
 use openraft_rt::WatchReceiver as _;
 use squall_env::Env;
-use std::{marker::PhantomData, pin::Pin, sync::Mutex, time::Duration};
+use std::{marker::PhantomData, pin::Pin, sync::Mutex};
 use tonic::{Request, Response, Status};
 
 /// The gRPC health service. A node is serving while it knows a leader.
@@ -104,9 +104,7 @@ impl<E: Env> my_service_server::MyService for Greeter<E> {
     ) -> Result<Response<myservice::Response>, Status> {
         let mut name = request.into_inner().name;
         if E::bug(Bug::GreetsAnother) {
-            self.last.lock().expect("mutex poisoned").clone_from(&name);
-            E::sleep(Duration::from_millis(2)).await;
-            name.clone_from(&self.last.lock().expect("mutex poisoned"));
+            name = planted::latest_name::<E>(&self.last, name).await;
         }
         Ok(Response::new(myservice::Response {
             message: format!("Hello {name}"),

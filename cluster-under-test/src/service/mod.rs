@@ -16,6 +16,7 @@ mod mirror;
 mod misc;
 mod moves;
 mod peer;
+mod planted;
 mod read_index;
 mod replica;
 mod require_leader;

@@ -1,6 +1,6 @@
 //! The Peer service, which handles requests that other members forward to the leader.
 
-use super::{Lessor, Members, replica::Replica};
+use super::{Lessor, Members, lease::planted, replica::Replica};
 use crate::{
     Bug,
     member::{ByGroup, by_group},
@@ -42,7 +42,7 @@ impl<E: Env> peer_server::Peer for PeerService<E> {
         request: Request<LeaseRenewRequest>,
     ) -> Result<Response<LeaseRenewReply>, Status> {
         if E::bug(Bug::OneClockRulesAllLocks) {
-            self.lessor.expire_by_peer_clock(request.metadata());
+            planted::expire_by_peer_clock(&self.lessor, request.metadata());
         }
         let ttl = self
             .lessor

@@ -8,15 +8,11 @@
 //! cores. It also trusts responses from before the read (the planted bug `stale-contact`).
 
 use super::{
-    Replica,
-    replica::{LeaderError, LeaderHint, leader_hint},
+    Replica, planted,
+    replica::{LeaderError, LeaderHint},
 };
 use crate::{Bug, pb::peer::ReadIndexRequest};
 use futures_util::{StreamExt, stream::FuturesUnordered};
-use openraft::{
-    ReadPolicy,
-    errors::{LinearizableReadError, RaftError},
-};
 use openraft_rt::WatchReceiver as _;
 use squall_env::{Env, timeout};
 use std::{collections::BTreeSet, net::SocketAddr};
@@ -49,12 +45,12 @@ impl<E: Env> Replica<E> {
         requester: Option<ReadIndexRequest>,
     ) -> Result<u64, LeaderError> {
         if (E::bug(Bug::RetainedLeader) || E::bug(Bug::SilentAfterWrite))
-            && let Some(index) = self.unconfirmed_read_index()
+            && let Some(index) = planted::unconfirmed_read_index(self)
         {
             return Ok(index);
         }
         if E::bug(Bug::StaleContact) {
-            return self.openraft_read_index().await;
+            return planted::openraft_read_index(self).await;
         }
         let no_quorum = |_| {
             Err(LeaderError::Status(Status::unavailable(
@@ -230,38 +226,6 @@ impl<E: Env> Replica<E> {
                 .membership()
                 .get_node(&id)
                 .and_then(|node| node.addr()),
-        })
-    }
-
-    /// A planted bug: by heartbeats, whose answers may be older than the read.
-    async fn openraft_read_index(&self) -> Result<u64, LeaderError> {
-        let result = self.raft.get_read_linearizer(ReadPolicy::ReadIndex).await;
-        let linearizer = result.map_err(|e| match e {
-            RaftError::APIError(LinearizableReadError::ForwardToLeader(to)) => {
-                LeaderError::NotLeader(leader_hint::<E>(&to))
-            }
-            other => LeaderError::Status(Status::unavailable(format!("etcdserver: {other}"))),
-        })?;
-        Ok(linearizer.read_log_id().index())
-    }
-
-    /// Planted bugs: a leader that takes its own word for it that it still leads. One of them waits
-    /// for all that is in its log.
-    fn unconfirmed_read_index(&self) -> Option<u64> {
-        let term = self.leader_term()?;
-        let last = self
-            .raft
-            .metrics()
-            .borrow_watched()
-            .last_log_index
-            .unwrap_or(0);
-        let applied = self.machine.state().last_applied?;
-        // What earlier leaders committed is there once something of its own term is.
-        let is_current = applied.leader_id.term == term && E::bug(Bug::RetainedLeader);
-        Some(if is_current {
-            applied.index
-        } else {
-            last.max(applied.index)
         })
     }
 }

@@ -3,7 +3,7 @@
 //! Each waiter holds a *ticket*: a key `name/<lease id in hex>` attached to its lease, as in etcd's
 //! client recipes. The key with the lowest `create_revision` is the head of the queue.
 
-use super::{Lessor, replica::unexpected, route::is_shard_moved, shards::Route};
+use super::{Lessor, planted, replica::unexpected, route::is_shard_moved, shards::Route};
 use crate::Bug;
 use crate::{
     mvcc::{AppliedResponse, Store, Version},
@@ -303,8 +303,7 @@ impl<E: Env> WaitQueues<E> {
                     .filter(|r| *r < ticket.revision)
                     .collect();
                 let must_wait = match E::bug(Bug::CampaignWatchesOne) {
-                    true => older
-                        .contains(before.get_or_insert(older.iter().copied().max().unwrap_or(0))),
+                    true => planted::predecessor_remains(&older, before),
                     false => !older.is_empty(),
                 };
                 (is_queued || E::bug(Bug::LockAfterExpiry), must_wait)

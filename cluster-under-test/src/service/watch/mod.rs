@@ -16,6 +16,7 @@
 mod batch;
 mod event_loop;
 mod merged;
+mod planted;
 mod requests;
 mod responses;
 mod state;

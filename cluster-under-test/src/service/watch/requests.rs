@@ -1,6 +1,6 @@
 //! Handles the requests of a watch stream: create, cancel and progress.
 
-use super::{RoutedRequest, state::StreamState, watcher::Watch};
+use super::{RoutedRequest, planted, state::StreamState, watcher::Watch};
 use crate::{
     Bug, WATCH_MOVED,
     pb::{
@@ -92,26 +92,12 @@ impl<E: Env> StreamState<E> {
         };
         // As in etcd, a negative revision counts as compacted, except that -1 means "now" before
         // the first compaction.
-        let mut next = match create.start_revision {
+        let next = match create.start_revision {
             0 => now + 1,
             start if start < 0 && start >= floor => now + 1,
             start => start,
         };
-        if create.start_revision > 0 && E::bug(Bug::WatchResumeOffByOne) {
-            next += 1;
-        }
-        if create.start_revision > 1 && E::bug(Bug::WatchResumeRepeats) {
-            next -= 1;
-        }
-        if create.start_revision > floor
-            && E::bug(Bug::MonitorStartsOver)
-            && self.open.load(Ordering::Relaxed) == 0
-        {
-            next = floor.max(1);
-        }
-        if E::bug(Bug::WatchIgnoresCompaction) {
-            next = next.max(floor);
-        }
+        let next = planted::shift_start::<E>(next, create.start_revision, floor, &self.open);
         let watch = Watch {
             key,
             range_end,

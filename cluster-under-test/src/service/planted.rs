@@ -1,0 +1,95 @@
+//! The faulty code of the planted bugs in the services. None of it runs unless its bug is enabled.
+//!
+//! Bugs that need a service's private state are in a `planted` module inside that service.
+
+use super::{
+    Replica,
+    replica::{LeaderError, leader_hint},
+};
+use crate::{Bug, pb::etcdserverpb::ResponseHeader};
+use bytes::Bytes;
+use openraft::{
+    ReadPolicy,
+    errors::{LinearizableReadError, RaftError},
+};
+use openraft_rt::WatchReceiver as _;
+use squall_env::Env;
+use std::{sync::Mutex, time::Duration};
+use tonic::Status;
+
+/// Implements `starved-write`: waits until nothing has been appended to the log for 300 ms.
+pub(super) async fn wait_until_log_is_idle<E: Env>(replica: &Replica<E>) {
+    let last_index = || replica.raft.metrics().borrow_watched().last_log_index;
+    loop {
+        let before = last_index();
+        E::sleep(Duration::from_millis(300)).await;
+        if last_index() == before {
+            return;
+        }
+    }
+}
+
+/// Implements `stale-contact`: gets the read index from openraft, which accepts heartbeat responses
+/// that are older than the read.
+pub(super) async fn openraft_read_index<E: Env>(replica: &Replica<E>) -> Result<u64, LeaderError> {
+    let result = replica
+        .raft
+        .get_read_linearizer(ReadPolicy::ReadIndex)
+        .await;
+    let linearizer = result.map_err(|e| match e {
+        RaftError::APIError(LinearizableReadError::ForwardToLeader(to)) => {
+            LeaderError::NotLeader(leader_hint::<E>(&to))
+        }
+        other => LeaderError::Status(Status::unavailable(format!("etcdserver: {other}"))),
+    })?;
+    Ok(linearizer.read_log_id().index())
+}
+
+/// Implements `retained-leader` and `silent-after-write`: returns a read index without contacting a
+/// quorum, if this node believes that it leads.
+///
+/// `retained-leader` uses the applied index. `silent-after-write` uses the end of the log, so one
+/// write that cannot be committed blocks all reads.
+pub(super) fn unconfirmed_read_index<E: Env>(replica: &Replica<E>) -> Option<u64> {
+    let term = replica.leader_term()?;
+    let last = replica
+        .raft
+        .metrics()
+        .borrow_watched()
+        .last_log_index
+        .unwrap_or(0);
+    let applied = replica.machine.state().last_applied?;
+    // Earlier leaders' commits are applied once an entry of this term is.
+    let is_current = applied.leader_id.term == term && E::bug(Bug::RetainedLeader);
+    Some(if is_current {
+        applied.index
+    } else {
+        last.max(applied.index)
+    })
+}
+
+/// Implements `serializable-header-late`: returns a header with the revision of a moment later.
+pub(super) async fn late_header<E: Env>(replica: &Replica<E>) -> Option<ResponseHeader> {
+    E::sleep(Duration::from_millis(2)).await;
+    replica.header_now()
+}
+
+/// Implements `lock-per-member`: returns a lock name that is specific to one member.
+pub(super) fn per_member_name(name: &[u8], member: u64) -> Bytes {
+    [name, format!("/{member}").as_bytes()].concat().into()
+}
+
+/// Implements `campaign-watches-one`: returns whether a ticket's original predecessor is still
+/// queued, ignoring all earlier tickets.
+///
+/// `older` has the create revisions of the tickets ahead. The first call sets `predecessor`.
+pub(super) fn predecessor_remains(older: &[i64], predecessor: &mut Option<i64>) -> bool {
+    older.contains(predecessor.get_or_insert(older.iter().copied().max().unwrap_or(0)))
+}
+
+/// Implements `greets-another`: passes the name through state that concurrent requests overwrite.
+pub(super) async fn latest_name<E: Env>(shared: &Mutex<String>, name: String) -> String {
+    *shared.lock().expect("mutex poisoned") = name;
+    E::sleep(Duration::from_millis(2)).await;
+    shared.lock().expect("mutex poisoned").clone()
+}

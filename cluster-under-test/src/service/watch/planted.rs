@@ -1,0 +1,31 @@
+//! The faulty code of the planted bugs in watches.
+
+use crate::Bug;
+use squall_env::Env;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+/// Applies the planted bugs that make a watch start at the wrong revision. Returns `start`
+/// unchanged if none is enabled.
+///
+/// `requested` is the client's start revision, `floor` is the compaction revision, and `open`
+/// counts the node's other watches.
+pub(super) fn shift_start<E: Env>(
+    mut start: i64,
+    requested: i64,
+    floor: i64,
+    open: &AtomicUsize,
+) -> i64 {
+    if E::bug(Bug::WatchResumeOffByOne) && requested > 0 {
+        start += 1;
+    }
+    if E::bug(Bug::WatchResumeRepeats) && requested > 1 {
+        start -= 1;
+    }
+    if E::bug(Bug::MonitorStartsOver) && requested > floor && open.load(Ordering::Relaxed) == 0 {
+        start = floor.max(1);
+    }
+    if E::bug(Bug::WatchIgnoresCompaction) {
+        start = start.max(floor);
+    }
+    start
+}
