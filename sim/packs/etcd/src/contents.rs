@@ -1,4 +1,4 @@
-//! What a store holds, for people: `replay --until`.
+//! Summarizes a store's contents for `replay --until`.
 
 use serde_json::{Map, Value, json};
 use squall_cluster::{
@@ -7,17 +7,18 @@ use squall_cluster::{
 };
 use std::collections::BTreeMap;
 
-fn words(bytes: &[u8]) -> String {
+fn abbreviate(bytes: &[u8]) -> String {
     squall_history::brief(&String::from_utf8_lossy(bytes))
 }
 
-/// The name of the line that a key is a place in, if it is one: `name/<lease in hex>`, which hangs on that lease.
-fn line_of(kv: &KeyValue) -> Option<String> {
+/// Returns the name of the lock or election that `kv` is queued for, if any. A queue entry has the
+/// key `name/<lease id in hex>` and is attached to that lease.
+fn wait_queue_name(kv: &KeyValue) -> Option<String> {
     let (name, lease) = std::str::from_utf8(&kv.key).ok()?.rsplit_once('/')?;
     (kv.lease != 0 && i64::from_str_radix(lease, 16) == Ok(kv.lease)).then(|| name.to_string())
 }
 
-/// The keys, the leases, and who waits in line for what.
+/// Returns the store's keys, leases and the wait queues of its locks and elections.
 pub(crate) fn contents(applied: u64, store: &Store) -> Value {
     let all = RangeRequest {
         key: b"\0".to_vec().into(),
@@ -27,22 +28,26 @@ pub(crate) fn contents(applied: u64, store: &Store) -> Value {
     let mut kvs = range(store, &all)
         .map(|found| found.kvs)
         .unwrap_or_default();
-    let key = |kv: &KeyValue| {
-        let mut is = json!({ "value": words(&kv.value), "revision": kv.mod_revision, "version": kv.version });
+    let describe_key = |kv: &KeyValue| {
+        let mut entry = json!({ "value": abbreviate(&kv.value), "revision": kv.mod_revision, "version": kv.version });
         if kv.lease != 0 {
-            is["lease"] = format!("{:x}", kv.lease).into();
+            entry["lease"] = format!("{:x}", kv.lease).into();
         }
-        (words(&kv.key), is)
+        (abbreviate(&kv.key), entry)
     };
-    let keys: Map<String, Value> = kvs.iter().map(key).collect();
+    let keys: Map<String, Value> = kvs.iter().map(describe_key).collect();
     kvs.sort_by_key(|kv| kv.create_revision);
-    let mut lines: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for (line, kv) in kvs.iter().filter_map(|kv| Some((line_of(kv)?, kv))) {
-        let place = lines.entry(line).or_default();
-        place.push(format!(
+    let mut queues: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (name, kv) in kvs.iter().filter_map(|kv| Some((wait_queue_name(kv)?, kv))) {
+        let queue = queues.entry(name).or_default();
+        queue.push(format!(
             "lease {:x} {}",
             kv.lease,
-            if place.is_empty() { "has it" } else { "waits" }
+            if queue.is_empty() {
+                "is the holder"
+            } else {
+                "is waiting"
+            }
         ));
     }
     let leases = store.leases().iter().map(|(id, lease)| {
@@ -56,8 +61,8 @@ pub(crate) fn contents(applied: u64, store: &Store) -> Value {
     if !leases.is_empty() {
         contents["leases"] = leases.into();
     }
-    if !lines.is_empty() {
-        contents["lines"] = json!(lines);
+    if !queues.is_empty() {
+        contents["lines"] = json!(queues);
     }
     contents
 }

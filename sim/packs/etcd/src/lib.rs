@@ -1,24 +1,28 @@
-//! The pack of etcd-style services: the cluster that we ship (`cluster-under-test`), over etcd's own wire format.
+//! The pack for the built-in etcd-style cluster (`cluster-under-test`), which speaks etcd's gRPC
+//! API.
 //!
-//! What is asked and promised is [`squall_etcd_model`]; here is what needs gRPC and a cluster.
+//! [`Etcd`] implements [`Pack`]: it boots simulated nodes and creates clients. [`User`] sends the
+//! operations, to either a simulated or a real cluster. The operations, workloads and checkers are
+//! in [`squall_etcd_model`], which needs neither gRPC nor a cluster.
 
+mod client;
 mod contents;
-mod leftovers;
-mod refusals;
-mod user;
+mod failure;
+mod final_reads;
 
-pub use user::User;
+pub use client::User;
 
 use base2histogram::Histogram;
+use client::{channel_options, revision};
 use contents::contents;
 use squall_client::{Nodes, Retrying};
-use user::{channels, revision};
 
-use leftovers::EtcdLeftovers;
+use final_reads::EtcdFinalReads;
 use squall_etcd_model as model;
 
 use squall_cluster::{
-    Bug, Failpoint as Seam, LogMark as Mark, Node, NodeConfig, Observer, RaftRole, StartError,
+    Bug, Failpoint as ClusterFailpoint, LogMark as Mark, Node, NodeConfig, Observer, RaftRole,
+    StartError,
     pb::admin::{ShardsRequest, admin_client::AdminClient},
 };
 use squall_env::{
@@ -37,42 +41,44 @@ use squall_run::{
 use squall_scenario::workloads::WorkloadKind;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
-/// A client that heard nothing for this long asks whether the node is there.
+/// The time without data from a node after which a simulated client sends an HTTP/2 ping.
 const PING_AFTER: Duration = Duration::from_secs(1);
 
-/// The same, in real time: etcd ends connections that ask more often than every 5 s.
+/// The equivalent of [`PING_AFTER`] for real clusters. etcd closes connections that ping more often
+/// than every 5 s.
 const REAL_PING_AFTER: Duration = Duration::from_secs(30);
 
-/// How long a look at a cluster that really runs may take.
-const LOOK_TIMEOUT: Duration = Duration::from_secs(2);
+/// The timeout for each request that checks whether a real cluster can be recorded.
+const PREFLIGHT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The etcd-style cluster.
+/// The pack for the built-in etcd-style cluster.
 pub struct Etcd;
 
-/// The seams of its code. Whoever dies before the end of a lease dies as elsewhere; what is decided there is to be late.
-const FAILPOINTS: [Failpoint; Seam::ALL.len()] = {
+/// The cluster's failpoints. A swarm only injects delays before a lease expires, because a crash
+/// there is no different from a crash elsewhere.
+const FAILPOINTS: [Failpoint; ClusterFailpoint::ALL.len()] = {
     let mut all = [Failpoint {
         name: "",
         about: "",
         can_fail: false,
         only_late: false,
         only_moves: false,
-    }; Seam::ALL.len()];
+    }; ClusterFailpoint::ALL.len()];
     let mut i = 0;
     while i < all.len() {
-        let seam = Seam::ALL[i];
-        let only_late = matches!(seam, Seam::BeforeLeaseEnd);
+        let failpoint = ClusterFailpoint::ALL[i];
+        let only_late = matches!(failpoint, ClusterFailpoint::BeforeLeaseEnd);
         let only_moves = matches!(
-            seam,
-            Seam::BeforeShardFreeze
-                | Seam::BeforeShardInstall
-                | Seam::BeforeShardMoved
-                | Seam::BeforeShardCollect
+            failpoint,
+            ClusterFailpoint::BeforeShardFreeze
+                | ClusterFailpoint::BeforeShardInstall
+                | ClusterFailpoint::BeforeShardMoved
+                | ClusterFailpoint::BeforeShardCollect
         );
         all[i] = Failpoint {
-            name: seam.name(),
-            about: seam.about(),
-            can_fail: seam.can_fail(),
+            name: failpoint.name(),
+            about: failpoint.about(),
+            can_fail: failpoint.can_fail(),
             only_late,
             only_moves,
         };
@@ -81,42 +87,43 @@ const FAILPOINTS: [Failpoint; Seam::ALL.len()] = {
     all
 };
 
-/// Keys and values, all at once.
-static KV: OwnModel = OwnModel {
+/// The model for `squall check --model kv`, which checks all keys together.
+static KV_MODEL: OwnModel = OwnModel {
     name: "kv",
-    about: "a key-value store with revisions, as etcd's: get, put, cas, delete, range, txn; all keys at once",
+    about: "an etcd-style key-value store with revisions (get, put, cas, delete, range, txn); \
+            checks all keys together",
     judge: |view, options| {
         let judged = model::ops::View::of(view, |view| {
             model::checks::linearizable::judge_kv(view.ops(), options)
         });
         judged.unwrap_or_else(|| {
-            let why = "the history is another service's".to_string();
+            let reason = "the history is not from an etcd-style service".to_string();
             Judged {
                 calls: 0,
                 keys: 0,
-                verdict: Found::Unknown(why),
+                verdict: Found::Unknown(reason),
                 remarks: vec![],
             }
         })
     },
-    at_once: Some(|file, is_read, may_go_on| {
+    at_once: Some(|file, on_loaded, should_continue| {
         let Some(columns) = model::checks::linearizable::read_columns(file)? else {
             return Ok(None);
         };
-        is_read();
-        let decided = columns.decide(may_go_on);
-        // Giving back what a long history took takes as long as judging it, and the process is about to end.
+        on_loaded();
+        let decision = columns.decide(should_continue);
+        // Freeing a long history takes as long as checking it, and the process is about to exit.
         std::mem::forget(columns);
-        Ok(Some(decided))
+        Ok(Some(decision))
     }),
 };
 
-/// What the model finds in a history.
-struct OfModel(model::ServiceEvents);
+/// An adapter from the etcd model's event tracker to the [`ServiceEvents`] trait.
+struct ModelEvents(model::ServiceEvents);
 
-impl ServiceEvents for OfModel {
-    fn of(&mut self, what: &EntryKind, client: Option<ClientId>) -> Option<Event> {
-        self.0.of(what, client)
+impl ServiceEvents for ModelEvents {
+    fn of(&mut self, entry: &EntryKind, client: Option<ClientId>) -> Option<Event> {
+        self.0.of(entry, client)
     }
 
     fn holder(&self) -> Option<ClientId> {
@@ -134,7 +141,8 @@ impl Pack for Etcd {
     }
 
     fn prepare(&self) {
-        // The tables of openraft's histograms: 47 million instructions, a tenth of a short run.
+        // Build the lookup tables of openraft's histograms. This takes 47 million instructions, a
+        // tenth of a short run.
         drop(Histogram::<()>::new());
     }
 
@@ -155,14 +163,18 @@ impl Pack for Etcd {
     }
 
     fn schema(&self) -> Option<Schema> {
-        const HELD: &[(&str, &str)] = &[
+        /// Fields of type `bytes` that hold an encoded message, each with that message's type.
+        const EMBEDDED_MESSAGES: &[(&str, &str)] = &[
             ("squall.raft.Entry.command", "squall.internal.Command"),
             (
                 "squall.peer.ProposeRequest.command",
                 "squall.internal.Command",
             ),
         ];
-        Some(Schema::new(squall_cluster::DESCRIPTORS, HELD).expect("they are generated"))
+        Some(
+            Schema::new(squall_cluster::DESCRIPTORS, EMBEDDED_MESSAGES)
+                .expect("the generated descriptors are valid"),
+        )
     }
 
     fn events(&self) -> &'static [EventInfo] {
@@ -174,7 +186,7 @@ impl Pack for Etcd {
     }
 
     fn service_events(&self) -> Box<dyn ServiceEvents> {
-        Box::new(OfModel(model::ServiceEvents::default()))
+        Box::new(ModelEvents(model::ServiceEvents::default()))
     }
 
     fn bugs(&self) -> Vec<Named> {
@@ -192,7 +204,7 @@ impl Pack for Etcd {
     }
 
     fn leftovers(&self) -> Box<dyn Leftovers> {
-        Box::new(EtcdLeftovers::default())
+        Box::new(EtcdFinalReads::default())
     }
 
     fn rule(&self, checker: &str, kind: &str) -> Option<&'static str> {
@@ -208,18 +220,19 @@ impl Pack for Etcd {
     }
 
     fn model(&self) -> Option<&'static OwnModel> {
-        Some(&KV)
+        Some(&KV_MODEL)
     }
 
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
         Box::pin(async move {
-            // A newcomer learns who else there is from the log.
-            let known = if node.joins {
+            // A joining node starts with the addresses of all hosts, and learns the membership from
+            // the log.
+            let initial_members = if node.joins {
                 &node.hosts
             } else {
                 &node.members
             };
-            let members = known
+            let members = initial_members
                 .iter()
                 .map(|(id, addr)| (u64::from(id.0), *addr))
                 .collect();
@@ -228,7 +241,8 @@ impl Pack for Etcd {
                 election_timeout_min: node.cluster.election_timeout.0.min,
                 election_timeout_max: node.cluster.election_timeouts().max,
                 from_last_heartbeat: node.cluster.prompt_elections,
-                // Whoever takes elections to be short waits for them, as the server's clients do.
+                // If elections are short, requests wait for a new leader, as they do in
+                // `squall-node`.
                 looks_for_leader: match node.cluster.prompt_elections {
                     true => Duration::from_secs(5),
                     false => node.cluster.election_timeout.0.min,
@@ -238,9 +252,9 @@ impl Pack for Etcd {
                 keep_entries: node.cluster.snapshot_every.0 / 5,
                 segment_bytes: 16 << 10,
                 auto_compaction: Some((Duration::from_secs(5), 1_000)),
-                // So that it happens within a watch of ours.
+                // Short enough to occur during a single watch of the `watch` workload.
                 watch_progress_every: Duration::from_millis(900),
-                // Few, so that some are closed while they are in use.
+                // Low enough that some sessions are evicted while they are in use.
                 sessions_max: 6,
                 shards: node.cluster.shards.0,
                 founding: !node.joins,
@@ -250,22 +264,23 @@ impl Pack for Etcd {
                 reporter: node.reporter.clone(),
                 group: 0,
             });
-            // As the server's binary, which listens before it starts, and ends when it has started.
-            let asked_to_end = node.asked_to_end();
+            // Like `squall-node`, listen for the shutdown signal before starting, and act on it
+            // only once the node has started.
+            let shutdown_requested = node.asked_to_end();
             let started =
                 Node::<SimEnv>::start(config, node.net.clone(), node.disk.clone(), observer).await;
             let (running, service) = started.map_err(|e| e.to_string())?;
-            let read = running.state_reader();
+            let read_states = running.state_reader();
             node.on_probe(move || {
-                let of_groups = (0..).zip(read());
-                of_groups
+                let states = (0..).zip(read_states());
+                states
                     .map(|(group, (applied, hash))| {
                         of_group(group, Observation::Final { applied, hash })
                     })
                     .collect()
             });
             let contents = running.store_reader(contents);
-            // Group 0 has the leases of all, and everything if it is the only one.
+            // Group 0 holds the leases of all groups. Without shards, it is the only group.
             node.on_look(move || match contents() {
                 mut all if all.len() == 1 => all.remove(0),
                 all => (0..)
@@ -274,17 +289,19 @@ impl Pack for Etcd {
                     .collect(),
             });
             let (admin, hosts) = (running.admin(), node.hosts.clone());
-            node.on_admin(move |ask| {
+            node.on_admin(move |action| {
                 let (admin, hosts) = (admin.clone(), hosts.clone());
                 Box::pin(async move {
-                    match ask {
+                    match action {
                         Admin::TransferLeader { to } => {
                             admin.transfer_leader(u64::from(to.0)).await.map(drop)
                         }
                         Admin::Compact { keep } => admin.compact(keep).await.map(drop),
                         Admin::Snapshot | Admin::Defragment => admin.snapshot().await,
-                        Admin::AddMember { node } => insist(&admin, node, Some(hosts[&node])).await,
-                        Admin::RemoveMember { node } => insist(&admin, node, None).await,
+                        Admin::AddMember { node } => {
+                            change_membership(&admin, node, Some(hosts[&node])).await
+                        }
+                        Admin::RemoveMember { node } => change_membership(&admin, node, None).await,
                         Admin::MoveShard { key, to, seed } => {
                             admin
                                 .move_shard(key.as_deref().map(str::as_bytes), to, seed)
@@ -296,14 +313,14 @@ impl Pack for Etcd {
             let mut service = std::pin::pin!(service);
             tokio::select! {
                 biased;
-                why = &mut service => return match why {
-                    // It does as it was told.
+                reason = &mut service => return match reason {
+                    // A node that was removed from the cluster exits normally.
                     StartError::Removed(_) => Ok(()),
-                    why => Err(why.to_string()),
+                    reason => Err(reason.to_string()),
                 },
-                () = asked_to_end => {}
+                () = shutdown_requested => {}
             }
-            // It serves its peers while it hands over.
+            // Keep serving peers while the node hands over its leadership.
             tokio::select! {
                 biased;
                 () = running.stop() => {}
@@ -316,20 +333,22 @@ impl Pack for Etcd {
     fn client(&self, client: ClientContext) -> Box<dyn Client> {
         Retrying::simulated(
             &client,
-            &channels(client.op_timeout, PING_AFTER),
+            &channel_options(client.op_timeout, PING_AFTER),
             User::new(client.op_timeout, client.sink.clone()),
         )
     }
 
-    // These two wait for a real network. Inline, they are compiled with the command line, unoptimised, in a fraction of the time.
+    // `connect` and `is_new` mostly wait for a real network, so they need no optimization.
+    // `#[inline]` moves their code generation to the unoptimized CLI crate, which shortens the
+    // build.
     #[inline]
     fn connect(&self, client: RealContext) -> Option<Box<dyn Client>> {
-        let user = User::new(client.op_timeout, client.sink.clone());
+        let stub = User::new(client.op_timeout, client.sink.clone());
         Some(Retrying::<TokioEnv, _>::real(
             &RealNet,
             &client,
-            &channels(client.op_timeout, REAL_PING_AFTER),
-            user,
+            &channel_options(client.op_timeout, REAL_PING_AFTER),
+            stub,
         ))
     }
 
@@ -340,45 +359,59 @@ impl Pack for Etcd {
                 &RealNet,
                 endpoints.iter().copied(),
                 1,
-                &channels(LOOK_TIMEOUT, REAL_PING_AFTER),
+                &channel_options(PREFLIGHT_TIMEOUT, REAL_PING_AFTER),
             );
-            // Revisions are promised for each shard, and nothing tells a history of clients alone which one is meant.
+            // Each shard has its own revisions, and a client-only history does not record which
+            // shard a revision belongs to.
             let mut admin = AdminClient::new(nodes.current());
             let shards = admin.shards(ShardsRequest {});
-            if timeout::<TokioEnv, _>(LOOK_TIMEOUT, shards)
+            if timeout::<TokioEnv, _>(PREFLIGHT_TIMEOUT, shards)
                 .await
-                .is_ok_and(|told| told.is_ok_and(|told| !told.get_ref().shards.is_empty()))
+                .is_ok_and(|response| {
+                    response.is_ok_and(|response| !response.get_ref().shards.is_empty())
+                })
             {
-                return Err("its data is spread over shards, which cannot be recorded yet: start the members without --shards".to_string());
+                return Err(
+                    "a sharded cluster cannot be recorded yet: start the members without \
+                                            --shards"
+                        .to_string(),
+                );
             }
-            match revision(nodes.current(), LOOK_TIMEOUT).await {
+            match revision(nodes.current(), PREFLIGHT_TIMEOUT).await {
                 Ok(1) => Ok(()),
                 Ok(revision) => Err(format!(
-                    "the store is at revision {revision}: a history begins with an empty one, so start the cluster on new data directories"
+                    "the store is at revision {revision}, but recording needs an empty store \
+                                         (revision 1): start the cluster with new data directories"
                 )),
-                Err(status) => Err(format!("the cluster does not answer: {}", status.message())),
+                Err(status) => Err(format!(
+                    "the cluster is not responding: {}",
+                    status.message()
+                )),
             }
         })
     }
 }
 
-/// An administrator asks again until it is done, as long as patience lasts: there was no leader, the answer was lost, or
-/// another change was under way.
-async fn insist(
+/// Adds `node` as a member with the address `add_at`, or removes it if `add_at` is `None`.
+///
+/// Retries for up to 10 s, because there may be no leader, the response may be lost, or another
+/// change may be in progress.
+async fn change_membership(
     admin: &squall_cluster::Admin<SimEnv>,
     node: NodeId,
-    takes_in: Option<SocketAddr>,
+    add_at: Option<SocketAddr>,
 ) -> Result<(), String> {
-    let patience = SimEnv::now() + Duration::from_secs(10);
+    let deadline = SimEnv::now() + Duration::from_secs(10);
     loop {
-        let answer = match takes_in {
+        let result = match add_at {
             Some(addr) => admin.add_member(node.0.into(), addr).await,
             None => admin.remove_member(node.0.into()).await,
         };
-        match answer {
-            // It was done before, and nobody said so.
-            Err(why)
-                if why.contains(if takes_in.is_some() {
+        match result {
+            // The change is already in effect, for example after an attempt whose response was
+            // lost.
+            Err(reason)
+                if reason.contains(if add_at.is_some() {
                     "already exist"
                 } else {
                     "member not found"
@@ -386,37 +419,37 @@ async fn insist(
             {
                 return Ok(());
             }
-            Err(_) if SimEnv::now() < patience => SimEnv::sleep(Duration::from_millis(200)).await,
+            Err(_) if SimEnv::now() < deadline => SimEnv::sleep(Duration::from_millis(200)).await,
             other => return other,
         }
     }
 }
 
-/// What one of a node's Raft groups did.
-fn of_group(group: u64, saw: Observation) -> Observation {
+/// Tags an observation with its Raft group. Observations of group 0 stay untagged.
+fn of_group(group: u64, observation: Observation) -> Observation {
     if group == 0 {
-        saw
+        observation
     } else {
         Observation::Group {
             group,
-            saw: Box::new(saw),
+            saw: Box::new(observation),
         }
     }
 }
 
-/// The observations of one of a node's Raft groups, in the history's words.
+/// An [`Observer`] that records the activity of one of a node's Raft groups in the history.
 struct HistoryObserver {
     reporter: Reporter,
     group: u64,
 }
 
 impl HistoryObserver {
-    fn saw(&self, saw: Observation) {
-        self.reporter.saw(of_group(self.group, saw));
+    fn report(&self, observation: Observation) {
+        self.reporter.saw(of_group(self.group, observation));
     }
 }
 
-fn node(id: u64) -> NodeId {
+fn node_id(id: u64) -> NodeId {
     NodeId(id as u32)
 }
 
@@ -429,9 +462,9 @@ impl Observer for HistoryObserver {
     }
 
     fn vote(&self, term: u64, voted_for: u64, committed: bool) {
-        self.saw(Observation::Vote {
+        self.report(Observation::Vote {
             term,
-            voted_for: Some(node(voted_for)),
+            voted_for: Some(node_id(voted_for)),
             granted: committed,
         });
     }
@@ -442,15 +475,15 @@ impl Observer for HistoryObserver {
             RaftRole::Candidate => Role::Candidate,
             RaftRole::Leader => Role::Leader,
         };
-        self.saw(Observation::Role {
+        self.report(Observation::Role {
             term,
             role,
-            leader: leader.map(node),
+            leader: leader.map(node_id),
         });
     }
 
     fn appended(&self, entries: &[Mark]) {
-        self.saw(Observation::Append {
+        self.report(Observation::Append {
             entries: entries
                 .iter()
                 .map(|m| LogMark(m.index, m.term, m.hash))
@@ -459,11 +492,11 @@ impl Observer for HistoryObserver {
     }
 
     fn synced(&self, index: u64) {
-        self.saw(Observation::Synced { index });
+        self.report(Observation::Synced { index });
     }
 
     fn membership(&self, index: u64, voters: &[Vec<u64>], learners: &[u64]) {
-        self.saw(Observation::Membership {
+        self.report(Observation::Membership {
             index,
             voters: voters.into(),
             learners: learners.into(),
@@ -471,42 +504,42 @@ impl Observer for HistoryObserver {
     }
 
     fn truncated(&self, after: Option<u64>) {
-        self.saw(Observation::Truncate { after });
+        self.report(Observation::Truncate { after });
     }
 
     fn purged(&self, index: u64, term: u64) {
-        self.saw(Observation::Purge { upto: index, term });
+        self.report(Observation::Purge { upto: index, term });
     }
 
     fn committed(&self, index: u64, term: u64) {
-        self.saw(Observation::Commit { index, term });
+        self.report(Observation::Commit { index, term });
     }
 
     fn applied(&self, first: u64, state: &[u32]) {
-        self.saw(Observation::Apply {
+        self.report(Observation::Apply {
             first,
             state: state.to_vec(),
         });
     }
 
     fn compacted(&self, revision: u64) {
-        self.saw(Observation::Forgot { before: revision });
+        self.report(Observation::Forgot { before: revision });
     }
 
     fn snapshot_built(&self, index: u64, term: u64) {
-        self.saw(Observation::SnapshotBuilt { index, term });
+        self.report(Observation::SnapshotBuilt { index, term });
     }
 
     fn snapshot_installed(&self, index: u64, term: u64, state: u32) {
-        self.saw(Observation::SnapshotInstalled { index, term, state });
+        self.report(Observation::SnapshotInstalled { index, term, state });
     }
 
     fn restored(&self, index: u64, term: u64, state: u32) {
-        self.saw(Observation::Restored { index, term, state });
+        self.report(Observation::Restored { index, term, state });
     }
 
     fn slot(&self, slot: u16, epoch: u64, here: bool, holds: u32) {
-        self.saw(Observation::Shard {
+        self.report(Observation::Shard {
             shard: slot.into(),
             epoch,
             here,
@@ -515,14 +548,15 @@ impl Observer for HistoryObserver {
     }
 
     fn members(&self, index: u64, voters: &[u64], learners: &[u64]) {
-        // Members that clients made up have numbers that no node of the run has.
+        // Skip members that the `membership` workload added: their ids are too large to be node
+        // ids.
         let nodes = |ids: &[u64]| {
             ids.iter()
                 .filter_map(|id| u32::try_from(*id).ok())
                 .map(NodeId)
                 .collect()
         };
-        self.saw(Observation::Members {
+        self.report(Observation::Members {
             index,
             voters: nodes(voters),
             learners: nodes(learners),

@@ -1,8 +1,13 @@
-//! `primary-backup-kv`: the same broken replication scheme, storing keys and values instead of counting tickets.
+//! The system `primary-backup-kv`: a key-value store with the same broken replication as
+//! `primary-backup`. It shows how a pack can reuse the etcd model's workloads and checkers.
 //!
-//! In release 1657bdb this store was the system `primary-backup`. The scenario parser redirects that release's scenarios and plans here.
+//! In release 1657bdb this store was the system `primary-backup`. The scenario parser redirects
+//! that release's scenarios and plans here.
 
-use crate::{PING, REFUSALS};
+use crate::{
+    client::REFUSALS,
+    server::{PEER_TIMEOUT, PING_INTERVAL},
+};
 use squall_client::{Nodes, Retrying, Stub, within};
 use squall_env::{Env, LocalInstant, Net};
 use squall_etcd_model::{
@@ -68,6 +73,7 @@ pub struct PrimaryBackupKv;
 
 struct State {
     data: BTreeMap<String, String>,
+    /// The time of the last message from each node.
     last_seen: BTreeMap<NodeId, LocalInstant>,
 }
 
@@ -112,7 +118,7 @@ impl Replica {
         if state
             .last_seen
             .range(..self.id)
-            .any(|(_, at)| now.since(*at) < 4 * PING)
+            .any(|(_, seen_at)| now.since(*seen_at) < PEER_TIMEOUT)
         {
             return Err(Status::failed_precondition("not the primary"));
         }
@@ -133,7 +139,7 @@ impl Replica {
         Response::new(())
     }
 
-    /// FNV-1a of the contents, for `replicas-equal`.
+    /// Returns the FNV-1a hash of the contents, which the `replicas-equal` checker compares.
     fn hash(&self) -> u64 {
         let state = self.state();
         let bytes = state
@@ -223,18 +229,19 @@ impl Pack for PrimaryBackupKv {
                 .listen(node.members[&node.id])
                 .await
                 .map_err(|e| e.to_string())?;
-            let (probed, shown, pinging) = (replica.clone(), replica.clone(), replica.clone());
+            let (for_probe, for_display, for_pings) =
+                (replica.clone(), replica.clone(), replica.clone());
             node.on_probe(move || {
                 vec![Observation::Final {
                     applied: 0,
-                    hash: probed.hash(),
+                    hash: for_probe.hash(),
                 }]
             });
-            node.on_look(move || serde_json::json!({ "keys": shown.state().data }));
+            node.on_look(move || serde_json::json!({ "keys": for_display.state().data }));
             drop(SimEnv::spawn(async move {
                 loop {
-                    pinging.broadcast(None, String::new());
-                    SimEnv::sleep(PING).await;
+                    for_pings.broadcast(None, String::new());
+                    SimEnv::sleep(PING_INTERVAL).await;
                 }
             }));
             let mut methods = Methods::of(SERVICE);
@@ -305,7 +312,7 @@ impl Stub<SimEnv> for StoreClient {
         &mut self,
         nodes: &Nodes<SimEnv>,
         op: &Op,
-        left: Duration,
+        timeout: Duration,
     ) -> Result<Answer<Output>, Status> {
         let (command, output): (Command, fn(Reply) -> Output) = match op.clone() {
             Op::Get { key } => (
@@ -341,7 +348,7 @@ impl Stub<SimEnv> for StoreClient {
             }
         };
         let mut node = Grpc::new(nodes.current());
-        let reply = stubs::unary(&mut node, EXECUTE, within(left, command)).await?;
+        let reply = stubs::unary(&mut node, EXECUTE, within(timeout, command)).await?;
         Ok(Answer {
             output: output(reply.into_inner()),
             position: None,

@@ -1,137 +1,47 @@
-//! A ticket office that is *supposed* to lose: a primary by convention, backups that are told later, no consensus, no disk.
+//! A deliberately broken ticket service, and the smallest complete pack.
 //!
-//! The lowest node that a node believes alive is the primary; belief comes from pings. A ticket is handed out once the primary has
-//! counted it, then the backups are told. So a partition makes two primaries, which hand out the same numbers, and a kill loses what
-//! was not told yet. It shows a newcomer what a violation looks like; and how small the pack of a service of one's own is.
+//! The service issues consecutive ticket numbers. It has no consensus and no disk. A node acts as
+//! the primary if it has received no recent ping from a node with a lower id. The primary responds
+//! to the client without waiting for its backups. So a partition creates two primaries that issue
+//! the same numbers, and a crash loses the tickets that were not yet replicated.
+//!
+//! Use it to see what a violation looks like, or copy it to start a pack for your own service.
+//! [`PrimaryBackup`] implements [`Pack`] with these parts:
+//!
+//! | File | Contents |
+//! | --- | --- |
+//! | `ops.rs` | The operations ([`Ask`]) and their result ([`Ticket`]) |
+//! | `workloads.rs` | The workloads that generate operations |
+//! | `client.rs` | The client that sends operations over gRPC |
+//! | `server.rs` | The service itself |
+//! | `checker.rs` | The model against which histories are checked |
+//!
+//! [`PrimaryBackupKv`], in `kv.rs`, is a second pack that stores keys and values instead.
 
-mod asked;
-mod checks;
+mod checker;
+mod client;
 mod kv;
-#[cfg(test)]
-mod tests;
-
-pub use asked::{Ask, Ticket};
-pub use kv::PrimaryBackupKv;
-
-use asked::{DIALECT, WORKLOADS};
-use squall_client::{Nodes, Retrying, Stub, within};
-use squall_env::{Env, LocalInstant, Net};
-use squall_history::{Answer, Dialect, NodeId, Observation, Op};
-use squall_rpc::{Channel, ChannelOptions, Refusals, Routes, ServerOptions, serve};
-use squall_run::{
-    BoxFuture, Checker, Client, ClientContext, Gives, Leftovers, NodeContext, Pack, SimEnv,
-};
-use squall_scenario::workloads::WorkloadKind;
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard},
-    time::Duration,
-};
-use tonic::{Code, Request, Response, Status};
+mod ops;
+mod server;
+mod workloads;
 
 mod pb {
     #![allow(dead_code, missing_docs, clippy::all)]
     include!("../proto/generated/squall.primary_backup.rs");
 }
 
-use pb::{office_client::OfficeClient, office_server};
+pub use kv::PrimaryBackupKv;
+pub use ops::{Ask, Ticket};
 
-/// How often peers are pinged; one that was silent for four times that is believed dead.
-const PING: Duration = Duration::from_millis(100);
+use client::TicketClient;
+use squall_client::Retrying;
+use squall_history::{Dialect, Op};
+use squall_rpc::ChannelOptions;
+use squall_run::{BoxFuture, Checker, Client, ClientContext, Gives, Leftovers, NodeContext, Pack};
+use squall_scenario::workloads::WorkloadKind;
 
-/// How it refuses: its own messages begin with `not `, all others are a library's.
-const REFUSALS: Refusals = Refusals {
-    before_proposing: &[(Code::FailedPrecondition, "not the primary")],
-    own: "not ",
-    ..Refusals::NONE
-};
-
-/// The broken office.
+/// The pack for the ticket service, which scenarios select with `system: primary-backup`.
 pub struct PrimaryBackup;
-
-struct State {
-    taken: u64,
-    heard: BTreeMap<NodeId, LocalInstant>,
-}
-
-#[derive(Clone)]
-struct Replica {
-    id: NodeId,
-    state: Arc<Mutex<State>>,
-    peers: BTreeMap<NodeId, OfficeClient<Channel<SimEnv>>>,
-}
-
-impl Replica {
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("no panic under this lock")
-    }
-
-    /// Refuses unless this node believes that it is the primary.
-    fn primary(&self) -> Result<MutexGuard<'_, State>, Status> {
-        let (state, now) = (self.state(), SimEnv::now());
-        let alive = |id: &NodeId| {
-            state
-                .heard
-                .get(id)
-                .is_some_and(|at| now.since(*at) < 4 * PING)
-        };
-        match self.peers.keys().any(|id| *id < self.id && alive(id)) {
-            true => Err(Status::failed_precondition("not the primary")),
-            false => Ok(state),
-        }
-    }
-
-    /// Tells every backup, some time, what was taken; 0 only says that it lives.
-    fn tell(&self, number: u64) {
-        for (_, mut peer) in self.peers.clone() {
-            let message = pb::Ticket {
-                from: self.id.0,
-                number,
-            };
-            drop(SimEnv::spawn(async move { peer.replicate(message).await }));
-        }
-    }
-
-    async fn ping(self) {
-        loop {
-            self.tell(0);
-            SimEnv::sleep(PING).await;
-        }
-    }
-}
-
-#[tonic::async_trait]
-impl office_server::Office for Replica {
-    async fn ask(&self, request: Request<pb::AskRequest>) -> Result<Response<pb::Ticket>, Status> {
-        let take = request.into_inner().take;
-        let number = {
-            let mut state = self.primary()?;
-            state.taken += u64::from(take);
-            state.taken
-        };
-        if take {
-            self.tell(number);
-        }
-        Ok(Response::new(pb::Ticket {
-            from: self.id.0,
-            number,
-        }))
-    }
-
-    async fn replicate(
-        &self,
-        request: Request<pb::Ticket>,
-    ) -> Result<Response<pb::Ticket>, Status> {
-        // News may come late or twice: the larger number wins, because the number never goes down. An operation that lowers it would
-        // need another rule.
-        let mut state = self.state();
-        state
-            .heard
-            .insert(NodeId(request.get_ref().from), SimEnv::now());
-        state.taken = state.taken.max(request.get_ref().number);
-        Ok(Response::new(pb::Ticket::default()))
-    }
-}
 
 impl Pack for PrimaryBackup {
     fn name(&self) -> &'static str {
@@ -139,7 +49,7 @@ impl Pack for PrimaryBackup {
     }
 
     fn about(&self) -> &'static str {
-        "a ticket office that is supposed to lose: a primary by convention, asynchronous backups, no consensus"
+        "a deliberately broken ticket service, with asynchronous backups and no consensus"
     }
 
     fn gives(&self) -> Gives {
@@ -155,15 +65,15 @@ impl Pack for PrimaryBackup {
     }
 
     fn workloads(&self) -> &'static [WorkloadKind] {
-        WORKLOADS
+        workloads::WORKLOADS
     }
 
     fn checkers(&self) -> &'static [Checker] {
-        &[checks::TICKETS]
+        &[checker::TICKETS]
     }
 
     fn dialect(&self) -> Dialect {
-        DIALECT
+        ops::DIALECT
     }
 
     fn leftovers(&self) -> Box<dyn Leftovers> {
@@ -171,59 +81,15 @@ impl Pack for PrimaryBackup {
     }
 
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
-        Box::pin(async move {
-            let options = ChannelOptions {
-                default_deadline: Some(Duration::from_millis(500)),
-                ..Default::default()
-            };
-            let peers = node.members.iter().filter(|(id, _)| **id != node.id);
-            let peers = peers
-                .map(|(id, addr)| {
-                    (
-                        *id,
-                        OfficeClient::new(Channel::new(node.net.clone(), *addr, options.clone())),
-                    )
-                })
-                .collect();
-            let now = SimEnv::now();
-            let state = State {
-                taken: 0,
-                heard: node.members.keys().map(|id| (*id, now)).collect(),
-            };
-            let replica = Replica {
-                id: node.id,
-                state: Arc::new(Mutex::new(state)),
-                peers,
-            };
-            let listener = node
-                .net
-                .listen(node.members[&node.id])
-                .await
-                .map_err(|e| e.to_string())?;
-            let probed = replica.clone();
-            // `replicas-equal` compares it: `applied` is 0 everywhere, so all offices must hold the same number in the end.
-            node.on_probe(move || {
-                vec![Observation::Final {
-                    applied: 0,
-                    hash: probed.state().taken,
-                }]
-            });
-            let seen = replica.clone();
-            node.on_look(move || serde_json::json!({ "taken": seen.state().taken }));
-            drop(SimEnv::spawn(replica.clone().ping()));
-            let routes = Routes::default().add_methods(office_server::methods(replica));
-            serve::<SimEnv>(listener, routes, ServerOptions::default())
-                .await
-                .map_err(|e| e.to_string())
-        })
+        Box::pin(server::run(node))
     }
 
     fn client(&self, client: ClientContext) -> Box<dyn Client> {
-        Retrying::simulated(&client, &ChannelOptions::default(), Customer)
+        Retrying::simulated(&client, &ChannelOptions::default(), TicketClient)
     }
 }
 
-/// The final read asks how many tickets were taken.
+/// The final read, which fetches the last ticket after faults stop and so reveals lost tickets.
 struct LastTicket;
 
 impl Leftovers for LastTicket {
@@ -233,39 +99,5 @@ impl Leftovers for LastTicket {
 
     fn write_probe(&self, _attempt: u64) -> Option<Op> {
         Some(Op::new(Ask::Take))
-    }
-}
-
-/// Asks one node after the other.
-struct Customer;
-
-impl Stub<SimEnv> for Customer {
-    type Ask = Ask;
-    type Answer = Ticket;
-
-    fn refusals(&self) -> &Refusals {
-        &REFUSALS
-    }
-
-    async fn attempt(
-        &mut self,
-        nodes: &Nodes<SimEnv>,
-        ask: &Ask,
-        left: Duration,
-    ) -> Result<Answer<Ticket>, Status> {
-        let request = within(
-            left,
-            pb::AskRequest {
-                take: *ask == Ask::Take,
-            },
-        );
-        let ticket = OfficeClient::new(nodes.current())
-            .ask(request)
-            .await?
-            .into_inner();
-        Ok(Answer {
-            output: Ticket(ticket.number),
-            position: None,
-        })
     }
 }

@@ -1,5 +1,5 @@
-//! What a seed means is pinned: the labels of random streams, and what is drawn from them. If one of these snapshots changes, every
-//! seed of every scenario means another run.
+//! Pins the labels of the random streams and the plans that seeds produce. If one of these
+//! snapshots changes, existing seeds no longer reproduce the same runs.
 
 use squall_run::service;
 use squall_scenario::{Diagnostics, Scenario, Vocabulary, faults, language::canonical, plan};
@@ -12,8 +12,10 @@ fn scenario(faults: &str) -> String {
         ""
     };
     format!(
-        "format: 1\nname: all\ncluster: {{ nodes: 3..7{shards} }}\nworkloads:\n  - kv: {{ clients: 3, keys: 4 }}\n  - lock: {{}}\nduration: 20s\n\
-         swarm: {{ pick: 2, vary: [size, timeouts, latency, keys, clients, heal] }}\nfaults:\n{faults}"
+        "format: 1\nname: all\ncluster: {{ nodes: 3..7{shards} }}\n\
+         workloads:\n  - kv: {{ clients: 3, keys: 4 }}\n  - lock: {{}}\nduration: 20s\n\
+         swarm: {{ pick: 2, vary: [size, timeouts, latency, keys, clients, heal] }}\n\
+         faults:\n{faults}"
     )
 }
 
@@ -27,8 +29,9 @@ fn parse(name: &str, text: &str) -> Result<Scenario, Diagnostics> {
     )
 }
 
-/// Each kind by its example, without an id.
-fn of_kinds(which: fn(&faults::FaultKind) -> bool) -> String {
+/// Returns a YAML list with the example of each fault kind that `include` accepts. The faults have
+/// no `id`.
+fn example_faults(include: fn(&faults::FaultKind) -> bool) -> String {
     let when = |example: &str| {
         if example.contains("subject") {
             "when: { event: leader-changed }"
@@ -38,14 +41,14 @@ fn of_kinds(which: fn(&faults::FaultKind) -> bool) -> String {
     };
     faults::REGISTRY
         .iter()
-        .filter(|kind| which(kind))
+        .filter(|kind| include(kind))
         .map(|kind| format!("  - {}\n    {}\n", when(kind.example), kind.example))
         .collect()
 }
 
 #[test]
-fn the_labels_of_faults_without_an_id_are_pinned() {
-    let all = parse("all", &scenario(&of_kinds(|_| true))).unwrap_or_else(|e| panic!("{e}"));
+fn labels_of_faults_without_an_id_are_stable() {
+    let all = parse("all", &scenario(&example_faults(|_| true))).unwrap_or_else(|e| panic!("{e}"));
     let labels: Vec<String> = all
         .faults
         .iter()
@@ -55,10 +58,12 @@ fn the_labels_of_faults_without_an_id_are_pinned() {
 }
 
 #[test]
-fn what_seeds_draw_is_pinned() {
+fn plans_of_fixed_seeds_are_stable() {
     let all = parse(
         "all",
-        &scenario(&of_kinds(|kind| kind.family != faults::Family::Shards)),
+        &scenario(&example_faults(|kind| {
+            kind.family != faults::Family::Shards
+        })),
     )
     .unwrap_or_else(|e| panic!("{e}"));
     let plans: Vec<String> = (0..2).map(|seed| plan(&all, seed).to_yaml_text()).collect();
@@ -66,7 +71,7 @@ fn what_seeds_draw_is_pinned() {
 }
 
 #[test]
-fn an_argument_that_changes_leaves_the_draws_of_the_others() {
+fn changing_one_argument_keeps_the_draws_of_the_others() {
     let with = |fault: &str| {
         let text = scenario(&format!("  - id: it\n    at: 2s\n    {fault}\n"));
         let planned =

@@ -1,4 +1,4 @@
-//! Leases end late if need be, never early; whoever leads.
+//! Tests that a lease never expires early, even if the leader changes. It may expire late.
 
 use crate::support::{as_client, on_cluster};
 use squall_cluster::pb::{
@@ -18,19 +18,19 @@ use tonic::{Request, Status};
 
 /// A client of one node.
 #[derive(Clone)]
-struct User {
+struct NodeClient {
     kv: KvClient<Channel<SimEnv>>,
     lease: LeaseClient<Channel<SimEnv>>,
 }
 
-impl User {
-    fn of(addr: SocketAddr) -> User {
+impl NodeClient {
+    fn new(addr: SocketAddr) -> NodeClient {
         let options = ChannelOptions {
             default_deadline: None,
             ..Default::default()
         };
         let channel = Channel::<SimEnv>::new(SimNet::current(), addr, options);
-        User {
+        NodeClient {
             kv: KvClient::new(channel.clone()),
             lease: LeaseClient::new(channel),
         }
@@ -39,7 +39,7 @@ impl User {
     async fn grant(&mut self, ttl: i64) -> i64 {
         let granted = self
             .lease
-            .lease_grant(within(LeaseGrantRequest { ttl, id: 0 }))
+            .lease_grant(with_timeout(LeaseGrantRequest { ttl, id: 0 }))
             .await
             .unwrap()
             .into_inner();
@@ -54,13 +54,13 @@ impl User {
             lease,
             ..Default::default()
         };
-        self.kv.put(within(put)).await.unwrap();
+        self.kv.put(with_timeout(put)).await.unwrap();
     }
 
     async fn has(&mut self, key: &'static str) -> Result<bool, Status> {
         Ok(self
             .kv
-            .range(within(RangeRequest {
+            .range(with_timeout(RangeRequest {
                 key: key.into(),
                 ..Default::default()
             }))
@@ -72,13 +72,21 @@ impl User {
 
     async fn renew(&mut self, id: i64) -> Result<i64, Status> {
         let one = futures_util::stream::iter([LeaseKeepAliveRequest { id }]);
-        let mut answers = self.lease.lease_keep_alive(within(one)).await?.into_inner();
-        Ok(answers.message().await?.expect("one answer").ttl)
+        let mut responses = self
+            .lease
+            .lease_keep_alive(with_timeout(one))
+            .await?
+            .into_inner();
+        Ok(responses
+            .message()
+            .await?
+            .expect("the stream has a response")
+            .ttl)
     }
 
-    async fn left(&mut self, id: i64) -> i64 {
+    async fn time_to_live(&mut self, id: i64) -> i64 {
         self.lease
-            .lease_time_to_live(within(LeaseTimeToLiveRequest { id, keys: false }))
+            .lease_time_to_live(with_timeout(LeaseTimeToLiveRequest { id, keys: false }))
             .await
             .unwrap()
             .into_inner()
@@ -86,7 +94,7 @@ impl User {
     }
 }
 
-fn within<T>(message: T) -> Request<T> {
+fn with_timeout<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(Duration::from_secs(1));
     request
@@ -97,22 +105,22 @@ fn ms(ms: u64) -> Duration {
 }
 
 #[test]
-fn a_lease_lives_while_it_is_renewed_and_takes_its_key_with_it() {
+fn lease_and_its_key_expire_after_renewals_stop() {
     for seed in 0..5 {
         on_cluster(seed, true, move |cluster| async move {
             let leader = cluster.log.leader().unwrap();
             as_client(&cluster, move |addrs| async move {
-                let mut user = User::of(addrs[leader as usize - 1]);
-                let id = user.grant(1).await;
-                user.put("k", id).await;
-                // One stream, many renewals.
-                let (ask, asked) = mpsc::channel(1);
-                let asked = futures_util::stream::unfold(asked, |mut asked| async {
-                    Some((asked.recv().await?, asked))
+                let mut client = NodeClient::new(addrs[leader as usize - 1]);
+                let id = client.grant(1).await;
+                client.put("k", id).await;
+                // Send many renewals on one stream.
+                let (sender, requests) = mpsc::channel(1);
+                let requests = futures_util::stream::unfold(requests, |mut requests| async {
+                    Some((requests.recv().await?, requests))
                 });
-                let mut answers = user
+                let mut responses = client
                     .lease
-                    .lease_keep_alive(Request::new(asked))
+                    .lease_keep_alive(Request::new(requests))
                     .await
                     .unwrap()
                     .into_inner();
@@ -120,21 +128,28 @@ fn a_lease_lives_while_it_is_renewed_and_takes_its_key_with_it() {
                 for _ in 0..10 {
                     SimEnv::sleep(ms(300)).await;
                     renewed = SimEnv::now();
-                    ask.send(LeaseKeepAliveRequest { id }).await.unwrap();
-                    assert_eq!(answers.message().await.unwrap().unwrap().ttl, 1);
-                    assert!(user.has("k").await.unwrap());
+                    sender.send(LeaseKeepAliveRequest { id }).await.unwrap();
+                    assert_eq!(responses.message().await.unwrap().unwrap().ttl, 1);
+                    assert!(client.has("k").await.unwrap());
                 }
-                assert_eq!(user.left(id).await, 0, "less than a second is left");
-                while user.has("k").await.unwrap() {
+                assert_eq!(
+                    client.time_to_live(id).await,
+                    0,
+                    "less than a second is left"
+                );
+                while client.has("k").await.unwrap() {
                     SimEnv::sleep(ms(20)).await;
                 }
-                let lived = SimEnv::now().since(renewed);
+                let lifetime = SimEnv::now().since(renewed);
                 assert!(
-                    lived >= ms(1000) && lived < ms(1700),
-                    "seed {seed}: {lived:?} after its last renewal"
+                    lifetime >= ms(1000) && lifetime < ms(1700),
+                    "seed {seed}: {lifetime:?} between the last renewal and expiry"
                 );
                 assert_eq!(
-                    (user.renew(id).await.unwrap(), user.left(id).await),
+                    (
+                        client.renew(id).await.unwrap(),
+                        client.time_to_live(id).await
+                    ),
                     (0, -1)
                 );
             })
@@ -144,20 +159,20 @@ fn a_lease_lives_while_it_is_renewed_and_takes_its_key_with_it() {
 }
 
 #[test]
-fn the_leader_lists_leases_in_the_order_of_their_ends() {
+fn leader_lists_leases_in_expiry_order() {
     on_cluster(1, true, move |cluster| async move {
         let leader = cluster.log.leader().unwrap();
         as_client(&cluster, move |addrs| async move {
-            let mut user = User::of(addrs[leader as usize - 1]);
+            let mut client = NodeClient::new(addrs[leader as usize - 1]);
             let (late, soon, between) = (
-                user.grant(30).await,
-                user.grant(10).await,
-                user.grant(20).await,
+                client.grant(30).await,
+                client.grant(10).await,
+                client.grant(20).await,
             );
-            let list = |mut user: User| async move {
-                let leases = user
+            let list = |mut client: NodeClient| async move {
+                let leases = client
                     .lease
-                    .lease_leases(within(LeaseLeasesRequest {}))
+                    .lease_leases(with_timeout(LeaseLeasesRequest {}))
                     .await
                     .unwrap()
                     .into_inner()
@@ -167,30 +182,30 @@ fn the_leader_lists_leases_in_the_order_of_their_ends() {
                     .map(|lease| lease.id)
                     .collect::<Vec<i64>>()
             };
-            assert_eq!(list(user.clone()).await, [soon, between, late]);
+            assert_eq!(list(client.clone()).await, [soon, between, late]);
             SimEnv::sleep(ms(9000)).await;
-            assert_eq!(user.renew(soon).await.unwrap(), 10);
+            assert_eq!(client.renew(soon).await.unwrap(), 10);
             SimEnv::sleep(ms(4000)).await;
             assert_eq!(
-                list(user.clone()).await,
+                list(client.clone()).await,
                 [soon, between, late],
                 "6 s, 7 s and 17 s are left"
             );
-            assert_eq!(user.renew(soon).await.unwrap(), 10);
-            assert_eq!(list(user.clone()).await, [between, soon, late]);
+            assert_eq!(client.renew(soon).await.unwrap(), 10);
+            assert_eq!(list(client.clone()).await, [between, soon, late]);
         })
         .await;
     });
 }
 
 #[test]
-fn the_lease_of_somebody_who_waits_in_line_ends_unless_they_renew_it() {
+fn waiting_in_an_election_does_not_renew_the_lease() {
     for seed in 0..3 {
         on_cluster(seed, true, move |cluster| async move {
             let leader = cluster.log.leader().unwrap();
             as_client(&cluster, move |addrs| async move {
                 let addr = addrs[leader as usize - 1];
-                let mut user = User::of(addr);
+                let mut client = NodeClient::new(addr);
                 let options = ChannelOptions {
                     default_deadline: None,
                     ..Default::default()
@@ -207,22 +222,25 @@ fn the_lease_of_somebody_who_waits_in_line_ends_unless_they_renew_it() {
                     request.set_timeout(Duration::from_secs(20));
                     async move { elections.campaign(request).await }
                 };
-                let first = user.grant(60).await;
+                let first = client.grant(60).await;
                 campaign(first).await.unwrap();
-                let (idle, kept) = (user.grant(1).await, user.grant(1).await);
-                let began = SimEnv::now();
+                let (idle, renewed) = (client.grant(1).await, client.grant(1).await);
+                let start = SimEnv::now();
                 let waiting = campaign(idle);
                 let renewing = async {
                     for _ in 0..10 {
                         SimEnv::sleep(ms(300)).await;
-                        assert_eq!(user.renew(kept).await.unwrap(), 1);
+                        assert_eq!(client.renew(renewed).await.unwrap(), 1);
                     }
                 };
-                let (ended, ()) = futures_util::future::join(waiting, renewing).await;
-                assert_eq!(ended.unwrap_err().message(), "mutex: session is expired");
-                assert!(SimEnv::now().since(began) < ms(3500), "seed {seed}");
+                let (result, ()) = futures_util::future::join(waiting, renewing).await;
+                assert_eq!(result.unwrap_err().message(), "mutex: session is expired");
+                assert!(SimEnv::now().since(start) < ms(3500), "seed {seed}");
                 assert_eq!(
-                    (user.left(idle).await, user.left(kept).await >= 0),
+                    (
+                        client.time_to_live(idle).await,
+                        client.time_to_live(renewed).await >= 0
+                    ),
                     (-1, true)
                 );
             })
@@ -232,14 +250,14 @@ fn the_lease_of_somebody_who_waits_in_line_ends_unless_they_renew_it() {
 }
 
 #[test]
-fn a_new_leader_gives_a_lease_its_whole_time_again() {
+fn new_leader_restarts_the_lease_ttl() {
     for seed in 0..5 {
         on_cluster(seed, true, move |cluster| async move {
             let leader = cluster.log.leader().unwrap();
             let id = as_client(&cluster, move |addrs| async move {
-                let mut user = User::of(addrs[leader as usize - 1]);
-                let id = user.grant(2).await;
-                user.put("k", id).await;
+                let mut client = NodeClient::new(addrs[leader as usize - 1]);
+                let id = client.grant(2).await;
+                client.put("k", id).await;
                 SimEnv::sleep(ms(1500)).await;
                 id
             })
@@ -249,24 +267,24 @@ fn a_new_leader_gives_a_lease_its_whole_time_again() {
                 .end_process(cluster.machine.node(NodeId(leader as u32)), true);
             as_client(&cluster, move |addrs| async move {
                 let killed = SimEnv::now();
-                let mut users: Vec<User> = addrs.into_iter().map(User::of).collect();
+                let mut clients: Vec<NodeClient> = addrs.into_iter().map(NodeClient::new).collect();
                 let mut at = 0;
-                // Until somebody leads.
-                while users[at].has("k").await.is_err() {
-                    at = (at + 1) % users.len();
+                // Wait until a new leader is elected.
+                while clients[at].has("k").await.is_err() {
+                    at = (at + 1) % clients.len();
                     SimEnv::sleep(ms(20)).await;
                 }
-                let user = &mut users[at];
-                while user.has("k").await.unwrap() {
+                let client = &mut clients[at];
+                while client.has("k").await.unwrap() {
                     SimEnv::sleep(ms(20)).await;
                 }
-                // Its reign began after the old one's end.
-                let lived = SimEnv::now().since(killed);
+                // The new leader restarted the TTL after the old leader died.
+                let lifetime = SimEnv::now().since(killed);
                 assert!(
-                    lived >= ms(2000) && lived < ms(6000),
-                    "seed {seed}: {lived:?} after the old leader's death"
+                    lifetime >= ms(2000) && lifetime < ms(6000),
+                    "seed {seed}: {lifetime:?} between the old leader's death and expiry"
                 );
-                assert_eq!(user.left(id).await, -1);
+                assert_eq!(client.time_to_live(id).await, -1);
             })
             .await;
         });
@@ -274,22 +292,22 @@ fn a_new_leader_gives_a_lease_its_whole_time_again() {
 }
 
 #[test]
-fn a_leader_that_is_cut_off_renews_nothing() {
+fn isolated_leader_does_not_renew_leases() {
     for seed in 0..5 {
         on_cluster(seed, true, move |cluster| async move {
             let leader = cluster.log.leader().unwrap();
             let id = as_client(&cluster, move |addrs| async move {
-                User::of(addrs[leader as usize - 1]).grant(1).await
+                NodeClient::new(addrs[leader as usize - 1]).grant(1).await
             })
             .await;
             cluster.isolate(leader, true);
             as_client(&cluster, move |addrs| async move {
-                let mut user = User::of(addrs[leader as usize - 1]);
+                let mut client = NodeClient::new(addrs[leader as usize - 1]);
                 for _ in 0..5 {
-                    let answer = user.renew(id).await;
+                    let response = client.renew(id).await;
                     assert!(
-                        answer.is_err(),
-                        "seed {seed}: {answer:?}, and nobody confirmed that it leads"
+                        response.is_err(),
+                        "seed {seed}: a leader without a quorum renewed the lease: {response:?}"
                     );
                 }
             })

@@ -1,4 +1,5 @@
-//! Shards that move between Raft groups, under everything that is asked of them.
+//! Tests moving shards between Raft groups while writes, leases, sessions, locks and watches use
+//! them.
 
 use crate::support::{as_client, on_shards};
 use squall_cluster::{
@@ -40,7 +41,7 @@ fn put(key: &str, value: &str) -> PutRequest {
 }
 
 async fn shard(addr: SocketAddr, key: &str) -> Shard {
-    // A leader may be missing for a while.
+    // Retry, because there may briefly be no leader.
     for _ in 0..50 {
         if let Ok(all) = AdminClient::new(channel(addr))
             .shards(ShardsRequest {})
@@ -49,11 +50,11 @@ async fn shard(addr: SocketAddr, key: &str) -> Shard {
             return all.into_inner().shards[shard_of(key) as usize];
         }
     }
-    panic!("{addr} does not say where {key} is");
+    panic!("{addr} did not return the shard of {key}");
 }
 
-/// Begins to move the shard of a key to the next group; answers which that is.
-async fn begin(addr: SocketAddr, key: &str) -> u64 {
+/// Starts moving the shard of `key` to the next group, and returns that group.
+async fn start_move(addr: SocketAddr, key: &str) -> u64 {
     let to = shard(addr, key).await.group % SHARDS + 1;
     let request = MoveShardRequest {
         slot: shard_of(key),
@@ -66,8 +67,8 @@ async fn begin(addr: SocketAddr, key: &str) -> u64 {
     to
 }
 
-/// Waits until it is there.
-async fn there(addr: SocketAddr, key: &str, group: u64) {
+/// Waits until the shard of `key` has finished moving to `group`.
+async fn wait_for_move(addr: SocketAddr, key: &str, group: u64) {
     for _ in 0..200 {
         let now = shard(addr, key).await;
         if now.group == group && now.moves_to == 0 {
@@ -79,14 +80,14 @@ async fn there(addr: SocketAddr, key: &str, group: u64) {
 }
 
 async fn value(addr: SocketAddr, key: &str, revision: i64) -> Option<String> {
-    let asked = RangeRequest {
+    let request = RangeRequest {
         key: key.to_string().into(),
         revision,
         ..Default::default()
     };
-    // A leader may be missing for a while.
+    // Retry, because there may briefly be no leader.
     for _ in 0..50 {
-        if let Ok(found) = KvClient::new(channel(addr)).range(asked.clone()).await {
+        if let Ok(found) = KvClient::new(channel(addr)).range(request.clone()).await {
             return found
                 .into_inner()
                 .kvs
@@ -94,17 +95,17 @@ async fn value(addr: SocketAddr, key: &str, revision: i64) -> Option<String> {
                 .map(|kv| String::from_utf8(kv.value.to_vec()).unwrap());
         }
     }
-    panic!("{addr} does not say what {key} holds");
+    panic!("{addr} did not return the value of {key}");
 }
 
 #[test]
-fn a_shard_moves_while_it_is_written_to_and_loses_nothing() {
+fn moving_a_shard_under_writes_loses_nothing() {
     move_under_writes(1);
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn full_a_shard_moves_while_it_is_written_to_and_loses_nothing() {
+fn full_moving_a_shard_under_writes_loses_nothing() {
     move_under_writes(5);
 }
 
@@ -126,7 +127,7 @@ fn move_under_writes(seeds: u64) {
                                 .unwrap();
                             assert!(
                                 header.revision > last,
-                                "revisions grow, wherever the shard is"
+                                "revisions must increase across moves"
                             );
                             last = header.revision;
                             assert_eq!(
@@ -143,8 +144,8 @@ fn move_under_writes(seeds: u64) {
                     .map(|(i, addr)| writer(i, *addr))
                     .collect();
                 for _ in 0..4 {
-                    let to = begin(addrs[1], "a/").await;
-                    there(addrs[2], "a/", to).await;
+                    let to = start_move(addrs[1], "a/").await;
+                    wait_for_move(addrs[2], "a/", to).await;
                 }
                 for (client, writer) in writers.into_iter().enumerate() {
                     let last = writer.await.unwrap();
@@ -164,7 +165,7 @@ fn move_under_writes(seeds: u64) {
 }
 
 #[test]
-fn a_move_goes_on_when_its_driver_dies() {
+fn move_completes_after_the_coordinating_leader_dies() {
     for (seed, pause) in [(1, 1), (2, 20), (3, 60), (4, 120)] {
         on_shards(seed, true, SHARDS, move |mut cluster| async move {
             let to = as_client(&cluster, |addrs| async move {
@@ -172,7 +173,7 @@ fn a_move_goes_on_when_its_driver_dies() {
                     .put(put("a/1", "there"))
                     .await
                     .unwrap();
-                begin(addrs[0], "a/").await
+                start_move(addrs[0], "a/").await
             })
             .await;
             cluster.sleep(pause).await;
@@ -183,7 +184,7 @@ fn a_move_goes_on_when_its_driver_dies() {
             cluster.sleep(3000).await;
             cluster.boot(leader);
             as_client(&cluster, move |addrs| async move {
-                there(addrs[0], "a/", to).await;
+                wait_for_move(addrs[0], "a/", to).await;
                 for addr in addrs {
                     assert_eq!(value(addr, "a/1", 0).await.as_deref(), Some("there"));
                 }
@@ -193,8 +194,9 @@ fn a_move_goes_on_when_its_driver_dies() {
     }
 }
 
-/// How many slots each group has, and which node leads it, once no slot moves.
-async fn work(addr: SocketAddr) -> (Vec<usize>, Vec<u64>) {
+/// Waits until no slot is moving. Returns the slot count of each data group and the leader of each
+/// group, including group 0.
+async fn slots_and_leaders(addr: SocketAddr) -> (Vec<usize>, Vec<u64>) {
     for _ in 0..100 {
         let all = AdminClient::new(channel(addr))
             .shards(ShardsRequest {})
@@ -203,14 +205,14 @@ async fn work(addr: SocketAddr) -> (Vec<usize>, Vec<u64>) {
         if !all.is_empty() && all.iter().all(|shard| shard.moves_to == 0) {
             let mut leaders = vec![];
             for group in 0..=SHARDS {
-                let asked = DescribeRaftRequest {
+                let request = DescribeRaftRequest {
                     group,
                     first: 1,
                     last: 0,
                 };
                 leaders.push(
                     AdminClient::new(channel(addr))
-                        .describe_raft(asked)
+                        .describe_raft(request)
                         .await
                         .unwrap()
                         .into_inner()
@@ -226,11 +228,11 @@ async fn work(addr: SocketAddr) -> (Vec<usize>, Vec<u64>) {
         }
         SimEnv::sleep(Duration::from_millis(100)).await;
     }
-    panic!("{addr} has slots that never arrive");
+    panic!("{addr} still reports moving slots after 10 s");
 }
 
 #[test]
-fn the_members_share_the_work_after_one_left() {
+fn rebalances_slots_and_leaders_after_a_member_is_removed() {
     for seed in 0..4 {
         on_shards(seed, true, SHARDS, move |cluster| async move {
             as_client(&cluster, move |addrs| async move {
@@ -239,17 +241,17 @@ fn the_members_share_the_work_after_one_left() {
                         .put(put(key, "there"))
                         .await
                         .unwrap();
-                    // All of them to the first group.
+                    // Move each of these slots to group 1.
                     while shard(addrs[0], key).await.group != 1 {
-                        let to = begin(addrs[0], key).await;
-                        there(addrs[0], key, to).await;
+                        let to = start_move(addrs[0], key).await;
+                        wait_for_move(addrs[0], key, to).await;
                     }
                 }
                 SimEnv::sleep(Duration::from_secs(8)).await;
-                let (slots, leaders) = work(addrs[0]).await;
+                let (slots, leaders) = slots_and_leaders(addrs[0]).await;
                 assert!(
                     slots[0] > slots[1] + 1,
-                    "what was moved by hand stays: {slots:?}"
+                    "manually moved slots must stay in place: {slots:?}"
                 );
                 assert!(
                     (1..=3).all(|node| leaders.contains(&node)),
@@ -260,7 +262,7 @@ fn the_members_share_the_work_after_one_left() {
                     .await
                     .unwrap();
                 SimEnv::sleep(Duration::from_secs(15)).await;
-                let (slots, leaders) = work(addrs[0]).await;
+                let (slots, leaders) = slots_and_leaders(addrs[0]).await;
                 assert!(
                     slots.iter().max().unwrap() - slots.iter().min().unwrap() < 2,
                     "seed {seed}: {slots:?}"
@@ -295,7 +297,7 @@ fn leases_sessions_and_locks_follow_their_keys() {
                 .unwrap()
                 .into_inner()
                 .session;
-            let once = || {
+            let session_put = || {
                 let mut again = tonic::Request::new(PutRequest {
                     lease: id,
                     ..put("{a}1", "v")
@@ -305,7 +307,7 @@ fn leases_sessions_and_locks_follow_their_keys() {
                 again
             };
             let first = KvClient::new(channel(addrs[0]))
-                .put(once())
+                .put(session_put())
                 .await
                 .unwrap()
                 .into_inner()
@@ -322,19 +324,22 @@ fn leases_sessions_and_locks_follow_their_keys() {
                 .unwrap()
                 .into_inner();
             let mut other = LockClient::new(channel(addrs[1]));
-            let waits =
+            let waiter =
                 SimEnv::spawn(async move { other.lock(lock()).await.unwrap().into_inner().key });
-            let to = begin(addrs[0], "{a}").await;
-            there(addrs[0], "{a}", to).await;
+            let to = start_move(addrs[0], "{a}").await;
+            wait_for_move(addrs[0], "{a}", to).await;
             let again = KvClient::new(channel(addrs[2]))
-                .put(once())
+                .put(session_put())
                 .await
                 .unwrap()
                 .into_inner()
                 .header
                 .unwrap()
                 .revision;
-            assert_eq!(again, first, "it was done once, and is answered alike");
+            assert_eq!(
+                again, first,
+                "a resent request must get the original response"
+            );
             LockClient::new(channel(addrs[2]))
                 .unlock(UnlockRequest {
                     key: held.key.clone(),
@@ -342,9 +347,9 @@ fn leases_sessions_and_locks_follow_their_keys() {
                 .await
                 .unwrap();
             assert_ne!(
-                waits.await.unwrap(),
+                waiter.await.unwrap(),
                 held.key,
-                "who waits is told where the line is now"
+                "the waiter must acquire the lock in the new group"
             );
             LeaseClient::new(channel(addrs[1]))
                 .lease_revoke(LeaseRevokeRequest { id })
@@ -353,7 +358,7 @@ fn leases_sessions_and_locks_follow_their_keys() {
             assert_eq!(
                 value(addrs[0], "{a}1", 0).await,
                 None,
-                "it went with its lease"
+                "the key must be deleted with its lease"
             );
         })
         .await;
@@ -361,45 +366,48 @@ fn leases_sessions_and_locks_follow_their_keys() {
 }
 
 #[test]
-fn who_goes_by_an_old_epoch_is_told_the_present_one() {
+fn wrong_epoch_is_rejected_with_the_current_one() {
     on_shards(7, true, SHARDS, |cluster| async move {
         as_client(&cluster, |addrs| async move {
-            // How a put is answered whose client knows the shard in this epoch: and in which one it is.
-            let known = async |addr: SocketAddr, epoch: u64| {
+            // Sends a put with the given shard epoch. Returns the status code and the epoch in the
+            // response.
+            let put_in_epoch = async |addr: SocketAddr, epoch: u64| {
                 let mut request = tonic::Request::new(put("a/1", "v"));
                 let (name, value) = epoch_header(epoch);
                 request.metadata_mut().insert(name, value);
                 match KvClient::new(channel(addr)).put(request).await {
-                    Ok(answer) => (tonic::Code::Ok, epoch_of(answer.metadata())),
+                    Ok(response) => (tonic::Code::Ok, epoch_of(response.metadata())),
                     Err(status) => (status.code(), epoch_of(status.metadata())),
                 }
             };
-            let answer = KvClient::new(channel(addrs[0]))
+            let response = KvClient::new(channel(addrs[0]))
                 .put(put("a/1", "v"))
                 .await
                 .unwrap();
-            let first =
-                epoch_of(answer.metadata()).expect("an answer about a shard says its epoch");
-            assert_eq!(known(addrs[1], first).await, (tonic::Code::Ok, Some(first)));
-            let to = begin(addrs[0], "a/").await;
-            there(addrs[0], "a/", to).await;
+            let first = epoch_of(response.metadata()).expect("the response has the shard's epoch");
+            assert_eq!(
+                put_in_epoch(addrs[1], first).await,
+                (tonic::Code::Ok, Some(first))
+            );
+            let to = start_move(addrs[0], "a/").await;
+            wait_for_move(addrs[0], "a/", to).await;
             let now = shard(addrs[0], "a/").await.epoch;
             assert!(now > first);
             for addr in addrs.clone() {
                 assert_eq!(
-                    known(addr, now).await,
+                    put_in_epoch(addr, now).await,
                     (tonic::Code::Ok, Some(now)),
-                    "also where the node has not heard of it yet"
+                    "the new epoch must work even on a node that has not seen the move yet"
                 );
                 assert_eq!(
-                    known(addr, first).await,
+                    put_in_epoch(addr, first).await,
                     (tonic::Code::Unavailable, Some(now))
                 );
             }
             assert_eq!(
-                known(addrs[0], now + 1).await,
+                put_in_epoch(addrs[0], now + 1).await,
                 (tonic::Code::Unavailable, Some(now)),
-                "there is no such epoch yet"
+                "a future epoch must be rejected"
             );
         })
         .await;
@@ -407,7 +415,7 @@ fn who_goes_by_an_old_epoch_is_told_the_present_one() {
 }
 
 #[test]
-fn a_watch_of_a_shard_that_leaves_is_cancelled_and_taken_up_again() {
+fn watch_is_cancelled_by_a_move_and_resumes_without_gaps() {
     on_shards(6, true, SHARDS, |cluster| async move {
         as_client(&cluster, |addrs| async move {
             let watch = async |from: i64| {
@@ -420,10 +428,11 @@ fn a_watch_of_a_shard_that_leaves_is_cancelled_and_taken_up_again() {
                 let request = WatchRequest {
                     request_union: Some(RequestUnion::CreateRequest(create)),
                 };
-                let asked = futures_util::stream::iter([request]);
-                let asked = futures_util::StreamExt::chain(asked, futures_util::stream::pending());
+                let requests = futures_util::stream::iter([request]);
+                let requests =
+                    futures_util::StreamExt::chain(requests, futures_util::stream::pending());
                 WatchClient::new(channel(addrs[0]))
-                    .watch(asked)
+                    .watch(requests)
                     .await
                     .unwrap()
                     .into_inner()
@@ -443,27 +452,31 @@ fn a_watch_of_a_shard_that_leaves_is_cancelled_and_taken_up_again() {
                 let addr = addrs[2];
                 async move {
                     for _ in 0..3 {
-                        let to = begin(addr, "a/").await;
-                        there(addr, "a/", to).await;
+                        let to = start_move(addr, "a/").await;
+                        wait_for_move(addr, "a/", to).await;
                     }
                 }
             });
-            let (mut told, mut next, mut cancelled) = (0, 1, 0);
-            while told < 200 {
+            let (mut received, mut next, mut cancelled) = (0, 1, 0);
+            while received < 200 {
                 let mut stream = watch(next).await;
-                while let Some(answer) = stream.message().await.unwrap() {
-                    for event in &answer.events {
+                while let Some(response) = stream.message().await.unwrap() {
+                    for event in &response.events {
                         let kv = event.kv.as_ref().unwrap();
-                        assert_eq!(kv.value, told.to_string(), "each once, in order");
-                        (told, next) = (told + 1, kv.mod_revision + 1);
+                        assert_eq!(
+                            kv.value,
+                            received.to_string(),
+                            "events must arrive once, in order"
+                        );
+                        (received, next) = (received + 1, kv.mod_revision + 1);
                     }
-                    if answer.canceled {
-                        assert_eq!(answer.cancel_reason, WATCH_MOVED);
+                    if response.canceled {
+                        assert_eq!(response.cancel_reason, WATCH_MOVED);
                         cancelled += 1;
                         SimEnv::sleep(Duration::from_millis(10)).await;
                         break;
                     }
-                    if told == 200 {
+                    if received == 200 {
                         break;
                     }
                 }

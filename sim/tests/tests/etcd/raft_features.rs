@@ -1,5 +1,5 @@
-//! What openraft leaves to its user, and defaults to nothing: pre-vote, leader transfer, snapshots to
-//! lagging nodes, and recovery from what a power loss leaves of a disk.
+//! Tests the Raft features that openraft leaves to the application: pre-vote, leader transfer and
+//! sending snapshots to lagging nodes.
 
 use crate::support::on_cluster;
 use squall_history::NodeId;
@@ -7,70 +7,74 @@ use squall_machine::{SimEnv, SimNet};
 use std::time::Duration;
 
 #[test]
-fn a_leader_hands_over_at_once_and_refuses_nonsense() {
+fn leader_transfer_is_immediate_and_rejects_invalid_requests() {
     for seed in 0..5 {
         on_cluster(seed, true, move |cluster| async move {
             let leader = cluster.log.leader().unwrap();
             let to = leader % 3 + 1;
-            let ask = async |from: u64, to: u64| {
-                let (tell, told) = tokio::sync::oneshot::channel();
-                cluster.orders[&from].send((to, tell)).unwrap();
-                told.await.unwrap()
+            let transfer = async |from: u64, to: u64| {
+                let (tx, rx) = tokio::sync::oneshot::channel();
+                cluster.transfers[&from].send((to, tx)).unwrap();
+                rx.await.unwrap()
             };
             assert!(
-                ask(leader, leader).await.is_err()
-                    && ask(leader, 9).await.is_err()
-                    && ask(to, leader).await.is_err()
+                transfer(leader, leader).await.is_err()
+                    && transfer(leader, 9).await.is_err()
+                    && transfer(to, leader).await.is_err()
             );
-            let asked = cluster.machine.now();
-            assert_eq!(ask(leader, to).await, Ok(true), "seed {seed}");
-            let took = cluster.machine.now().since(asked);
+            let start = cluster.machine.now();
+            assert_eq!(transfer(leader, to).await, Ok(true), "seed {seed}");
+            let took = cluster.machine.now().since(start);
             assert_eq!(cluster.log.leader(), Some(to));
             assert!(
                 took < Duration::from_millis(250),
-                "no election timeout was waited for: {took:?}"
+                "the transfer must not wait for an election timeout, but took {took:?}"
             );
         });
     }
 }
 
 #[test]
-fn with_pre_vote_an_isolated_node_stands_for_nothing_and_without_it_does() {
+fn pre_vote_stops_an_isolated_node_from_campaigning() {
     for (pre_vote, expect) in [(true, 0..1), (false, 3..100)] {
         on_cluster(7, pre_vote, move |cluster| async move {
             let victim = cluster.log.leader().unwrap() % 3 + 1;
-            let stood = || {
+            let campaigns = || {
                 cluster
                     .log
-                    .count(|node, what| node == victim && what.starts_with("stand"))
+                    .count(|node, event| node == victim && event.starts_with("campaign"))
             };
-            let before = stood();
+            let before = campaigns();
             cluster.isolate(victim, true);
             cluster.sleep(8000).await;
-            let times = stood() - before;
+            let times = campaigns() - before;
             assert!(
                 expect.contains(&times),
-                "pre_vote {pre_vote}: it stood {times} times"
+                "pre_vote {pre_vote}: the isolated node campaigned {times} times"
             );
-            let (led, leader) = (
-                cluster.log.count(|_, what| what.starts_with("lead")),
+            let (elections, leader) = (
+                cluster.log.count(|_, event| event.starts_with("lead")),
                 cluster.log.leader(),
             );
             cluster.isolate(victim, false);
             cluster.sleep(5000).await;
             if pre_vote {
-                let still = (
-                    cluster.log.count(|_, what| what.starts_with("lead")),
+                let after = (
+                    cluster.log.count(|_, event| event.starts_with("lead")),
                     cluster.log.leader(),
                 );
-                assert_eq!(still, (led, leader), "its return disturbs nobody");
+                assert_eq!(
+                    after,
+                    (elections, leader),
+                    "the rejoining node must not cause an election"
+                );
             }
         });
     }
 }
 
 #[test]
-fn a_node_that_lags_behind_the_logs_head_gets_a_snapshot() {
+fn node_behind_the_compacted_log_installs_a_snapshot() {
     use squall_cluster::pb::etcdserverpb::{PutRequest, kv_client::KvClient};
     on_cluster(9, true, |mut cluster| async move {
         let leader = cluster.log.leader().unwrap();
@@ -81,7 +85,7 @@ fn a_node_that_lags_behind_the_logs_head_gets_a_snapshot() {
         let addr = cluster
             .machine
             .addr(cluster.machine.node(NodeId(leader as u32)), 80);
-        let (tell, told) = tokio::sync::oneshot::channel();
+        let (tx, rx) = tokio::sync::oneshot::channel();
         cluster
             .machine
             .boot(cluster.machine.client_host(1), |_| async move {
@@ -97,16 +101,16 @@ fn a_node_that_lags_behind_the_logs_head_gets_a_snapshot() {
                     .await
                     .unwrap();
                 }
-                let _ = tell.send(());
+                let _ = tx.send(());
                 std::future::pending().await
             });
-        told.await.unwrap();
+        rx.await.unwrap();
         cluster.boot(victim);
         cluster.sleep(5000).await;
         assert_eq!(
             cluster
                 .log
-                .count(|node, what| node == victim && what.starts_with("install")),
+                .count(|node, event| node == victim && event.starts_with("install")),
             1
         );
     });

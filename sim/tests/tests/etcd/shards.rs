@@ -1,4 +1,4 @@
-//! Data over several Raft groups on the same nodes.
+//! Tests a cluster whose data is sharded over several Raft groups on the same nodes.
 
 use crate::support::{as_client, on_shards};
 use squall_cluster::{
@@ -51,8 +51,9 @@ fn txn(puts: Vec<PutRequest>) -> TxnRequest {
     }
 }
 
-/// Asks each node for each of these keys, and looks into the log of each group.
-async fn all_are_there(addrs: Vec<SocketAddr>, keys: u32) {
+/// Asserts that every node serves both keys under each of the first `keys` prefixes, and that every
+/// group has a leader and a separate log.
+async fn assert_keys_and_groups(addrs: Vec<SocketAddr>, keys: u32) {
     for addr in addrs {
         let mut kv = KvClient::new(channel(addr));
         for i in 0..keys {
@@ -70,7 +71,7 @@ async fn all_are_there(addrs: Vec<SocketAddr>, keys: u32) {
         }
         let (mut admin, mut logs) = (AdminClient::new(channel(addr)), BTreeSet::new());
         for group in 0..=SHARDS {
-            let mut told = admin
+            let mut status = admin
                 .describe_raft(DescribeRaftRequest {
                     group,
                     ..Default::default()
@@ -78,13 +79,13 @@ async fn all_are_there(addrs: Vec<SocketAddr>, keys: u32) {
                 .await
                 .unwrap()
                 .into_inner();
-            // The members share the groups out, so a leader may be new.
+            // The members balance leadership between them, so a group may be changing its leader.
             for _ in 0..40 {
-                if told.leader != 0 && told.commit_index.is_some() {
+                if status.leader != 0 && status.commit_index.is_some() {
                     break;
                 }
                 SimEnv::sleep(Duration::from_millis(50)).await;
-                told = admin
+                status = admin
                     .describe_raft(DescribeRaftRequest {
                         group,
                         ..Default::default()
@@ -94,13 +95,13 @@ async fn all_are_there(addrs: Vec<SocketAddr>, keys: u32) {
                     .into_inner();
             }
             assert!(
-                told.leader != 0 && told.commit_index.is_some(),
-                "group {group}: {told:?}"
+                status.leader != 0 && status.commit_index.is_some(),
+                "group {group}: {status:?}"
             );
-            logs.insert(told.last_log_index);
+            logs.insert(status.last_log_index);
         }
-        assert!(logs.len() > 1, "each group has a log of its own");
-        let refused = admin
+        assert!(logs.len() > 1, "each group must have a separate log");
+        let rejection = admin
             .describe_raft(DescribeRaftRequest {
                 group: SHARDS + 1,
                 ..Default::default()
@@ -108,21 +109,23 @@ async fn all_are_there(addrs: Vec<SocketAddr>, keys: u32) {
             .await
             .unwrap_err();
         assert!(
-            refused.message().ends_with("this member has groups 0 to 3"),
-            "{refused}"
+            rejection
+                .message()
+                .ends_with("this member has groups 0 to 3"),
+            "{rejection}"
         );
     }
 }
 
 #[test]
-fn each_group_has_its_keys_on_every_node_and_after_a_power_loss() {
+fn every_node_serves_all_shards_before_and_after_a_power_loss() {
     const KEYS: u32 = 40;
     for seed in 0..3 {
         on_shards(seed, true, SHARDS, |mut cluster| async move {
             as_client(&cluster, |addrs| async move {
                 for i in 0..KEYS {
                     let mut kv = KvClient::new(channel(addrs[i as usize % 3]));
-                    // Two keys of one slot, at one revision.
+                    // Write two keys of the same slot in one revision.
                     kv.txn(txn(vec![
                         put(&format!("{i}/a"), "one"),
                         put(&format!("{i}/b"), "two"),
@@ -130,7 +133,7 @@ fn each_group_has_its_keys_on_every_node_and_after_a_power_loss() {
                     .await
                     .unwrap();
                 }
-                all_are_there(addrs, KEYS).await;
+                assert_keys_and_groups(addrs, KEYS).await;
             })
             .await;
             for id in 1..=3 {
@@ -140,35 +143,35 @@ fn each_group_has_its_keys_on_every_node_and_after_a_power_loss() {
             }
             (1..=3).for_each(|id| cluster.boot(id));
             cluster.sleep(3000).await;
-            as_client(&cluster, |addrs| all_are_there(addrs, KEYS)).await;
+            as_client(&cluster, |addrs| assert_keys_and_groups(addrs, KEYS)).await;
         });
     }
 }
 
 #[test]
-fn what_reaches_over_several_slots_is_refused_and_says_which_keys() {
+fn rejects_multi_slot_requests_and_names_the_keys() {
     on_shards(1, true, SHARDS, |cluster| async move {
         as_client(&cluster, |addrs| async move {
             let mut kv = KvClient::new(channel(addrs[0]));
-            let refused = kv
+            let rejection = kv
                 .txn(txn(vec![put("a/1", ""), put("b/1", "")]))
                 .await
                 .unwrap_err();
             assert!(
-                refused.code() == Code::FailedPrecondition
-                    && refused.message().contains(r#""a/1" and "b/1""#),
-                "{refused}"
+                rejection.code() == Code::FailedPrecondition
+                    && rejection.message().contains(r#""a/1" and "b/1""#),
+                "{rejection}"
             );
             let all = RangeRequest {
                 key: "a".into(),
                 range_end: "\0".into(),
                 ..Default::default()
             };
-            let refused = kv.range(all).await.unwrap_err();
+            let rejection = kv.range(all).await.unwrap_err();
             assert!(
-                refused.code() == Code::FailedPrecondition
-                    && refused.message().contains(r#"all from "a" on"#),
-                "{refused}"
+                rejection.code() == Code::FailedPrecondition
+                    && rejection.message().contains(r#"all from "a" on"#),
+                "{rejection}"
             );
         })
         .await;
@@ -176,13 +179,14 @@ fn what_reaches_over_several_slots_is_refused_and_says_which_keys() {
 }
 
 #[test]
-fn what_is_about_revisions_says_of_which_group() {
-    let ask = async |addr: SocketAddr, group: Option<u64>| {
+fn hash_kv_requires_a_group_only_in_a_sharded_cluster() {
+    let revision_of = async |addr: SocketAddr, group: Option<u64>| {
         let mut request = tonic::Request::new(HashKvRequest::default());
         group.map(|group| request.metadata_mut().insert("squall-group", group.into()));
-        let told = MaintenanceClient::new(channel(addr)).hash_kv(request).await;
-        told.map(|told| told.into_inner().header.unwrap().revision)
-            .map_err(|refused| refused.message().to_string())
+        let response = MaintenanceClient::new(channel(addr)).hash_kv(request).await;
+        response
+            .map(|response| response.into_inner().header.unwrap().revision)
+            .map_err(|rejection| rejection.message().to_string())
     };
     on_shards(4, true, SHARDS, move |cluster| async move {
         as_client(&cluster, move |addrs| async move {
@@ -192,13 +196,13 @@ fn what_is_about_revisions_says_of_which_group() {
                 .unwrap();
             let mut revisions = Vec::new();
             for group in 1..=SHARDS {
-                revisions.push(ask(addrs[0], Some(group)).await.unwrap());
+                revisions.push(revision_of(addrs[0], Some(group)).await.unwrap());
             }
             revisions.sort_unstable();
-            assert_eq!(revisions, [1, 1, 2], "one has the key");
+            assert_eq!(revisions, [1, 1, 2], "exactly one group must have the key");
             for group in [None, Some(SHARDS + 1)] {
                 assert!(
-                    ask(addrs[0], group)
+                    revision_of(addrs[0], group)
                         .await
                         .unwrap_err()
                         .contains("say which, from 1 to 3")
@@ -209,9 +213,9 @@ fn what_is_about_revisions_says_of_which_group() {
     });
     on_shards(4, true, 1, move |cluster| async move {
         as_client(&cluster, move |addrs| async move {
-            assert_eq!(ask(addrs[0], None).await, Ok(1));
+            assert_eq!(revision_of(addrs[0], None).await, Ok(1));
             assert!(
-                ask(addrs[0], Some(2))
+                revision_of(addrs[0], Some(2))
                     .await
                     .unwrap_err()
                     .contains("there is one Raft group")
@@ -221,13 +225,13 @@ fn what_is_about_revisions_says_of_which_group() {
     });
 }
 
-async fn is_there(addr: SocketAddr, key: &str) -> bool {
-    let asked = RangeRequest {
+async fn key_exists(addr: SocketAddr, key: &str) -> bool {
+    let request = RangeRequest {
         key: key.to_string().into(),
         ..Default::default()
     };
     KvClient::new(channel(addr))
-        .range(asked)
+        .range(request)
         .await
         .unwrap()
         .into_inner()
@@ -236,7 +240,7 @@ async fn is_there(addr: SocketAddr, key: &str) -> bool {
 }
 
 #[test]
-fn a_lease_takes_its_keys_with_it_from_every_group() {
+fn ending_a_lease_deletes_its_keys_in_every_group() {
     const KEYS: [&str; 5] = ["a/1", "b/1", "c/1", "d/1", "e/1"];
     for seed in 0..3 {
         on_shards(seed, true, SHARDS, move |cluster| async move {
@@ -256,12 +260,12 @@ fn a_lease_takes_its_keys_with_it_from_every_group() {
                         };
                         KvClient::new(channel(addrs[i % 3])).put(put).await.unwrap();
                     }
-                    let told = lease
+                    let time_to_live = lease
                         .lease_time_to_live(LeaseTimeToLiveRequest { id, keys: true })
                         .await
                         .unwrap()
                         .into_inner();
-                    assert_eq!(told.keys, KEYS);
+                    assert_eq!(time_to_live.keys, KEYS);
                     if revoked {
                         LeaseClient::new(channel(addrs[1]))
                             .lease_revoke(LeaseRevokeRequest { id })
@@ -272,7 +276,7 @@ fn a_lease_takes_its_keys_with_it_from_every_group() {
                     }
                     for key in KEYS {
                         assert!(
-                            !is_there(addrs[2], key).await,
+                            !key_exists(addrs[2], key).await,
                             "seed {seed}: {key} outlives its lease, revoked: {revoked}"
                         );
                     }
@@ -297,15 +301,15 @@ fn a_lease_takes_its_keys_with_it_from_every_group() {
 fn one_stream_watches_keys_of_several_groups() {
     on_shards(2, true, SHARDS, |cluster| async move {
         as_client(&cluster, |addrs| async move {
-            let (ask, mut asked) = tokio::sync::mpsc::unbounded_channel();
-            let asked = futures_util::stream::poll_fn(move |cx| asked.poll_recv(cx));
-            let mut told = WatchClient::new(channel(addrs[0]))
-                .watch(asked)
+            let (send, mut requests) = tokio::sync::mpsc::unbounded_channel();
+            let requests = futures_util::stream::poll_fn(move |cx| requests.poll_recv(cx));
+            let mut responses = WatchClient::new(channel(addrs[0]))
+                .watch(requests)
                 .await
                 .unwrap()
                 .into_inner();
-            let ask = |union| {
-                ask.send(WatchRequest {
+            let send = |union| {
+                send.send(WatchRequest {
                     request_union: Some(union),
                 })
                 .unwrap()
@@ -316,9 +320,10 @@ fn one_stream_watches_keys_of_several_groups() {
                     range_end: end.to_string().into(),
                     ..Default::default()
                 };
-                ask(RequestUnion::CreateRequest(create));
+                send(RequestUnion::CreateRequest(create));
             };
-            let mut next = async || -> WatchResponse { told.message().await.unwrap().unwrap() };
+            let mut next =
+                async || -> WatchResponse { responses.message().await.unwrap().unwrap() };
             let mut ids = BTreeSet::new();
             for i in 0..6 {
                 create(&format!("{i}/"), &format!("{i}0"));
@@ -329,10 +334,10 @@ fn one_stream_watches_keys_of_several_groups() {
                 );
             }
             create("0", "9");
-            let refused = next().await;
+            let rejection = next().await;
             assert!(
-                refused.canceled && refused.cancel_reason.contains("keys of several"),
-                "{refused:?}"
+                rejection.canceled && rejection.cancel_reason.contains("keys of several"),
+                "{rejection:?}"
             );
             let mut kv = KvClient::new(channel(addrs[1]));
             for (i, id) in ids.iter().enumerate() {
@@ -343,40 +348,40 @@ fn one_stream_watches_keys_of_several_groups() {
                     .into_inner()
                     .header
                     .unwrap();
-                let news = next().await;
+                let response = next().await;
                 assert_eq!(
                     (
-                        news.watch_id,
-                        news.events.len(),
-                        news.header.unwrap().revision
+                        response.watch_id,
+                        response.events.len(),
+                        response.header.unwrap().revision
                     ),
                     (*id, 1, header.revision)
                 );
             }
             let first = *ids.first().unwrap();
-            ask(RequestUnion::CancelRequest(WatchCancelRequest {
+            send(RequestUnion::CancelRequest(WatchCancelRequest {
                 watch_id: first,
             }));
-            let gone = next().await;
+            let cancelled = next().await;
             assert!(
-                gone.canceled && gone.watch_id == first && ids.remove(&first),
-                "{gone:?}"
+                cancelled.canceled && cancelled.watch_id == first && ids.remove(&first),
+                "{cancelled:?}"
             );
-            ask(RequestUnion::ProgressRequest(WatchProgressRequest {}));
-            let mut told = BTreeSet::new();
+            send(RequestUnion::ProgressRequest(WatchProgressRequest {}));
+            let mut notified = BTreeSet::new();
             for _ in &ids {
-                let how_far = next().await;
-                assert!(how_far.events.is_empty(), "{how_far:?}");
-                told.insert(how_far.watch_id);
+                let progress = next().await;
+                assert!(progress.events.is_empty(), "{progress:?}");
+                notified.insert(progress.watch_id);
             }
-            assert_eq!(told, ids);
+            assert_eq!(notified, ids);
         })
         .await;
     });
 }
 
 #[test]
-fn sessions_and_locks_reach_over_groups() {
+fn sessions_and_locks_work_across_groups() {
     on_shards(3, true, SHARDS, |cluster| async move {
         as_client(&cluster, |addrs| async move {
             let session = SessionClient::new(channel(addrs[0]))
@@ -386,14 +391,14 @@ fn sessions_and_locks_reach_over_groups() {
                 .into_inner()
                 .session;
             for (sequence, key) in (1..).zip(["a/1", "b/1", "c/1", "d/1"]) {
-                let mut answers = BTreeSet::new();
+                let mut responses = BTreeSet::new();
                 for addr in &addrs {
-                    let mut again = tonic::Request::new(put(key, "v"));
+                    let mut request = tonic::Request::new(put(key, "v"));
                     let (name, value) = session_header(session, sequence, 1);
-                    again.metadata_mut().insert(name, value);
-                    answers.insert(
+                    request.metadata_mut().insert(name, value);
+                    responses.insert(
                         KvClient::new(channel(*addr))
-                            .put(again)
+                            .put(request)
                             .await
                             .unwrap()
                             .into_inner()
@@ -403,9 +408,9 @@ fn sessions_and_locks_reach_over_groups() {
                     );
                 }
                 assert_eq!(
-                    answers.len(),
+                    responses.len(),
                     1,
-                    "{key} was put once, and answered alike: {answers:?}"
+                    "{key} must be written once, with the same response on every node: {responses:?}"
                 );
             }
             for name in ["one", "two", "three"] {
@@ -419,7 +424,7 @@ fn sessions_and_locks_reach_over_groups() {
                     .unwrap()
                     .into_inner();
                 let mut other = LockClient::new(channel(addrs[1]));
-                let waits =
+                let waiter =
                     SimEnv::spawn(
                         async move { other.lock(lock()).await.unwrap().into_inner().key },
                     );
@@ -428,15 +433,15 @@ fn sessions_and_locks_reach_over_groups() {
                     KvClient::new(channel(addrs[2])),
                     (format!("{name}/"), format!("{name}0")),
                 );
-                let line = RangeRequest {
+                let queue = RangeRequest {
                     key: range.0.into(),
                     range_end: range.1.into(),
                     ..Default::default()
                 };
                 assert_eq!(
-                    kv.range(line).await.unwrap().into_inner().count,
+                    kv.range(queue).await.unwrap().into_inner().count,
                     2,
-                    "both are in line"
+                    "both clients must be in the wait queue"
                 );
                 LockClient::new(channel(addrs[2]))
                     .unlock(UnlockRequest {
@@ -444,7 +449,7 @@ fn sessions_and_locks_reach_over_groups() {
                     })
                     .await
                     .unwrap();
-                assert_ne!(waits.await.unwrap(), held.key);
+                assert_ne!(waiter.await.unwrap(), held.key);
             }
         })
         .await;

@@ -1,4 +1,5 @@
-//! Where a watch begins: what was acknowledged before does not come from now on, whichever member is asked.
+//! Tests how a watch starts. On any member, a watch without a start revision must not report writes
+//! that were acknowledged before it was created.
 
 use crate::support::{as_client, on_cluster};
 use futures_util::{StreamExt as _, stream};
@@ -32,28 +33,29 @@ async fn put(addr: SocketAddr) -> i64 {
         .revision
 }
 
-/// A watch from now on, and the revision that it was told to begin at.
+/// Starts a watch without a start revision. Returns its stream and the revision in the `created`
+/// response.
 async fn watch(addr: SocketAddr) -> (Streaming<WatchResponse>, i64) {
     let create = WatchCreateRequest {
         key: "k".into(),
         ..Default::default()
     };
-    let asked = stream::iter([WatchRequest {
+    let requests = stream::iter([WatchRequest {
         request_union: Some(RequestUnion::CreateRequest(create)),
     }])
     .chain(stream::pending());
-    let mut told = WatchClient::new(channel(addr))
-        .watch(asked)
+    let mut responses = WatchClient::new(channel(addr))
+        .watch(requests)
         .await
         .unwrap()
         .into_inner();
-    let created = told.message().await.unwrap().unwrap();
+    let created = responses.message().await.unwrap().unwrap();
     assert!(created.created && !created.canceled);
-    (told, created.header.unwrap().revision)
+    (responses, created.header.unwrap().revision)
 }
 
 #[test]
-fn a_new_watch_is_not_told_of_what_was_acknowledged_before() {
+fn new_watch_skips_writes_that_were_already_acknowledged() {
     for seed in 0..5 {
         on_cluster(seed, true, move |cluster| async move {
             let leader = cluster.log.leader().unwrap() as usize - 1;
@@ -61,13 +63,14 @@ fn a_new_watch_is_not_told_of_what_was_acknowledged_before() {
                 for _ in 0..5 {
                     for member in 0..3 {
                         let written = put(addrs[leader]).await;
-                        let (mut told, began) = watch(addrs[member]).await;
+                        let (mut responses, start) = watch(addrs[member]).await;
                         assert!(
-                            began >= written,
-                            "seed {seed}: it begins at {began}, and {written} was acknowledged"
+                            start >= written,
+                            "seed {seed}: the watch starts at revision {start}, but {written} was \
+                             already acknowledged"
                         );
                         let next = put(addrs[leader]).await;
-                        let first = told.message().await.unwrap().unwrap().events.remove(0);
+                        let first = responses.message().await.unwrap().unwrap().events.remove(0);
                         assert_eq!(first.kv.unwrap().mod_revision, next);
                     }
                 }
@@ -78,21 +81,21 @@ fn a_new_watch_is_not_told_of_what_was_acknowledged_before() {
 }
 
 #[test]
-fn a_member_that_is_cut_off_takes_watches_too() {
+fn isolated_follower_accepts_watches() {
     on_cluster(3, true, |cluster| async move {
         let leader = cluster.log.leader().unwrap();
-        let lonely = leader % 3 + 1;
-        cluster.isolate(lonely, true);
+        let isolated = leader % 3 + 1;
+        cluster.isolate(isolated, true);
         as_client(&cluster, move |addrs| async move {
-            let began = SimEnv::now();
-            let (mut told, _) = watch(addrs[lonely as usize - 1]).await;
-            let took = SimEnv::now().since(began);
+            let start = SimEnv::now();
+            let (mut responses, _) = watch(addrs[isolated as usize - 1]).await;
+            let took = SimEnv::now().since(start);
             assert!(took < Duration::from_millis(150), "{took:?}");
             assert!(
-                timeout::<SimEnv, _>(Duration::from_secs(1), told.message())
+                timeout::<SimEnv, _>(Duration::from_secs(1), responses.message())
                     .await
                     .is_err(),
-                "nobody wrote"
+                "expected no event, because nothing was written"
             );
         })
         .await;
@@ -100,19 +103,19 @@ fn a_member_that_is_cut_off_takes_watches_too() {
 }
 
 #[test]
-fn a_leader_that_has_lost_its_quorum_takes_watches_without_asking() {
+fn leader_without_quorum_accepts_watches_immediately() {
     on_cluster(3, true, |cluster| async move {
         let leader = cluster.log.leader().unwrap();
         as_client(&cluster, move |addrs| put(addrs[leader as usize - 1])).await;
         cluster.isolate(leader, true);
         as_client(&cluster, move |addrs| async move {
             SimEnv::sleep(Duration::from_secs(3)).await;
-            let began = SimEnv::now();
+            let start = SimEnv::now();
             watch(addrs[leader as usize - 1]).await;
-            let took = SimEnv::now().since(began);
+            let took = SimEnv::now().since(start);
             assert!(
                 took < Duration::from_millis(75),
-                "{took:?}: as long as a question that nobody answers"
+                "took {took:?}: the node must not wait for unreachable peers"
             );
         })
         .await;

@@ -1,4 +1,5 @@
-//! The conformance suite on the simulated machine. `sim/env/tests/real.rs` runs it on the real one.
+//! Runs the `Env` conformance suite on the simulated machine. `sim/env/tests/real.rs` runs it on
+//! the real operating system.
 
 use crate::support::{n, on_machine, run_on};
 use squall_env::conformance::{self, NetBed};
@@ -10,9 +11,11 @@ macro_rules! on_sockets {
         fn $case() {
             for seed in 0..5 {
                 on_machine(seed, |machine| async move {
-                    let (addr, closed) = (machine.addr(n(&machine, 1), 80), machine.addr(n(&machine, 1), 81));
+                    let addr = machine.addr(n(&machine, 1), 80);
+                    let closed = machine.addr(n(&machine, 1), 81);
                     run_on(&machine, 1, move || async move {
-                        conformance::$case::<SimEnv>(NetBed { net: SimNet::current(), addr, closed }).await
+                        let fixture = NetBed { net: SimNet::current(), addr, closed };
+                        conformance::$case::<SimEnv>(fixture).await
                     })
                     .await
                 });

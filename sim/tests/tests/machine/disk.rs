@@ -1,4 +1,5 @@
-//! What the simulated disk claims, on a bare node. The sector's fates are tested beside the model.
+//! Tests the guarantees of the simulated disk. The outcomes for individual sectors are tested in
+//! `squall-machine`.
 
 use crate::support::{n, on_machine, run_on, sleep};
 use squall_effect::{Damage, DiskAccess, DiskChange, Errno, PowerLoss, Probability, Span};
@@ -18,7 +19,7 @@ async fn names_after_power_loss(machine: &Arc<Machine>) -> Vec<String> {
 }
 
 #[test]
-fn a_rename_is_lost_or_kept_without_sync_dir_and_kept_with_it() {
+fn rename_is_atomic_and_durable_only_after_sync_dir() {
     for synced in [false, true] {
         let mut outcomes = BTreeSet::new();
         for seed in 0..40 {
@@ -46,13 +47,13 @@ fn a_rename_is_lost_or_kept_without_sync_dir_and_kept_with_it() {
         assert_eq!(
             outcomes.iter().map(String::as_str).collect::<Vec<_>>(),
             expect,
-            "never both, never none"
+            "exactly one of the names must survive"
         );
     }
 }
 
 #[test]
-fn a_rename_into_another_directory_brings_its_file_along() {
+fn syncing_the_target_directory_persists_a_rename_across_directories() {
     for seed in 0..20 {
         on_machine(seed, move |machine| async move {
             run_on(&machine, 1, || async {
@@ -100,7 +101,7 @@ fn a_new_file_may_be_missing_until_its_directory_is_synced() {
 }
 
 #[test]
-fn a_killed_process_loses_nothing_and_a_power_loss_during_a_sync_may() {
+fn unsynced_data_survives_a_kill_but_not_always_a_power_loss() {
     let mut survived = BTreeSet::new();
     for seed in 0..40 {
         survived.insert(on_machine(seed, |machine| async move {
@@ -109,7 +110,7 @@ fn a_killed_process_loses_nothing_and_a_power_loss_during_a_sync_may() {
                 let file = disk.open("f", OpenMode::New).await.unwrap();
                 disk.sync_dir("").await.unwrap();
                 file.append(b"unsynced".to_vec()).await.unwrap();
-                let _never_in_time = file.sync_data().await;
+                let _interrupted = file.sync_data().await;
                 std::future::pending().await
             });
             sleep(&machine, 3).await;
@@ -139,7 +140,7 @@ fn a_killed_process_loses_nothing_and_a_power_loss_during_a_sync_may() {
 }
 
 #[test]
-fn syncs_take_their_time_one_after_another() {
+fn concurrent_syncs_run_sequentially() {
     on_machine(1, |machine| async move {
         let m = machine.clone();
         let took = run_on(&machine, 1, move || async move {
@@ -159,7 +160,7 @@ fn syncs_take_their_time_one_after_another() {
 }
 
 #[test]
-fn a_slow_disk_takes_longer_to_sync_until_it_is_well_again() {
+fn slow_disk_delays_syncs_until_it_is_healed() {
     on_machine(3, |machine| async move {
         let m = machine.clone();
         let took = run_on(&machine, 1, move || async move {
@@ -182,9 +183,9 @@ fn a_slow_disk_takes_longer_to_sync_until_it_is_well_again() {
                     _ => {}
                 }
                 file.append(b"x".to_vec()).await.unwrap();
-                let began = m.now();
+                let start = m.now();
                 file.sync_data().await.unwrap();
-                took.push(m.now().since(began).as_millis());
+                took.push(m.now().since(start).as_millis());
             }
             took
         })
@@ -192,62 +193,59 @@ fn a_slow_disk_takes_longer_to_sync_until_it_is_well_again() {
         assert!(took[0] < 30 && took[3] < 30, "{took:?}");
         assert!(
             (50..90).contains(&took[1]) && (150..190).contains(&took[2]),
-            "several add up: {took:?}"
+            "the delays of two faults must add up: {took:?}"
         );
     });
 }
 
-/// Three syncs are asked for while the disk is slow and fails; then that is over, in one go or fault by fault.
+/// Starts three syncs while the disk is slow and failing, and then heals some or all of the faults.
 #[test]
-fn what_a_disk_fault_booked_ends_with_it() {
+fn healing_a_disk_fault_also_affects_pending_syncs() {
     let slow = DiskChange::Slow(Span::fixed(Duration::from_secs(15)));
     let errors = DiskChange::Errors {
         on: vec![DiskAccess::Sync],
         errno: Errno::Eio,
         rate: ALWAYS,
     };
-    // Whether each is mended (or all), how many syncs fail, and within how many milliseconds they are done.
-    for (mended, failed, within) in [
+    // Each case has the faults to heal (`None` heals all), the number of syncs that fail, and the
+    // time limit in milliseconds.
+    for (healed, failed, within) in [
         (vec![Some(&slow), Some(&errors)], 0, 1_100),
         (vec![None], 0, 1_100),
         (vec![Some(&slow)], 3, 1_100),
         (vec![Some(&errors)], 0, 46_000),
         (vec![], 3, 46_000),
     ] {
-        let (slow, errors, mended) = (
+        let (slow, errors, healed) = (
             slow.clone(),
             errors.clone(),
-            mended.into_iter().map(|m| m.cloned()).collect::<Vec<_>>(),
+            healed.into_iter().map(|m| m.cloned()).collect::<Vec<_>>(),
         );
         on_machine(5, move |machine| async move {
             let m = machine.clone();
-            let asked = run_on(&machine, 1, move || async move {
+            let syncs = run_on(&machine, 1, move || async move {
                 let file = SimDisk::current().open("f", OpenMode::New).await.unwrap();
                 file.append(vec![1; 600]).await.unwrap();
                 m.worsen_disk(n(&m, 1), slow);
                 m.worsen_disk(n(&m, 1), errors);
                 let start = m.now();
-                let mends = async {
+                let heal = async {
                     m.sleep_until(start + Duration::from_secs(1)).await;
-                    for change in mended {
+                    for change in healed {
                         change.map_or_else(
                             || m.mend_disk_entirely(n(&m, 1)),
                             |change| m.mend_disk(n(&m, 1), &change),
                         );
                     }
                 };
-                let (a, b, c, ()) = futures_util::join!(
-                    file.sync_data(),
-                    file.sync_data(),
-                    file.sync_data(),
-                    mends
-                );
+                let (a, b, c, ()) =
+                    futures_util::join!(file.sync_data(), file.sync_data(), file.sync_data(), heal);
                 (
                     [a, b, c].iter().filter(|r| r.is_err()).count(),
                     m.now().since(start).as_millis(),
                 )
             });
-            let (fails, took) = asked.await;
+            let (fails, took) = syncs.await;
             assert_eq!(fails, failed, "{took} ms");
             assert!(
                 took <= within && took >= if within > 2_000 { 45_000 } else { 1_000 },
@@ -263,7 +261,7 @@ const ALWAYS: Probability = Probability {
 };
 
 #[test]
-fn a_full_disk_refuses_what_needs_blocks_and_takes_what_has_them() {
+fn full_disk_rejects_only_writes_that_need_more_space() {
     on_machine(4, |machine| async move {
         let m = machine.clone();
         run_on(&machine, 1, move || async move {
@@ -280,19 +278,22 @@ fn a_full_disk_refuses_what_needs_blocks_and_takes_what_has_them() {
             m.worsen_disk(n(&m, 1), full.clone());
             let file = disk.open("new", OpenMode::New).await.unwrap();
             let full_error = |e: std::io::Error| (e.kind(), e.raw_os_error());
-            let refused = Err((std::io::ErrorKind::StorageFull, Some(28)));
-            assert_eq!(file.append(vec![1; 101]).await.map_err(full_error), refused);
+            let no_space = Err((std::io::ErrorKind::StorageFull, Some(28)));
+            assert_eq!(
+                file.append(vec![1; 101]).await.map_err(full_error),
+                no_space
+            );
             assert_eq!(file.append(vec![1; 100]).await.map_err(full_error), Ok(0));
             assert_eq!(
                 file.write_at(50, vec![2; 51]).await.map_err(full_error),
-                refused.map(drop)
+                no_space.map(drop)
             );
             reserved.write_at(0, vec![3; 1000]).await.unwrap();
             assert_eq!(
                 file.allocate(101).await.map_err(full_error),
                 Err((std::io::ErrorKind::StorageFull, Some(28)))
             );
-            // What somebody gives back is there for others.
+            // Removing a file frees its space for other files.
             disk.remove("old").await.unwrap();
             file.allocate(400).await.unwrap();
             m.mend_disk(n(&m, 1), &full);
@@ -304,7 +305,7 @@ fn a_full_disk_refuses_what_needs_blocks_and_takes_what_has_them() {
 }
 
 #[test]
-fn accesses_fail_as_they_are_told_and_a_failed_sync_makes_nothing_durable() {
+fn selected_operations_fail_and_a_failed_sync_makes_nothing_durable() {
     let mut survived = BTreeSet::new();
     for seed in 0..40 {
         survived.insert(on_machine(seed, |machine| async move {
@@ -335,7 +336,8 @@ fn accesses_fail_as_they_are_told_and_a_failed_sync_makes_nothing_durable() {
                     );
                     m.mend_disk_entirely(n(&m, 1));
                 }
-                // The pages are taken for clean: this sync has nothing to write but what was written since.
+                // The failed sync marked the pages as clean, so this one writes only what changed
+                // since.
                 file.sync_data().await.unwrap();
             })
             .await;
@@ -353,12 +355,12 @@ fn accesses_fail_as_they_are_told_and_a_failed_sync_makes_nothing_durable() {
     }
     assert!(
         survived.contains(&600) && survived.len() > 1,
-        "lost, kept or torn, although a later sync succeeded: {survived:?}"
+        "the data must survive with some seeds but not all, despite the later sync: {survived:?}"
     );
 }
 
 #[test]
-fn damage_is_done_to_the_files_that_are_named_and_a_wiped_disk_is_empty() {
+fn damage_affects_only_matching_files_and_a_wipe_empties_the_disk() {
     on_machine(5, |machine| async move {
         run_on(&machine, 1, || async {
             let disk = SimDisk::current();
@@ -408,7 +410,7 @@ fn damage_is_done_to_the_files_that_are_named_and_a_wiped_disk_is_empty() {
         );
         assert!(
             within.unwrap().contains("a/d/x"),
-            "in whichever directory it is"
+            "the pattern must also match in a subdirectory"
         );
         assert_eq!(
             machine.damage_disk(
@@ -453,7 +455,7 @@ fn damage_is_done_to_the_files_that_are_named_and_a_wiped_disk_is_empty() {
 }
 
 #[test]
-fn what_a_power_loss_took_is_told_by_file() {
+fn power_loss_reports_lost_data_per_file() {
     let seen = Arc::new(Seen::default());
     let body = |machine: Arc<Machine>| async move {
         run_on(&machine, 1, || async {
@@ -474,8 +476,8 @@ fn what_a_power_loss_took_is_told_by_file() {
     let lost: Vec<_> = seen
         .all()
         .into_iter()
-        .filter_map(|(.., saw)| {
-            if let Observation::Lost { files } = saw {
+        .filter_map(|(.., observation)| {
+            if let Observation::Lost { files } = observation {
                 Some(files)
             } else {
                 None

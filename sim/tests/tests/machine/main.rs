@@ -1,10 +1,10 @@
-//! The machine, from outside: its network, its disks, its processes.
-//! One program: each further one would be linked with all of Squall again.
+//! Integration tests of the simulated machine's network, disks and processes. They share one test
+//! program because each additional program is linked against all of its dependencies again.
 
 mod conformance;
 mod disk;
-mod incarnations;
 mod network;
 mod outcomes;
-mod page;
+mod processes;
+mod status_codes;
 mod support;

@@ -1,4 +1,4 @@
-//! What the simulated network claims, on a bare pair of nodes.
+//! Tests the guarantees of the simulated network, using raw TCP streams between two nodes.
 
 use crate::support::{n, on_machine, run_on, sleep};
 use squall_effect::{LinkChange, Probability, Span};
@@ -14,35 +14,35 @@ use std::{
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// What happened at both ends, with the virtual millisecond.
+/// The events at both ends of a connection, each with its simulated time in milliseconds.
 #[derive(Clone, Default)]
 struct Log(Arc<Mutex<Vec<(u64, String)>>>);
 
 impl Log {
-    fn add(&self, machine: &Machine, what: impl Into<String>) {
+    fn add(&self, machine: &Machine, event: impl Into<String>) {
         self.0
             .lock()
             .unwrap()
-            .push((machine.now().0 / 1_000_000, what.into()));
+            .push((machine.now().0 / 1_000_000, event.into()));
     }
 
-    /// When this happened.
-    fn at(&self, what: &str) -> Option<u64> {
+    /// Returns the time at which `event` first occurred.
+    fn at(&self, event: &str) -> Option<u64> {
         self.0
             .lock()
             .unwrap()
             .iter()
-            .find(|(_, w)| w == what)
+            .find(|(_, w)| w == event)
             .map(|(at, _)| *at)
     }
 
-    fn expect(&self, what: &str) -> u64 {
-        self.at(what)
-            .unwrap_or_else(|| panic!("{what:?} never happened: {:?}", self.0.lock().unwrap()))
+    fn expect(&self, event: &str) -> u64 {
+        self.at(event)
+            .unwrap_or_else(|| panic!("{event:?} never happened: {:?}", self.0.lock().unwrap()))
     }
 }
 
-/// n2 accepts connections and logs each byte that it reads, and how the stream ends.
+/// Boots a process on n2 that accepts connections, and logs each byte and how each stream ends.
 fn boot_reader(machine: &Arc<Machine>, log: &Log) {
     let (log, m) = (log.clone(), machine.clone());
     let addr = machine.addr(n(machine, 2), 80);
@@ -66,16 +66,17 @@ fn boot_reader(machine: &Arc<Machine>, log: &Log) {
     });
 }
 
-/// n1 connects and writes 1, 2, 3 ... every `every` ms, `count` times, then waits for the stream's end.
-fn boot_writer(machine: &Arc<Machine>, log: &Log, every: u64, count: u8) {
-    boot_writer_with(machine, log, every, count, |_| {});
+/// Boots a process on n1 that connects to n2 and writes the bytes 1 to `count`, one every
+/// `interval_ms`. It then waits for the stream to end.
+fn boot_writer(machine: &Arc<Machine>, log: &Log, interval_ms: u64, count: u8) {
+    boot_writer_with(machine, log, interval_ms, count, |_| {});
 }
 
 /// Like [`boot_writer`], with socket options.
 fn boot_writer_with(
     machine: &Arc<Machine>,
     log: &Log,
-    every: u64,
+    interval_ms: u64,
     count: u8,
     configure: fn(&SimStream),
 ) {
@@ -97,7 +98,7 @@ fn boot_writer_with(
                 break;
             }
             log.add(&m, format!("wrote {i}"));
-            SimEnv::sleep(Duration::from_millis(every)).await;
+            SimEnv::sleep(Duration::from_millis(interval_ms)).await;
         }
         let mut byte = [0; 1];
         match stream.read(&mut byte).await {
@@ -119,41 +120,41 @@ fn cut_both(machine: &Machine, cut: bool) {
     }
 }
 
-/// Runs the pair: `script` drives the faults; the log is what it is judged by.
-fn story<F: Future<Output = ()>>(
+/// Runs the reader and the writer until `inject_faults` completes, and returns their log.
+fn run_pair<F: Future<Output = ()>>(
     seed: u64,
-    every: u64,
+    interval_ms: u64,
     count: u8,
-    script: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
+    inject_faults: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
 ) -> Log {
-    story_with(seed, every, count, |_| {}, script)
+    run_pair_with(seed, interval_ms, count, |_| {}, inject_faults)
 }
 
 fn with_user_timeout(stream: &SimStream) {
     stream.set_user_timeout(Some(USER_TIMEOUT));
 }
 
-/// Like [`story`], with options on the writer's socket.
-fn story_with<F: Future<Output = ()>>(
+/// Like [`run_pair`], with options on the writer's socket.
+fn run_pair_with<F: Future<Output = ()>>(
     seed: u64,
-    every: u64,
+    interval_ms: u64,
     count: u8,
     configure: fn(&SimStream),
-    script: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
+    inject_faults: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
 ) -> Log {
     on_machine(seed, move |machine| async move {
         let log = Log::default();
         boot_reader(&machine, &log);
         sleep(&machine, 1).await;
-        boot_writer_with(&machine, &log, every, count, configure);
-        script(machine).await;
+        boot_writer_with(&machine, &log, interval_ms, count, configure);
+        inject_faults(machine).await;
         log
     })
 }
 
 #[test]
 fn data_sent_into_a_partition_arrives_late_after_the_heal() {
-    let log = story(1, 100, 20, |machine| async move {
+    let log = run_pair(1, 100, 20, |machine| async move {
         sleep(&machine, 500).await;
         cut_both(&machine, true);
         sleep(&machine, 3000).await;
@@ -161,7 +162,7 @@ fn data_sent_into_a_partition_arrives_late_after_the_heal() {
         sleep(&machine, 6000).await;
     });
     let (wrote, got) = (log.expect("wrote 10"), log.expect("got 10"));
-    assert!(wrote < 1100, "the writer is not held by silence");
+    assert!(wrote < 1100, "a partition must not block the writer");
     assert!(
         got >= 3500,
         "nothing gets through while the link is cut: byte 10 at {got} ms"
@@ -173,8 +174,8 @@ fn data_sent_into_a_partition_arrives_late_after_the_heal() {
 }
 
 #[test]
-fn a_one_way_cut_delivers_but_the_sender_gives_up_in_the_end() {
-    let log = story_with(2, 100, 250, with_user_timeout, |machine| async move {
+fn one_way_cut_delivers_data_but_the_sender_times_out() {
+    let log = run_pair_with(2, 100, 250, with_user_timeout, |machine| async move {
         sleep(&machine, 500).await;
         machine.cut(n(&machine, 2), n(&machine, 1));
         sleep(&machine, 30_000).await;
@@ -190,7 +191,7 @@ fn a_one_way_cut_delivers_but_the_sender_gives_up_in_the_end() {
 
 #[test]
 fn unacknowledged_data_aborts_the_connection_after_the_user_timeout() {
-    let log = story_with(3, 100, 30, with_user_timeout, |machine| async move {
+    let log = run_pair_with(3, 100, 30, with_user_timeout, |machine| async move {
         sleep(&machine, 500).await;
         cut_both(&machine, true);
         sleep(&machine, 30_000).await;
@@ -203,7 +204,7 @@ fn unacknowledged_data_aborts_the_connection_after_the_user_timeout() {
     assert_eq!(
         log.at("reader: TimedOut"),
         None,
-        "the idle end never learns: half-open"
+        "the idle end must stay half-open"
     );
     assert_eq!(log.at("reader: ConnectionReset"), None);
 }
@@ -211,7 +212,7 @@ fn unacknowledged_data_aborts_the_connection_after_the_user_timeout() {
 #[test]
 fn without_a_user_timeout_data_is_retransmitted_for_fifteen_minutes() {
     for one_way in [false, true] {
-        let log = story(3, 100, 30, move |machine| async move {
+        let log = run_pair(3, 100, 30, move |machine| async move {
             sleep(&machine, 500).await;
             if one_way {
                 machine.cut(n(&machine, 2), n(&machine, 1))
@@ -240,7 +241,7 @@ fn keepalive_detects_a_dead_host_only_if_it_is_set() {
             .unwrap();
     };
     let after = |configure, reboots: bool| {
-        story_with(15, 1, 1, configure, move |machine| async move {
+        run_pair_with(15, 1, 1, configure, move |machine| async move {
             sleep(&machine, 35_000).await;
             machine.end_process(n(&machine, 2), true);
             if reboots {
@@ -258,7 +259,7 @@ fn keepalive_detects_a_dead_host_only_if_it_is_set() {
             .lock()
             .unwrap()
             .iter()
-            .any(|(_, what)| what.starts_with("writer")),
+            .any(|(_, event)| event.starts_with("writer")),
         "an idle socket waits for ever"
     );
 }
@@ -266,7 +267,7 @@ fn keepalive_detects_a_dead_host_only_if_it_is_set() {
 #[test]
 fn a_killed_process_closes_with_end_of_file_unless_it_had_unread_data() {
     for (has_unread, expected) in [(false, "writer read 0"), (true, "writer: ConnectionReset")] {
-        let log = story(4, 100, 5, move |machine| async move {
+        let log = run_pair(4, 100, 5, move |machine| async move {
             sleep(&machine, 200).await;
             if has_unread {
                 machine.pause(n(&machine, 2));
@@ -283,7 +284,7 @@ fn a_killed_process_closes_with_end_of_file_unless_it_had_unread_data() {
 #[test]
 fn the_kernel_delivers_what_a_killed_process_wrote_until_the_orphan_timeout() {
     for (partition, delivered) in [(3_000, true), (110_000, false)] {
-        let log = story(16, 100, 8, move |machine| async move {
+        let log = run_pair(16, 100, 8, move |machine| async move {
             sleep(&machine, 250).await;
             cut_both(&machine, true);
             sleep(&machine, 1_000).await;
@@ -301,12 +302,13 @@ fn the_kernel_delivers_what_a_killed_process_wrote_until_the_orphan_timeout() {
 }
 
 #[test]
-fn a_host_without_power_is_silent_until_it_is_back() {
-    let log = story(5, 1000, 10, |machine| async move {
+fn powered_off_host_sends_no_reset_until_it_reboots() {
+    let log = run_pair(5, 1000, 10, |machine| async move {
         sleep(&machine, 2500).await;
         machine.end_process(n(&machine, 2), true);
         sleep(&machine, 4000).await;
-        // Back, and nobody there knows the connection: the next retransmission is answered with a reset.
+        // The rebooted host does not know the connection, so it resets it on the next
+        // retransmission.
         machine.boot(n(&machine, 2), |_| std::future::pending());
         sleep(&machine, 8000).await;
     });
@@ -319,7 +321,7 @@ fn a_host_without_power_is_silent_until_it_is_back() {
 
 #[test]
 fn a_reset_into_a_cut_link_is_lost_and_the_peer_stays_half_open() {
-    let log = story(6, 100, 4, |machine| async move {
+    let log = run_pair(6, 100, 4, |machine| async move {
         sleep(&machine, 100).await;
         // Unread data makes the kill a reset, which is not retransmitted.
         machine.pause(n(&machine, 2));
@@ -334,15 +336,16 @@ fn a_reset_into_a_cut_link_is_lost_and_the_peer_stays_half_open() {
         log.at("writer: ConnectionReset")
             .or(log.at("writer read 0")),
         None,
-        "an idle peer never learns"
+        "an idle peer must not notice the lost reset"
     );
 }
 
 #[test]
-fn what_is_written_while_a_retransmission_is_in_flight_is_not_forgotten() {
+fn data_written_during_a_retransmission_is_delivered() {
     for seed in 0..30 {
-        // Cut from 50 to 140 ms; retransmitted at about 250 ms; the last write falls into its flight.
-        let log = story(seed, 1, 240, |machine| async move {
+        // The link is cut from 50 to 140 ms. The last write occurs while the retransmission, at
+        // about 250 ms, is in flight.
+        let log = run_pair(seed, 1, 240, |machine| async move {
             sleep(&machine, 50).await;
             cut_both(&machine, true);
             sleep(&machine, 90).await;
@@ -356,7 +359,7 @@ fn what_is_written_while_a_retransmission_is_in_flight_is_not_forgotten() {
 
 #[test]
 fn data_for_a_dead_process_is_retransmitted_until_its_reset_gets_through() {
-    let log = story(14, 3000, 3, |machine| async move {
+    let log = run_pair(14, 3000, 3, |machine| async move {
         sleep(&machine, 500).await;
         machine.pause(n(&machine, 2));
         sleep(&machine, 3000).await;
@@ -386,7 +389,7 @@ fn a_connect_into_a_partition_is_silent_and_completes_after_the_heal() {
     let connected = log.expect("connected");
     assert!(
         (3000..3050).contains(&connected),
-        "at the retry after 3 s, not at {connected} ms"
+        "expected to connect on the retry at 3 s, but connected at {connected} ms"
     );
 }
 
@@ -410,8 +413,8 @@ fn a_connect_to_a_dead_process_is_refused_and_to_a_dead_host_times_out() {
 }
 
 #[test]
-fn a_paused_process_reads_its_backlog_when_it_goes_on() {
-    let log = story(9, 10, 50, |machine| async move {
+fn paused_process_reads_buffered_data_when_resumed() {
+    let log = run_pair(9, 10, 50, |machine| async move {
         sleep(&machine, 200).await;
         machine.pause(n(&machine, 2));
         sleep(&machine, 1800).await;
@@ -420,12 +423,12 @@ fn a_paused_process_reads_its_backlog_when_it_goes_on() {
     });
     assert!(
         log.expect("wrote 50") < 600,
-        "the writer goes on: the kernel takes the data"
+        "the writer must not block, because the reader's kernel buffers the data"
     );
     let last = log.expect("got 50");
     assert!(
         (2000..2010).contains(&last),
-        "everything is read at once, at {last} ms"
+        "expected all data to be read on resume at 2000 ms, but it was read at {last} ms"
     );
 }
 
@@ -453,13 +456,13 @@ fn a_lossy_link_delays_by_the_retransmission_timeout_and_keeps_order() {
     let late = delays.iter().filter(|d| **d >= 200).count();
     assert!(
         (2..=20).contains(&late),
-        "about one in five is late: {delays:?}"
+        "about one byte in five must be late: {delays:?}"
     );
     assert!(delays.iter().all(|d| *d <= 10 || *d >= 200), "{delays:?}");
 }
 
 #[test]
-fn a_slow_link_takes_its_time_for_each_byte() {
+fn link_bandwidth_limits_throughput() {
     on_machine(11, |machine| async move {
         let slow = squall_machine::LinkProfile {
             bandwidth: Some(1_000_000),
@@ -478,7 +481,7 @@ fn a_slow_link_takes_its_time_for_each_byte() {
         });
         machine.boot(n(&machine, 1), |_| async move {
             let mut stream = SimNet::current().connect(addr).await.unwrap();
-            // In pieces, as HTTP/2 writes its frames: each byte takes its time.
+            // Write in chunks, as HTTP/2 does with its frames. The limit applies to their total.
             for _ in 0..20 {
                 stream.write_all(&vec![1; 15_000]).await.unwrap();
             }
@@ -495,18 +498,18 @@ fn a_slow_link_takes_its_time_for_each_byte() {
 }
 
 #[test]
-fn a_full_backlog_drops_and_the_client_tries_again() {
+fn full_backlog_drops_connection_attempts_and_the_client_retries() {
     on_machine(12, |machine| async move {
         let addr = machine.addr(n(&machine, 2), 80);
-        let taken = Arc::new(Mutex::new(0));
-        let counted = taken.clone();
+        let accepted = Arc::new(Mutex::new(0));
+        let counted = accepted.clone();
         machine.boot(n(&machine, 2), |_| async move {
             let mut listener = SimNet::current().listen(addr).await.unwrap();
             SimEnv::sleep(Duration::from_millis(2500)).await;
             loop {
-                let kept = listener.accept().await.unwrap();
+                let connection = listener.accept().await.unwrap();
                 *counted.lock().unwrap() += 1;
-                std::mem::forget(kept);
+                std::mem::forget(connection);
             }
         });
         machine.boot(n(&machine, 1), |_| async move {
@@ -519,14 +522,14 @@ fn a_full_backlog_drops_and_the_client_tries_again() {
             std::future::pending().await
         });
         sleep(&machine, 2600).await;
-        assert_eq!(*taken.lock().unwrap(), squall_machine::BACKLOG);
+        assert_eq!(*accepted.lock().unwrap(), squall_machine::BACKLOG);
         sleep(&machine, 6000).await;
-        assert_eq!(*taken.lock().unwrap(), squall_machine::BACKLOG + 20);
+        assert_eq!(*accepted.lock().unwrap(), squall_machine::BACKLOG + 20);
     });
 }
 
 #[test]
-fn a_listener_that_closes_refuses() {
+fn closed_listener_refuses_connections() {
     on_machine(13, |machine| async move {
         let log = Log::default();
         let addr = machine.addr(n(&machine, 2), 80);
@@ -541,13 +544,13 @@ fn a_listener_that_closes_refuses() {
     });
 }
 
-fn between(machine: &Machine) -> [(HostId, HostId); 2] {
+fn both_directions(machine: &Machine) -> [(HostId, HostId); 2] {
     let (a, b) = (n(machine, 1), n(machine, 2));
     [(a, b), (b, a)]
 }
 
 fn shape_both(machine: &Machine, change: LinkChange, on: bool) {
-    for (from, to) in between(machine) {
+    for (from, to) in both_directions(machine) {
         if on {
             machine.shape(from, to, change)
         } else {
@@ -556,54 +559,58 @@ fn shape_both(machine: &Machine, change: LinkChange, on: bool) {
     }
 }
 
-/// How many milliseconds a byte was on its way.
-fn took(log: &Log, i: u8) -> u64 {
+/// Returns the time from writing byte `i` to reading it, in milliseconds.
+fn latency_ms(log: &Log, i: u8) -> u64 {
     log.expect(&format!("got {i}")) - log.expect(&format!("wrote {i}"))
 }
 
 #[test]
-fn a_delay_makes_each_byte_late_by_as_much_and_ends_with_the_fault() {
+fn delay_applies_to_each_byte_until_the_fault_ends() {
     let delay = LinkChange::Delay(Span::millis(300, 320));
-    let log = story(21, 100, 30, move |machine| async move {
+    let log = run_pair(21, 100, 30, move |machine| async move {
         sleep(&machine, 550).await;
         shape_both(&machine, delay, true);
         sleep(&machine, 1000).await;
         shape_both(&machine, delay, false);
         sleep(&machine, 3000).await;
     });
-    assert!(took(&log, 3) <= 11, "before");
+    assert!(latency_ms(&log, 3) <= 11, "before the fault");
     for i in 8..=14 {
         assert!(
-            (300..=332).contains(&took(&log, i)),
+            (300..=332).contains(&latency_ms(&log, i)),
             "byte {i} took {} ms",
-            took(&log, i)
+            latency_ms(&log, i)
         );
     }
-    // What is sent after may wait for what was sent before, and no longer.
-    assert!(took(&log, 25) <= 11, "after");
+    // Later bytes may queue behind delayed ones, but get no delay themselves.
+    assert!(latency_ms(&log, 25) <= 11, "after the fault");
 }
 
 #[test]
 fn delays_of_two_faults_add_up() {
-    let log = story(22, 100, 12, |machine| async move {
+    let log = run_pair(22, 100, 12, |machine| async move {
         shape_both(&machine, LinkChange::Delay(Span::millis(100, 100)), true);
         shape_both(&machine, LinkChange::Delay(Span::millis(50, 50)), true);
         sleep(&machine, 3000).await;
     });
-    assert!((150..=162).contains(&took(&log, 9)), "{} ms", took(&log, 9));
+    assert!(
+        (150..=162).contains(&latency_ms(&log, 9)),
+        "{} ms",
+        latency_ms(&log, 9)
+    );
 }
 
 #[test]
-fn losses_are_retransmissions_nothing_is_missing_and_the_order_stands() {
+fn packet_loss_delays_data_but_keeps_it_complete_and_ordered() {
     let rate = Probability {
         numerator: 30,
         denominator: 100,
     };
-    let log = story(23, 50, 60, move |machine| async move {
+    let log = run_pair(23, 50, 60, move |machine| async move {
         shape_both(&machine, LinkChange::Loss(rate), true);
         sleep(&machine, 20_000).await;
     });
-    let late = (1..=60).filter(|i| took(&log, *i) >= 190).count();
+    let late = (1..=60).filter(|i| latency_ms(&log, *i) >= 190).count();
     assert!((5..=55).contains(&late), "{late} of 60 were late");
     assert!(
         (2..=60).all(|i| log.expect(&format!("got {i}")) >= log.expect(&format!("got {}", i - 1)))
@@ -611,8 +618,8 @@ fn losses_are_retransmissions_nothing_is_missing_and_the_order_stands() {
 }
 
 #[test]
-fn a_narrow_link_makes_bytes_queue_up() {
-    let log = story(24, 1, 20, |machine| async move {
+fn bandwidth_limit_queues_data() {
+    let log = run_pair(24, 1, 20, |machine| async move {
         shape_both(&machine, LinkChange::Bandwidth(10), true);
         sleep(&machine, 6_000).await;
     });
@@ -624,9 +631,9 @@ fn a_narrow_link_makes_bytes_queue_up() {
 }
 
 #[test]
-fn what_queued_up_at_a_narrow_place_flows_once_it_is_wide_again() {
+fn queued_data_drains_when_the_bandwidth_limit_is_lifted() {
     let narrow = LinkChange::Bandwidth(1);
-    let log = story(27, 10, 40, move |machine| async move {
+    let log = run_pair(27, 10, 40, move |machine| async move {
         shape_both(&machine, narrow, true);
         sleep(&machine, 1_000).await;
         shape_both(&machine, narrow, false);
@@ -642,15 +649,19 @@ fn what_queued_up_at_a_narrow_place_flows_once_it_is_wide_again() {
 
 #[test]
 fn a_reset_kills_the_connection_at_both_ends_at_once() {
-    let log = story(25, 100, 50, |machine| async move {
+    let log = run_pair(25, 100, 50, |machine| async move {
         sleep(&machine, 1000).await;
-        let [(a, b), _] = between(&machine);
+        let [(a, b), _] = both_directions(&machine);
         assert_eq!(
             machine.reset_connections(b, a),
             1,
-            "whichever end is named first"
+            "the order of the hosts must not matter"
         );
-        assert_eq!(machine.reset_connections(a, b), 0, "it is gone");
+        assert_eq!(
+            machine.reset_connections(a, b),
+            0,
+            "the connection was already reset"
+        );
         sleep(&machine, 1000).await;
     });
     for end in ["reader: ConnectionReset", "writer: ConnectionReset"] {
@@ -663,14 +674,14 @@ fn a_reset_kills_the_connection_at_both_ends_at_once() {
 }
 
 #[test]
-fn a_host_that_refuses_answers_at_once_and_lets_what_stands_go_on() {
+fn refusing_host_rejects_new_connections_and_keeps_existing_ones() {
     let log = on_machine(26, |machine| async move {
         let log = Log::default();
         boot_reader(&machine, &log);
         sleep(&machine, 1).await;
         boot_writer(&machine, &log, 100, 20);
         sleep(&machine, 500).await;
-        // Refused by two faults: it accepts once both are over.
+        // Two faults make the host refuse connections. It must keep refusing until both have ended.
         machine.refuse(n(&machine, 2), true);
         machine.refuse(n(&machine, 2), true);
         machine.refuse(n(&machine, 2), false);
@@ -689,7 +700,7 @@ fn a_host_that_refuses_answers_at_once_and_lets_what_stands_go_on() {
     });
     assert!(
         log.at("got 20").is_some(),
-        "the connection that stood goes on"
+        "the existing connection must keep working"
     );
 }
 
@@ -722,13 +733,13 @@ fn a_corrupted_segment_arrives_with_a_bit_of_its_first_byte_flipped() {
         machine.shape(from, n(&machine, 2), LinkChange::Corrupt(rate));
         rx.await.unwrap()
     });
-    assert_eq!(&flipped[..3], b"abc", "before");
+    assert_eq!(&flipped[..3], b"abc", "before the fault");
     assert_eq!((flipped[3] ^ b'd').count_ones(), 1);
     assert_eq!(&flipped[4..], b"ef");
 }
 
 #[test]
-fn each_connection_of_a_reordering_link_has_a_delay_of_its_own() {
+fn reordering_link_gives_each_connection_a_different_delay() {
     let took: Vec<u64> = on_machine(32, |machine| async move {
         let addr = machine.addr(n(&machine, 2), 1000);
         machine.boot(n(&machine, 2), move |_| async move {
@@ -753,10 +764,10 @@ fn each_connection_of_a_reordering_link_has_a_delay_of_its_own() {
             for _ in 0..6 {
                 let mut stream = SimNet::current().connect(addr).await.unwrap();
                 for _ in 0..2 {
-                    let began = SimEnv::now();
+                    let start = SimEnv::now();
                     stream.write_all(b"x").await.unwrap();
                     stream.read_exact(&mut [0]).await.unwrap();
-                    took.push(SimEnv::now().since(began).as_millis() as u64);
+                    took.push(SimEnv::now().since(start).as_millis() as u64);
                 }
             }
             took
@@ -765,14 +776,17 @@ fn each_connection_of_a_reordering_link_has_a_delay_of_its_own() {
     });
     assert!(
         took.chunks(2).all(|same| same[0].abs_diff(same[1]) <= 20),
-        "the same for all that a connection carries: {took:?}"
+        "the delay must be constant within a connection: {took:?}"
     );
     let (low, high) = (took.iter().min().unwrap(), took.iter().max().unwrap());
-    assert!(high - low > 200, "and another for each: {took:?}");
+    assert!(
+        high - low > 200,
+        "the delay must vary between connections: {took:?}"
+    );
 }
 
 #[test]
-fn requests_are_sent_twice_where_a_link_says_so() {
+fn requests_are_duplicated_at_the_configured_rate() {
     let twice = on_machine(33, |machine| async move {
         let addr = machine.addr(n(&machine, 2), 1000);
         let m = machine.clone();

@@ -1,4 +1,5 @@
-//! The outcome table, met on the wire: what each way to fail says about the request.
+//! Tests gRPC calls over the simulated network, in particular whether each kind of error is
+//! classified as a definite failure or an unknown outcome.
 
 use crate::support::{n, on_machine, run_on, sleep};
 use hyper_util::rt::TokioIo;
@@ -24,7 +25,7 @@ use std::{
 use tonic::{Status, body::Body, server::NamedService};
 use tower::Service;
 
-/// Answers every call after 100 ms.
+/// A service that responds to every call after 100 ms.
 #[derive(Clone)]
 struct Slow;
 
@@ -49,7 +50,7 @@ impl Service<http::Request<Body>> for Slow {
     }
 }
 
-/// hyper's executor, where hyper is used by hand.
+/// An executor for tests that use hyper directly.
 #[derive(Clone)]
 struct Spawn;
 
@@ -69,7 +70,7 @@ fn boot_server(machine: &Arc<Machine>) {
     });
 }
 
-/// One call from n1, with a deadline of a second; how it ended.
+/// Makes one call with a deadline of 1 s, and returns the `grpc-status` of the response.
 fn call(
     channel: &Channel<SimEnv>,
 ) -> impl Future<Output = Result<Option<i32>, Status>> + Send + use<> {
@@ -79,18 +80,19 @@ fn call(
             .header("grpc-timeout", "1S")
             .header("te", "trailers")
             .header("content-type", "application/grpc");
-        let answer = channel.call(request.body(Body::empty()).unwrap()).await?;
-        Ok(answer
+        let response = channel.call(request.body(Body::empty()).unwrap()).await?;
+        Ok(response
             .headers()
             .get("grpc-status")
             .and_then(|v| v.to_str().ok()?.parse().ok()))
     }
 }
 
-/// What `script` does to the machine while n1's call is on its way; how the call ended.
-fn story<F: Future<Output = ()>>(
+/// Makes a call from n1 to n2 while `inject_fault` runs, and returns its result. n2 listens only if
+/// `serving` is true.
+fn call_with_fault<F: Future<Output = ()>>(
     serving: bool,
-    script: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
+    inject_fault: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
 ) -> Result<Option<i32>, Status> {
     on_machine(1, move |machine| async move {
         if serving {
@@ -105,8 +107,8 @@ fn story<F: Future<Output = ()>>(
                 Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
             call(&channel).await
         });
-        let (ended, ()) = futures_util::join!(calling, script(machine.clone()));
-        ended
+        let (result, ()) = futures_util::join!(calling, inject_fault(machine.clone()));
+        result
     })
 }
 
@@ -117,13 +119,13 @@ fn cut_both(machine: &Machine) {
 }
 
 #[test]
-fn an_undisturbed_call_is_answered() {
-    assert_eq!(story(true, |_| async {}).unwrap(), Some(0));
+fn undisturbed_call_succeeds() {
+    assert_eq!(call_with_fault(true, |_| async {}).unwrap(), Some(0));
 }
 
 #[test]
-fn a_refused_connection_is_definite() {
-    let status = story(false, |_| async {}).unwrap_err();
+fn refused_connection_is_a_definite_failure() {
+    let status = call_with_fault(false, |_| async {}).unwrap_err();
     assert_eq!(
         (classify(&status, &Refusals::NONE), status.code()),
         (Certainty::Definite, tonic::Code::Unavailable),
@@ -132,8 +134,8 @@ fn a_refused_connection_is_definite() {
 }
 
 #[test]
-fn a_deadline_while_dialling_is_definite() {
-    let status = story(true, |machine| async move { cut_both(&machine) }).unwrap_err();
+fn deadline_while_connecting_is_a_definite_failure() {
+    let status = call_with_fault(true, |machine| async move { cut_both(&machine) }).unwrap_err();
     assert_eq!(
         classify(&status, &Refusals::NONE),
         Certainty::Definite,
@@ -142,9 +144,9 @@ fn a_deadline_while_dialling_is_definite() {
 }
 
 #[test]
-fn a_reset_in_the_middle_is_unknown() {
+fn server_death_during_a_call_is_an_unknown_outcome() {
     for power_loss in [false, true] {
-        let status = story(true, move |machine| async move {
+        let status = call_with_fault(true, move |machine| async move {
             sleep(&machine, 60).await;
             machine.end_process(n(&machine, 2), power_loss);
         })
@@ -158,8 +160,8 @@ fn a_reset_in_the_middle_is_unknown() {
 }
 
 #[test]
-fn silence_in_the_middle_is_unknown() {
-    let status = story(true, |machine| async move {
+fn partition_during_a_call_is_an_unknown_outcome() {
+    let status = call_with_fault(true, |machine| async move {
         sleep(&machine, 60).await;
         cut_both(&machine);
     })
@@ -172,14 +174,14 @@ fn silence_in_the_middle_is_unknown() {
 }
 
 #[test]
-fn a_goaway_ends_no_call_and_the_next_one_dials_again() {
+fn goaway_lets_the_call_finish_and_the_next_call_reconnects() {
     on_machine(2, |machine| async move {
         let addr = machine.addr(n(&machine, 2), 80);
         machine.boot(n(&machine, 2), |_| async move {
             let mut listener = SimNet::current().listen(addr).await.unwrap();
             loop {
                 let (stream, _) = listener.accept().await.unwrap();
-                // hyper by hand: each connection says GOAWAY after 50 ms.
+                // Use hyper directly, to send GOAWAY on each connection after 50 ms.
                 let service =
                     hyper::service::service_fn(|request: http::Request<hyper::body::Incoming>| {
                         Slow.call(request.map(Body::new))
@@ -188,24 +190,19 @@ fn a_goaway_ends_no_call_and_the_next_one_dials_again() {
                     .auto_date_header(false)
                     .serve_connection(TokioIo::new(stream), service);
                 drop(SimEnv::spawn(async move {
-                    let (mut connection, mut goaway) = (
-                        Box::pin(connection),
-                        SimEnv::sleep(Duration::from_millis(50)),
-                    );
-                    let mut said = false;
-                    std::future::poll_fn(|cx| {
-                        if !said && Pin::new(&mut goaway).poll(cx).is_ready() {
-                            said = true;
-                            connection.as_mut().graceful_shutdown();
-                        }
-                        connection.as_mut().poll(cx).map(drop)
-                    })
-                    .await;
+                    let mut connection = Box::pin(connection);
+                    tokio::select! {
+                        biased;
+                        () = SimEnv::sleep(Duration::from_millis(50)) => {}
+                        _ = &mut connection => return,
+                    }
+                    connection.as_mut().graceful_shutdown();
+                    let _ = connection.await;
                 }));
             }
         });
         sleep(&machine, 10).await;
-        let ended = run_on(&machine, 1, move || async move {
+        let result = run_on(&machine, 1, move || async move {
             let channel =
                 Channel::<SimEnv>::new(SimNet::current(), addr, ChannelOptions::default());
             let first = call(&channel).await;
@@ -213,7 +210,7 @@ fn a_goaway_ends_no_call_and_the_next_one_dials_again() {
             (first, call(&channel).await)
         })
         .await;
-        assert_eq!((ended.0.unwrap(), ended.1.unwrap()), (Some(0), Some(0)));
+        assert_eq!((result.0.unwrap(), result.1.unwrap()), (Some(0), Some(0)));
     });
 }
 
@@ -223,7 +220,7 @@ fn the_server_enforces_the_deadline_that_the_client_sent() {
         boot_server(&machine);
         sleep(&machine, 10).await;
         let addr = machine.addr(n(&machine, 2), 80);
-        // A client by hand, which waits as long as it takes but tells the server 30 ms.
+        // This raw client sends a timeout of 30 ms to the server, but does not enforce it itself.
         let (status, took) = run_on(&machine, 1, move || async move {
             let stream = SimNet::current().connect(addr).await.unwrap();
             let (mut sender, connection) =
@@ -236,12 +233,12 @@ fn the_server_enforces_the_deadline_that_the_client_sent() {
             let request = http::Request::post(uri)
                 .header("grpc-timeout", "30m")
                 .header("content-type", "application/grpc");
-            let answer = sender
+            let response = sender
                 .send_request(request.body(Body::empty()).unwrap())
                 .await
                 .unwrap();
             (
-                answer.headers()["grpc-status"].clone(),
+                response.headers()["grpc-status"].clone(),
                 SimEnv::now().since(started),
             )
         })
@@ -254,17 +251,17 @@ fn the_server_enforces_the_deadline_that_the_client_sent() {
     });
 }
 
-/// What n1 gave to the network since it was last asked; `None` is the end of a connection.
+/// The packets that n1 has sent since the last `take`. `None` marks the closing of a connection.
 #[derive(Default)]
-struct Sent(Mutex<Vec<Option<Vec<u8>>>>);
+struct SentPackets(Mutex<Vec<Option<Vec<u8>>>>);
 
-impl Sent {
+impl SentPackets {
     fn take(&self) -> Vec<Option<Vec<u8>>> {
         std::mem::take(&mut self.0.lock().unwrap())
     }
 }
 
-impl Tap for Sent {
+impl Tap for SentPackets {
     fn wire(&self, wire: Wire<'_>) {
         match wire.what {
             WireEvent::Sent(bytes) if wire.end == 0 => {
@@ -274,20 +271,20 @@ impl Tap for Sent {
             _ => {}
         }
     }
-    fn device(&self, _at: SimTime, _host: HostId, _what: DeviceEvent<'_>) {}
+    fn device(&self, _at: SimTime, _host: HostId, _event: DeviceEvent<'_>) {}
     fn log(&self, _at: SimTime, _host: HostId, _level: &'static str, _text: String) {}
 }
 
-struct Listening(Arc<Sent>);
+struct TapWatcher(Arc<SentPackets>);
 
-impl Watcher for Listening {
-    fn saw(&self, _at: SimTime, _host: HostId, _saw: Observation, _any_cut: bool) {}
+impl Watcher for TapWatcher {
+    fn saw(&self, _at: SimTime, _host: HostId, _observation: Observation, _any_cut: bool) {}
     fn tap(&self) -> Option<Arc<dyn Tap>> {
         Some(self.0.clone())
     }
 }
 
-/// A body that is never whole.
+/// A request body that never completes.
 struct Endless;
 
 impl hyper::body::Body for Endless {
@@ -302,12 +299,12 @@ impl hyper::body::Body for Endless {
 }
 
 #[test]
-fn a_call_is_one_packet_and_whoever_drops_it_says_so() {
-    let sent = Arc::new(Sent::default());
-    let listening = sent.clone();
+fn request_is_one_packet_and_dropping_a_call_resets_its_stream() {
+    let sent = Arc::new(SentPackets::default());
+    let tap = sent.clone();
     let ran = Machine::run_watched(
         MachineConfig::bare(4),
-        Arc::new(Listening(sent.clone())),
+        Arc::new(TapWatcher(sent.clone())),
         |machine| async move {
             boot_server(&machine);
             sleep(&machine, 10).await;
@@ -322,34 +319,38 @@ fn a_call_is_one_packet_and_whoever_drops_it_says_so() {
                 call(&channel).await.unwrap();
                 SimEnv::sleep(Duration::from_millis(50)).await;
 
-                listening.take();
+                tap.take();
                 channel
                     .call(post().body(Body::new("a message".to_string())).unwrap())
                     .await
                     .unwrap();
-                let packets = listening.take();
+                let packets = tap.take();
                 assert_eq!(packets.len(), 1, "{packets:?}");
                 assert!(packets[0].as_ref().unwrap().ends_with(b"a message"));
 
                 let uploading = channel.call(post().body(Body::new(Endless)).unwrap());
                 let late =
                     squall_env::timeout::<SimEnv, _>(Duration::from_millis(50), uploading).await;
-                assert!(late.is_err(), "it is answered after 100 ms");
+                assert!(
+                    late.is_err(),
+                    "expected a timeout, because the response takes 100 ms"
+                );
                 SimEnv::sleep(Duration::from_millis(10)).await;
-                // The fourth byte of a frame tells its kind: RST_STREAM.
-                let kinds: Vec<_> = listening
+                // The fourth byte of an HTTP/2 frame is its type: 1 is HEADERS, and 3 is
+                // RST_STREAM.
+                let kinds: Vec<_> = tap
                     .take()
                     .into_iter()
                     .map(|packet| packet.unwrap()[3])
                     .collect();
-                assert_eq!(kinds, [1, 3], "a request's head, and its end");
+                assert_eq!(kinds, [1, 3], "expected HEADERS, then RST_STREAM");
 
                 drop(channel);
                 SimEnv::sleep(Duration::from_millis(50)).await;
                 assert_eq!(
-                    listening.take().pop(),
+                    tap.take().pop(),
                     Some(None),
-                    "nobody needs the connection"
+                    "dropping the channel must close the connection"
                 );
             })
             .await;
@@ -358,7 +359,8 @@ fn a_call_is_one_packet_and_whoever_drops_it_says_so() {
     ran.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
 }
 
-/// Starts its response at once and never ends it. With a message, it sends that message for ever.
+/// A service that starts its response immediately and never ends it. If it has a message, it sends
+/// that message repeatedly.
 #[derive(Clone)]
 struct Streams(Option<&'static [u8]>);
 
@@ -394,7 +396,7 @@ impl Service<http::Request<Body>> for Streams {
 }
 
 /// Runs `client` on n1 with the address of a server that has `routes`.
-fn against<T: Send + 'static, F>(
+fn with_server<T: Send + 'static, F>(
     routes: Routes,
     client: impl FnOnce(SocketAddr) -> F + Send + 'static,
 ) -> T
@@ -454,7 +456,7 @@ async fn final_status<B: hyper::body::Body + Unpin>(
 
 #[test]
 fn the_server_rejects_methods_other_than_post() {
-    against(Routes::new(Slow), |addr| async move {
+    with_server(Routes::new(Slow), |addr| async move {
         for method in ["GET", "PUT", "DELETE", "OPTIONS"] {
             let response = send_raw(addr, grpc_request(method, addr, "/test.Slow/Call")).await;
             assert_eq!(response.status(), 405, "{method}");
@@ -478,16 +480,16 @@ fn the_server_rejects_methods_other_than_post() {
 #[test]
 fn grpc_timeout_ends_a_silent_or_a_busy_stream() {
     for message in [None, Some(&[0; 5 * 1024][..])] {
-        let (code, took) = against(Routes::new(Streams(message)), |addr| async move {
+        let (code, took) = with_server(Routes::new(Streams(message)), |addr| async move {
             let response = send_raw(
                 addr,
                 grpc_request("POST", addr, "/test.Streams/Call").header("grpc-timeout", "100m"),
             )
             .await;
-            let began = SimEnv::now();
+            let start = SimEnv::now();
             (
                 final_status(response.into_body()).await.unwrap(),
-                SimEnv::now().since(began),
+                SimEnv::now().since(start),
             )
         });
         assert_eq!(code, Some(tonic::Code::DeadlineExceeded));
@@ -498,7 +500,7 @@ fn grpc_timeout_ends_a_silent_or_a_busy_stream() {
 #[test]
 fn a_timeout_for_opening_does_not_end_a_stream() {
     for (whole_answers, timeout) in [(true, None), (false, None), (false, Some("1S"))] {
-        let is_open = against(Routes::new(Streams(None)), move |addr| async move {
+        let is_open = with_server(Routes::new(Streams(None)), move |addr| async move {
             let mut channel = Channel::<SimEnv>::new(
                 SimNet::current(),
                 addr,
@@ -655,7 +657,7 @@ fn a_channel_gives_up_on_unacknowledged_data_after_the_user_timeout() {
             let mut channel = Channel::<SimEnv>::new(SimNet::current(), addr, options);
             call(&channel).await.unwrap();
             cut_both(&network);
-            let began = SimEnv::now();
+            let start = SimEnv::now();
             let result = channel
                 .call(
                     grpc_request("POST", addr, "/test.Slow/Call")
@@ -663,7 +665,7 @@ fn a_channel_gives_up_on_unacknowledged_data_after_the_user_timeout() {
                         .unwrap(),
                 )
                 .await;
-            (result.map(drop).unwrap_err(), SimEnv::now().since(began))
+            (result.map(drop).unwrap_err(), SimEnv::now().since(start))
         })
         .await
     });

@@ -1,4 +1,4 @@
-//! Three simulated nodes, and what they tell.
+//! A simulated three-node cluster for tests, with a log of its Raft events.
 #![allow(dead_code, unreachable_pub)]
 
 use squall_cluster::{LogMark, Node, NodeConfig, Observer, RaftRole};
@@ -16,27 +16,29 @@ use std::{
 };
 use tokio::sync::{mpsc, oneshot};
 
-/// What happened, by node: `lead 3`, `stand 2`, `install 57`.
+/// The Raft events of all nodes, each with its node's id: `lead TERM`, `campaign TERM` or `install
+/// INDEX`.
 #[derive(Clone, Default)]
 pub struct Log(Arc<Mutex<Vec<(u64, String)>>>);
 
-pub struct Tell(u64, Log);
+/// An [`Observer`] that writes one node's events to a [`Log`].
+pub struct LogObserver(u64, Log);
 
-impl Tell {
-    fn say(&self, what: String) {
-        self.1.0.lock().unwrap().push((self.0, what));
+impl LogObserver {
+    fn record(&self, event: String) {
+        self.1.0.lock().unwrap().push((self.0, event));
     }
 }
 
-impl Observer for Tell {
+impl Observer for LogObserver {
     fn of_group(&self, _group: u64) -> Arc<dyn Observer> {
         Arc::new(squall_cluster::NoObserver)
     }
     fn vote(&self, _term: u64, _voted_for: u64, _committed: bool) {}
     fn role(&self, term: u64, role: RaftRole, _leader: Option<u64>) {
         match role {
-            RaftRole::Leader => self.say(format!("lead {term}")),
-            RaftRole::Candidate => self.say(format!("stand {term}")),
+            RaftRole::Leader => self.record(format!("lead {term}")),
+            RaftRole::Candidate => self.record(format!("campaign {term}")),
             RaftRole::Follower => {}
         }
     }
@@ -50,7 +52,7 @@ impl Observer for Tell {
     fn applied(&self, _first: u64, _state: &[u32]) {}
     fn snapshot_built(&self, _index: u64, _term: u64) {}
     fn snapshot_installed(&self, index: u64, _term: u64, _state: u32) {
-        self.say(format!("install {index}"));
+        self.record(format!("install {index}"));
     }
     fn restored(&self, _index: u64, _term: u64, _state: u32) {}
     fn slot(&self, _slot: u16, _epoch: u64, _here: bool, _holds: u32) {}
@@ -63,28 +65,29 @@ impl Log {
             .lock()
             .unwrap()
             .iter()
-            .filter(|(node, what)| matches(*node, what))
+            .filter(|(node, event)| matches(*node, event))
             .count()
     }
 
+    /// Returns the node that most recently became leader.
     pub fn leader(&self) -> Option<u64> {
         self.0
             .lock()
             .unwrap()
             .iter()
             .rev()
-            .find(|(_, what)| what.starts_with("lead"))
+            .find(|(_, event)| event.starts_with("lead"))
             .map(|(node, _)| *node)
     }
 }
 
-/// An order to a node: hand over to that one; the answer goes back.
-pub type Handover = (u64, tokio::sync::oneshot::Sender<Result<bool, String>>);
+/// A request to transfer leadership: the target node's id and a channel for the result.
+pub type TransferRequest = (u64, tokio::sync::oneshot::Sender<Result<bool, String>>);
 
 pub struct Cluster {
     pub machine: Arc<Machine>,
     pub log: Log,
-    pub orders: BTreeMap<u64, mpsc::UnboundedSender<Handover>>,
+    pub transfers: BTreeMap<u64, mpsc::UnboundedSender<TransferRequest>>,
     seen: Arc<Seen>,
     pre_vote: bool,
     shards: u64,
@@ -96,8 +99,8 @@ impl Cluster {
         let members: BTreeMap<u64, SocketAddr> = (1..=3)
             .map(|i| (i, machine.addr(machine.node(NodeId(i as u32)), 80)))
             .collect();
-        let (order, mut orders) = mpsc::unbounded_channel::<Handover>();
-        self.orders.insert(id, order);
+        let (transfer_tx, mut transfer_rx) = mpsc::unbounded_channel::<TransferRequest>();
+        self.transfers.insert(id, transfer_tx);
         let (log, pre_vote, shards) = (self.log.clone(), self.pre_vote, self.shards);
         machine.boot(machine.node(NodeId(id as u32)), |_| async move {
             let config = NodeConfig {
@@ -111,27 +114,27 @@ impl Cluster {
                 shards,
                 ..NodeConfig::new(id, members)
             };
-            let tell = Arc::new(Tell(id, log));
+            let observer = Arc::new(LogObserver(id, log));
             let (node, service) =
-                Node::<SimEnv>::start(config, SimNet::current(), SimDisk::current(), tell)
+                Node::<SimEnv>::start(config, SimNet::current(), SimDisk::current(), observer)
                     .await
                     .map_err(|e| e.to_string())?;
             drop(SimEnv::spawn(async move {
-                while let Some((to, answer)) = orders.recv().await {
-                    let _ = answer.send(node.admin().transfer_leader(to).await);
+                while let Some((to, response)) = transfer_rx.recv().await {
+                    let _ = response.send(node.admin().transfer_leader(to).await);
                 }
             }));
             Err(service.await.to_string())
         });
     }
 
-    /// The panics of nodes and clients.
+    /// Returns the panics of nodes and clients.
     pub fn panics(&self) -> Vec<Observation> {
         self.seen
             .all()
             .into_iter()
-            .map(|(_, _, saw)| saw)
-            .filter(|saw| matches!(saw, Observation::Panicked { .. }))
+            .map(|(_, _, observation)| observation)
+            .filter(|observation| matches!(observation, Observation::Panicked { .. }))
             .collect()
     }
 
@@ -155,10 +158,11 @@ impl Cluster {
     }
 }
 
-/// Runs a story on the client's machine, and waits for it.
+/// Runs `body` in a new process on the client host, passing it the nodes' addresses. Returns its
+/// result.
 pub async fn as_client<T: Send + 'static, F>(
     cluster: &Cluster,
-    story: impl FnOnce(Vec<SocketAddr>) -> F + Send + 'static,
+    body: impl FnOnce(Vec<SocketAddr>) -> F + Send + 'static,
 ) -> T
 where
     F: Future<Output = T> + Send + 'static,
@@ -166,31 +170,36 @@ where
     let addrs = (1..=3)
         .map(|i| cluster.machine.addr(cluster.machine.node(NodeId(i)), 80))
         .collect();
-    let (tell, told) = oneshot::channel();
+    let (result_tx, result_rx) = oneshot::channel();
     let host = cluster.machine.client_host(1);
     cluster.machine.end_process(host, false);
     cluster.machine.boot(host, |_| async move {
-        let _ = tell.send(story(addrs).await);
+        let _ = result_tx.send(body(addrs).await);
         std::future::pending::<Result<(), String>>().await
     });
-    told.await
-        .unwrap_or_else(|_| panic!("the story comes to no end: {:?}", cluster.panics()))
+    result_rx.await.unwrap_or_else(|_| {
+        panic!(
+            "the client died without a result; panics: {:?}",
+            cluster.panics()
+        )
+    })
 }
 
+/// Boots an unsharded cluster, waits for a leader and runs `body`.
 pub fn on_cluster<F: Future<Output = ()>>(
     seed: u64,
     pre_vote: bool,
-    story: impl FnOnce(Cluster) -> F + Send + 'static,
+    body: impl FnOnce(Cluster) -> F + Send + 'static,
 ) {
-    on_shards(seed, pre_vote, 1, story)
+    on_shards(seed, pre_vote, 1, body)
 }
 
-/// The same, of data that is spread over so many Raft groups.
+/// Like [`on_cluster`], but spreads the data over `shards` Raft groups.
 pub fn on_shards<F: Future<Output = ()>>(
     seed: u64,
     pre_vote: bool,
     shards: u64,
-    story: impl FnOnce(Cluster) -> F + Send + 'static,
+    body: impl FnOnce(Cluster) -> F + Send + 'static,
 ) {
     let (latency_min, latency_max) = (Duration::from_millis(1), Duration::from_millis(5));
     let config = MachineConfig {
@@ -212,11 +221,11 @@ pub fn on_shards<F: Future<Output = ()>>(
         drawn_anew: None,
     };
     let seen = Arc::new(Seen::default());
-    let ran = Machine::run_watched(config, seen.clone(), move |machine| async move {
+    let result = Machine::run_watched(config, seen.clone(), move |machine| async move {
         let mut cluster = Cluster {
             machine,
             log: Log::default(),
-            orders: BTreeMap::new(),
+            transfers: BTreeMap::new(),
             seen,
             pre_vote,
             shards,
@@ -225,9 +234,9 @@ pub fn on_shards<F: Future<Output = ()>>(
         cluster.sleep(3000).await;
         assert!(
             cluster.log.leader().is_some(),
-            "nobody leads after three seconds"
+            "no leader was elected within 3 s"
         );
-        story(cluster).await;
+        body(cluster).await;
     });
-    ran.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+    result.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
 }

@@ -1,12 +1,12 @@
-//! Bare hosts for tests of the machine: no cluster, no plan.
+//! Helpers for running code on simulated hosts, without a cluster or a plan.
 
-#![allow(dead_code, reason = "each test file uses its part of this")]
+#![allow(dead_code, reason = "each test file uses only some helpers")]
 
 use squall_history::NodeId;
 use squall_machine::{HostId, Machine, MachineConfig};
 use std::{future::Future, sync::Arc, time::Duration};
 
-/// Runs `body` on a machine of three bare nodes.
+/// Runs `body` on a machine with three nodes, none of which has a process yet.
 pub fn on_machine<T: Send + 'static, F: Future<Output = T> + 'static>(
     seed: u64,
     body: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
@@ -15,11 +15,13 @@ pub fn on_machine<T: Send + 'static, F: Future<Output = T> + 'static>(
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
+/// Returns the host of node `i`, so `n(machine, 1)` is n1.
 pub fn n(machine: &Machine, i: u32) -> HostId {
     machine.node(NodeId(i))
 }
 
-/// Boots a process that runs `main` and gives its result to the supervisor.
+/// Boots a process on node `i` that runs `main`, and returns its result. The process stays alive
+/// afterwards.
 pub async fn run_on<T: Send + 'static, F>(
     machine: &Arc<Machine>,
     i: u32,
@@ -36,7 +38,8 @@ where
             std::future::pending().await
         }
     });
-    rx.await.expect("the process lives long enough to answer")
+    rx.await
+        .expect("the process died before returning a result")
 }
 
 pub async fn sleep(machine: &Machine, ms: u64) {

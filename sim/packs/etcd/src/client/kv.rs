@@ -1,6 +1,6 @@
-//! Keys and values.
+//! Sends operations to the KV service.
 
-use super::{answer, bytes, counted, prefixed, text};
+use super::{bytes, prefix_range, text, to_unsigned, with_revision};
 use bytes::Bytes;
 use squall_client::within;
 use squall_cluster::{
@@ -29,28 +29,30 @@ use tonic::{
     metadata::{Ascii, MetadataValue},
 };
 
-/// How a request is sent.
-pub(super) struct Sending {
-    /// It must be answered within this time.
-    pub(super) left: Duration,
-    /// Which request of a session it is, if of one.
+/// The timeout and metadata of one KV request.
+pub(super) struct SendOptions {
+    /// The time within which the response must arrive.
+    pub(super) timeout: Duration,
+    /// The header that identifies the request within its session, if it belongs to one.
     pub(super) session: Option<(&'static str, MetadataValue<Ascii>)>,
-    /// The epoch in which the client knows the shard that it asks; then that in which it was answered. 0: none.
+    /// The shard epoch to send with the request, or 0 for none. A response overwrites it with the
+    /// node's epoch.
     pub(super) epoch: AtomicU64,
 }
 
-impl Sending {
-    /// In no session.
-    pub(super) fn within(left: Duration) -> Sending {
-        Sending {
-            left,
+impl SendOptions {
+    /// Returns options with the given timeout, no session and no epoch.
+    pub(super) fn with_timeout(time_left: Duration) -> SendOptions {
+        SendOptions {
+            timeout: time_left,
             session: None,
             epoch: AtomicU64::new(0),
         }
     }
 
-    fn asks<T>(&self, message: T) -> Request<T> {
-        let mut request = within(self.left, message);
+    /// Wraps `message` in a request with the timeout and headers.
+    fn request<T>(&self, message: T) -> Request<T> {
+        let mut request = within(self.timeout, message);
         if let Some((name, value)) = &self.session {
             request.metadata_mut().insert(*name, value.clone());
         }
@@ -62,8 +64,8 @@ impl Sending {
         request
     }
 
-    /// What was answered; its epoch is noted.
-    fn read<T>(&self, reply: Response<T>) -> T {
+    /// Stores the response's epoch in `self.epoch`, and returns its message.
+    fn unwrap_response<T>(&self, reply: Response<T>) -> T {
         self.epoch
             .store(epoch_of(reply.metadata()).unwrap_or(0), Ordering::Relaxed);
         reply.into_inner()
@@ -93,7 +95,7 @@ fn get(key: &str) -> RangeRequest {
 }
 
 fn range(prefix: &str, at: Option<u64>) -> RangeRequest {
-    let (key, range_end) = prefixed(prefix);
+    let (key, range_end) = prefix_range(prefix);
     RangeRequest {
         key,
         range_end,
@@ -102,19 +104,19 @@ fn range(prefix: &str, at: Option<u64>) -> RangeRequest {
     }
 }
 
-fn seen(kv: &PbKeyValue) -> KeyValue {
+fn to_key_value(kv: &PbKeyValue) -> KeyValue {
     KeyValue {
         key: text(&kv.key),
         value: text(&kv.value),
-        revision: Some(counted(kv.mod_revision)),
+        revision: Some(to_unsigned(kv.mod_revision)),
         made: Some(Made {
-            created: counted(kv.create_revision),
-            version: counted(kv.version),
+            created: to_unsigned(kv.create_revision),
+            version: to_unsigned(kv.version),
         }),
     }
 }
 
-fn step(act: &Act) -> RequestOp {
+fn txn_request_op(act: &Act) -> RequestOp {
     let request = match act {
         Act::Get { key } => OpRequest::RequestRange(get(key)),
         Act::Put { key, value } => OpRequest::RequestPut(put(key, value)),
@@ -125,16 +127,17 @@ fn step(act: &Act) -> RequestOp {
     }
 }
 
-fn got(kvs: &[PbKeyValue]) -> Output {
+fn get_output(kvs: &[PbKeyValue]) -> Output {
     Output::Got {
         value: kvs.first().map(|kv| text(&kv.value)),
     }
 }
 
-/// What a step answered. `None`: an answer of another kind than the question.
-fn stepped(act: &Act, response: &ResponseOp) -> Option<Output> {
+/// Converts the response to one operation of a transaction. Returns `None` if the response is
+/// missing or of a different kind than the request.
+fn txn_op_output(act: &Act, response: &ResponseOp) -> Option<Output> {
     match (act, response.response.as_ref()?) {
-        (Act::Get { .. }, OpResponse::ResponseRange(range)) => Some(got(&range.kvs)),
+        (Act::Get { .. }, OpResponse::ResponseRange(range)) => Some(get_output(&range.kvs)),
         (Act::Put { .. }, OpResponse::ResponsePut(_)) => Some(Output::Done),
         (Act::Delete { .. }, OpResponse::ResponseDeleteRange(delete)) => Some(Output::Deleted {
             count: delete.deleted as u64,
@@ -143,8 +146,9 @@ fn stepped(act: &Act, response: &ResponseOp) -> Option<Output> {
     }
 }
 
-/// "The key holds this", or "the key is absent".
-fn holds(key: &str, expect: Option<&str>) -> Compare {
+/// Returns a comparison that is true if `key` has the value `expect`, or is absent if `expect` is
+/// `None`.
+fn compare_value(key: &str, expect: Option<&str>) -> Compare {
     let (target, union) = match expect {
         Some(value) => (CompareTarget::Value, TargetUnion::Value(bytes(value))),
         None => (CompareTarget::Create, TargetUnion::CreateRevision(0)),
@@ -158,33 +162,33 @@ fn holds(key: &str, expect: Option<&str>) -> Compare {
     }
 }
 
-/// Asks one node.
+/// Sends a KV operation to one node, once.
 pub(super) async fn attempt<E: Env>(
     node: Channel<E>,
     op: &Op,
-    how: &Sending,
+    options: &SendOptions,
 ) -> Result<Answer, Status> {
     let mut kv = KvClient::new(node);
     match op {
         Op::Get { key } => {
-            let reply = how.read(kv.range(how.asks(get(key))).await?);
-            Ok(answer(got(&reply.kvs), reply.header))
+            let reply = options.unwrap_response(kv.range(options.request(get(key))).await?);
+            Ok(with_revision(get_output(&reply.kvs), reply.header))
         }
         Op::Put { key, value } => {
-            let reply = how.read(kv.put(how.asks(put(key, value))).await?);
-            Ok(answer(Output::Done, reply.header))
+            let reply = options.unwrap_response(kv.put(options.request(put(key, value))).await?);
+            Ok(with_revision(Output::Done, reply.header))
         }
         Op::Cas { key, expect, value } => {
             let success = vec![RequestOp {
                 request: Some(OpRequest::RequestPut(put(key, value))),
             }];
             let txn = TxnRequest {
-                compare: vec![holds(key, expect.as_deref())],
+                compare: vec![compare_value(key, expect.as_deref())],
                 success,
                 failure: vec![],
             };
-            let reply = how.read(kv.txn(how.asks(txn)).await?);
-            Ok(answer(
+            let reply = options.unwrap_response(kv.txn(options.request(txn)).await?);
+            Ok(with_revision(
                 Output::Swapped {
                     yes: reply.succeeded,
                 },
@@ -192,8 +196,9 @@ pub(super) async fn attempt<E: Env>(
             ))
         }
         Op::Delete { key } => {
-            let reply = how.read(kv.delete_range(how.asks(delete(key))).await?);
-            Ok(answer(
+            let reply =
+                options.unwrap_response(kv.delete_range(options.request(delete(key))).await?);
+            Ok(with_revision(
                 Output::Deleted {
                     count: reply.deleted as u64,
                 },
@@ -201,10 +206,11 @@ pub(super) async fn attempt<E: Env>(
             ))
         }
         Op::Range { prefix, at } => {
-            let reply = how.read(kv.range(how.asks(range(prefix, *at))).await?);
-            Ok(answer(
+            let reply =
+                options.unwrap_response(kv.range(options.request(range(prefix, *at))).await?);
+            Ok(with_revision(
                 Output::Ranged {
-                    kvs: reply.kvs.iter().map(seen).collect(),
+                    kvs: reply.kvs.iter().map(to_key_value).collect(),
                 },
                 reply.header,
             ))
@@ -216,31 +222,32 @@ pub(super) async fn attempt<E: Env>(
         } => {
             let compare = compare
                 .iter()
-                .map(|c| holds(&c.key, c.holds.as_deref()))
+                .map(|c| compare_value(&c.key, c.holds.as_deref()))
                 .collect();
-            let branch = |acts: &[Act]| acts.iter().map(step).collect();
+            let branch = |acts: &[Act]| acts.iter().map(txn_request_op).collect();
             let txn = TxnRequest {
                 compare,
                 success: branch(then),
                 failure: branch(otherwise),
             };
-            let reply = how.read(kv.txn(how.asks(txn)).await?);
+            let reply = options.unwrap_response(kv.txn(options.request(txn)).await?);
             let acts = if reply.succeeded { then } else { otherwise };
             let results: Option<Vec<Output>> = acts
                 .iter()
                 .zip(&reply.responses)
-                .map(|(act, r)| stepped(act, r))
+                .map(|(act, r)| txn_op_output(act, r))
                 .collect();
             match results {
-                Some(results) if results.len() == acts.len() => Ok(answer(
+                Some(results) if results.len() == acts.len() => Ok(with_revision(
                     Output::Txn {
                         succeeded: reply.succeeded,
                         results,
                     },
                     reply.header,
                 )),
-                // It happened, and what it answered makes no sense: the checkers are to see that.
-                _ => Ok(answer(
+                // The transaction ran, but its responses do not match its requests. Record it
+                // without results, so that the checkers see the mismatch.
+                _ => Ok(with_revision(
                     Output::Txn {
                         succeeded: reply.succeeded,
                         results: vec![],
@@ -250,35 +257,35 @@ pub(super) async fn attempt<E: Env>(
             }
         }
         Op::DeleteRange { from, to } => {
-            let ask = DeleteRangeRequest {
+            let req = DeleteRangeRequest {
                 key: bytes(from),
                 range_end: bytes(to),
                 prev_kv: true,
             };
-            let reply = how.read(kv.delete_range(how.asks(ask)).await?);
-            let kvs = reply.prev_kvs.iter().map(seen).collect();
-            Ok(answer(
+            let reply = options.unwrap_response(kv.delete_range(options.request(req)).await?);
+            let kvs = reply.prev_kvs.iter().map(to_key_value).collect();
+            Ok(with_revision(
                 Output::Removed {
                     kvs,
-                    count: counted(reply.deleted),
+                    count: to_unsigned(reply.deleted),
                 },
                 reply.header,
             ))
         }
-        // Without a transaction where one range is all that is asked for.
+        // A single range without a write needs no transaction.
         Op::Reads {
             reads,
             put: None,
             serializable,
         } if reads.len() == 1 => {
-            let ask = RangeRequest {
+            let req = RangeRequest {
                 serializable: *serializable,
                 ..range(&reads[0].prefix, reads[0].at)
             };
-            let reply = how.read(kv.range(how.asks(ask)).await?);
-            Ok(answer(
+            let reply = options.unwrap_response(kv.range(options.request(req)).await?);
+            Ok(with_revision(
                 Output::ReadAll {
-                    ranges: vec![reply.kvs.iter().map(seen).collect()],
+                    ranges: vec![reply.kvs.iter().map(to_key_value).collect()],
                 },
                 reply.header,
             ))
@@ -288,7 +295,7 @@ pub(super) async fn attempt<E: Env>(
             put: write,
             serializable,
         } => {
-            let look = |Read { prefix, at }: &Read| {
+            let to_request = |Read { prefix, at }: &Read| {
                 OpRequest::RequestRange(RangeRequest {
                     serializable: *serializable,
                     ..range(prefix, *at)
@@ -299,14 +306,14 @@ pub(super) async fn attempt<E: Env>(
                 .map(|write| OpRequest::RequestPut(put(&write.key, &write.value)));
             let success = reads
                 .iter()
-                .map(look)
+                .map(to_request)
                 .chain(puts)
                 .map(|step| RequestOp {
                     request: Some(step),
                 })
                 .collect();
-            let reply = how.read(
-                kv.txn(how.asks(TxnRequest {
+            let reply = options.unwrap_response(
+                kv.txn(options.request(TxnRequest {
                     compare: vec![],
                     success,
                     failure: vec![],
@@ -320,11 +327,11 @@ pub(super) async fn attempt<E: Env>(
                     .take(reads.len())
                     .map_while(|r| match &r.response {
                         Some(OpResponse::ResponseRange(range)) => {
-                            Some(range.kvs.iter().map(seen).collect())
+                            Some(range.kvs.iter().map(to_key_value).collect())
                         }
                         _ => None,
                     });
-            Ok(answer(
+            Ok(with_revision(
                 Output::ReadAll {
                     ranges: ranges.collect(),
                 },
@@ -332,14 +339,14 @@ pub(super) async fn attempt<E: Env>(
             ))
         }
         Op::Compact { revision } => {
-            let reply = how.read(
-                kv.compact(how.asks(CompactionRequest {
+            let reply = options.unwrap_response(
+                kv.compact(options.request(CompactionRequest {
                     revision: *revision as i64,
                     physical: false,
                 }))
                 .await?,
             );
-            Ok(answer(Output::Compacted, reply.header))
+            Ok(with_revision(Output::Compacted, reply.header))
         }
         Op::Once { .. }
         | Op::Watch { .. }
@@ -347,7 +354,7 @@ pub(super) async fn attempt<E: Env>(
         | Op::Line(_)
         | Op::Member(_)
         | Op::Hello { .. } => {
-            unreachable!("{op} is not asked of the KV service")
+            unreachable!("{op} is not a KV operation")
         }
     }
 }

@@ -1,6 +1,6 @@
-//! Watches.
+//! Runs watches and records their events.
 
-use super::{bytes, counted, prefixed, text};
+use super::{bytes, prefix_range, text, to_unsigned};
 use squall_cluster::{
     WATCH_MOVED,
     pb::{
@@ -20,32 +20,35 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tonic::{Request, Status};
 
-/// How often it is asked how far the watch has come.
-const ASKED_EVERY: Duration = Duration::from_millis(700);
+/// The interval between progress requests.
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(700);
 
-fn told(event: &Event) -> Option<WatchEvent> {
+fn to_watch_event(event: &Event) -> Option<WatchEvent> {
     let kv = event.kv.as_ref()?;
     let before = event.prev_kv.as_ref().map(|kv| Before {
         value: text(&kv.value),
-        revision: counted(kv.mod_revision),
-        created: counted(kv.create_revision),
-        version: counted(kv.version),
+        revision: to_unsigned(kv.mod_revision),
+        created: to_unsigned(kv.create_revision),
+        version: to_unsigned(kv.version),
     });
     Some(WatchEvent {
         key: text(&kv.key),
         value: (event.r#type() == EventType::Put).then(|| text(&kv.value)),
-        revision: counted(kv.mod_revision),
-        created: counted(kv.create_revision),
-        version: counted(kv.version),
+        revision: to_unsigned(kv.mod_revision),
+        created: to_unsigned(kv.create_revision),
+        version: to_unsigned(kv.version),
         before,
     })
 }
 
-/// What an answer says, in order.
-fn heard(reply: &WatchResponse) -> StreamEvent {
-    let revision = reply.header.as_ref().map_or(0, |h| counted(h.revision));
+/// Converts a watch response to the stream event that the history records.
+fn to_stream_event(reply: &WatchResponse) -> StreamEvent {
+    let revision = reply.header.as_ref().map_or(0, |h| to_unsigned(h.revision));
     if reply.canceled {
-        let (compacted, why) = (counted(reply.compact_revision), reply.cancel_reason.clone());
+        let (compacted, why) = (
+            to_unsigned(reply.compact_revision),
+            reply.cancel_reason.clone(),
+        );
         return StreamEvent::Canceled {
             compacted,
             moved: why == WATCH_MOVED,
@@ -59,20 +62,23 @@ fn heard(reply: &WatchResponse) -> StreamEvent {
         true => StreamEvent::Progress { revision },
         false => StreamEvent::Events {
             revision,
-            events: reply.events.iter().filter_map(told).collect(),
+            events: reply.events.iter().filter_map(to_watch_event).collect(),
         },
     }
 }
 
-/// What is to be watched: every key that begins so (or the one that is so), from there on (or from now on), for so long.
-pub(super) struct Wish<'w> {
+/// The parameters of one watch.
+pub(super) struct WatchOptions<'w> {
     pub(super) prefix: &'w str,
+    /// If true, watch only the key that equals `prefix`.
     pub(super) single: bool,
+    /// The kind of event to filter out.
     pub(super) without: Option<Kind>,
+    /// The first revision to report, or `None` to report only new changes.
     pub(super) from: Option<u64>,
-    /// Whether it is asked now and then how far the watch has come.
+    /// If true, request progress notifications periodically.
     pub(super) progress: bool,
-    pub(super) lasts: Duration,
+    pub(super) duration: Duration,
 }
 
 fn filter(without: Kind) -> FilterType {
@@ -82,26 +88,29 @@ fn filter(without: Kind) -> FilterType {
     }
 }
 
-/// Watches at one node; to be there, the watch may take what is `left` beyond its time.
+/// Runs a watch on one node and records its events in `sink`. Returns the revision at which a later
+/// watch should resume.
+///
+/// Creating the watch may take `time_left` minus the watch's duration, but at least 50 ms.
 pub(super) async fn watch<E: Env>(
     node: Channel<E>,
     sink: &StreamSink,
-    Wish {
+    WatchOptions {
         prefix,
         single,
         without,
         from,
         progress,
-        lasts,
-    }: Wish<'_>,
-    left: Duration,
+        duration,
+    }: WatchOptions<'_>,
+    time_left: Duration,
 ) -> Result<Answer, Status> {
-    let began = E::now();
-    let (ask, asked) = mpsc::channel::<WatchRequest>(4);
-    let asked = futures_util::stream::unfold(asked, |mut asked| async {
-        Some((asked.recv().await?, asked))
+    let start = E::now();
+    let (sender, requests) = mpsc::channel::<WatchRequest>(4);
+    let requests = futures_util::stream::unfold(requests, |mut requests| async {
+        Some((requests.recv().await?, requests))
     });
-    let (key, range_end) = prefixed(prefix);
+    let (key, range_end) = prefix_range(prefix);
     let create = WatchCreateRequest {
         key: if prefix.is_empty() { bytes("\0") } else { key },
         range_end: if single {
@@ -118,31 +127,39 @@ pub(super) async fn watch<E: Env>(
         progress_notify: progress,
         ..Default::default()
     };
-    let say = |union| WatchRequest {
+    let wrap = |union| WatchRequest {
         request_union: Some(union),
     };
-    let _ = ask.send(say(RequestUnion::CreateRequest(create))).await;
+    let _ = sender.send(wrap(RequestUnion::CreateRequest(create))).await;
     if progress {
-        // At once: a watch that begins in the past is catching up then (etcd's issue 15220).
-        let _ = ask
-            .send(say(RequestUnion::ProgressRequest(WatchProgressRequest {})))
+        // Request progress immediately, while a watch that starts in the past is still catching up.
+        // This triggers etcd's bug 15220.
+        let _ = sender
+            .send(wrap(RequestUnion::ProgressRequest(WatchProgressRequest {})))
             .await;
     }
-    let there_by = began + left.saturating_sub(lasts).max(Duration::from_millis(50));
-    let late = || Status::unavailable("the watch did not come about in time");
+    let create_deadline = start
+        + time_left
+            .saturating_sub(duration)
+            .max(Duration::from_millis(50));
+    let timed_out = || Status::unavailable("the watch did not come about in time");
     let mut client = WatchClient::new(node);
-    let mut answers = timeout_at::<E, _>(there_by, client.watch(Request::new(asked)))
+    let mut responses = timeout_at::<E, _>(create_deadline, client.watch(Request::new(requests)))
         .await
-        .map_err(|_| late())??
+        .map_err(|_| timed_out())??
         .into_inner();
-    let (end, mut ask_at) = (began + left.min(lasts), began + ASKED_EVERY);
+    let (end, mut progress_at) = (start + time_left.min(duration), start + PROGRESS_INTERVAL);
     let mut created = false;
     let mut next = from.unwrap_or(0);
     loop {
-        let until = if created { end.min(ask_at) } else { there_by };
-        let reply = match timeout_at::<E, _>(until, answers.message()).await {
+        let until = if created {
+            end.min(progress_at)
+        } else {
+            create_deadline
+        };
+        let reply = match timeout_at::<E, _>(until, responses.message()).await {
             Ok(Ok(Some(reply))) => reply,
-            // The stream broke. What was heard was heard.
+            // The stream broke, but the events received so far are still valid.
             Ok(Ok(None) | Err(_)) if created => break,
             Ok(Ok(None)) => {
                 return Err(Status::unavailable(
@@ -150,19 +167,20 @@ pub(super) async fn watch<E: Env>(
                 ));
             }
             Ok(Err(status)) => return Err(status),
-            Err(_) if !created => return Err(late()),
+            Err(_) if !created => return Err(timed_out()),
             Err(_) if E::now() >= end => break,
             Err(_) => {
-                ask_at = E::now() + ASKED_EVERY;
+                progress_at = E::now() + PROGRESS_INTERVAL;
                 if !progress {
                     continue;
                 }
-                let _ = ask.try_send(say(RequestUnion::ProgressRequest(WatchProgressRequest {})));
+                let _ =
+                    sender.try_send(wrap(RequestUnion::ProgressRequest(WatchProgressRequest {})));
                 continue;
             }
         };
-        let heard = heard(&reply);
-        match &heard {
+        let stream_event = to_stream_event(&reply);
+        match &stream_event {
             StreamEvent::Created { revision } => {
                 created = true;
                 next = next.max(if from.is_none() { revision + 1 } else { 0 });
@@ -170,18 +188,18 @@ pub(super) async fn watch<E: Env>(
             StreamEvent::Events { events, .. } => {
                 next = next.max(events.last().map_or(0, |event| event.revision + 1))
             }
-            // Before the created response, it is not about this watch.
+            // Progress that arrives before the `created` response is not about this watch.
             StreamEvent::Progress { .. } if !created => {}
             StreamEvent::Progress { revision } => next = next.max(revision + 1),
             StreamEvent::Canceled { compacted, .. } => {
-                // It begins anew where the store still remembers.
+                // Resume at the oldest revision that has not been compacted.
                 next = next.max(*compacted);
-                sink.hears(heard.into());
+                sink.hears(stream_event.into());
                 break;
             }
             StreamEvent::Observing | StreamEvent::Leader { .. } => {}
         }
-        sink.hears(heard.into());
+        sink.hears(stream_event.into());
     }
     Ok(Answer::from(Output::Watched { next }))
 }

@@ -1,10 +1,11 @@
-//! What a refusal is, in a word that checkers and events may compare.
+//! Maps gRPC statuses to failure codes, so that checkers and events need not match on messages.
 
 use squall_etcd_model::ops::{COMPACTED, Failure, LEASE_NOT_FOUND, SESSION_NOT_FOUND};
 use tonic::Status;
 
-/// etcd's sentences (api/v3rpc/rpctypes) that somebody goes by.
-const SENTENCES: [(&str, &str); 4] = [
+/// The error messages that have their own failure code. Those that start with `etcdserver` are from
+/// etcd's `api/v3rpc/rpctypes`.
+const KNOWN_ERRORS: [(&str, &str); 4] = [
     (
         "etcdserver: mvcc: required revision has been compacted",
         COMPACTED,
@@ -20,16 +21,17 @@ const SENTENCES: [(&str, &str); 4] = [
     ),
 ];
 
-/// The failure that a status is.
+/// Converts a status to a failure. Uses the code from [`KNOWN_ERRORS`] if the message is listed
+/// there.
 pub(crate) fn failure(status: &Status) -> Failure {
-    let plain = squall_client::failure(status);
-    let known = SENTENCES
+    let generic = squall_client::failure(status);
+    let known = KNOWN_ERRORS
         .iter()
-        .find(|(sentence, _)| status.message() == *sentence)
+        .find(|(message, _)| status.message() == *message)
         .map(|(_, code)| *code);
     Failure {
-        code: known.unwrap_or(plain.code),
-        ..plain
+        code: known.unwrap_or(generic.code),
+        ..generic
     }
 }
 
@@ -40,7 +42,7 @@ mod tests {
 
     /// Verifies the table of etcd's timeouts in `docs/reference/outcomes.md`.
     #[test]
-    fn what_a_real_etcd_says_of_time_is_no_refusal() {
+    fn etcd_timeouts_have_an_unknown_outcome() {
         let path = concat!(
             env!("CARGO_MANIFEST_DIR"),
             "/../../../docs/reference/outcomes.md"
@@ -57,14 +59,14 @@ mod tests {
                 "in 0 of 15 writes",
             ),
         ];
-        for (status, ran) in &rows {
+        for (status, took_effect) in &rows {
             assert_eq!(
                 classify(status, &squall_cluster::REFUSALS),
                 Certainty::Unknown,
                 "{status:?}"
             );
             let row = format!(
-                "| {:?} | `{}` | {ran} | unknown |",
+                "| {:?} | `{}` | {took_effect} | unknown |",
                 status.code(),
                 status.message()
             );
@@ -77,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_has_a_code() {
+    fn maps_statuses_to_failure_codes() {
         for (status, code) in [
             (
                 Status::out_of_range("etcdserver: mvcc: required revision has been compacted"),
@@ -101,8 +103,8 @@ mod tests {
             ),
             (Status::unavailable("etcdserver: no leader"), "unavailable"),
         ] {
-            let Failure { code: told, why } = failure(&status);
-            assert_eq!(told, code, "{status:?}");
+            let Failure { code: actual, why } = failure(&status);
+            assert_eq!(actual, code, "{status:?}");
             assert!(why.ends_with(status.message()));
         }
     }

@@ -1,6 +1,6 @@
-//! Locks and elections.
+//! Sends lock and election operations.
 
-use super::{User, answer, bytes, counted, text};
+use super::{User, bytes, text, to_unsigned, with_revision};
 use squall_client::within;
 use squall_cluster::pb::{
     etcdserverpb::{
@@ -32,63 +32,64 @@ fn leader_key(name: &str, place: &Ticket) -> Option<LeaderKey> {
     })
 }
 
-fn led(reply: LeaderResponse) -> Option<Led> {
+fn to_leader(reply: LeaderResponse) -> Option<Led> {
     let kv = reply.kv?;
     Some(Led {
         key: text(&kv.key),
-        token: counted(kv.create_revision),
+        token: to_unsigned(kv.create_revision),
         value: text(&kv.value),
-        revision: counted(kv.mod_revision),
+        revision: to_unsigned(kv.mod_revision),
     })
 }
 
 impl User {
-    pub(super) async fn line<E: Env>(
+    pub(super) async fn wait_queue<E: Env>(
         &mut self,
         node: Channel<E>,
-        ask: &LineOp,
-        left: Duration,
+        op: &LineOp,
+        time_left: Duration,
     ) -> Result<Answer, Status> {
         let mut elections = ElectionClient::new(node.clone());
         let mut kv = KvClient::new(node.clone());
-        match ask {
+        match op {
             LineOp::Acquire {
                 kind: LineKind::Lock,
                 name,
                 lease,
                 ..
             } => {
-                let ask = LockRequest {
+                let req = LockRequest {
                     name: bytes(name),
                     lease: lease.0,
                 };
                 let reply = LockClient::new(node.clone())
-                    .lock(within(left, ask))
+                    .lock(within(time_left, req))
                     .await?
                     .into_inner();
-                // The answer has no token: the key is read, as of the answer's revision. It must have been there
-                // then; if it was not, the checker is to see that.
+                // The response has no fencing token, so read the lock's key at the response's
+                // revision. The key must have existed then. If it did not, record token 0 for the
+                // checker to report.
                 let revision = reply.header.map_or(0, |h| h.revision);
-                let look = RangeRequest {
+                let read_token = RangeRequest {
                     key: reply.key.clone(),
                     revision,
                     ..Default::default()
                 };
                 let found = kv
-                    .range(within(left, look))
+                    .range(within(time_left, read_token))
                     .await
-                    .map_err(after_the_fact)?
+                    .map_err(token_read_failed)?
                     .into_inner();
                 let token = found
                     .kvs
                     .first()
-                    .map_or(0, |kv| counted(kv.create_revision));
+                    .map_or(0, |kv| to_unsigned(kv.create_revision));
                 let place = Ticket {
                     key: text(&reply.key),
                     token,
                     lease: *lease,
                 };
-                Ok(answer(
+                Ok(with_revision(
                     Output::Line(LineOutput::Held { place }),
                     reply.header,
                 ))
@@ -100,21 +101,25 @@ impl User {
                 value,
                 ..
             } => {
-                let ask = CampaignRequest {
+                let req = CampaignRequest {
                     name: bytes(name),
                     lease: lease.0,
                     value: bytes(value),
                 };
-                let reply = elections.campaign(within(left, ask)).await?.into_inner();
+                let reply = elections
+                    .campaign(within(time_left, req))
+                    .await?
+                    .into_inner();
                 let leader = reply
                     .leader
                     .ok_or_else(|| Status::unknown("a campaign's answer without a leader"))?;
                 let place = Ticket {
                     key: text(&leader.key),
-                    token: counted(leader.rev),
+                    token: to_unsigned(leader.rev),
                     lease: *lease,
                 };
-                // Its header is of when it stood in line, not of when it came to the head.
+                // Omit the revision: the header is from when the candidate joined the queue, not
+                // from when it was elected.
                 Ok(Answer::from(Output::Line(LineOutput::Held { place })))
             }
             LineOp::Work {
@@ -129,13 +134,13 @@ impl User {
                     ..Default::default()
                 };
                 if !fenced {
-                    let reply = kv.put(within(left, put)).await?.into_inner();
-                    return Ok(answer(
+                    let reply = kv.put(within(time_left, put)).await?.into_inner();
+                    return Ok(with_revision(
                         Output::Line(LineOutput::Worked { yes: true }),
                         reply.header,
                     ));
                 }
-                let still_mine = Compare {
+                let still_held = Compare {
                     result: CompareResult::Equal.into(),
                     target: CompareTarget::Create.into(),
                     key: bytes(&place.key),
@@ -146,12 +151,12 @@ impl User {
                     request: Some(OpRequest::RequestPut(put)),
                 }];
                 let txn = TxnRequest {
-                    compare: vec![still_mine],
+                    compare: vec![still_held],
                     success,
                     failure: vec![],
                 };
-                let reply = kv.txn(within(left, txn)).await?.into_inner();
-                Ok(answer(
+                let reply = kv.txn(within(time_left, txn)).await?.into_inner();
+                Ok(with_revision(
                     Output::Line(LineOutput::Worked {
                         yes: reply.succeeded,
                     }),
@@ -159,12 +164,18 @@ impl User {
                 ))
             }
             LineOp::Proclaim { name, place, value } => {
-                let ask = ProclaimRequest {
+                let req = ProclaimRequest {
                     leader: leader_key(name, place),
                     value: bytes(value),
                 };
-                let reply = elections.proclaim(within(left, ask)).await?.into_inner();
-                Ok(answer(Output::Line(LineOutput::Proclaimed), reply.header))
+                let reply = elections
+                    .proclaim(within(time_left, req))
+                    .await?
+                    .into_inner();
+                Ok(with_revision(
+                    Output::Line(LineOutput::Proclaimed),
+                    reply.header,
+                ))
             }
             LineOp::Release {
                 kind: LineKind::Lock,
@@ -173,14 +184,17 @@ impl User {
             } => {
                 let reply = LockClient::new(node.clone())
                     .unlock(within(
-                        left,
+                        time_left,
                         UnlockRequest {
                             key: bytes(&place.key),
                         },
                     ))
                     .await?
                     .into_inner();
-                Ok(answer(Output::Line(LineOutput::Released), reply.header))
+                Ok(with_revision(
+                    Output::Line(LineOutput::Released),
+                    reply.header,
+                ))
             }
             LineOp::Release {
                 kind: LineKind::Election,
@@ -189,22 +203,28 @@ impl User {
             } => {
                 let reply = elections
                     .resign(within(
-                        left,
+                        time_left,
                         ResignRequest {
                             leader: leader_key(name, place),
                         },
                     ))
                     .await?
                     .into_inner();
-                Ok(answer(Output::Line(LineOutput::Released), reply.header))
+                Ok(with_revision(
+                    Output::Line(LineOutput::Released),
+                    reply.header,
+                ))
             }
             LineOp::Leader { name } => match elections
-                .leader(within(left, LeaderRequest { name: bytes(name) }))
+                .leader(within(time_left, LeaderRequest { name: bytes(name) }))
                 .await
             {
                 Ok(reply) => {
-                    let (header, leader) = (reply.get_ref().header, led(reply.into_inner()));
-                    Ok(answer(Output::Line(LineOutput::Led { leader }), header))
+                    let (header, leader) = (reply.get_ref().header, to_leader(reply.into_inner()));
+                    Ok(with_revision(
+                        Output::Line(LineOutput::Led { leader }),
+                        header,
+                    ))
                 }
                 Err(status) if status.message() == "election: no leader" => {
                     Ok(Answer::from(Output::Line(LineOutput::Led { leader: None })))
@@ -212,19 +232,22 @@ impl User {
                 Err(status) => Err(status),
             },
             LineOp::Observe { name, lasts_ms } => {
-                let lasts = Duration::from_millis(*lasts_ms).min(left);
+                let duration = Duration::from_millis(*lasts_ms).min(time_left);
                 // On slow links, opening the stream can take longer than the observation lasts.
-                let (until, open_by) = (E::now() + lasts, E::now() + lasts.max(left - lasts));
+                let (until, open_by) = (
+                    E::now() + duration,
+                    E::now() + duration.max(time_left - duration),
+                );
                 let observing =
                     elections.observe(Request::new(LeaderRequest { name: bytes(name) }));
-                let Ok(answers) = timeout_at::<E, _>(open_by, observing).await else {
+                let Ok(responses) = timeout_at::<E, _>(open_by, observing).await else {
                     return Err(Status::unavailable("nothing was observed"));
                 };
-                let mut answers = answers?.into_inner();
+                let mut responses = responses?.into_inner();
                 self.sink.hears(StreamEvent::Observing.into());
-                while let Ok(reply) = timeout_at::<E, _>(until, answers.message()).await {
+                while let Ok(reply) = timeout_at::<E, _>(until, responses.message()).await {
                     let Some(reply) = reply? else { break };
-                    if let Some(leader) = led(reply) {
+                    if let Some(leader) = to_leader(reply) {
                         self.sink.hears(StreamEvent::Leader { leader }.into());
                     }
                 }
@@ -234,8 +257,9 @@ impl User {
     }
 }
 
-/// What was asked before has happened; that the reading failed does not take it back.
-fn after_the_fact(status: Status) -> Status {
+/// Converts an error from reading the fencing token to an unknown outcome, because the lock has
+/// already been acquired.
+fn token_read_failed(status: Status) -> Status {
     Status::unknown(format!(
         "the lock was held, and its token could not be read: {}",
         status.message()

@@ -1,7 +1,8 @@
-//! Mistakes are shown where they are, all at once, with what would be accepted.
+//! Tests the diagnostics for invalid scenarios: all errors are reported at once, each with its
+//! location and the accepted values.
 //!
-//! The corpus has a case for every rule of the grammar and every semantic check. None is forgotten: the
-//! messages are read off the sources, and each must be in the snapshot.
+//! The corpus has a case for every grammar rule and every semantic check. To keep it complete, one
+//! test extracts the messages from the parser's source and requires the corpus to produce each.
 
 use squall_run::service;
 use squall_scenario::{
@@ -10,8 +11,8 @@ use squall_scenario::{
 };
 use std::{collections::BTreeSet, fs, path::Path, sync::Arc};
 
-/// A scenario without a mistake, which uses much of the language.
-const GOOD: &str = "\
+/// A valid scenario that uses much of the language.
+const VALID: &str = "\
 format: 1
 name: good
 system: etcd
@@ -40,17 +41,17 @@ expect: valid
 
 fn vocabulary() -> Vocabulary {
     let etcd = service(&squall_etcd::Etcd);
-    let few = |all: Vec<Named>| {
+    let two_bugs = |all: Vec<Named>| {
         all.into_iter()
             .filter(|bug| ["stale-read", "forget-vote"].contains(&bug.name))
             .collect()
     };
     let etcd = Service {
-        bugs: few(etcd.bugs.clone()),
+        bugs: two_bugs(etcd.bugs.clone()),
         checkers: vec!["linearizable", "raft", "durable"],
         ..etcd
     };
-    let less = Service {
+    let limited = Service {
         name: "primary-backup",
         gives: Gives::NOTHING,
         ..etcd.clone()
@@ -61,14 +62,14 @@ fn vocabulary() -> Vocabulary {
         workloads: SCRIPT,
         bugs: vec![],
         failpoints: &[],
-        ..less.clone()
+        ..limited.clone()
     };
     Vocabulary {
-        services: [etcd, less, bare].map(Arc::new).into(),
+        services: [etcd, limited, bare].map(Arc::new).into(),
     }
 }
 
-/// One edit of [`GOOD`] each: what is replaced, and by what.
+/// The corpus. Each case makes [`VALID`] invalid by replacing the first string with the second.
 const CASES: &[(&str, &str)] = &[
     // Clients.
     ("duration: 10s", "clients: { timeout: 0s }\nduration: 10s"),
@@ -90,9 +91,14 @@ const CASES: &[(&str, &str)] = &[
     ("format: 1", "format: 1\ndefaults: &a {}"),
     (
         "format: 1",
-        "format: 1\nx-a: &a [0,0,0,0,0,0,0,0,0,0]\nx-b: &b [*a,*a,*a,*a,*a,*a,*a,*a,*a,*a]\nx-c: &c [*b,*b,*b,*b,*b,*b,*b,*b,*b,*b]\nx-d: &d [*c,*c,*c,*c,*c,*c,*c,*c,*c,*c]\nx-e: [*d,*d,*d,*d,*d,*d,*d,*d,*d,*d]",
+        "format: 1\n\
+         x-a: &a [0,0,0,0,0,0,0,0,0,0]\n\
+         x-b: &b [*a,*a,*a,*a,*a,*a,*a,*a,*a,*a]\n\
+         x-c: &c [*b,*b,*b,*b,*b,*b,*b,*b,*b,*b]\n\
+         x-d: &d [*c,*c,*c,*c,*c,*c,*c,*c,*c,*c]\n\
+         x-e: [*d,*d,*d,*d,*d,*d,*d,*d,*d,*d]",
     ),
-    // Spellings whose cause is named.
+    // Typos for which the diagnostic explains the cause.
     ("name: good", "name: \u{201c}good\u{201d}"),
     ("name: good", "name: good\u{200b}"),
     ("duration: 10s", "Duration: 10s"),
@@ -119,7 +125,7 @@ const CASES: &[(&str, &str)] = &[
     ("name: good", "name: *a"),
     ("name: good", "name: good\nname: again"),
     ("name: good", "? [a, b]\n: c\nname: good"),
-    // Words of others, and kinds without their group.
+    // Terms from other tools, and fault kinds without their parent key.
     (
         "    kill: { target: one, power_loss: true }",
         "    crash: { target: one }",
@@ -132,7 +138,7 @@ const CASES: &[(&str, &str)] = &[
         "    kill: { target: one, power_loss: true }",
         "    slow: { target: one }",
     ),
-    // What can never be.
+    // Events, targets and features that are impossible in this scenario or system.
     (
         "sometimes: [leader-changed]",
         "sometimes: [leader-changed, lock-acquired]",
@@ -153,10 +159,36 @@ const CASES: &[(&str, &str)] = &[
         "system: bare\nbugs: [no-such]",
     ),
     (
-        "system: etcd\nbugs: [stale-read]\ncluster: { nodes: 3, heartbeat: 100ms, election_timeout: 300ms..600ms, network: { latency: 1ms, loss: 1% } }\nworkloads:\n  - register: { clients: 2, mix: { get: 1 } }\n  - kv: { clients: 2, large: 1/8 }\n  - script: { clients: 2, ops: [ { at: 1s, put: { key: k, value: v } }, { client: 2, at: 2s, get: k } ] }\nduration: 10s\nfaults:\n  - id: cut-off\n    at: 3s\n    partition: { isolate: leader, for: 1s }",
-        "system: primary-backup\nbugs: [stale-read]\ncluster: { nodes: 3, heartbeat: 100ms, election_timeout: 300ms..600ms, network: { latency: 1ms, loss: 1% } }\nworkloads:\n  - register: { clients: 2, mix: { get: 1 } }\n  - kv: { clients: 2, large: 1/8 }\n  - script: { clients: 2, ops: [ { at: 1s, put: { key: k, value: v } }, { client: 2, at: 2s, get: k } ] }\nduration: 10s\nfaults:\n  - id: cut-off\n    at: 3s\n    compact: {}",
+        "system: etcd\n\
+         bugs: [stale-read]\n\
+         cluster: { nodes: 3, heartbeat: 100ms, election_timeout: 300ms..600ms, network: { \
+         latency: 1ms, loss: 1% } }\n\
+         workloads:\n  \
+         - register: { clients: 2, mix: { get: 1 } }\n  \
+         - kv: { clients: 2, large: 1/8 }\n  \
+         - script: { clients: 2, ops: [ { at: 1s, put: { key: k, value: v } }, { client: 2, at: \
+         2s, get: k } ] }\n\
+         duration: 10s\n\
+         faults:\n  \
+         - id: cut-off\n    \
+         at: 3s\n    \
+         partition: { isolate: leader, for: 1s }",
+        "system: primary-backup\n\
+         bugs: [stale-read]\n\
+         cluster: { nodes: 3, heartbeat: 100ms, election_timeout: 300ms..600ms, network: { \
+         latency: 1ms, loss: 1% } }\n\
+         workloads:\n  \
+         - register: { clients: 2, mix: { get: 1 } }\n  \
+         - kv: { clients: 2, large: 1/8 }\n  \
+         - script: { clients: 2, ops: [ { at: 1s, put: { key: k, value: v } }, { client: 2, at: \
+         2s, get: k } ] }\n\
+         duration: 10s\n\
+         faults:\n  \
+         - id: cut-off\n    \
+         at: 3s\n    \
+         compact: {}",
     ),
-    // What a scenario bites with is one, too.
+    // The scenario must also be valid with its `sensitivity` change applied.
     (
         "expect: valid",
         "bites: { with: { duration: 1s }, violation: raft }",
@@ -459,7 +491,7 @@ const CASES: &[(&str, &str)] = &[
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, txn: { then: [ { put: { key: k, value: v } }, { delete: k } ] }",
     ),
-    // Faults: when.
+    // Faults: timing.
     ("  - id: cut-off", "  - 3\n  - id: cut-off"),
     ("faults:\n", "faults: 3\nfoults:\n"),
     ("id: cut-off", "id: cut off"),
@@ -518,7 +550,7 @@ const CASES: &[(&str, &str)] = &[
         "event: lock-acquired }\n    restart: { target: subject }",
     ),
     ("target: one, power_loss: true", "target: subject"),
-    // Faults: whom.
+    // Faults: targets.
     ("target: one, power_loss: true", "target: leder"),
     ("target: one, power_loss: true", "target: n9"),
     ("target: one, power_loss: true", "target: [n1, n1]"),
@@ -780,7 +812,8 @@ const CASES: &[(&str, &str)] = &[
     ),
     (
         "partition: { isolate: leader, for: 1s }",
-        "failpoint: { point: before-vote, target: n1, action: delay, by: 1s, restart_after: 1s, for: 1s }",
+        "failpoint: { point: before-vote, target: n1, action: delay, by: 1s, restart_after: 1s, \
+         for: 1s }",
     ),
     (
         "partition: { isolate: leader, for: 1s }",
@@ -788,7 +821,10 @@ const CASES: &[(&str, &str)] = &[
     ),
     (
         "    partition: { isolate: leader, for: 1s }",
-        "    kill: { target: { as: late } }\n  - at: 8s\n    as: late\n    kill: { target: leader }",
+        "    kill: { target: { as: late } }\n  \
+         - at: 8s\n    \
+         as: late\n    \
+         kill: { target: leader }",
     ),
     (
         "partition: { isolate: leader, for: 1s }",
@@ -798,7 +834,7 @@ const CASES: &[(&str, &str)] = &[
         "partition: { isolate: leader, for: 1s }",
         "restart: { target: lease-holder }",
     ),
-    // The rest.
+    // Phases, zones, swarms, properties and expectations.
     ("    at: 3s\n", "    at: 3s\n    as: a b\n"),
     ("    at: 3s\n", "    at: 3s\n    within: 1s..2s\n"),
     ("every: 2s..3s", "every: 2s\n    within: 3s"),
@@ -912,9 +948,9 @@ const CASES: &[(&str, &str)] = &[
     ("expect: valid", "expect: { violation: durable }"),
 ];
 
-fn shown(source: &str) -> String {
+fn render_diagnostics(source: &str) -> String {
     match parse("x.yaml", source, &vocabulary()) {
-        Ok(_) => "(no mistake)\n".to_string(),
+        Ok(_) => "(no errors)\n".to_string(),
         Err(diagnostics) => diagnostics.to_string(),
     }
 }
@@ -922,17 +958,20 @@ fn shown(source: &str) -> String {
 fn corpus() -> String {
     let (mut text, mut accepted) = (String::new(), Vec::new());
     for (from, to) in CASES {
-        let source = GOOD.replacen(from, to, 1);
-        assert_ne!(source, GOOD, "{from:?} is not there");
-        let shown = shown(&source);
-        accepted.extend((shown == "(no mistake)\n").then_some((from, to)));
-        text.push_str(&format!("## {from:?} -> {to:?}\n{shown}\n"));
+        let source = VALID.replacen(from, to, 1);
+        assert_ne!(
+            source, VALID,
+            "the valid scenario does not contain {from:?}"
+        );
+        let output = render_diagnostics(&source);
+        accepted.extend((output == "(no errors)\n").then_some((from, to)));
+        text.push_str(&format!("## {from:?} -> {to:?}\n{output}\n"));
     }
     assert!(
         accepted.is_empty(),
         "these edits were accepted: {accepted:#?}"
     );
-    let idle = GOOD
+    let unsupported_swarm = VALID
         .replacen(
             "system: etcd\nbugs: [stale-read]",
             "system: primary-backup",
@@ -940,14 +979,14 @@ fn corpus() -> String {
         )
         .replacen("families: [network], kinds: [delay]", "families: [disk]", 1);
     text.push_str(&format!(
-        "## a swarm of a system that has less\n{}\n",
-        shown(&idle)
+        "## a swarm with faults that the system does not support\n{}\n",
+        render_diagnostics(&unsupported_swarm)
     ));
-    keep_for_others();
+    write_case_files();
     let deep = format!("format: {}1{}", "[".repeat(60), "]".repeat(60));
     let long = format!("format: 1 # {}", "x".repeat(17 << 20));
     let text_of = |source: &str| {
-        shown(source)
+        render_diagnostics(source)
             .lines()
             .take(2)
             .map(|l| format!("{l}\n"))
@@ -964,31 +1003,36 @@ fn corpus() -> String {
     text
 }
 
-/// The corpus as files, for another reader of the schema (`.ci/schema`).
-fn keep_for_others() {
-    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("mistakes");
+/// Writes each case to a file, so that `.ci/schema` can test the JSON Schema with an independent
+/// validator.
+fn write_case_files() {
+    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("invalid-scenarios");
     fs::create_dir_all(&dir).unwrap();
     for (i, (from, to)) in CASES.iter().enumerate() {
-        fs::write(dir.join(format!("{i:03}.yaml")), GOOD.replacen(from, to, 1)).unwrap();
+        fs::write(
+            dir.join(format!("{i:03}.yaml")),
+            VALID.replacen(from, to, 1),
+        )
+        .unwrap();
     }
 }
 
 #[test]
-fn every_mistake_of_the_corpus_is_shown_as_it_should_be() {
-    assert_eq!(shown(GOOD), "(no mistake)\n");
+fn corpus_matches_snapshot() {
+    assert_eq!(render_diagnostics(VALID), "(no errors)\n");
     insta::assert_snapshot!(corpus());
 }
 
 #[test]
-fn a_whole_file_of_mistakes_is_shown_at_once() {
-    let source = GOOD
+fn reports_all_errors_in_a_file_at_once() {
+    let source = VALID
         .replacen("nodes: 3", "nodes: 3, pre_vot: true", 1)
         .replacen("duration: 10s", "duration: 10", 1)
         .replacen("event: leader-changed", "event: leader-change", 1)
         .replacen("heal: all", "heal: most", 1)
         .replacen("stale-read", "stale-reed", 1);
-    let shown = shown(&source);
-    for (place, expect) in [
+    let output = render_diagnostics(&source);
+    for (location, expect) in [
         (
             "4:8",
             "each item of `bugs` must be a planted bug, found `stale-reed`",
@@ -1002,19 +1046,25 @@ fn a_whole_file_of_mistakes_is_shown_at_once() {
         ("20:19", "`heal` must be a heal mode, found `most`"),
     ] {
         assert!(
-            shown.contains(expect) && shown.contains(&format!("x.yaml:{place}\n")),
-            "missing {place} {expect}:\n{shown}"
+            output.contains(expect) && output.contains(&format!("x.yaml:{location}\n")),
+            "missing {location} {expect}:\n{output}"
         );
     }
-    assert_eq!(shown.matches("did you mean").count(), 3, "{shown}");
+    assert_eq!(output.matches("did you mean").count(), 3, "{output}");
 }
 
-/// The string literals of a source file that a diagnostic may be made of.
+/// Returns the string literals in `source` that may be part of a diagnostic.
 fn literals(source: &str) -> Vec<String> {
     let code = source.split("#[cfg(test)]").next().unwrap_or(source);
+    // Join the lines of string literals that are continued with a backslash.
+    let code: String = code.split("\\\n").map(str::trim_start).collect();
     let mut found = Vec::new();
-    // Of these the message is not the first one: `check.wrong("key", "what")`, on one line or several.
-    for (at, call) in code.match_indices(".wrong(") {
+    // In `check.error("key", "message")` the message is not the first literal, so take them all.
+    // `wrong` is an alias of `error`.
+    for (at, call) in code
+        .match_indices(".error(")
+        .chain(code.match_indices(".wrong("))
+    {
         let rest = &code[at + call.len()..];
         let mut depth = 1;
         let end = rest.find(|c| {
@@ -1037,14 +1087,16 @@ fn literals(source: &str) -> Vec<String> {
         ".text(",
         ".fields(",
         ".list(",
+        ".require(",
         ".need(",
+        ".error(",
         ".wrong(",
         "known(",
         "names(",
         "list(",
     ] {
         for (at, _) in code.match_indices(call) {
-            // The first literal within the call, if it is near.
+            // Take the first literal of the call, if it is close by.
             let rest: String = code[at + call.len()..].chars().take(220).collect();
             let Some((before, literal)) = rest.split_once('"') else {
                 continue;
@@ -1058,7 +1110,7 @@ fn literals(source: &str) -> Vec<String> {
     found
 }
 
-/// The longest piece of a format string that stands as it is.
+/// Returns the longest part of a format string that has no placeholder.
 fn fixed_part(literal: &str) -> String {
     let mut parts = vec![String::new()];
     let mut depth = 0;
@@ -1082,7 +1134,7 @@ fn fixed_part(literal: &str) -> String {
 }
 
 #[test]
-fn no_rule_of_the_grammar_is_missing_in_the_corpus() {
+fn corpus_covers_every_diagnostic_message() {
     let corpus = corpus();
     let sim = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut missing = BTreeSet::new();
@@ -1101,7 +1153,8 @@ fn no_rule_of_the_grammar_is_missing_in_the_corpus() {
                 }
                 continue;
             }
-            // These write; they do not read. The last one reads operations of services of one's own: its own tests show its messages.
+            // These files produce no diagnostics, except `typed.rs`. That one parses the operations
+            // of custom services, and its own tests cover its messages.
             if [
                 "plan.rs",
                 "conditions.rs",
@@ -1130,19 +1183,19 @@ fn no_rule_of_the_grammar_is_missing_in_the_corpus() {
             }
         }
     }
-    // What a value is, in the reference.
+    // These describe value types in the reference manual and are not diagnostics.
     missing.retain(|m| !m.ends_with("a list, each") && !m.ends_with("weights of"));
-    // Of a system that heeds less than this one: tested in sim/scenario/src/possible.rs.
+    // These need a system with fewer features. sim/scenario/src/possible.rs tests them.
     missing.retain(|m| !m.contains("this system does not support `"));
     // The YAML parser reports an incomplete document before the tree can.
     missing.retain(|m| !m.contains("a value is missing here"));
     assert!(
         count > 90,
-        "only {count} messages were found: the search is broken"
+        "found only {count} messages in the source: `literals` needs updating"
     );
     assert!(
         missing.is_empty(),
-        "no case of the corpus shows:\n{}",
+        "no case in the corpus produces these messages:\n{}",
         missing.into_iter().collect::<Vec<_>>().join("\n")
     );
 }

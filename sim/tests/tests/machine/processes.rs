@@ -1,4 +1,4 @@
-//! A dead process does nothing more: no write, no sync, no spawn, no packet.
+//! Tests simulated processes: kills, pauses, panics, clocks and planted bugs.
 
 use crate::support::{n, on_machine, run_on, sleep};
 use squall_effect::ClockChange;
@@ -12,13 +12,13 @@ use std::{
     time::Duration,
 };
 
-/// Flushes on drop, as a BufWriter does; and spawns on drop, as careless code does.
-struct Careless {
+/// A value that writes to a file when it is dropped, as a `BufWriter` does, and also spawns a task.
+struct ActsOnDrop {
     file: Arc<SimFile>,
     ran: Arc<Mutex<Vec<&'static str>>>,
 }
 
-impl Drop for Careless {
+impl Drop for ActsOnDrop {
     fn drop(&mut self) {
         let (file, ran) = (self.file.clone(), self.ran.clone());
         self.ran.lock().unwrap().push("dropped");
@@ -27,21 +27,21 @@ impl Drop for Careless {
             let _ = file.append(b"written by the dead".to_vec()).await;
         });
         drop(spawned);
-        // A flush in a Drop cannot await: poll it once, as a blocking write would run.
+        // `drop` cannot await, so poll the write once to imitate a blocking write.
         let mut write = Box::pin(self.file.append(b"flushed by the dead".to_vec()));
         let mut cx = std::task::Context::from_waker(std::task::Waker::noop());
         let _ = write.as_mut().poll(&mut cx);
     }
 }
 
-fn careless_life(pause: bool, restart_at_once: bool) {
+fn assert_drop_has_no_effect(pause: bool, restart_at_once: bool) {
     on_machine(1, move |machine| async move {
         let ran = Arc::new(Mutex::new(Vec::new()));
         let inner = ran.clone();
         machine.boot(n(&machine, 1), |_| async move {
             let file = Arc::new(SimDisk::current().open("log", OpenMode::New).await.unwrap());
             file.append(b"alive".to_vec()).await.unwrap();
-            let _guard = Careless { file, ran: inner };
+            let _guard = ActsOnDrop { file, ran: inner };
             std::future::pending().await
         });
         sleep(&machine, 10).await;
@@ -78,13 +78,13 @@ fn careless_life(pause: bool, restart_at_once: bool) {
 fn a_flush_or_a_spawn_in_a_drop_of_a_dead_process_does_nothing() {
     for pause in [false, true] {
         for restart_at_once in [false, true] {
-            careless_life(pause, restart_at_once);
+            assert_drop_has_no_effect(pause, restart_at_once);
         }
     }
 }
 
 #[test]
-fn a_paused_process_stands_still_and_its_timers_queue_up() {
+fn paused_process_runs_overdue_timers_when_resumed() {
     on_machine(2, |machine| async move {
         let ticks = Arc::new(Mutex::new(Vec::new()));
         let (inner, m) = (ticks.clone(), machine.clone());
@@ -95,7 +95,7 @@ fn a_paused_process_stands_still_and_its_timers_queue_up() {
             }
         });
         sleep(&machine, 250).await;
-        // By two faults: it goes on once both are over.
+        // Two faults pause the process. It resumes only when both have ended.
         assert!(machine.pause(n(&machine, 1)) && machine.pause(n(&machine, 1)));
         assert!(machine.resume(n(&machine, 1)));
         sleep(&machine, 1000).await;
@@ -106,7 +106,7 @@ fn a_paused_process_stands_still_and_its_timers_queue_up() {
 }
 
 #[test]
-fn a_panic_is_the_nodes_death_and_an_entry_not_the_runs_end() {
+fn panic_kills_only_the_node_and_is_recorded() {
     let seen = Arc::new(Seen::default());
     let watcher = seen.clone();
     let ran = Machine::run_watched(
@@ -119,17 +119,21 @@ fn a_panic_is_the_nodes_death_and_an_entry_not_the_runs_end() {
             });
             sleep(&machine, 20).await;
             assert!(!machine.is_running(n(&machine, 1)));
-            let saws: Vec<Observation> = seen.all().into_iter().map(|(_, _, saw)| saw).collect();
+            let observations: Vec<Observation> = seen
+                .all()
+                .into_iter()
+                .map(|(_, _, observation)| observation)
+                .collect();
             let [
                 Observation::Booted { .. },
                 Observation::Panicked { message },
                 Observation::Stopped,
-            ] = &saws[..]
+            ] = &observations[..]
             else {
-                panic!("{saws:?}")
+                panic!("{observations:?}")
             };
             assert!(
-                message.starts_with("the disk is on fire at incarnations.rs:"),
+                message.starts_with("the disk is on fire at processes.rs:"),
                 "{message}"
             );
         },
@@ -174,16 +178,16 @@ fn each_clock_runs_at_its_own_rate_and_timers_follow() {
         );
         assert!(
             (-50_001_000_000..-49_999_000_000).contains(&wall),
-            "ten seconds minus a minute: {wall}"
+            "expected -50 s (10 s of sleep and a jump of -60 s), in ns: {wall}"
         );
     });
 }
 
 #[test]
-fn clocks_that_are_set_right_show_the_true_time_and_run_exactly() {
+fn clock_reset_restores_the_true_time_and_rate() {
     on_machine(5, |machine| async move {
         let m = machine.clone();
-        let (off, right) = run_on(&machine, 1, move || async move {
+        let (skew, after_reset) = run_on(&machine, 1, move || async move {
             let offset = |m: &squall_machine::Machine| SimEnv::wall_now().0 - m.now().0 as i64;
             let host = n(&m, 1);
             let true_time = offset(&m);
@@ -191,18 +195,18 @@ fn clocks_that_are_set_right_show_the_true_time_and_run_exactly() {
             m.change_clock(host, ClockChange::Wall(5_000_000_000));
             m.change_clock(host, ClockChange::Leap(Duration::from_secs(2)));
             SimEnv::sleep(Duration::from_millis(900)).await;
-            let off = offset(&m) - true_time;
+            let skew = offset(&m) - true_time;
             m.change_clock(host, ClockChange::Reset);
             let before = m.now();
             SimEnv::sleep(Duration::from_secs(1)).await;
-            (off, (offset(&m) - true_time, m.now().since(before)))
+            (skew, (offset(&m) - true_time, m.now().since(before)))
         })
         .await;
-        // Five seconds and two, less the tenth of the second that it ran too slowly.
-        assert!((6_890_000_000..6_910_000_000).contains(&off), "{off}");
+        // The clock jumped by 5 s and 2 s, and lost 0.1 s by running slowly.
+        assert!((6_890_000_000..6_910_000_000).contains(&skew), "{skew}");
         assert!(
-            right.0.abs() < 1_000_000 && right.1 < Duration::from_millis(1001),
-            "{right:?}"
+            after_reset.0.abs() < 1_000_000 && after_reset.1 < Duration::from_millis(1001),
+            "{after_reset:?}"
         );
     });
 }
@@ -211,11 +215,14 @@ fn clocks_that_are_set_right_show_the_true_time_and_run_exactly() {
 fn a_panic_of_the_machine_is_not_blamed_on_the_process_that_called_it() {
     struct Broken;
     impl Watcher for Broken {
-        fn saw(&self, _: SimTime, _: HostId, saw: Observation, _: bool) {
-            assert!(!matches!(saw, Observation::Reached { .. }), "a bug of ours");
+        fn saw(&self, _: SimTime, _: HostId, observation: Observation, _: bool) {
+            assert!(
+                !matches!(observation, Observation::Reached { .. }),
+                "a simulator bug"
+            );
         }
     }
-    let ended = Machine::run_watched(
+    let result = Machine::run_watched(
         MachineConfig::bare(1),
         Arc::new(Broken),
         |machine| async move {
@@ -226,19 +233,19 @@ fn a_panic_of_the_machine_is_not_blamed_on_the_process_that_called_it() {
             machine.sleep_until(SimTime(1_000_000)).await;
         },
     );
-    let panic = ended.expect_err("the run has no result");
+    let panic = result.expect_err("the panic must abort the run");
     assert!(
         panic
             .downcast_ref::<String>()
             .unwrap()
-            .contains("under the machine's lock: a bug of ours")
+            .contains("under the machine's lock: a simulator bug")
     );
 }
 
 #[test]
 fn a_planted_bug_is_on_only_in_the_processes_of_its_machine() {
     let is_on = || SimEnv::bug(Bug("planted"));
-    let ask = move |machine: Arc<Machine>| async move {
+    let check_inside_and_outside = move |machine: Arc<Machine>| async move {
         (
             run_on(&machine, 1, || async move { is_on() }).await,
             is_on(),
@@ -248,6 +255,9 @@ fn a_planted_bug_is_on_only_in_the_processes_of_its_machine() {
         bugs: ["planted".to_string()].into(),
         ..MachineConfig::bare(1)
     };
-    assert_eq!(Machine::run(planted, ask).unwrap(), (true, false));
-    assert_eq!(on_machine(1, ask), (false, false));
+    assert_eq!(
+        Machine::run(planted, check_inside_and_outside).unwrap(),
+        (true, false)
+    );
+    assert_eq!(on_machine(1, check_inside_and_outside), (false, false));
 }

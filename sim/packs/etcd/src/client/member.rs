@@ -1,6 +1,6 @@
-//! Members.
+//! Sends membership operations.
 
-use super::answer;
+use super::with_revision;
 use squall_client::within;
 use squall_cluster::pb::etcdserverpb::{
     MemberAddRequest, MemberListRequest, MemberPromoteRequest, MemberRemoveRequest,
@@ -12,17 +12,17 @@ use squall_rpc::Channel;
 use std::time::Duration;
 use tonic::Status;
 
-/// Asks one node.
+/// Sends a membership operation to one node, once.
 pub(super) async fn attempt<E: Env>(
     node: Channel<E>,
-    ask: &MemberOp,
-    left: Duration,
+    op: &MemberOp,
+    time_left: Duration,
 ) -> Result<Answer, Status> {
     let mut cluster = ClusterClient::new(node);
-    match ask {
+    match op {
         MemberOp::List => {
             let reply = cluster
-                .member_list(within(left, MemberListRequest { linearizable: true }))
+                .member_list(within(time_left, MemberListRequest { linearizable: true }))
                 .await?
                 .into_inner();
             let members = reply
@@ -33,7 +33,7 @@ pub(super) async fn attempt<E: Env>(
                     learner: m.is_learner,
                 })
                 .collect();
-            Ok(answer(
+            Ok(with_revision(
                 Output::Member(MemberOutput::Members { members }),
                 reply.header,
             ))
@@ -43,29 +43,38 @@ pub(super) async fn attempt<E: Env>(
                 peer_ur_ls: vec![url.clone()],
                 is_learner: true,
             };
-            let reply = cluster.member_add(within(left, add)).await?.into_inner();
+            let reply = cluster
+                .member_add(within(time_left, add))
+                .await?
+                .into_inner();
             let member = reply
                 .member
                 .map(|m| MemberId(m.id))
                 .ok_or_else(|| Status::unknown("an answer without the member"))?;
-            Ok(answer(
+            Ok(with_revision(
                 Output::Member(MemberOutput::Added { member }),
                 reply.header,
             ))
         }
         MemberOp::Promote { member } => {
             let reply = cluster
-                .member_promote(within(left, MemberPromoteRequest { id: member.0 }))
+                .member_promote(within(time_left, MemberPromoteRequest { id: member.0 }))
                 .await?
                 .into_inner();
-            Ok(answer(Output::Member(MemberOutput::Promoted), reply.header))
+            Ok(with_revision(
+                Output::Member(MemberOutput::Promoted),
+                reply.header,
+            ))
         }
         MemberOp::Remove { member } => {
             let reply = cluster
-                .member_remove(within(left, MemberRemoveRequest { id: member.0 }))
+                .member_remove(within(time_left, MemberRemoveRequest { id: member.0 }))
                 .await?
                 .into_inner();
-            Ok(answer(Output::Member(MemberOutput::Removed), reply.header))
+            Ok(with_revision(
+                Output::Member(MemberOutput::Removed),
+                reply.header,
+            ))
         }
     }
 }

@@ -1,6 +1,7 @@
-//! Leases. Those that are kept are renewed by a task of the client's own, as etcd's client library does.
+//! Sends lease operations. A lease granted with `keep` is renewed by a background task, as in
+//! etcd's client library.
 
-use super::{User, answer, bytes, counted, text};
+use super::{User, bytes, text, to_unsigned, with_revision};
 use squall_client::{Nodes, within};
 use squall_cluster::pb::etcdserverpb::{
     LeaseGrantRequest, LeaseKeepAliveRequest, LeaseRevokeRequest, LeaseTimeToLiveRequest,
@@ -22,51 +23,57 @@ impl User {
     pub(super) async fn lease<E: Env>(
         &mut self,
         nodes: &Nodes<E>,
-        ask: &LeaseOp,
-        left: Duration,
+        op: &LeaseOp,
+        time_left: Duration,
     ) -> Result<Answer, Status> {
         let mut leases = LeaseClient::new(nodes.current());
-        match ask {
+        match op {
             LeaseOp::Grant { ttl, keep } => {
                 let grant = LeaseGrantRequest {
                     ttl: *ttl as i64,
                     id: 0,
                 };
-                let reply = leases.lease_grant(within(left, grant)).await?.into_inner();
-                let (lease, ttl) = (LeaseId(reply.id), counted(reply.ttl));
+                let reply = leases
+                    .lease_grant(within(time_left, grant))
+                    .await?
+                    .into_inner();
+                let (lease, ttl) = (LeaseId(reply.id), to_unsigned(reply.ttl));
                 if *keep {
-                    self.keep(nodes.clone(), lease, ttl);
+                    self.spawn_keep_alive(nodes.clone(), lease, ttl);
                 }
-                Ok(answer(
+                Ok(with_revision(
                     Output::Lease(LeaseOutput::Granted { lease, ttl }),
                     reply.header,
                 ))
             }
             LeaseOp::KeepAlive { lease } => {
-                let ttl = renew(nodes.current(), *lease, left).await?;
+                let ttl = renew(nodes.current(), *lease, time_left).await?;
                 Ok(Answer::from(Output::Lease(LeaseOutput::Renewed { ttl })))
             }
             LeaseOp::Revoke { lease } => {
-                if let Some(stop) = self.kept.remove(lease) {
+                if let Some(stop) = self.keep_alives.remove(lease) {
                     stop.store(true, Ordering::Relaxed);
                 }
                 let reply = leases
-                    .lease_revoke(within(left, LeaseRevokeRequest { id: lease.0 }))
+                    .lease_revoke(within(time_left, LeaseRevokeRequest { id: lease.0 }))
                     .await?
                     .into_inner();
-                Ok(answer(Output::Lease(LeaseOutput::Revoked), reply.header))
+                Ok(with_revision(
+                    Output::Lease(LeaseOutput::Revoked),
+                    reply.header,
+                ))
             }
             LeaseOp::TimeLeft { lease } => {
-                let look = LeaseTimeToLiveRequest {
+                let query = LeaseTimeToLiveRequest {
                     id: lease.0,
                     keys: true,
                 };
                 let reply = leases
-                    .lease_time_to_live(within(left, look))
+                    .lease_time_to_live(within(time_left, query))
                     .await?
                     .into_inner();
                 let keys = reply.keys.iter().map(|key| text(key)).collect();
-                Ok(answer(
+                Ok(with_revision(
                     Output::Lease(LeaseOutput::Left {
                         ttl: reply.ttl,
                         keys,
@@ -82,28 +89,34 @@ impl User {
                     ..Default::default()
                 };
                 let reply = KvClient::new(nodes.current())
-                    .put(within(left, put))
+                    .put(within(time_left, put))
                     .await?
                     .into_inner();
-                Ok(answer(Output::Lease(LeaseOutput::Attached), reply.header))
+                Ok(with_revision(
+                    Output::Lease(LeaseOutput::Attached),
+                    reply.header,
+                ))
             }
         }
     }
 
-    /// Renews it three times in its life, at whichever node answers, until it is gone.
-    fn keep<E: Env>(&mut self, mut nodes: Nodes<E>, lease: LeaseId, ttl: u64) {
+    /// Spawns a task that renews `lease` every third of its `ttl` (in seconds), until the lease
+    /// ends or the task is stopped. After a failed renewal, the task tries the next node.
+    fn spawn_keep_alive<E: Env>(&mut self, mut nodes: Nodes<E>, lease: LeaseId, ttl: u64) {
         let stop = Arc::new(AtomicBool::new(false));
-        self.kept.insert(lease, stop.clone());
-        let patience = self.op_timeout;
+        self.keep_alives.insert(lease, stop.clone());
+        let op_timeout = self.op_timeout;
         drop(E::spawn(async move {
-            let every = Duration::from_secs(ttl) / 3;
+            let interval = Duration::from_secs(ttl) / 3;
             loop {
-                E::sleep(every).await;
+                E::sleep(interval).await;
                 for _ in 0..nodes.count() {
                     if stop.load(Ordering::Relaxed) {
                         return;
                     }
-                    match timeout::<E, _>(patience, renew(nodes.current(), lease, patience)).await {
+                    match timeout::<E, _>(op_timeout, renew(nodes.current(), lease, op_timeout))
+                        .await
+                    {
                         Ok(Ok(0)) => return,
                         Ok(Ok(_)) => break,
                         Ok(Err(_)) | Err(_) => nodes.rotate(),
@@ -114,16 +127,21 @@ impl User {
     }
 }
 
-/// Asks one node, on a stream of one question.
-async fn renew<E: Env>(node: Channel<E>, lease: LeaseId, left: Duration) -> Result<u64, Status> {
-    let ask = futures_util::stream::iter([LeaseKeepAliveRequest { id: lease.0 }]);
-    let mut answers = LeaseClient::new(node)
-        .lease_keep_alive(within(left, ask))
+/// Sends a single keep-alive to one node. Returns the new TTL in seconds, or 0 if the lease has
+/// ended.
+async fn renew<E: Env>(
+    node: Channel<E>,
+    lease: LeaseId,
+    time_left: Duration,
+) -> Result<u64, Status> {
+    let request = futures_util::stream::iter([LeaseKeepAliveRequest { id: lease.0 }]);
+    let mut responses = LeaseClient::new(node)
+        .lease_keep_alive(within(time_left, request))
         .await?
         .into_inner();
-    let reply = answers
+    let reply = responses
         .message()
         .await?
         .ok_or_else(|| Status::unknown("the stream ended without an answer"))?;
-    Ok(counted(reply.ttl))
+    Ok(to_unsigned(reply.ttl))
 }

@@ -1,23 +1,25 @@
-//! What is looked at once more when the load is over: every key that was asked for, then every lease until it is gone, or should be.
+//! The final reads of the etcd pack. They read every key that was used, and then poll every lease
+//! until it has expired or is overdue.
 
 use squall_etcd_model::ops::{LeaseId, LeaseOp, LeaseOutput, LineOp, Op, Output, work_key};
 use squall_history::Answer;
 use squall_run::Leftovers;
 use std::{collections::BTreeSet, time::Duration};
 
-/// A lease that nobody renews ends this much later than its time to live at the most.
+/// The longest time by which a lease that is not renewed may outlive its TTL.
 const LEASE_GRACE: Duration = Duration::from_secs(9);
 
 #[derive(Default)]
-pub(crate) struct EtcdLeftovers {
+pub(crate) struct EtcdFinalReads {
     keys: BTreeSet<String>,
-    /// The leases that were granted, and are not known to be gone; the longest time to live of any.
+    /// The leases that were granted and are not known to have ended.
     leases: BTreeSet<LeaseId>,
+    /// The longest TTL of any granted lease, in seconds.
     ttl_max: u64,
 }
 
-impl EtcdLeftovers {
-    fn follow(&mut self, ask: &LeaseOp, output: &LeaseOutput) {
+impl EtcdFinalReads {
+    fn track_lease(&mut self, request: &LeaseOp, output: &LeaseOutput) {
         match output {
             LeaseOutput::Granted { lease, ttl } => {
                 self.leases.insert(*lease);
@@ -26,17 +28,17 @@ impl EtcdLeftovers {
             LeaseOutput::Renewed { ttl: 0 }
             | LeaseOutput::Left { ttl: -1, .. }
             | LeaseOutput::Revoked => {
-                _ = ask.lease().map(|lease| self.leases.remove(&lease));
+                _ = request.lease().map(|lease| self.leases.remove(&lease));
             }
             LeaseOutput::Renewed { .. } | LeaseOutput::Left { .. } | LeaseOutput::Attached => {}
         }
     }
 }
 
-impl Leftovers for EtcdLeftovers {
+impl Leftovers for EtcdFinalReads {
     fn asked(&mut self, op: &squall_history::Op) {
         let Some(op) = op.get::<Op>() else { return };
-        // What hangs on a lease is to be gone with it.
+        // Also read keys that are attached to a lease, to verify that they are deleted with it.
         let attached = if let Op::Lease(LeaseOp::Attach { key, .. }) = op {
             Some(key.as_str())
         } else {
@@ -47,16 +49,17 @@ impl Leftovers for EtcdLeftovers {
                 self.keys.insert(key.to_string());
             }
         }
-        // What whoever holds a lock, or leads, has done is to be there at the end.
+        // Writes by a lock holder or an elected leader must still be there at the end.
         if let Op::Line(LineOp::Work { name, .. }) = op {
             self.keys.insert(work_key(name));
         }
     }
 
     fn answered(&mut self, op: &squall_history::Op, answer: &Answer) {
-        if let (Some(Op::Lease(ask)), Some(Output::Lease(output))) = (op.get(), answer.output.get())
+        if let (Some(Op::Lease(request)), Some(Output::Lease(output))) =
+            (op.get(), answer.output.get())
         {
-            self.follow(ask, output);
+            self.track_lease(request, output);
         }
     }
 

@@ -1,0 +1,248 @@
+//! The client of etcd's gRPC services, for both the built-in cluster and a real etcd.
+
+mod kv;
+mod lease;
+mod member;
+mod session;
+mod wait_queue;
+mod watch;
+
+use crate::failure::failure;
+use bytes::Bytes;
+use squall_client::{Nodes, Stub, within};
+use squall_cluster::{
+    REFUSALS, epoch_of,
+    pb::{
+        etcdserverpb::{RangeRequest, ResponseHeader, kv_client::KvClient},
+        myservice,
+    },
+};
+use squall_env::Env;
+use squall_etcd_model::ops::{Answer, Failure, LeaseId, Op, Output, only_shard};
+use squall_rpc::{Channel, ChannelOptions, Refusals};
+use squall_run::StreamSink;
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+use tonic::Status;
+
+/// A [`Stub`] that sends operations to etcd's gRPC services.
+///
+/// It holds the client's lease renewals, session and shard epochs.
+/// [`Retrying`](squall_client::Retrying) owns the connections and chooses the node.
+pub struct User {
+    op_timeout: Duration,
+    sink: StreamSink,
+    /// The leases that background tasks are renewing, each with the flag that stops its task.
+    keep_alives: BTreeMap<LeaseId, Arc<AtomicBool>>,
+    /// The current session, if one is open.
+    session: Option<session::OpenSession>,
+    /// The last known epoch of each shard.
+    epochs: BTreeMap<u64, u64>,
+}
+
+/// Returns the channel options for a client whose operations time out after `op_timeout`.
+///
+/// Connecting may take half of that time, clamped to between 0.5 s and 2 s. A silent connection is
+/// pinged after `ping_after`.
+pub(crate) fn channel_options(op_timeout: Duration, ping_after: Duration) -> ChannelOptions {
+    let dial_timeout = (op_timeout / 2).clamp(Duration::from_millis(500), Duration::from_secs(2));
+    ChannelOptions {
+        dial_timeout,
+        default_deadline: None,
+        ping_after,
+        ..Default::default()
+    }
+}
+
+/// Returns the store's current revision. An empty store is at revision 1.
+pub(crate) async fn revision<E: Env>(node: Channel<E>, time_left: Duration) -> Result<i64, Status> {
+    let request = RangeRequest {
+        key: Bytes::from_static(b"\0"),
+        ..Default::default()
+    };
+    let reply = KvClient::new(node)
+        .range(within(time_left, request))
+        .await?
+        .into_inner();
+    Ok(reply.header.map_or(0, |h| h.revision))
+}
+
+impl User {
+    /// Creates a client whose operations time out after `op_timeout`. It records the events of
+    /// watches and election observers in `sink`.
+    pub fn new(op_timeout: Duration, sink: StreamSink) -> User {
+        User {
+            op_timeout,
+            sink,
+            keep_alives: BTreeMap::new(),
+            session: None,
+            epochs: BTreeMap::new(),
+        }
+    }
+
+    /// Sends a KV request with the last known epoch of its shard, and remembers the epoch in the
+    /// response.
+    ///
+    /// If the shard has moved since that epoch, the node rejects the request and the caller must
+    /// retry.
+    async fn send_kv<E: Env>(
+        &mut self,
+        nodes: &Nodes<E>,
+        op: &Op,
+        options: kv::SendOptions,
+    ) -> Result<Answer, Status> {
+        let shard = only_shard(op);
+        let known = shard.and_then(|shard| self.epochs.get(&shard));
+        options
+            .epoch
+            .store(known.copied().unwrap_or(0), Ordering::Relaxed);
+        let result = kv::attempt(nodes.current(), op, &options).await;
+        let current_epoch = match &result {
+            Ok(_) => Some(options.epoch.load(Ordering::Relaxed)).filter(|epoch| *epoch != 0),
+            Err(status) => epoch_of(status.metadata()),
+        };
+        if let (Some(shard), Some(current_epoch)) = (shard, current_epoch) {
+            self.epochs.insert(shard, current_epoch);
+        }
+        result
+    }
+}
+
+impl<E: Env> Stub<E> for User {
+    type Ask = Op;
+    type Answer = Output;
+
+    fn refusals(&self) -> &Refusals {
+        &REFUSALS
+    }
+
+    async fn attempt(
+        &mut self,
+        nodes: &Nodes<E>,
+        op: &Op,
+        time_left: Duration,
+    ) -> Result<Answer, Status> {
+        match op {
+            Op::Get { .. }
+            | Op::Put { .. }
+            | Op::Cas { .. }
+            | Op::Delete { .. }
+            | Op::Range { .. }
+            | Op::Txn { .. } => {
+                self.send_kv(nodes, op, kv::SendOptions::with_timeout(time_left))
+                    .await
+            }
+            Op::DeleteRange { .. } | Op::Reads { .. } => {
+                self.send_kv(nodes, op, kv::SendOptions::with_timeout(time_left))
+                    .await
+            }
+            Op::Compact { .. } => {
+                kv::attempt(
+                    nodes.current(),
+                    op,
+                    &kv::SendOptions::with_timeout(time_left),
+                )
+                .await
+            }
+            Op::Once {
+                op,
+                answers,
+                anew: new_session,
+            } => {
+                self.send_in_session(nodes, op, (*answers, *new_session), time_left)
+                    .await
+            }
+            Op::Watch {
+                prefix,
+                from,
+                progress,
+                single,
+                without,
+                ..
+            } => {
+                let (from, single, without) = (*from, *single, *without);
+                let wish = watch::WatchOptions {
+                    prefix,
+                    single,
+                    without,
+                    from,
+                    progress: *progress,
+                    duration: op.max_duration(),
+                };
+                watch::watch(nodes.current(), &self.sink, wish, time_left).await
+            }
+            Op::Lease(request) => self.lease(nodes, request, time_left).await,
+            Op::Line(request) => self.wait_queue(nodes.current(), request, time_left).await,
+            Op::Member(request) => member::attempt(nodes.current(), request, time_left).await,
+            Op::Hello { name } => {
+                let mut greeter =
+                    myservice::my_service_client::MyServiceClient::new(nodes.current());
+                let reply = greeter
+                    .my_method(within(time_left, myservice::Request { name: name.clone() }))
+                    .await?
+                    .into_inner();
+                Ok(Answer::from(Output::Greeted {
+                    message: reply.message,
+                }))
+            }
+        }
+    }
+
+    fn failure(&self, status: &Status) -> Failure {
+        failure(status)
+    }
+
+    /// Stops renewing all leases.
+    fn close(&mut self) {
+        std::mem::take(&mut self.keep_alives)
+            .values()
+            .for_each(|stop| stop.store(true, Ordering::Relaxed));
+    }
+}
+
+fn bytes(text: &str) -> Bytes {
+    Bytes::copy_from_slice(text.as_bytes())
+}
+
+fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}
+
+/// Converts a revision or count to the unsigned type that histories use. A negative value becomes
+/// 0, which the checkers will report.
+fn to_unsigned(revision: i64) -> u64 {
+    u64::try_from(revision).unwrap_or(0)
+}
+
+/// Combines an output with the revision in the response header.
+fn with_revision(output: Output, header: Option<ResponseHeader>) -> Answer {
+    Answer {
+        output,
+        position: header.map(|h| to_unsigned(h.revision)),
+    }
+}
+
+/// Returns the exclusive end of the range of keys that start with `prefix`, or `None` if the range
+/// is unbounded.
+fn prefix_end(prefix: &str) -> Option<Bytes> {
+    let mut end = prefix.as_bytes().to_vec();
+    while end.last() == Some(&0xff) {
+        end.pop();
+    }
+    *end.last_mut()? += 1;
+    Some(end.into())
+}
+
+/// Returns the `key` and `range_end` that select all keys that start with `prefix`.
+fn prefix_range(prefix: &str) -> (Bytes, Bytes) {
+    prefix_end(prefix).map_or(
+        (Bytes::from_static(b"\0"), Bytes::from_static(b"\0")),
+        |end| (bytes(prefix), end),
+    )
+}
