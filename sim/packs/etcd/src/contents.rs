@@ -29,7 +29,11 @@ pub(crate) fn contents(applied: u64, store: &Store) -> Value {
         .map(|found| found.kvs)
         .unwrap_or_default();
     let describe_key = |kv: &KeyValue| {
-        let mut entry = json!({ "value": abbreviate(&kv.value), "revision": kv.mod_revision, "version": kv.version });
+        let mut entry = json!({
+            "value": abbreviate(&kv.value),
+            "revision": kv.mod_revision,
+            "version": kv.version,
+        });
         if kv.lease != 0 {
             entry["lease"] = format!("{:x}", kv.lease).into();
         }

@@ -68,7 +68,8 @@ struct Update {
     value: String,
 }
 
-/// A key-value store that loses writes under partitions and crashes. It supports get, put and compare-and-swap.
+/// A key-value store that loses writes under partitions and crashes. It supports get, put and
+/// compare-and-swap.
 pub struct PrimaryBackupKv;
 
 struct State {

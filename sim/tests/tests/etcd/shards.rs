@@ -410,7 +410,7 @@ fn sessions_and_locks_work_across_groups() {
                 assert_eq!(
                     responses.len(),
                     1,
-                    "{key} must be written once, with the same response on every node: {responses:?}"
+                    "{key} must get the same response from every node: {responses:?}"
                 );
             }
             for name in ["one", "two", "three"] {

@@ -1,4 +1,5 @@
-//! Verifies each row of the status code table in `docs/reference/outcomes.md` by disturbing a write over real tonic.
+//! Verifies each row of the status code table in `docs/reference/outcomes.md` by disturbing a write
+//! over real tonic.
 
 use crate::support::{n, sleep};
 use bytes::{Buf, BufMut};
