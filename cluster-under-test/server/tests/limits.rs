@@ -88,7 +88,8 @@ async fn ten_thousand_watches_get_events_in_bounded_memory() {
     assert_eq!(events, STREAMS * EACH);
     let after = resident_mb(cluster.pid(0));
     println!(
-        "resident: {before} MB, with {} watches {with_watches} MB, after {events} events {after} MB",
+        "resident: {before} MB, with {} watches {with_watches} MB, \
+         after {events} events {after} MB",
         STREAMS * EACH
     );
     assert!(after < before + 100, "{before} MB before, {after} MB after");

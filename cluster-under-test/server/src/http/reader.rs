@@ -237,7 +237,8 @@ mod tests {
             descriptor("etcdserverpb.TxnRequest"),
             descriptor("etcdserverpb.RangeRequest"),
         );
-        let text = br#"{"x":1,"success":[{"x":{},"request_range":{"key":"YQ==","sortOrder":"DESCEND","x":[]}}]} "#;
+        let text = br#"{"x":1,"success":[{"x":{},
+            "request_range":{"key":"YQ==","sortOrder":"DESCEND","x":[]}}]} "#;
         let (message, length) = parse_first(&txn, text).unwrap().unwrap();
         assert_eq!(length, text.len() - 1);
         assert!(format!("{message:?}").contains("sort_order"), "{message:?}");
