@@ -6,6 +6,7 @@ use std::{
     fs, io,
     path::{Path, PathBuf},
 };
+use walkdir::WalkDir;
 
 /// The folders of `scenarios/` that `squall examples` writes.
 const EXAMPLES: &[&str] = &[
@@ -20,25 +21,6 @@ fn main() -> io::Result<()> {
     Ok(())
 }
 
-/// Collects the files with these extensions below `dir`, skipping tests, build output and symbolic links to directories.
-fn collect(dir: &Path, extensions: &[&str], files: &mut Vec<PathBuf>) -> io::Result<()> {
-    for entry in fs::read_dir(dir)? {
-        let entry = entry?;
-        let path = entry.path();
-        if entry.file_type()?.is_dir() {
-            if !path.ends_with("tests") && !path.ends_with("target") {
-                collect(&path, extensions, files)?;
-            }
-        } else if path
-            .extension()
-            .is_some_and(|extension| extensions.iter().any(|wanted| extension == *wanted))
-        {
-            files.push(path);
-        }
-    }
-    Ok(())
-}
-
 /// Writes `examples.rs`, a table of the path and contents of each example scenario.
 ///
 /// In a checkout `scenarios` is a symbolic link, which `cargo package` replaces with the files.
@@ -49,7 +31,13 @@ fn bundle_examples(scenarios: &Path) -> io::Result<()> {
             "cargo::rerun-if-changed={}",
             scenarios.join(folder).display()
         );
-        collect(&scenarios.join(folder), &["yaml", "edn"], &mut files)?;
+        for entry in WalkDir::new(scenarios.join(folder)) {
+            let path = entry?.into_path();
+            let extension = path.extension().unwrap_or_default();
+            if extension == "yaml" || extension == "edn" {
+                files.push(path);
+            }
+        }
     }
     files.sort();
     let mut table = String::new();

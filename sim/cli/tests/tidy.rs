@@ -17,6 +17,7 @@ const FLOORS: &[(&str, i32)] = &[
     ("squall", 9),
     ("squall-harness", 8),
     ("squall-commands", 7),
+    ("squall-bench", 6),
     ("squall-engine", 4),
     ("squall-etcd", 5),
     ("squall-primary-backup", 5),
@@ -361,11 +362,13 @@ const NAMES_A_SERVICE: &[(&str, &str)] = &[
     ("sim/cli/src/lib.rs", "the feature `etcd`"),
     ("sim/cli/src/commands/mod.rs", "the feature `etcd`"),
     (
-        "sim/cli/src/commands/bench_checker.rs",
+        "sim/cli/commands/src/commands/bench/checker.rs",
         "behind the feature `etcd`",
     ),
+    ("sim/bench/src/checker.rs", "measures the etcd model"),
+    ("sim/bench/src/differential.rs", "tests the etcd model"),
     (
-        "sim/cli/src/commands/check/source.rs",
+        "sim/cli/commands/src/commands/check.rs",
         "the feature `etcd` checks the records of etcd's robustness tests",
     ),
     (

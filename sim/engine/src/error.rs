@@ -95,6 +95,38 @@ pub enum Error {
         /// The existing file.
         path: PathBuf,
     },
+    /// A range of commits cannot be bisected.
+    #[error(transparent)]
+    Bisect(#[from] crate::bisect::BisectError),
+    /// A recorded history cannot be checked.
+    #[error(transparent)]
+    Check(#[from] crate::check::CheckError),
+    /// A real cluster cannot be recorded.
+    #[error(transparent)]
+    Record(#[from] crate::record::RecordError),
+    /// The requested part of a replayed run does not exist.
+    #[error(transparent)]
+    Replay(#[from] crate::replay::ReplayError),
+    /// An optimized program cannot be built.
+    #[error(transparent)]
+    Tune(#[from] crate::tune::TuneError),
+    /// An external program, such as git, failed.
+    #[error("{command}: {stderr}")]
+    Tool {
+        /// The program and its arguments.
+        command: String,
+        /// The program's error output.
+        stderr: String,
+    },
+    /// A file would be overwritten that Squall did not generate.
+    #[error(
+        "{} exists and is not a generated page; remove it or choose another directory",
+        path.display()
+    )]
+    NotGenerated {
+        /// The existing file.
+        path: PathBuf,
+    },
     /// No system with this name is registered.
     #[error("there is no system `{name}`; the systems are: {}", known.join(", "))]
     UnknownSystem {

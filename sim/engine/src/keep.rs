@@ -4,6 +4,7 @@ use crate::{
     Error, Systems,
     artifacts::smallest_plan_path,
     build_info, input,
+    scaffold::is_valid_name,
     scenario::load_plan,
     violation::{Selection, find_failure},
 };
@@ -29,12 +30,6 @@ impl Default for KeepOptions {
             dir: PathBuf::from("scenarios/regressions"),
         }
     }
-}
-
-/// Returns true if `name` is non-empty and has only ASCII letters, digits, `-` and `_`.
-pub(crate) fn is_valid_name(name: &str) -> bool {
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
-    !name.is_empty() && name.bytes().all(is_allowed)
 }
 
 /// Saves the plan at `path` as a regression, and returns the new file's path.

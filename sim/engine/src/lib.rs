@@ -14,6 +14,11 @@
 //! | save a run, or load a saved one | [`artifacts`], [`bundle`] |
 //! | minimize a failing plan, or find what its failure needs | [`shrink`], [`explain`] |
 //! | save a failing plan as a regression | [`keep`] |
+//! | reproduce or inspect a saved run | [`replay`] |
+//! | find the commit that introduced a failure | [`bisect`] |
+//! | check a recorded history, or record one from a real cluster | [`check`], [`record`] |
+//! | write a starter scenario or the reference | [`scaffold`], [`reference`](mod@reference) |
+//! | rebuild the program with profile-guided optimization | [`tune`] |
 //!
 //! # Worker processes
 //!
@@ -36,29 +41,37 @@
 //! ```
 
 pub mod artifacts;
+pub mod bisect;
 pub mod build_info;
 pub mod bundle;
+pub mod check;
 pub mod clock;
 mod error;
 mod exit_code;
 pub mod explain;
 pub mod history;
-pub mod input;
+mod input;
 pub mod interrupt;
 mod isolate;
 pub mod keep;
-mod parallel;
-mod plural;
 pub mod merge;
 pub mod night;
+mod parallel;
+mod plural;
 pub mod process;
-pub mod project;
+mod project;
+pub mod record;
+pub mod reference;
+pub mod replay;
 pub mod run;
+pub mod scaffold;
 pub mod scenario;
 pub mod shrink;
-pub mod supervise;
+mod supervise;
 pub mod sweep;
 mod systems;
+mod tool;
+pub mod tune;
 mod violation;
 mod worker;
 

@@ -4,7 +4,6 @@
 
 mod commands;
 mod format;
-mod reference;
 mod seed_range;
 mod sweep_report;
 mod terminal;

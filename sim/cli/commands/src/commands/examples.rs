@@ -1,7 +1,6 @@
 //! `squall examples`: writes the bundled scenarios, so that an installed binary needs no checkout.
 
-use crate::commands::schema;
-use squall_engine::{Error, Exit, Systems};
+use squall_engine::{Error, Exit, Systems, reference};
 use std::{fs, io, path::PathBuf};
 
 /// The path and contents of each bundled scenario. The build script generates this table.
@@ -15,7 +14,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
-    let schema = schema::text(systems);
+    let schema = reference::json_schema(systems);
     let (mut written, mut unchanged, mut edited) = (0, 0, 0);
     for (name, contents) in SCENARIOS
         .iter()

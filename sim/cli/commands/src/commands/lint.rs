@@ -1,8 +1,10 @@
 //! `squall lint`: reports every error in scenarios and plans, without running them.
 
 use serde_json::json;
-use squall_engine::{Error, Exit, Systems, input, scenario::find_files};
-use squall_scenario::parse;
+use squall_engine::{
+    Error, Exit, Systems,
+    scenario::{find_files, load},
+};
 use std::path::PathBuf;
 
 #[derive(clap::Args)]
@@ -18,40 +20,42 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let files = find_files(&args.paths)?;
     if files.is_empty() {
-        eprintln!("nothing is selected: there is no .yaml in there");
+        eprintln!("nothing is selected: no scenario was found");
         return Ok(Exit::Nothing);
     }
-    let vocabulary = systems.vocabulary();
     let mut errors = 0;
     for file in &files {
-        let diagnostics = match input::read(file)
-            .map(|source| parse(&file.display().to_string(), &source, &vocabulary))
-        {
-            Ok(Ok(_)) => continue,
-            Ok(Err(diagnostics)) => diagnostics,
-            Err(Error::Scenario(diagnostics)) => *diagnostics,
-            Err(failure) => return Err(failure),
+        let diagnostics = match load(file, &[], systems) {
+            Ok(_) => continue,
+            Err(Error::Scenario(diagnostics)) => diagnostics,
+            Err(error) => return Err(error),
         };
         errors += diagnostics.all.len();
         if !args.json {
             eprintln!("{diagnostics}");
             continue;
         }
-        for d in &diagnostics.all {
-            let (line, column) = d.position();
+        for diagnostic in &diagnostics.all {
+            let (line, column) = diagnostic.position();
             let entry = json!({
-                "format": 1, "file": file.display().to_string(), "line": line, "column": column, "length": d.length(), "message": d.message, "help": d.help,
+                "format": 1,
+                "file": file.display().to_string(),
+                "line": line,
+                "column": column,
+                "length": diagnostic.length(),
+                "message": diagnostic.message,
+                "help": diagnostic.help,
             });
             println!("{entry}");
         }
     }
     if !args.json {
-        let s = |n: usize| if n == 1 { "" } else { "s" };
+        let suffix = |count: usize| if count == 1 { "" } else { "s" };
         println!(
             "{} file{}, {errors} error{}",
             files.len(),
-            s(files.len()),
-            s(errors)
+            suffix(files.len()),
+            suffix(errors)
         );
     }
     Ok(if errors == 0 {

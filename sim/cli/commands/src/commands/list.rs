@@ -1,6 +1,6 @@
-//! `squall list`: prints the registries of faults, workloads, checkers and other names, or the scenario reference.
+//! `squall list`: prints the available faults, workloads and other names, or the reference.
 
-use squall_engine::{Error, Exit, Systems};
+use squall_engine::{Error, Exit, Systems, reference};
 use squall_history::Event;
 use squall_judge::Checker;
 use squall_report::{Format, Kind, REGISTRY};
@@ -16,14 +16,14 @@ use tabled::{
 pub(crate) struct Args {
     /// The topic to list
     #[arg(value_enum)]
-    what: What,
-    /// With `reference`: write one Markdown file per topic into this directory instead of printing
+    topic: Topic,
+    /// With `reference`: write one Markdown file per topic into this directory
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, clap::ValueEnum)]
-enum What {
+enum Topic {
     Systems,
     Faults,
     Workloads,
@@ -46,12 +46,12 @@ Each entry of `faults` has one kind and one trigger:
   every: 2s..6s     repeatedly, with this interval between starts; `repeat: 3`: at most three times
   when: { event: leader-changed, count: 2, after: 5ms }
                     5 ms after the second occurrence of the event; `repeat: 3`: up to three times
-`within: 5s..10s` restricts `every` and `when` to that part of the run. `id` names a fault in reports and
-keeps its random choices stable when other faults are edited. `as: victim` names its target, so that a
-later fault can select the same nodes with `target: { as: victim }`.
+`within: 5s..10s` restricts `every` and `when` to that part of the run. `id` names a fault in
+reports and keeps its random choices stable when other faults are edited. `as: victim` names its
+target, so that a later fault can select the same nodes with `target: { as: victim }`.
 ";
 
-fn print(rows: Vec<[String; 2]>) {
+fn print_table(rows: Vec<[String; 2]>) {
     let mut table = Builder::default();
     rows.into_iter().for_each(|row| table.push_record(row));
     println!(
@@ -70,23 +70,23 @@ fn heading(pack: &Arc<dyn Pack>) -> String {
 }
 
 /// Prints the entries that all systems share, then those of each system.
-fn by_system(
+fn print_by_system(
     systems: &Systems,
     general: Vec<[String; 2]>,
-    own: impl Fn(&Arc<dyn Pack>) -> Vec<[String; 2]>,
+    specific: impl Fn(&Arc<dyn Pack>) -> Vec<[String; 2]>,
 ) {
     if !general.is_empty() {
         println!("All systems:");
-        print(general);
+        print_table(general);
     }
     for (pack, rows) in systems
         .all()
         .iter()
-        .map(|pack| (pack, own(pack)))
+        .map(|pack| (pack, specific(pack)))
         .filter(|(_, rows)| !rows.is_empty())
     {
         println!("{}", heading(pack));
-        print(rows);
+        print_table(rows);
     }
 }
 
@@ -96,30 +96,30 @@ fn row(name: &str, about: &str) -> [String; 2] {
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     if let Some(dir) = &args.out {
-        if !matches!(args.what, What::Reference) {
+        if !matches!(args.topic, Topic::Reference) {
             return Err(Error::Usage(
                 "`--out` applies only to `list reference`".to_string(),
             ));
         }
-        let count = crate::reference::write(systems, dir)?;
+        let count = reference::write_pages(systems, dir)?;
         println!("Wrote {count} pages to {}", dir.display());
         return Ok(Exit::Ok);
     }
-    match args.what {
-        What::Systems => print(
+    match args.topic {
+        Topic::Systems => print_table(
             systems
                 .all()
                 .iter()
                 .map(|s| row(s.name(), s.about()))
                 .collect(),
         ),
-        What::Faults => {
+        Topic::Faults => {
             println!("{TRIGGERS}");
             for kind in faults::REGISTRY {
-                documented(kind.name, &kind.about(), &kind.arguments(), kind.example);
+                print_kind(kind.name, &kind.about(), &kind.arguments(), kind.example);
             }
         }
-        What::Workloads => {
+        Topic::Workloads => {
             for pack in systems
                 .all()
                 .iter()
@@ -127,76 +127,81 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             {
                 println!("{}\n", heading(pack));
                 pack.workloads().iter().for_each(|kind| {
-                    documented(kind.name, &kind.about(), &kind.arguments(), kind.example)
+                    print_kind(kind.name, &kind.about(), &kind.arguments(), kind.example)
                 });
             }
         }
-        What::Checkers => {
+        Topic::Checkers => {
             let rows = |checkers: &[Checker]| {
                 checkers
                     .iter()
                     .map(|checker| row(checker.name, checker.about))
                     .collect()
             };
-            by_system(systems, rows(squall_judge::GENERAL), |pack| {
+            print_by_system(systems, rows(squall_judge::GENERAL), |pack| {
                 rows(pack.checkers())
             });
         }
-        What::Models => {
+        Topic::Models => {
             let general = squall_linear::MODELS
                 .iter()
                 .map(|model| row(model.name, model.about))
                 .collect();
-            by_system(systems, general, |pack| {
+            print_by_system(systems, general, |pack| {
                 pack.model()
                     .map(|model| row(model.name, model.about))
                     .into_iter()
                     .collect()
             });
         }
-        What::Bugs => by_system(systems, vec![], |pack| {
+        Topic::Bugs => print_by_system(systems, vec![], |pack| {
             pack.bugs()
                 .iter()
                 .map(|bug| row(bug.name, bug.about))
                 .collect()
         }),
-        What::Targets => {
+        Topic::Targets => {
             let general = TARGET_WORDS
                 .iter()
                 .map(|(word, about)| row(word, about))
                 .collect();
-            by_system(systems, general, |pack| {
+            print_by_system(systems, general, |pack| {
                 pack.holder()
                     .map(|holder| row(holder.name, holder.about))
                     .into_iter()
                     .collect()
             });
         }
-        What::Events => {
+        Topic::Events => {
             let event_row = |event: Event| row(event.name(), event.about());
             let general = Event::ALL.iter().copied().map(event_row).collect();
-            by_system(systems, general, |pack| {
+            print_by_system(systems, general, |pack| {
                 pack.events()
                     .iter()
-                    .map(|own| event_row(own.event))
+                    .map(|info| event_row(info.event))
                     .collect()
             });
         }
-        What::Failpoints => {
-            by_system(systems, vec![], |pack| {
+        Topic::Failpoints => {
+            print_by_system(systems, vec![], |pack| {
                 pack.failpoints()
                     .iter()
                     .map(|point| row(point.name, point.about))
                     .collect()
             });
         }
-        What::Reference => print!("{}", crate::reference::text(systems)),
-        What::Formats => {
+        Topic::Reference => print!("{}", reference::markdown(systems)),
+        Topic::Formats => {
             println!("Formats for --format NAME, and the results that each can write:\n");
-            print(
+            print_table(
                 REGISTRY
                     .iter()
-                    .map(|f| row(f.name, &format!("{}. Writes {}", f.about, writes(f))))
+                    .map(|f| {
+                        row(
+                            f.name,
+                            &format!("{}. Writes {}", f.about, describe_outputs(f)),
+                        )
+                    })
                     .collect(),
             );
         }
@@ -205,7 +210,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
 }
 
 /// Lists the kinds of result that a format can write, and the name of its file in a saved run.
-fn writes(format: &Format) -> String {
+fn describe_outputs(format: &Format) -> String {
     let kinds: Vec<String> = Kind::ALL
         .iter()
         .filter(|kind| format.can_write(**kind).is_ok())
@@ -217,9 +222,10 @@ fn writes(format: &Format) -> String {
     format!("{}{saved}", kinds.join(", "))
 }
 
-fn documented(name: &str, about: &str, args: &[Argument], example: &str) {
+/// Prints the description, keys and example of one kind of fault or workload.
+fn print_kind(name: &str, about: &str, args: &[Argument], example: &str) {
     println!("{name}: {about}");
-    print(
+    print_table(
         args.iter()
             .map(|a| row(&format!("{}: {}", a.name, a.form), &a.about))
             .collect(),

@@ -2,12 +2,6 @@
 
 #[cfg(feature = "etcd")]
 pub(crate) mod bench;
-#[cfg(feature = "etcd")]
-pub(crate) mod bench_checker;
-#[cfg(feature = "etcd")]
-pub(crate) mod bench_instructions;
-#[cfg(feature = "compare")]
-pub(crate) mod bench_others;
 pub(crate) mod bisect;
 pub(crate) mod check;
 #[cfg(feature = "etcd")]

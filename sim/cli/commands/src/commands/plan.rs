@@ -1,4 +1,4 @@
-//! `squall plan`: what a seed makes of a scenario.
+//! `squall plan`: resolves a scenario's random choices with a seed, and prints the plan.
 
 use squall_engine::{Error, Exit, Systems, scenario::load};
 use std::path::PathBuf;
@@ -10,16 +10,13 @@ pub(crate) struct Args {
     /// The seed
     #[arg(long, default_value_t = 0)]
     seed: u64,
-    /// Switch a planted bug on (may be given again)
+    /// Enable a planted bug; can be repeated
     #[arg(long)]
     bug: Vec<String>,
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
-    let scenario = load(&args.scenario, &args.bug, systems)?.scenario;
-    print!(
-        "{}",
-        squall_scenario::plan(&scenario, args.seed).to_yaml_text()
-    );
+    let plan = load(&args.scenario, &args.bug, systems)?.plan(args.seed);
+    print!("{}", plan.to_yaml_text());
     Ok(Exit::Ok)
 }

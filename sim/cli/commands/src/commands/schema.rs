@@ -1,17 +1,8 @@
-//! `squall schema`: a JSON Schema of scenarios, for completion in editors.
+//! `squall schema`: prints the JSON Schema of scenarios, for completion in editors.
 
-use squall_engine::{Error, Exit, Systems};
-
-/// The schema, with the names of these systems, as it stands in `scenarios/schema.json`.
-pub(crate) fn text(systems: &Systems) -> String {
-    let schema = squall_scenario::schema(&systems.vocabulary());
-    format!(
-        "{}\n",
-        serde_json::to_string_pretty(&schema).expect("a schema has a JSON form")
-    )
-}
+use squall_engine::{Error, Exit, Systems, reference};
 
 pub(crate) fn run(systems: &Systems) -> Result<Exit, Error> {
-    print!("{}", text(systems));
+    print!("{}", reference::json_schema(systems));
     Ok(Exit::Ok)
 }

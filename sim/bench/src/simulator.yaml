@@ -1,4 +1,4 @@
-# What `squall bench world` measures: CPU-seconds of these runs.
+# The default scenario of `squall bench simulator`.
 format: 1
 name: bench-world
 about: Five nodes, five closed-loop clients, a partition or a kill every 5 to 10 seconds.

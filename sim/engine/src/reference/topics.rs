@@ -1,17 +1,17 @@
-//! Assembles the pages of the scenario reference from the prose in `pages/` and the generated tables.
+//! Assembles the pages of the scenario reference from `pages/` and the generated tables.
 
 use super::tables::{self, sections, table};
-use squall_engine::Systems;
+use crate::Systems;
 use squall_scenario::{
     Service,
     faults::{self, Family},
 };
 use std::sync::Arc;
 
-/// One page. Its text starts with its title, and it links only to other pages of the reference.
+/// A page of the reference. Its text starts with its title and links only to other such pages.
 pub(super) struct Page {
     pub(super) file: String,
-    /// Its description in the table of contents.
+    /// The page's description in the table of contents.
     summary: String,
     pub(super) text: String,
 }
@@ -145,7 +145,7 @@ pub(super) fn pages(systems: &Systems) -> Vec<Page> {
     pages
 }
 
-/// The place where a nested mapping of a scenario is documented.
+/// The part of the reference that documents a nested mapping of a scenario.
 #[derive(Clone, Copy, PartialEq)]
 enum Topic {
     Cluster,
@@ -187,7 +187,8 @@ fn workload_row(service: &Service) -> [String; 2] {
 fn workload_page(service: &Service) -> Page {
     let name = service.name;
     let intro = format!(
-        "# Workloads of `{name}`\n\nA scenario with `system: {name}` can use these [workloads](workloads.md)."
+        "# Workloads of `{name}`\n\nA scenario with `system: {name}` can use these \
+         [workloads](workloads.md)."
     );
     let kinds = service.workloads.iter().map(|kind| {
         tables::kind(
@@ -274,7 +275,8 @@ fn family_row(family: Family) -> [String; 2] {
 fn fault_page(page: &FaultPage, services: &[Arc<Service>]) -> Page {
     let mut blocks = vec![
         format!("# {}", page.title),
-        "An entry of `faults` combines one of these kinds with a [trigger](faults.md#triggers). Most kinds take a [target](targets.md)."
+        "An entry of `faults` combines one of these kinds with a [trigger](faults.md#triggers). \
+         Most kinds take a [target](targets.md)."
             .to_string(),
     ];
     for &family in Family::ALL

@@ -1,10 +1,12 @@
 //! Renders the entries of the registries as Markdown tables and sections.
+//!
+//! No function here returns a final newline.
 
 use squall_history::{Event, Subject};
 use squall_scenario::{Service, TARGET_WORDS, language::Argument};
 use std::sync::Arc;
 
-/// Renders a table, or "None." if there are no rows. Like every function here, it returns no final newline.
+/// Renders a table, or "None." if there are no rows.
 pub(super) fn table<const N: usize>(
     header: [&str; N],
     rows: impl IntoIterator<Item = [String; N]>,
@@ -62,7 +64,7 @@ pub(super) fn keys(arguments: &[Argument]) -> String {
     )
 }
 
-/// Renders the section for one kind of fault or workload. `heading` is its Markdown prefix, such as `##`.
+/// Renders the section for a kind of fault or workload. `heading` is a prefix such as `##`.
 pub(super) fn kind(
     heading: &str,
     name: &str,
@@ -97,13 +99,13 @@ pub(super) fn events(services: &[Arc<Service>]) -> String {
             event.about().to_string(),
         ]
     };
-    let of_systems = services
+    let system_events = services
         .iter()
         .flat_map(|service| service.events)
         .map(|info| info.event);
     table(
         ["Event", "Subject", "Description"],
-        Event::ALL.iter().copied().chain(of_systems).map(row),
+        Event::ALL.iter().copied().chain(system_events).map(row),
     )
 }
 

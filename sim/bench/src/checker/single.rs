@@ -1,0 +1,89 @@
+//! Measures one checker on one recorded history, in this process.
+
+use crate::Spread;
+use cpu_time::ProcessTime;
+use serde_json::{Value, json};
+use squall_engine::{Error, process::peak_rss_mb};
+use squall_linear::{Effort, Found, MODELS, Options, RawHistory, formats};
+use std::{fs, path::Path, time::Duration};
+
+/// The CPU time after which a measurement is not repeated again. It is also porcupine-rs's timeout.
+pub const TIME_LIMIT: Duration = Duration::from_secs(20);
+
+/// The name of Squall's checker, which stops at the verdict.
+pub(super) const SQUALL: &str = "squall";
+
+/// The name of Squall's checker when it also minimizes the counterexample.
+pub(super) const SQUALL_EXPLAIN: &str = "squall-explain";
+
+fn elapsed_ms(since: ProcessTime) -> f64 {
+    since.elapsed().as_secs_f64() * 1e3
+}
+
+/// Checks the history in `file` up to `times` times with the named checker. Returns the verdict,
+/// the median time and the peak memory as a JSON object.
+pub fn measure_one(file: &Path, checker: &str, times: u64) -> Result<Value, Error> {
+    let text = fs::read_to_string(file).map_err(Error::io(file))?;
+    let started = ProcessTime::now();
+    let (format, history) = formats::read(&text, formats::ReadOptions::default())
+        .map_err(|error| Error::invalid_file(file, error))?;
+    let read_ms = elapsed_ms(started);
+    let model = match format {
+        formats::Format::JepsenLog => "cas-register",
+        _ => "append-kv",
+    };
+    let (mut samples_ms, mut verdict) = (Vec::new(), "");
+    let first_started = ProcessTime::now();
+    for _ in 0..times {
+        let started = ProcessTime::now();
+        verdict = check(file, &history, model, checker)?;
+        samples_ms.push(elapsed_ms(started));
+        if first_started.elapsed() > TIME_LIMIT {
+            break;
+        }
+    }
+    Ok(json!({
+        "verdict": verdict,
+        "read_ms": read_ms,
+        "check_ms": Spread::of(samples_ms.iter().copied()).map(|spread| spread.median),
+        "peak_mb": peak_rss_mb(),
+        "times": samples_ms.len(),
+    }))
+}
+
+/// Returns the named checker's verdict: `valid`, `invalid` or `unknown`.
+fn check(
+    file: &Path,
+    history: &RawHistory,
+    model: &str,
+    checker: &str,
+) -> Result<&'static str, Error> {
+    let explain = match checker {
+        SQUALL => Effort::Nothing,
+        SQUALL_EXPLAIN => Effort::Bounded,
+        #[cfg(feature = "compare")]
+        super::third_party::PORCUPINE => {
+            return Ok(super::third_party::porcupine(history, TIME_LIMIT));
+        }
+        #[cfg(feature = "compare")]
+        super::third_party::TODC => return Ok(super::third_party::todc(history)),
+        _ => {
+            return Err(Error::Usage(format!(
+                "this build has no checker `{checker}`; third-party checkers need \
+                 --features compare"
+            )));
+        }
+    };
+    let model = MODELS.iter().find(|known| known.name == model);
+    let check = model.expect("both models are built in").judge;
+    let mut options = Options {
+        explain,
+        ..Options::default()
+    };
+    let result = check(history, &mut options).map_err(|error| Error::invalid_file(file, error))?;
+    Ok(match result.verdict {
+        Found::Linearizable(_) => "valid",
+        Found::Not(_) | Found::Anomalies(_) => "invalid",
+        Found::Unknown(_) => "unknown",
+    })
+}

@@ -1,0 +1,134 @@
+//! `squall bench checker`: measures the CPU time and memory of the linearizability checker.
+
+use clap::value_parser;
+use squall_bench::{
+    checker::{self, Row, Spec, TIME_LIMIT},
+    differential::{self, Agreement, Disagreement},
+};
+use squall_engine::{Error, Exit};
+use std::path::PathBuf;
+use tabled::{builder::Builder, settings::Style};
+
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// A directory of recorded histories: `etcd/*.log` with `etcd/VERDICTS`, and `kv/*.txt` with
+    /// the verdict in each name
+    #[arg(long, value_name = "DIR")]
+    histories: Option<PathBuf>,
+    /// Number of measurements per row
+    #[arg(long, default_value_t = 9, value_parser = value_parser!(u64).range(1..=99))]
+    times: u64,
+    /// Write a generated history to this file instead of measuring
+    #[arg(long, value_name = "FILE", conflicts_with = "histories")]
+    generate: Option<PathBuf>,
+    /// Instead of measuring, test that all algorithms agree on the random histories of N seeds
+    #[arg(long, value_name = "N", conflicts_with_all = ["generate", "histories"])]
+    differential: Option<u64>,
+    /// Number of operations in the generated history
+    #[arg(long, requires = "generate", default_value_t = 100_000)]
+    ops: u64,
+    /// Number of clients in the generated history
+    #[arg(long, requires = "generate", default_value_t = 10)]
+    #[arg(value_parser = value_parser!(u64).range(1..=100_000))]
+    clients: u64,
+    /// Number of keys in the generated history
+    #[arg(long, requires = "generate", default_value_t = 16)]
+    #[arg(value_parser = value_parser!(u64).range(1..=1_000_000))]
+    keys: u64,
+    /// Operations per thousand that have an unknown outcome
+    #[arg(long, requires = "generate", default_value_t = 0)]
+    #[arg(value_parser = value_parser!(u64).range(0..=1000))]
+    unknown_per_mille: u64,
+    /// Operations per thousand that read every key
+    #[arg(long, requires = "generate", default_value_t = 0)]
+    #[arg(value_parser = value_parser!(u64).range(0..=1000))]
+    ranges_per_mille: u64,
+    /// The seed for generated and random histories
+    #[arg(long, default_value_t = 0)]
+    seed: u64,
+    /// Print JSON: one object per row
+    #[arg(long)]
+    json: bool,
+    /// Measure only this history, in this process
+    #[arg(long, hide = true)]
+    measure: Option<PathBuf>,
+    /// The checker for --measure
+    #[arg(long, hide = true, default_value = "squall")]
+    engine: String,
+}
+
+pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
+    if let Some(count) = args.differential {
+        return Ok(run_differential(args.seed, count));
+    }
+    if let Some(file) = &args.measure {
+        println!("{}", checker::measure_one(file, &args.engine, args.times)?);
+        return Ok(Exit::Ok);
+    }
+    if let Some(file) = &args.generate {
+        let spec = Spec {
+            ops: args.ops,
+            clients: args.clients,
+            keys: args.keys,
+            unknown_per_mille: args.unknown_per_mille,
+            ranges_per_mille: args.ranges_per_mille,
+            seed: args.seed,
+        };
+        return checker::write_generated(file, spec).map(|()| Exit::Ok);
+    }
+    let rows = checker::measure_all(args.histories.as_deref(), args.seed, args.times, &|row| {
+        if args.json {
+            println!("{}", row.to_json());
+        }
+    })?;
+    if !args.json {
+        print_table(&rows);
+    }
+    if rows.iter().any(Row::is_failure) {
+        return Ok(Exit::Violation);
+    }
+    Ok(Exit::Ok)
+}
+
+fn run_differential(first_seed: u64, count: u64) -> Exit {
+    match differential::run(first_seed, count) {
+        Ok(Agreement { valid, invalid }) => {
+            println!(
+                "{} histories, {valid} valid and {invalid} invalid: all algorithms agree, and all \
+                 witnesses are correct",
+                valid + invalid
+            );
+            Exit::Ok
+        }
+        Err(Disagreement { seed, details }) => {
+            println!("seed {seed}: {details}");
+            Exit::Violation
+        }
+    }
+}
+
+fn print_table(rows: &[Row]) {
+    let mut table = Builder::new();
+    table.push_record([
+        "history", "checker", "verdict", "read ms", "check ms", "peak MB",
+    ]);
+    for row in rows {
+        let number = |key: &str, decimals: usize| match row.number(key) {
+            Some(value) => format!("{value:.decimals$}"),
+            None => "-".to_string(),
+        };
+        table.push_record([
+            row.history.as_str(),
+            row.checker,
+            row.verdict().unwrap_or("-"),
+            &number("read_ms", 3),
+            &number("check_ms", 3),
+            &number("peak_mb", 0),
+        ]);
+    }
+    println!("{}", table.build().with(Style::markdown()));
+    println!(
+        "Times are medians of CPU time. A dash means no result within {} CPU-seconds.",
+        TIME_LIMIT.as_secs()
+    );
+}

@@ -1,0 +1,215 @@
+//! `squall check`: checks a history recorded by Squall or by another tool.
+
+use crate::{
+    format::{EXPORTS, FormatOf},
+    terminal::Progress,
+};
+use squall_engine::{
+    Error, Exit, Systems,
+    check::{CheckEvent, CheckOptions, CheckOutcome, RecordsChecker, check, to_edn},
+    interrupt,
+    process::rss_mb,
+};
+use squall_input::units;
+use squall_linear::{Initial, formats, txn::Level};
+use squall_report::{Format, Kind};
+use std::{
+    io::Write as _,
+    panic::{AssertUnwindSafe, catch_unwind},
+    path::PathBuf,
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
+
+#[cfg(feature = "etcd")]
+const RECORDS_CHECKER: Option<RecordsChecker> = Some(RecordsChecker {
+    input: "a report of etcd's robustness tests",
+    model: "kv",
+    check: squall_etcd_model::robustness::check,
+    describe: squall_etcd_model::robustness::described,
+});
+#[cfg(not(feature = "etcd"))]
+const RECORDS_CHECKER: Option<RecordsChecker> = None;
+
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// The history, or `-` for standard input: Squall's history.jsonl, EDN, JSON, or a Jepsen or
+    /// Porcupine log; may be gzipped
+    file: PathBuf,
+    /// The system that recorded a Squall history [default: the first one that can parse its
+    /// operations]
+    #[arg(long, value_name = "NAME")]
+    system: Option<String>,
+    /// The model to check against (see `squall list models`); without it, every checker runs on a
+    /// Squall history
+    #[arg(long, value_name = "NAME")]
+    model: Option<String>,
+    /// The output format (see `squall list formats`)
+    #[arg(long, value_name = "NAME", default_value = "text", value_parser = FormatOf(Kind::Check))]
+    format: &'static Format,
+    /// Short for --format json
+    #[arg(long, conflicts_with = "format")]
+    json: bool,
+    /// For a valid history, print an order of the calls that explains every response
+    #[arg(long, requires = "model")]
+    witness: bool,
+    /// Stop after this much CPU time, including parsing and explanation: `10s`, `500ms`
+    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
+    time_limit: Option<Duration>,
+    /// Stop when the process uses this much memory: `256MB`, `2GB`
+    #[arg(long, value_name = "SIZE", value_parser = units::size)]
+    memory_limit: Option<u64>,
+    /// Read values as `[key value]` pairs, as in jepsen.independent, and check each key separately
+    #[arg(long)]
+    independent: bool,
+    /// Treat a read of nil as observing an absent value; by default in EDN its result is unknown,
+    /// as in Knossos
+    #[arg(long, alias = "nil-is-seen")]
+    nil_means_absent: bool,
+    /// The initial state: a value (`0`), values by key (`x=0,y=0`), or `unknown` for an excerpt of
+    /// a history
+    #[arg(long, value_name = "VALUE", requires = "model", value_parser = parse_initial)]
+    initial: Option<Initial>,
+    /// The isolation level for list-append and rw-register: `read-uncommitted`, `read-committed`,
+    /// `repeatable-read`, `snapshot-isolation`, `strong-session-snapshot-isolation`,
+    /// `serializable`, `strong-session-serializable` or `strict-serializable` (the default)
+    #[arg(long, value_name = "LEVEL", requires = "model", value_parser = parse_isolation)]
+    isolation: Option<Level>,
+    /// Let the model bank accept negative balances, like Jepsen's `:negative-balances? true`
+    #[arg(long, requires = "model")]
+    allow_negative_balances: bool,
+    /// CPU time for minimizing the counterexample after the verdict: `0`, `10s`, or `full` for no
+    /// limit [default: until 2s have been used in total, and at least 500ms]
+    #[arg(long, value_name = "TIME", requires = "model", value_parser = parse_explain_time)]
+    explain: Option<Duration>,
+    /// Print the history for other tools instead of checking it
+    #[arg(long, value_name = "FORMAT", value_parser = EXPORTS)]
+    #[arg(conflicts_with_all = ["model", "format", "json", "nil_means_absent"])]
+    #[arg(conflicts_with_all = ["time_limit", "memory_limit"])]
+    export: Option<String>,
+}
+
+fn parse_explain_time(text: &str) -> Result<Duration, String> {
+    if text.eq_ignore_ascii_case("full") {
+        return Ok(Duration::MAX);
+    }
+    units::time_limit(text).map_err(|error| format!("{error}, or use `full` for no limit"))
+}
+
+fn parse_initial(text: &str) -> Result<Initial, String> {
+    let expected = "a value such as `0`, values by key such as `x=0,y=0`, or `unknown`";
+    formats::initial(text).map_err(|error| format!("{error}: expected {expected}"))
+}
+
+fn parse_isolation(text: &str) -> Result<Level, String> {
+    Level::from_name(text).ok_or_else(|| {
+        let names: Vec<&str> = Level::ALL.iter().map(|(_, name)| *name).collect();
+        let names = names.join(", ");
+        format!("unknown isolation level `{text}`; expected one of {names}")
+    })
+}
+
+impl Args {
+    /// Returns whether to export the history. Warns if that was requested with `--format edn`, the
+    /// deprecated spelling of `--export edn`.
+    fn is_export(&self) -> Result<bool, Error> {
+        let name = self.format.name;
+        if !EXPORTS.contains(&name) {
+            return Ok(self.export.is_some());
+        }
+        if self.time_limit.is_some() || self.memory_limit.is_some() {
+            return Err(Error::Usage(format!(
+                "--format {name} cannot be used with --time-limit or --memory-limit: it prints \
+                 the history without checking it"
+            )));
+        }
+        eprintln!("warning: `check --format {name}` is deprecated; use `check --export {name}`");
+        Ok(true)
+    }
+}
+
+pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+    let format = if args.json { Format::JSON } else { args.format };
+    let options = CheckOptions {
+        system: args.system.clone(),
+        model: args.model.clone(),
+        witness: args.witness,
+        omit_call_details: !format.shows_calls(),
+        time_limit: args.time_limit,
+        count_startup_time: true,
+        memory_limit: args.memory_limit,
+        independent: args.independent,
+        nil_means_absent: args.nil_means_absent,
+        initial: args.initial.clone(),
+        isolation: args.isolation,
+        allow_negative_balances: args.allow_negative_balances,
+        explain_time: args.explain,
+        records_checker: RECORDS_CHECKER,
+    };
+    if args.is_export()? {
+        print!("{}", to_edn(&args.file, &options, systems)?);
+        return Ok(Exit::Ok);
+    }
+    let printer = Printer {
+        format,
+        progress: Progress::new(),
+        head_printed: AtomicBool::new(false),
+    };
+    let on_event = |event: CheckEvent<'_>| printer.on_event(event);
+    let outcome = check(&args.file, &options, systems, interrupt::flag(), &on_event)?;
+    let exit = printer.print(&outcome);
+    // The process is about to exit, and freeing a long history takes as long as checking it.
+    std::mem::forget(outcome);
+    exit
+}
+
+/// Prints a report in two parts: the verdict as soon as it is known, and the explanation later.
+struct Printer {
+    format: &'static Format,
+    progress: Progress,
+    head_printed: AtomicBool,
+}
+
+impl Printer {
+    fn on_event(&self, event: CheckEvent<'_>) {
+        match event {
+            CheckEvent::Progress { stage, cpu } => self.progress.update(|| {
+                format!(
+                    "{stage}, {:.0} CPU-seconds, {:.0} MB (Ctrl-C prints the results so far)",
+                    cpu.as_secs_f64(),
+                    rss_mb()
+                )
+            }),
+            // An error here occurs again, and is reported, when the whole report is printed.
+            CheckEvent::Violation(outcome) => _ = self.print_head(outcome),
+            CheckEvent::Overrun(outcome) => {
+                // The process must exit even if printing panics.
+                let exit = match catch_unwind(AssertUnwindSafe(|| self.print(outcome))) {
+                    Ok(result) => result.unwrap_or_else(|error| error.exit()),
+                    Err(_) => Exit::Harness,
+                };
+                _ = std::io::stdout().flush();
+                std::process::exit(exit as i32);
+            }
+            _ => {}
+        }
+    }
+
+    /// Prints the first part of the report, unless it has already been printed.
+    fn print_head(&self, outcome: &CheckOutcome) -> Result<(), Error> {
+        self.progress.clear();
+        let head = self.format.check_head(&outcome.report())?;
+        if !self.head_printed.swap(true, Ordering::Relaxed) {
+            print!("{head}");
+            _ = std::io::stdout().flush();
+        }
+        Ok(())
+    }
+
+    /// Prints the parts of the report that are still missing, and returns the exit code.
+    fn print(&self, outcome: &CheckOutcome) -> Result<Exit, Error> {
+        self.print_head(outcome)?;
+        print!("{}", self.format.check_rest(&outcome.report())?);
+        Ok(outcome.exit())
+    }
+}

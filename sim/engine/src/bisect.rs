@@ -1,0 +1,226 @@
+//! Finds the first commit at which a plan fails, by running `git bisect` in a temporary worktree.
+
+mod error;
+mod worktree;
+
+pub use error::{BisectError, EndProblem, RangeEnd};
+
+use crate::{
+    Error, Systems,
+    artifacts::smallest_plan_path,
+    bundle::RunInput,
+    project::{self, Project},
+    scenario::load_plan,
+    violation::single_line,
+};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+    sync::atomic::{AtomicBool, Ordering},
+};
+use worktree::{Worktree, git};
+
+/// A script that builds the program and replays the plan. It exits with the replay's code, or with
+/// 125 if the build fails.
+const REPLAY: &str = r#"(eval "$BUILD") || exit 125; "$BINARY" replay "$PLAN""#;
+
+/// The exit codes of `replay` that count as a failure: a violation, nondeterminism and a crash of
+/// the harness.
+const FAILURE_CODES: [i32; 3] = [1, 5, 70];
+
+/// The script for `git bisect run`. A commit is bad only if it fails with the same exit code as the
+/// bad end. Commits with any other failure are skipped.
+const STEP: &str = r#"sh -c "$REPLAY"
+case $? in
+0) result=0 ;;
+"$FAILURE") result=1 ;;
+130) result=255 ;;
+*) result=125 ;;
+esac
+# A build that changed a tracked file would block the next checkout.
+git reset --quiet --hard
+exit $result
+"#;
+
+/// Options for [`bisect`].
+#[derive(Clone, Debug)]
+pub struct BisectOptions {
+    /// The name of a commit at which the plan passes.
+    pub good: String,
+    /// The name of a commit at which the plan fails.
+    pub bad: String,
+    /// The shell command that builds the program. By default it is a release build of the project
+    /// in the current directory.
+    pub build: Option<String>,
+    /// The path of the built program. By default it is the running program's release build.
+    pub binary: Option<PathBuf>,
+}
+
+/// A progress event of [`bisect`].
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum BisectEvent {
+    /// This end of the range is about to be built and tested.
+    Verifying(RangeEnd),
+    /// Both ends had the expected result, and the search is starting.
+    Searching,
+}
+
+/// The result of [`bisect`].
+#[derive(Clone, Debug)]
+pub enum BisectOutcome {
+    /// The first failing commit was found.
+    Found {
+        /// The commit's full hash.
+        hash: String,
+        /// The first line of the commit's message.
+        subject: String,
+    },
+    /// The search ended without a single commit, usually because some commits had to be skipped.
+    Inconclusive {
+        /// The output of `git bisect log`.
+        log: String,
+    },
+    /// The search was cancelled.
+    Cancelled,
+}
+
+/// Finds the first failing commit of the repository in the current directory.
+///
+/// `path` is a plan file, a saved run or an exported archive. The shrunk plan is used if there is
+/// one. Builds and replays write their output to this process's standard error. `cancel` is checked
+/// only between child processes, which receive Ctrl-C from the terminal themselves.
+///
+/// ```no_run
+/// use squall_engine::{Error, Systems, bisect::{BisectOptions, BisectOutcome, bisect}};
+/// use std::{path::Path, sync::atomic::AtomicBool};
+///
+/// fn culprit(saved_run: &Path, systems: &Systems) -> Result<Option<String>, Error> {
+///     let (good, bad) = ("v1.0".to_string(), "HEAD".to_string());
+///     let options = BisectOptions { good, bad, build: None, binary: None };
+///     match bisect(saved_run, &options, systems, &AtomicBool::new(false), &|_| {})? {
+///         BisectOutcome::Found { hash, .. } => Ok(Some(hash)),
+///         _ => Ok(None),
+///     }
+/// }
+/// ```
+pub fn bisect(
+    path: &Path,
+    options: &BisectOptions,
+    systems: &Systems,
+    cancel: &AtomicBool,
+    on_event: &(dyn Fn(BisectEvent) + Sync),
+) -> Result<BisectOutcome, Error> {
+    let input = RunInput::open(path)?;
+    let path = smallest_plan_path(&input.path)?;
+    // An invalid plan would otherwise be noticed only after a build.
+    load_plan(&path, systems)?;
+    if options.build.is_none() {
+        project::require_sources("bisect")?;
+    }
+    let (good, bad) = resolve_range(options)?;
+    let tree = Worktree::create(&bad)?;
+    let plan = tree.scratch.path().join("plan.yaml");
+    fs::copy(&path, &plan).map_err(Error::io(&path))?;
+    let project = Project::current();
+    let mut binary = options.binary.clone().unwrap_or_else(|| project.binary());
+    if binary.components().count() == 1 {
+        // The shell would look for a bare name in PATH.
+        binary = Path::new(".").join(binary);
+    }
+    let run_script = |command: &mut Command| {
+        command
+            .current_dir(&tree.path)
+            .env("BUILD", options.build.as_deref().unwrap_or(project.build))
+            .env("BINARY", &binary)
+            .env("PLAN", &plan)
+            .env("REPLAY", REPLAY)
+            .stdout(std::io::stderr())
+            .status()
+            .map_err(Error::io(Path::new("sh")))
+    };
+
+    // Git trusts both ends, and would blame the wrong commit if either one were mislabelled.
+    let mut failure_code = 0;
+    for (end, name, commit) in [
+        (RangeEnd::Bad, &options.bad, &bad),
+        (RangeEnd::Good, &options.good, &good),
+    ] {
+        on_event(BisectEvent::Verifying(end));
+        tree.checkout(commit)?;
+        let status = run_script(Command::new("sh").args(["-c", REPLAY]))?;
+        if cancel.load(Ordering::Relaxed) {
+            return Ok(BisectOutcome::Cancelled);
+        }
+        let code = status.code().unwrap_or(-1);
+        if let Some(problem) = end_problem(end, code, &binary) {
+            let name = name.clone();
+            return Err(BisectError::UnusableEnd { end, name, problem }.into());
+        }
+        if end == RangeEnd::Bad {
+            failure_code = code;
+        }
+    }
+
+    on_event(BisectEvent::Searching);
+    tree.checkout(&bad)?;
+    git(&tree.path, &["bisect", "start", &bad, &good])?;
+    let mut search = Command::new("git");
+    search.args(["bisect", "run", "sh", "-c", STEP]);
+    let status = run_script(search.env("FAILURE", failure_code.to_string()))?;
+    if cancel.load(Ordering::Relaxed) {
+        return Ok(BisectOutcome::Cancelled);
+    }
+    if !status.success() {
+        let log = git(&tree.path, &["bisect", "log"])?;
+        return Ok(BisectOutcome::Inconclusive { log });
+    }
+    let field = |format| git(&tree.path, &["log", "-1", format, "refs/bisect/bad"]);
+    Ok(BisectOutcome::Found {
+        hash: field("--format=%H")?,
+        subject: single_line(&field("--format=%s")?),
+    })
+}
+
+/// Returns the hashes of the good and the bad commit. Names are resolved in the current directory,
+/// because `HEAD` means another commit in the worktree.
+fn resolve_range(options: &BisectOptions) -> Result<(String, String), BisectError> {
+    let here = Path::new(".");
+    let resolve = |name: &str| {
+        let commit = format!("{name}^{{commit}}");
+        let args = [
+            "rev-parse",
+            "--verify",
+            "--quiet",
+            "--end-of-options",
+            &commit,
+        ];
+        git(here, &args).map_err(|_| BisectError::UnknownCommit(name.to_string()))
+    };
+    let (good_hash, bad_hash) = (resolve(&options.good)?, resolve(&options.bad)?);
+    let (good, bad) = (options.good.clone(), options.bad.clone());
+    if good_hash == bad_hash {
+        return Err(BisectError::EmptyRange { good, bad });
+    }
+    if git(
+        here,
+        &["merge-base", "--is-ancestor", &bad_hash, &good_hash],
+    )
+    .is_ok()
+    {
+        return Err(BisectError::ReversedRange { good, bad });
+    }
+    Ok((good_hash, bad_hash))
+}
+
+/// Interprets the exit code of [`REPLAY`] at one end. Returns `None` if it is as expected.
+fn end_problem(end: RangeEnd, code: i32, binary: &Path) -> Option<EndProblem> {
+    match code {
+        0 => (end == RangeEnd::Bad).then_some(EndProblem::Passes),
+        _ if FAILURE_CODES.contains(&code) => (end == RangeEnd::Good).then_some(EndProblem::Fails),
+        125 => Some(EndProblem::BuildFailed),
+        126 | 127 => Some(EndProblem::NoBinary(binary.to_path_buf())),
+        _ => Some(EndProblem::NoVerdict(code)),
+    }
+}

@@ -1,0 +1,130 @@
+//! Enforces a check's limits on CPU time and memory, and its cancellation.
+//!
+//! Searches poll a flag and stop by themselves. Other stages, such as parsing and sorting, do not,
+//! so a watchdog thread also reports when a check overruns a limit by more than a small margin.
+
+use super::options::CheckOptions;
+use crate::process::rss_mb;
+use cpu_time::ProcessTime;
+use std::{
+    sync::{
+        atomic::{AtomicBool, Ordering},
+        mpsc::{Receiver, RecvTimeoutError},
+    },
+    time::Duration,
+};
+
+/// The factor by which a check may exceed a limit before that counts as an overrun.
+const OVERRUN_FACTOR: f64 = 1.02;
+
+/// The polling interval with a memory limit. A process can fill about a megabyte in this time.
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(1);
+
+/// The longest polling interval, which bounds the delay in noticing a cancellation.
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The time that a cancelled check has to stop by itself.
+const CANCEL_GRACE: Duration = Duration::from_millis(300);
+
+/// The limits of one check, and the CPU clock that they refer to.
+pub(super) struct Limits<'a> {
+    time: Option<Duration>,
+    /// Resident memory, in bytes.
+    memory: Option<u64>,
+    /// The process's CPU time when the clock started.
+    started: Duration,
+    cancel: &'a AtomicBool,
+    /// Set by the watchdog once a limit is reached or the check is cancelled.
+    stop: AtomicBool,
+}
+
+impl<'a> Limits<'a> {
+    pub(super) fn new(options: &CheckOptions, cancel: &'a AtomicBool) -> Limits<'a> {
+        Limits {
+            time: options.time_limit,
+            memory: options.memory_limit,
+            started: if options.count_startup_time {
+                Duration::ZERO
+            } else {
+                ProcessTime::now().as_duration()
+            },
+            cancel,
+            stop: AtomicBool::new(false),
+        }
+    }
+
+    /// Returns the CPU time that the process has used since the clock started.
+    pub(super) fn cpu(&self) -> Duration {
+        let now = ProcessTime::now().as_duration();
+        now.saturating_sub(self.started)
+    }
+
+    /// Returns false once a limit is reached or the check is cancelled. It is cheap to call.
+    pub(super) fn should_continue(&self) -> bool {
+        !self.stop.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn is_cancelled(&self) -> bool {
+        self.cancel.load(Ordering::Relaxed)
+    }
+
+    /// Returns the reason for stopping, such as `stopped by --time-limit 500ms`.
+    pub(super) fn stop_reason(&self) -> String {
+        if self.is_cancelled() {
+            return "interrupted".to_string();
+        }
+        let time = |limit: Duration| format!("--time-limit {}ms", limit.as_millis());
+        let memory = |limit: u64| format!("--memory-limit {}MB", limit >> 20);
+        let flags = [self.time.map(time), self.memory.map(memory)];
+        let flags: Vec<String> = flags.into_iter().flatten().collect();
+        format!("stopped by {}", flags.join(" or "))
+    }
+
+    /// Returns true if either limit, multiplied by `factor`, has been reached.
+    fn is_reached(&self, factor: f64) -> bool {
+        let time = |limit: Duration| self.cpu().as_secs_f64() >= limit.as_secs_f64() * factor;
+        let memory = |limit: u64| rss_mb() * f64::from(1 << 20) >= limit as f64 * factor;
+        self.time.is_some_and(time) || self.memory.is_some_and(memory)
+    }
+
+    /// Returns the time until the next poll. A single busy thread cannot use up the remaining CPU
+    /// time any sooner.
+    fn poll_interval(&self, factor: f64) -> Duration {
+        let remaining_s = self.time.map_or(f64::MAX, |limit| {
+            limit.as_secs_f64() * factor - self.cpu().as_secs_f64()
+        });
+        let interval_s = remaining_s.clamp(0.0, MAX_POLL_INTERVAL.as_secs_f64());
+        let interval = Duration::from_secs_f64(interval_s);
+        if self.memory.is_some() {
+            interval.min(MIN_POLL_INTERVAL)
+        } else {
+            interval.max(MIN_POLL_INTERVAL)
+        }
+    }
+
+    /// Runs the watchdog until the sender of `finished` is dropped, calling `on_poll` after each
+    /// interval. Returns true earlier if the check overruns a limit or ignores a cancellation.
+    pub(super) fn wait_for_overrun(&self, finished: &Receiver<()>, on_poll: impl Fn()) -> bool {
+        let finishes_within =
+            |time: Duration| finished.recv_timeout(time) == Err(RecvTimeoutError::Disconnected);
+        // Returns false if the check finishes first.
+        let wait_for_limit = |factor: f64| {
+            while !self.is_reached(factor) && !self.is_cancelled() {
+                if finishes_within(self.poll_interval(factor)) {
+                    return false;
+                }
+                on_poll();
+            }
+            true
+        };
+        if !wait_for_limit(1.0) {
+            return false;
+        }
+        self.stop.store(true, Ordering::Relaxed);
+        if self.is_cancelled() {
+            !finishes_within(CANCEL_GRACE)
+        } else {
+            wait_for_limit(OVERRUN_FACTOR) && !finishes_within(Duration::ZERO)
+        }
+    }
+}

@@ -1,0 +1,195 @@
+//! The ways to check a history: with a system's checkers, its own model, or a general model.
+
+use super::{
+    error::CheckError,
+    outcome::{CheckOutcome, InputInfo},
+    session::{Session, State},
+    source::to_calls,
+};
+use crate::Error;
+use squall_history::{History, View};
+use squall_judge::check_each;
+use squall_linear::{
+    Bank, Found, Judged, MODELS, Options, RawHistory, Reads,
+    formats::Loaded,
+    txn::{self, Workload},
+};
+use squall_run::{AtOnce, OwnModel, Pack, StreamingVerdict};
+use std::{
+    fs::File,
+    io::{BufRead, BufReader},
+};
+
+fn native_input(session: &Session<'_>) -> InputInfo {
+    InputInfo {
+        format: "squall",
+        read_cpu: session.limits.cpu(),
+        is_truncated: false,
+    }
+}
+
+/// Checks a Squall history while reading it, without holding it in memory.
+///
+/// Returns `None` if that cannot decide the history, which then needs the full check.
+pub(super) fn streaming(
+    session: &Session<'_>,
+    check_stream: AtOnce,
+) -> Result<Option<CheckOutcome>, Error> {
+    let open = || File::open(session.path).map_err(Error::io(session.path));
+    // A history without a successful operation must not be reported as valid.
+    let mut lines = BufReader::new(open()?).lines().map_while(Result::ok);
+    if !lines.any(|line| line.contains("{\"ok\":")) {
+        return Ok(None);
+    }
+    let mut input = native_input(session);
+    let mut on_read = || {
+        input.read_cpu = session.limits.cpu();
+        session.start_model(input, true);
+    };
+    let verdict = check_stream(open()?, &mut on_read, &mut |progress| {
+        session.poll(progress)
+    });
+    let (calls, verdict) = match verdict.map_err(Error::io(session.path))? {
+        Some(StreamingVerdict::Valid { ops, ended }) => {
+            input.is_truncated = !ended;
+            (ops, Found::Linearizable(vec![]))
+        }
+        Some(StreamingVerdict::Stopped { ops, at }) => {
+            let reason =
+                format!("stopped at position {at}; the history is linearizable up to there");
+            (ops, Found::Unknown(reason))
+        }
+        Some(StreamingVerdict::Undecided) | None => {
+            *session.state() = State::Reading;
+            return Ok(None);
+        }
+    };
+    let result = Judged {
+        calls,
+        keys: 1,
+        verdict,
+        remarks: vec![],
+    };
+    Ok(Some(session.model_outcome(input, result, None)))
+}
+
+/// Checks a Squall history with the selected model or, without one, with every applicable checker.
+pub(super) fn native(
+    session: &Session<'_>,
+    history: History,
+    pack: &dyn Pack,
+) -> Result<CheckOutcome, Error> {
+    let mut input = native_input(session);
+    let view = View::new(&history);
+    input.is_truncated = !view.ended();
+    let mut outcome = match (session.options.model.as_deref(), pack.model()) {
+        (None, _) => all_checkers(session, &view, pack),
+        (Some(name), Some(model)) if model.name == name => {
+            system_model(session, &view, pack, model, input)
+        }
+        (Some(_), _) => {
+            session.start_model(input, false);
+            let calls = to_calls(session.path, pack, &view)?;
+            let result = session.search(Reads::NilIsSeen, |options| {
+                general_model(session, &calls, options)
+            })?;
+            session.model_outcome(input, result, Some(calls))
+        }
+    };
+    // Freeing the view is slow for a long history, and must not count as an overrun.
+    *session.state() = State::Finished;
+    drop(view);
+    outcome._history = Some(history);
+    Ok(outcome)
+}
+
+fn all_checkers(session: &Session<'_>, view: &View<'_>, pack: &dyn Pack) -> CheckOutcome {
+    let mut verdicts = Vec::new();
+    *session.state() = State::Checkers(Vec::new());
+    for (name, check) in check_each(view, &[], pack.checkers()) {
+        if !session.limits.should_continue() {
+            return session.stopped_checkers_outcome(verdicts);
+        }
+        verdicts.push((name, check()));
+        *session.state() = State::Checkers(verdicts.clone());
+    }
+    session.checkers_outcome(verdicts, None)
+}
+
+fn system_model(
+    session: &Session<'_>,
+    view: &View<'_>,
+    pack: &dyn Pack,
+    model: &OwnModel,
+    input: InputInfo,
+) -> CheckOutcome {
+    let successful = || view.ops().iter().filter(|op| op.output().is_some());
+    session.start_model(input, successful().all(|op| op.position.is_some()));
+    let mut result = session.search(Reads::NilIsSeen, |options| (model.judge)(view, options));
+    if matches!(result.verdict, Found::Linearizable(_)) && successful().next().is_none() {
+        result.verdict = Found::nothing_succeeded();
+    }
+    // Converting the operations is slow, so it is done only if the report describes some.
+    let needs_calls = match &result.verdict {
+        Found::Not(_) | Found::Anomalies(_) => true,
+        Found::Linearizable(orders) => !session.options.omit_call_details && !orders.is_empty(),
+        Found::Unknown(_) => false,
+    };
+    let calls = needs_calls.then(|| pack.calls()(view)).flatten();
+    session.model_outcome(input, result, calls)
+}
+
+/// Checks another tool's history with the selected model.
+pub(super) fn foreign(session: &Session<'_>, loaded: Loaded) -> Result<CheckOutcome, Error> {
+    let input = InputInfo {
+        format: loaded.format.name(),
+        read_cpu: session.limits.cpu(),
+        is_truncated: false,
+    };
+    session.start_model(input, false);
+    let records_checker = session.options.records_checker;
+    let records_checker = records_checker.filter(|_| loaded.has_records);
+    let calls = loaded.history;
+    let mut result = session.search(loaded.reads, |options| match records_checker {
+        Some(checker) => {
+            (checker.check)(&calls, options).map_err(|e| CheckError::input(session.path, e))
+        }
+        None => general_model(session, &calls, options),
+    })?;
+    *session.state() = State::Finished;
+    result.remarks.splice(0..0, calls.remarks.iter().cloned());
+    let calls = match records_checker {
+        Some(checker) => (checker.describe)(&calls),
+        None => calls,
+    };
+    Ok(session.model_outcome(input, result, Some(calls)))
+}
+
+fn general_model(
+    session: &Session<'_>,
+    calls: &RawHistory,
+    search: &mut Options<'_>,
+) -> Result<Judged, CheckError> {
+    let options = session.options;
+    let name = options.model.as_deref().unwrap_or_default();
+    let Some(model) = MODELS.iter().find(|model| model.name == name) else {
+        let reason = format!(
+            "the model {name} applies only to histories of its own system; try register or \
+             append-kv"
+        );
+        return Err(CheckError::input(session.path, reason));
+    };
+    let result = match Workload::from_name(name) {
+        Some(workload) => txn::check(
+            calls,
+            workload,
+            options.isolation.unwrap_or_default(),
+            search,
+        ),
+        None if options.allow_negative_balances => {
+            Bank::check_allowing_negative_balances(calls, search)
+        }
+        None => (model.judge)(calls, search),
+    };
+    result.map_err(|error| CheckError::input(session.path, format!("model {name}: {error}")))
+}

@@ -1,0 +1,144 @@
+//! The result and the events of checking a history.
+
+use crate::Exit;
+use squall_history::History;
+use squall_judge::{Judgement, Verdict};
+use squall_linear::{Judged, RawHistory};
+use squall_report::{ByModel, CheckReport, JudgedBy};
+use std::{fmt, time::Duration};
+
+/// The result of [`check`](fn@crate::check::check).
+///
+/// It owns the parsed history, which can take as long to free as to check. A program that is about
+/// to exit can [`forget`](std::mem::forget) it.
+pub struct CheckOutcome {
+    pub(super) file: String,
+    pub(super) results: Results,
+    pub(super) cancelled: bool,
+    /// Held only so that the caller decides when it is freed.
+    pub(super) _history: Option<History>,
+}
+
+/// The verdicts of a check.
+pub(super) enum Results {
+    Model(Box<ModelResult>),
+    Checkers {
+        verdicts: Vec<(&'static str, Verdict)>,
+        /// The reason why the remaining checkers did not finish, if they were stopped.
+        stopped: Option<String>,
+        cpu: Duration,
+    },
+}
+
+/// The owned form of [`ByModel`].
+pub(super) struct ModelResult {
+    pub(super) model: String,
+    pub(super) input: InputInfo,
+    pub(super) result: Judged,
+    /// The calls, for describing them. Without them, reports identify calls by number.
+    pub(super) calls: Option<RawHistory>,
+    pub(super) witness: bool,
+    pub(super) check_cpu: Duration,
+    pub(super) peak_mb: f64,
+}
+
+/// The facts that are known about a history once it has been read.
+#[derive(Clone, Copy, Default)]
+pub(super) struct InputInfo {
+    /// The name of the file's format. It is empty if reading did not finish.
+    pub(super) format: &'static str,
+    pub(super) read_cpu: Duration,
+    /// True if a Squall history lacks its final entry.
+    pub(super) is_truncated: bool,
+}
+
+impl CheckOutcome {
+    /// Returns the verdicts in the form that a [`squall_report::Format`] renders.
+    pub fn report(&self) -> CheckReport<'_> {
+        let by = match &self.results {
+            Results::Model(model) => JudgedBy::Model(ByModel {
+                model: &model.model,
+                format: model.input.format,
+                judged: &model.result,
+                history: model.calls.as_ref(),
+                witness: model.witness,
+                whole: !model.input.is_truncated,
+                took: (model.input.read_cpu, model.check_cpu),
+                peak_mb: model.peak_mb,
+            }),
+            Results::Checkers {
+                verdicts,
+                stopped,
+                cpu,
+            } => JudgedBy::Checkers {
+                verdicts,
+                stopped: stopped.as_deref(),
+                cpu: *cpu,
+            },
+        };
+        let file = self.file.clone();
+        CheckReport { file, by }
+    }
+
+    /// Returns the exit code for the overall verdict.
+    pub fn exit(&self) -> Exit {
+        match self.report().judgement() {
+            Judgement::Valid => Exit::Ok,
+            Judgement::Invalid => Exit::Violation,
+            Judgement::Unknown if self.cancelled => Exit::Interrupted,
+            Judgement::Unknown => Exit::Inconclusive,
+        }
+    }
+}
+
+/// An event of [`check`](fn@crate::check::check).
+#[non_exhaustive]
+pub enum CheckEvent<'a> {
+    /// The check is still running. This is sent periodically after the first CPU-second.
+    Progress {
+        /// The current stage.
+        stage: CheckStage,
+        /// The CPU time used so far.
+        cpu: Duration,
+    },
+    /// The history is not linearizable. The counterexample has not been minimized yet.
+    Violation(&'a CheckOutcome),
+    /// The check has exceeded a limit or was cancelled, but is in a stage that cannot be stopped.
+    ///
+    /// This is sent from another thread, with the results so far. To enforce the limit, report them
+    /// and exit the process. Otherwise the check returns when that stage ends.
+    Overrun(&'a CheckOutcome),
+}
+
+/// The stage of a running check. It displays as a short status.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum CheckStage {
+    /// The history is being parsed.
+    Reading,
+    /// A model is searching for a linearization.
+    Searching {
+        /// The number of events of the current key that have been processed.
+        events: usize,
+    },
+    /// A counterexample is being minimized.
+    Minimizing,
+    /// A system's checkers are running, one after another.
+    Checkers {
+        /// The number of checkers that have finished.
+        finished: usize,
+    },
+}
+
+impl fmt::Display for CheckStage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            CheckStage::Reading => f.write_str("reading the history"),
+            CheckStage::Searching { events } => {
+                write!(f, "checking: {events} events of the current key done")
+            }
+            CheckStage::Minimizing => f.write_str("minimizing the counterexample"),
+            CheckStage::Checkers { finished } => write!(f, "{finished} checkers finished"),
+        }
+    }
+}

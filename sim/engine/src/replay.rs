@@ -1,0 +1,263 @@
+//! Runs a saved plan again, to reproduce its result or to inspect it.
+
+mod error;
+
+pub use error::ReplayError;
+
+use crate::{
+    Error, Systems,
+    artifacts::{BuildMismatch, SavedDigest, SavedRun, plan_path},
+    bundle::RunInput,
+    history,
+    run::{CheckedRun, isolated_history, run_once, run_traced},
+    scenario::load_plan,
+};
+use squall_history::{Entry, EntryKind, History, Party, SimTime, digest_of};
+use squall_report::{CommandLine, Moment};
+use squall_run::{Inside, Pack, Run, Told, led_to};
+use squall_scenario::Plan;
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+/// A plan that has been loaded for replaying.
+///
+/// Methods that run the plan do so in the calling process; see [`crate::run`] for the limits of
+/// that.
+///
+/// ```no_run
+/// use squall_engine::{Error, Systems, replay::Replay};
+/// use std::path::Path;
+///
+/// fn is_still_failing(saved_run: &Path, systems: &Systems) -> Result<bool, Error> {
+///     let replay = Replay::open(saved_run, systems)?;
+///     if let Some(mismatch) = &replay.build_mismatch {
+///         eprintln!("warning: {mismatch}");
+///     }
+///     Ok(!replay.run()?.report.violated().is_empty())
+/// }
+/// ```
+pub struct Replay<'a> {
+    /// The plan.
+    pub plan: Plan,
+    /// The differences from the build that saved the run, if there are any.
+    pub build_mismatch: Option<BuildMismatch>,
+    /// The command line that replays the plan.
+    pub command: String,
+    /// The path that was passed to [`Replay::open`].
+    path: PathBuf,
+    input: RunInput,
+    pack: Arc<dyn Pack>,
+    systems: &'a Systems,
+}
+
+/// The state of the cluster at one time of a run.
+pub struct Snapshot {
+    at: SimTime,
+    history: History,
+    inside: Inside,
+}
+
+impl Snapshot {
+    /// Returns the snapshot in a form that can be printed as text or JSON.
+    pub fn moment(&self) -> Moment<'_> {
+        Moment {
+            at: self.at,
+            history: &self.history,
+            inside: Some((&self.inside.0, &self.inside.1)),
+        }
+    }
+}
+
+/// The occurrences of one event in a run.
+pub struct Occurrences {
+    history: History,
+    /// The index in `history` of each occurrence.
+    indexes: Vec<usize>,
+}
+
+impl Occurrences {
+    /// Returns the state that the nodes had reported at each occurrence.
+    pub fn moments(&self) -> impl ExactSizeIterator<Item = Moment<'_>> {
+        self.indexes.iter().map(|&index| Moment {
+            at: self.history[index].t,
+            history: &self.history[..=index],
+            inside: None,
+        })
+    }
+}
+
+/// A summary of a packet capture.
+#[derive(Clone, Copy, Debug)]
+pub struct Capture {
+    /// The size of the file in bytes.
+    pub bytes: usize,
+    /// The time at which the run ended.
+    pub end: SimTime,
+}
+
+impl<'a> Replay<'a> {
+    /// Loads the plan at `path`: a plan file, a saved run, an exported archive, or `-` for
+    /// standard input. The original plan of a saved run is used, even if it has been shrunk.
+    pub fn open(path: &Path, systems: &'a Systems) -> Result<Replay<'a>, Error> {
+        let input = RunInput::open(path)?;
+        let file = plan_path(&input.path);
+        let command = if path == Path::new("-") {
+            CommandLine::new("replay").arg("-")
+        } else {
+            CommandLine::replay(input.display_name(&file))
+        };
+        let plan = load_plan(&file, systems)?;
+        Ok(Replay {
+            build_mismatch: SavedRun::new(&input.path).build_mismatch()?,
+            pack: systems.get(&plan.system)?,
+            plan,
+            command: command.to_string(),
+            path: path.to_path_buf(),
+            input,
+            systems,
+        })
+    }
+
+    /// Runs and checks the plan. Fails with [`Error::NonDeterminism`] if the same build saved a
+    /// different history.
+    pub fn run(&self) -> Result<CheckedRun, Error> {
+        let checked = run_once(&self.plan, self.systems)?;
+        if let Some(saved) = self.digest_mismatch(&checked.run)? {
+            self.require_other_build(&saved)?;
+        }
+        Ok(checked)
+    }
+
+    /// Returns the saved run's digest if `run` differs from the saved run. If either one was
+    /// stopped early, only their common prefix is compared.
+    pub fn digest_mismatch(&self, run: &Run) -> Result<Option<SavedDigest>, Error> {
+        let saved_run = SavedRun::new(&self.input.path);
+        let Some(saved) = saved_run.digest() else {
+            return Ok(None);
+        };
+        let matches = match saved.stopped_after {
+            Some(len) if run.history.len() >= len => digest_of(&run.history[..len]) == saved.digest,
+            _ if run.stopped => {
+                let saved_history = saved_run.load_history(&*self.pack)?;
+                saved_history.starts_with(&run.history)
+            }
+            Some(_) => false,
+            None => run.digest == saved.digest,
+        };
+        Ok((!matches).then_some(saved))
+    }
+
+    /// Fails with [`Error::NonDeterminism`] unless a different build can explain a
+    /// [digest mismatch](Replay::digest_mismatch).
+    pub fn require_other_build(&self, saved: &SavedDigest) -> Result<(), Error> {
+        if self.build_mismatch.is_some() {
+            return Ok(());
+        }
+        Err(Error::NonDeterminism(format!(
+            "this run differs from the one saved in {} (digest {}), although the build is the same",
+            self.path.display(),
+            saved.digest
+        )))
+    }
+
+    /// Returns true if a sweep saved this plan because two of its runs differed. Reproducing that
+    /// takes two runs.
+    pub fn is_nondeterministic(&self) -> bool {
+        self.input.path.join("b.jsonl").exists()
+    }
+
+    /// Runs the plan until `at`, and returns the state of the cluster.
+    pub fn snapshot(&self, at: SimTime) -> Result<Snapshot, Error> {
+        let (run, inside) = squall_run::run_to(&self.plan, self.pack.clone(), at)?;
+        let (requested, end) = (at, end_time(&run));
+        Ok(Snapshot {
+            at,
+            history: run.history,
+            inside: inside.ok_or(ReplayError::AfterEnd { requested, end })?,
+        })
+    }
+
+    /// Runs the plan, and returns the occurrences of the event with this name. Fails if there are
+    /// none.
+    pub fn occurrences(&self, event: &str) -> Result<Occurrences, Error> {
+        let history = run_once(&self.plan, self.systems)?.run.history;
+        let name = |entry: &Entry| match &entry.what {
+            EntryKind::Event { event, .. } => Some(event.name()),
+            _ => None,
+        };
+        let indexes: Vec<usize> = (0..history.len())
+            .filter(|index| name(&history[*index]) == Some(event))
+            .collect();
+        if indexes.is_empty() {
+            let occurred: BTreeSet<&str> = history.iter().filter_map(name).collect();
+            return Err(Error::Replay(ReplayError::NoSuchEvent {
+                event: event.to_string(),
+                occurred: occurred.into_iter().map(str::to_string).collect(),
+            }));
+        }
+        Ok(Occurrences { history, indexes })
+    }
+
+    /// Runs and checks the plan, recording the messages and log lines between two times.
+    pub fn trace(&self, window: (SimTime, SimTime)) -> Result<CheckedRun, Error> {
+        let mut checked = run_traced(&self.plan, window, self.systems)?;
+        let (requested, end) = (window.0, end_time(&checked.run));
+        if requested > end {
+            return Err(ReplayError::AfterEnd { requested, end }.into());
+        }
+        checked.report.replay = Some(self.command.clone());
+        Ok(checked)
+    }
+
+    /// Runs the plan, and returns the chain of events that caused the last message to reach `host`
+    /// between two times.
+    pub fn causes_of(
+        &self,
+        host: Party,
+        (from, to): (SimTime, SimTime),
+    ) -> Result<Vec<Told>, Error> {
+        let trace = self.trace((from, to))?.report.told;
+        let chain = led_to(&trace, host, to);
+        if chain.is_empty() {
+            return Err(ReplayError::NoMessage { host, from, to }.into());
+        }
+        Ok(chain.iter().map(|index| trace[*index].clone()).collect())
+    }
+
+    /// Runs the plan, and writes all network traffic to a pcapng file.
+    pub fn capture_packets(&self, file: &Path) -> Result<Capture, Error> {
+        let (run, packets) = squall_run::run_captured(&self.plan, self.pack.clone())?;
+        let pcapng = packets.write(Vec::new()).map_err(Error::io(file))?;
+        fs::write(file, &pcapng).map_err(Error::io(file))?;
+        Ok(Capture {
+            bytes: pcapng.len(),
+            end: end_time(&run),
+        })
+    }
+
+    /// Runs the plan, and describes the first difference from another run, if there is one.
+    ///
+    /// `other` is a saved run, a `.jsonl` history, or a plan, which is then run too.
+    pub fn diff(&self, other: &Path) -> Result<Option<String>, Error> {
+        let replayed = run_once(&self.plan, self.systems)?.run.history;
+        let file = if other.is_dir() {
+            SavedRun::new(other).history_path()
+        } else {
+            other.to_path_buf()
+        };
+        let other = if file.extension().is_some_and(|ext| ext == "jsonl") && file.exists() {
+            history::read(&file, &*self.pack)?
+        } else {
+            isolated_history(&load_plan(&plan_path(other), self.systems)?, self.systems)?
+        };
+        Ok(history::first_difference(&replayed, &other))
+    }
+}
+
+fn end_time(run: &Run) -> SimTime {
+    SimTime(0) + run.sim
+}

@@ -1,0 +1,35 @@
+//! The errors of replaying.
+
+use squall_history::{Party, SimTime};
+
+/// The requested part of a replayed run does not exist.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ReplayError {
+    /// The run ends before the requested time.
+    #[error("the run ends at {end}, before {requested}: choose an earlier time")]
+    AfterEnd {
+        /// The requested time.
+        requested: SimTime,
+        /// The time at which the run ends.
+        end: SimTime,
+    },
+    /// The run has no event with this name.
+    #[error("`{event}` did not happen in this run; these events did: {}", occurred.join(", "))]
+    NoSuchEvent {
+        /// The requested name.
+        event: String,
+        /// The names of the events that the run has.
+        occurred: Vec<String>,
+    },
+    /// No message arrived at the host in the traced interval.
+    #[error("no message reached {host} from {from} to {to}")]
+    NoMessage {
+        /// The client or node.
+        host: Party,
+        /// The start of the interval.
+        from: SimTime,
+        /// The end of the interval.
+        to: SimTime,
+    },
+}

@@ -1,0 +1,45 @@
+//! Writes a starter scenario.
+
+use crate::{Error, Systems};
+use std::{fs::File, io::Write as _, path::Path};
+
+/// The starter scenario. Words in capitals are placeholders.
+const TEMPLATE: &str = include_str!("scaffold.yaml");
+
+/// Returns true if `name` is non-empty and has only ASCII letters, digits, `-` and `_`.
+pub(crate) fn is_valid_name(name: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
+    !name.is_empty() && name.bytes().all(is_allowed)
+}
+
+/// Creates a `.yaml` file with a scenario for the default system, which is the first one.
+///
+/// The file's stem becomes the scenario's name. Fails if the file exists.
+pub fn create_scenario(path: &Path, systems: &Systems) -> Result<(), Error> {
+    let name = path.file_stem().unwrap_or_default().to_string_lossy();
+    if !is_valid_name(&name) || path.extension().is_none_or(|extension| extension != "yaml") {
+        return Err(Error::Usage(format!(
+            "{}: expected a file such as my-first.yaml, named with letters, digits and dashes",
+            path.display()
+        )));
+    }
+    let pack = systems.all().first();
+    let Some((pack, workload)) = pack.and_then(|pack| Some((pack, pack.workloads().first()?)))
+    else {
+        let message = "cannot write a scenario: the default system has no workloads";
+        return Err(Error::Usage(message.to_string()));
+    };
+    let (victim, target) = if pack.gives().leaders {
+        ("the leader", "leader")
+    } else {
+        ("a node", "one")
+    };
+    let text = TEMPLATE
+        .replace("VICTIM", victim)
+        .replace("TARGET", target)
+        .replace("WORKLOAD", workload.example)
+        .replace("NAME", &name);
+    File::create_new(path)
+        .and_then(|mut file| file.write_all(text.as_bytes()))
+        .map_err(Error::io(path))
+}

@@ -1,0 +1,25 @@
+//! The errors of profile-guided optimization.
+
+/// An error that prevented building an optimized program.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum TuneError {
+    /// The given paths contain no scenario.
+    #[error("nothing is selected: no scenario was found")]
+    NoScenarios,
+    /// The tool that merges profiles is not installed.
+    #[error(
+        "llvm-profdata was not found. Run `rustup component add llvm-tools`, or set LLVM_PROFDATA \
+         to its path"
+    )]
+    NoProfdata,
+    /// This build command failed. It has written its own errors to standard error.
+    #[error("`{0}` failed: see its output above")]
+    BuildFailed(String),
+    /// The program was built without instrumentation.
+    #[error(
+        "the program wrote no profile: unset RUSTFLAGS, which replaces the flags that \
+         `squall tune` passes to cargo"
+    )]
+    NoProfile,
+}
