@@ -128,7 +128,7 @@ pub enum Error {
         path: PathBuf,
     },
     /// No system with this name is registered.
-    #[error("there is no system `{name}`; the systems are: {}", known.join(", "))]
+    #[error("unknown system `{name}`; the systems are: {}", known.join(", "))]
     UnknownSystem {
         /// The requested name.
         name: String,
@@ -171,7 +171,7 @@ pub enum Error {
     /// The arguments are invalid in a way that no other variant describes.
     #[error("{0}")]
     Usage(String),
-    /// The same plan gave two different runs. The text describes the first difference.
+    /// Two runs of one plan differed. The text describes the first difference.
     #[error("{0}")]
     NonDeterminism(String),
     /// The run could not be started, or the harness failed during it.

@@ -15,7 +15,7 @@ pub enum Exit {
     Nothing = 3,
     /// A checker could not reach a verdict, or a sweep has missing runs or coverage gaps.
     Inconclusive = 4,
-    /// The same plan gave two different runs.
+    /// Two runs of one plan differed.
     NonDeterminism = 5,
     /// A scenario has errors.
     Scenario = 65,

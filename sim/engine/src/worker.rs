@@ -7,8 +7,8 @@ use crate::{
     process::{die_with_parent, write_unlocked},
     run::{RerunJob, SeedJob},
     shrink::SaveTracedJob,
-    violation::{CandidateJob, FindFailureJob, VariantJob},
     sweep::child::{self, FORK_SERVER_MODE, SINGLE_RUN_MODE},
+    violation::{CandidateJob, FindFailureJob, VariantJob},
 };
 use std::{ffi::OsString, path::Path, process::ExitCode};
 
@@ -70,7 +70,7 @@ fn serve_job(name: &str, file: &Path, systems: &Systems) -> Result<(), Error> {
         FindFailureJob::NAME => serve::<FindFailureJob>,
         SaveTracedJob::NAME => serve::<SaveTracedJob>,
         TraceResponseJob::NAME => serve::<TraceResponseJob>,
-        other => return Err(Error::Usage(format!("there is no job `{other}`"))),
+        other => return Err(Error::Usage(format!("unknown job `{other}`"))),
     };
     serve(file, systems)
 }

@@ -24,9 +24,9 @@ use std::{
 /// Appends sweeps to the history file at `path`, which is created if necessary, and returns the
 /// whole history. A sweep that the history already has is skipped.
 ///
-/// Each of `sweeps` is a sweep's directory, or a reports directory, which stands for its latest
-/// sweep. `commit` is the commit that was tested. It defaults to the one that is checked out, or
-/// else to the one in the records.
+/// Each of `sweeps` is a sweep's directory, or a reports directory, in which case its latest
+/// sweep is added. `commit` is the commit that was tested. It defaults to the one that is checked
+/// out, or else to the one in the records.
 pub fn add_sweeps(
     path: &Path,
     sweeps: &[PathBuf],

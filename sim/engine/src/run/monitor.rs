@@ -50,8 +50,8 @@ pub(super) struct Monitor {
 }
 
 impl Monitor {
-    /// Starts the thread, and returns the callback that passes it new entries and tells the run
-    /// whether to continue. The thread exits when the callback is dropped.
+    /// Starts the thread, and returns the callback that passes it new entries and returns false
+    /// to stop the run. The thread exits when the callback is dropped.
     pub(super) fn start(
         stop_at: StopAt,
         pack_checkers: &'static [Checker],

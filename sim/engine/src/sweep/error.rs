@@ -15,7 +15,7 @@ pub enum SweepError {
         /// The largest allowed number of seeds.
         max: u64,
     },
-    /// Two files have the same scenario name, so their records could not be told apart.
+    /// Two files have the same scenario name, so their records would be ambiguous.
     #[error(
         "{} and {} are both named `{name}`: change the `name` of one, or sweep them separately",
         first.display(),

@@ -1,6 +1,9 @@
 //! The progress events of a sweep.
 
-use crate::{Error, shrink::{ShrinkProgress, ShrinkReport}};
+use crate::{
+    Error,
+    shrink::{ShrinkProgress, ShrinkReport},
+};
 use squall_report::{Record, Sweep};
 use std::path::Path;
 

@@ -6,7 +6,7 @@
 //! or `signal`. The status `ready` announces that the server has started.
 //!
 //! A forked process can be reused, as in AFL's persistent mode. It then writes the status [`IDLE`]
-//! itself and reads the next request, or an empty line that tells it to exit.
+//! itself and reads the next request, or an empty line on which it exits.
 
 use crate::{
     process::die_with_parent,
@@ -255,7 +255,7 @@ impl ForkServer {
         Ok((Some(output), is_alive.then_some(self)))
     }
 
-    /// Tells the idle process, if there is one, to exit. Returns true if the server is then ready.
+    /// Makes the idle process exit, if there is one. Returns true if the server is then ready.
     fn stop_idle_process(&mut self) -> io::Result<bool> {
         let Some(idle) = self.idle.take() else {
             return Ok(true);

@@ -86,7 +86,7 @@ impl Launcher<'_> {
             Some(first) if !first.digest.is_empty() => first,
             unfinished => return Ok(unfinished),
         };
-        // The second run is not forked, so it shares neither hash keys nor addresses with the first.
+        // The second run is not forked, so it does not inherit the first one's hash keys or heap.
         let second = self.run_in_worker(run, Some(&histories[1]), None)?;
         Ok(second.map(|second| match second.digest.as_str() {
             digest if digest == first.digest => first,

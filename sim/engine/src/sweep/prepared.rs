@@ -12,7 +12,13 @@ use super::{
     selection::{MAX_SEEDS, Selection, load_entries},
     settings::{Settings, SweepOptions},
 };
-use crate::{Error, Systems, artifacts::create_report_dir, clock::unix_ms, isolate, shrink::{ShrinkOptions, shrink}};
+use crate::{
+    Error, Systems,
+    artifacts::create_report_dir,
+    clock::unix_ms,
+    isolate,
+    shrink::{ShrinkOptions, shrink},
+};
 use squall_report::{Ending, Selected, Sweep};
 use std::{
     fs,
@@ -216,11 +222,17 @@ fn shrink_examples(sweep: &Sweep, systems: &Systems, cancel: &AtomicBool, on_eve
             && !cancel.load(Ordering::Relaxed)
         {
             on_event(SweepEvent::Shrinking(dir));
-let on_progress = |progress| on_event(SweepEvent::ShrinkProgress(progress));
-match shrink(dir, &ShrinkOptions::default(), systems, cancel, &on_progress) {
-    Ok(report) => on_event(SweepEvent::Shrunk(&report)),
-    Err(error) => on_event(SweepEvent::ShrinkFailed(&error)),
-}
+            let on_progress = |progress| on_event(SweepEvent::ShrinkProgress(progress));
+            match shrink(
+                dir,
+                &ShrinkOptions::default(),
+                systems,
+                cancel,
+                &on_progress,
+            ) {
+                Ok(report) => on_event(SweepEvent::Shrunk(&report)),
+                Err(error) => on_event(SweepEvent::ShrinkFailed(&error)),
+            }
         }
     }
 }

@@ -52,7 +52,7 @@ impl<'a> ScheduledRun<'a> {
         }
     }
 
-    /// Returns true if the run belongs to `shard`. `None` stands for the whole sweep.
+    /// Returns true if the run belongs to `shard`. `None` means the whole sweep.
     pub(crate) fn is_in(&self, shard: Option<Shard>) -> bool {
         shard.is_none_or(|shard| self.shard_key % shard.count() == shard.index() - 1)
     }

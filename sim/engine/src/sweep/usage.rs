@@ -23,7 +23,7 @@ impl Usage {
             let end = made.at.saturating_add((made.took_s * 1e3).ceil() as u64);
             self.intervals.push((made.at, end));
         }
-        // A canary's runs are alike until it is caught, which is no reason to stop the sweep.
+        // A canary's runs are alike until it is caught, so they do not count as quiet.
         if record.canary.is_some() {
             return;
         }

@@ -2,8 +2,8 @@
 
 use crate::{
     seed_range,
-    terminal::{Progress, print_error},
     sweep_report::{Output, warn_damaged_summary},
+    terminal::{Progress, print_error},
 };
 use clap::value_parser;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -225,9 +225,16 @@ impl<'a> EventPrinter<'a> {
             // If this fails, writing the final report returns the error.
             SweepEvent::BeforeShrinking(sweep) => _ = self.output.write_junit(sweep),
             SweepEvent::Shrinking(dir) => eprintln!("shrinking {}", dir.display()),
-SweepEvent::ShrinkProgress(progress) => self.shrinking.update(|| progress.to_string()),
-SweepEvent::Shrunk(report) => { self.shrinking.clear(); eprintln!("{report}"); report.error.iter().for_each(print_error); }
-SweepEvent::ShrinkFailed(error) => { self.shrinking.clear(); print_error(error); }
+            SweepEvent::ShrinkProgress(progress) => self.shrinking.update(|| progress.to_string()),
+            SweepEvent::Shrunk(report) => {
+                self.shrinking.clear();
+                eprintln!("{report}");
+                report.error.iter().for_each(print_error);
+            }
+            SweepEvent::ShrinkFailed(error) => {
+                self.shrinking.clear();
+                print_error(error);
+            }
             _ => {}
         }
     }

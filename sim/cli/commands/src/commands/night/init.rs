@@ -72,7 +72,8 @@ enum Scheduler {
 enum Mode {
     /// Ten minutes for each change
     Pr,
-    /// Six hours each night; five on GitHub and two on GitLab, whose hosted runners have time limits
+    /// Six hours each night; five on GitHub and two on GitLab, whose hosted runners have time
+    /// limits
     Night,
     /// Weekly, until 500 consecutive runs show nothing new
     Soak,
