@@ -1,7 +1,8 @@
-# A log append is acknowledged before sync_data: a power loss of a majority loses acknowledged writes.
+# Appends are acknowledged before they are synced, so a power loss on a majority loses acknowledged
+# writes.
 format: 1
 name: ack-before-sync
-about: Slow disks, and the power of a majority fails.
+about: Disks are slow, and a majority of the nodes loses power.
 bugs: [ack-before-sync]
 cluster: { nodes: 3, disk: { sync: 20ms..60ms } }
 workloads:

@@ -1,7 +1,8 @@
-# A snapshot's data is of an earlier moment than its applied index: what lies between is never applied again.
+# A snapshot records a newer applied index than its data reflects, so a node that restores it skips
+# the entries in between.
 format: 1
 name: applied-ahead-of-data
-about: Nodes are killed after snapshots, and come back from them.
+about: Nodes are killed and restart from their snapshots.
 bugs: [applied-ahead-of-data]
 cluster: { nodes: 3, snapshot_every: 50, disk: { sync: 5ms..20ms } }
 workloads:

@@ -1,7 +1,7 @@
-# What a write does hangs on the clock of the node that applies it.
+# A node skips some puts depending on its local clock, so replicas diverge.
 format: 1
 name: apply-by-local-clock
-about: Writes; no fault is needed.
+about: Clients write keys. No fault is needed.
 bugs: [apply-by-local-clock]
 cluster: { nodes: 3 }
 workloads:

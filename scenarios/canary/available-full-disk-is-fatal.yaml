@@ -1,7 +1,8 @@
-# What full-disk-is-fatal does, seen as an outage: with a majority gone nobody is served until somebody starts it again.
+# Detects `full-disk-is-fatal` as an outage: a majority of the nodes exits, and no client is served
+# until they are restarted.
 format: 1
 name: available-full-disk-is-fatal
-about: The disks of a majority are full for a second while snapshots are due. Reads go on, and writes after that.
+about: A majority's disks are full for a second while snapshots are due. Service must resume.
 bugs: [full-disk-is-fatal]
 cluster: { nodes: 3, snapshot_every: 60 }
 workloads:

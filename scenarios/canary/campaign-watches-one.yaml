@@ -1,7 +1,7 @@
-# A candidate watches the one before it, and leads when that one goes, whoever else is there.
+# A candidate is elected as soon as its predecessor leaves, even if earlier candidates remain.
 format: 1
 name: campaign-watches-one
-about: Candidates that wait lose their leases, while another one leads.
+about: Waiting candidates lose their leases while another client is the leader.
 bugs: [campaign-watches-one]
 cluster: { nodes: 3 }
 workloads:

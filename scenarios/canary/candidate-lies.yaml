@@ -1,7 +1,8 @@
-# A candidate claims a longer log than it has: one that lags is elected, and committed entries are gone.
+# A candidate claims a longer log than it has, so a lagging node is elected and committed entries
+# are lost.
 format: 1
 name: candidate-lies
-about: A node that was cut off stands for election when it comes back.
+about: A node that was partitioned starts an election when it reconnects.
 bugs: [candidate-lies]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,8 @@
-# What a closed session sends once more is applied.
+# Requests from a closed session are applied instead of rejected. The cluster keeps six sessions, so
+# nine clients cause some to be closed.
 format: 1
 name: closed-session-runs
-about: The cluster keeps six sessions. Nine clients are cut off from the nodes now and then, and send again when their session is closed.
+about: Clients lose their responses in partitions, and retry after their session was closed.
 bugs: [closed-session-runs]
 cluster: { nodes: 3 }
 workloads:

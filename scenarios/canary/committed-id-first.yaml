@@ -1,7 +1,8 @@
-# How far the log is committed is durable before the entries are: after a power loss a node has committed what is not in its log.
+# The commit index is synced before the entries, so after a power loss it can point past the end of
+# the log.
 format: 1
 name: committed-id-first
-about: Slow disks, and the power fails on some of the nodes.
+about: Disks are slow, and single nodes lose power.
 bugs: [committed-id-first]
 cluster: { nodes: 3, disk: { sync: 5ms..60ms } }
 workloads:

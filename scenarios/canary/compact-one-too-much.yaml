@@ -1,7 +1,8 @@
-# Compaction drops what can be read at the very revision up to which it compacts.
+# Compaction goes one revision too far and drops versions that are visible at the compaction
+# revision.
 format: 1
 name: compact-one-too-much
-about: Reads of the past, most of them near what was compacted last.
+about: Clients read past revisions, mostly near the compaction revision.
 bugs: [compact-one-too-much]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,7 @@
-# A compaction drops versions that are above its floor.
+# Compaction drops versions that are newer than the compaction revision.
 format: 1
 name: compact-too-much
-about: Reads of the recent past, while what is older is compacted away.
+about: Clients read recent revisions while older ones are compacted.
 bugs: [compact-too-much]
 cluster: { nodes: 3 }
 workloads:

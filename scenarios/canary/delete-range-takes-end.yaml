@@ -1,7 +1,7 @@
-# A deletion of a range takes the key at its end, too.
+# DeleteRange also deletes the key at `range_end`, which should be exclusive.
 format: 1
 name: delete-range-takes-end
-about: Ranges are deleted, up to a key that is there.
+about: Clients delete ranges whose end key exists.
 bugs: [delete-range-takes-end]
 cluster: { nodes: 3 }
 workloads:

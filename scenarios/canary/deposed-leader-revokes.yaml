@@ -1,7 +1,8 @@
-# A leader that was deposed leads again, and goes by what it knew of the leases before.
+# A re-elected leader keeps the lease deadlines from its earlier term, so it revokes leases that
+# were renewed since.
 format: 1
 name: deposed-leader-revokes
-about: The leadership goes to and fro, while leases are renewed at whoever leads.
+about: Leadership moves back and forth while clients renew leases.
 bugs: [deposed-leader-revokes]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,7 @@
-# A node that starts again applies the first entry behind its snapshot twice, differs from the others for good, and serves.
+# A restarted node applies the first entry after its snapshot twice, then serves diverged data.
 format: 1
 name: diverged-but-ready
-about: Followers are killed and start again while clients write.
+about: Followers are killed and restarted while clients write.
 bugs: [diverged-but-ready]
 cluster: { nodes: 3, snapshot_every: 50 }
 workloads:

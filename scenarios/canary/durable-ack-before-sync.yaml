@@ -1,7 +1,7 @@
-# What ack-before-sync does, seen by the clients alone: acknowledged writes are gone at the end.
+# Detects `ack-before-sync` from client operations alone: the final reads miss acknowledged writes.
 format: 1
 name: durable-ack-before-sync
-about: The power of all fails shortly before the end, when clients write much and read nothing.
+about: All nodes lose power near the end of a write-only workload.
 bugs: [ack-before-sync]
 cluster: { nodes: 3, disk: { sync: 20ms..60ms } }
 workloads:

@@ -1,7 +1,7 @@
-# That a lease is over counts in a later term, too, in which it was given its whole time again.
+# A lease expiry from an earlier term is applied in a later term, which had reset the lease's TTL.
 format: 1
 name: expiry-outlives-term
-about: The end of a lease is held up, while the leadership goes to another node and back.
+about: A lease's expiry is delayed while leadership moves to another node and back.
 bugs: [expiry-outlives-term]
 cluster: { nodes: 3 }
 workloads:

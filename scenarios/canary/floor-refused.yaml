@@ -1,7 +1,7 @@
-# A read at the very revision up to which was compacted is refused.
+# A read at exactly the compaction revision is rejected as compacted.
 format: 1
 name: floor-refused
-about: Reads of the past, most of them near what was compacted last.
+about: Clients read past revisions, mostly near the compaction revision.
 bugs: [floor-refused]
 cluster: { nodes: 3 }
 workloads:

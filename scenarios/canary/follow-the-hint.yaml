@@ -1,7 +1,8 @@
-# A leader hands over to whomever it is told: to one that was just removed. It refuses all, names that one, and nobody is served any more.
+# The leader transfers leadership to a member that was just removed, then redirects every request to
+# that member, so no client is served.
 format: 1
 name: follow-the-hint
-about: Of two members one is removed, and the leader is asked at that moment to hand over to it.
+about: One of two members is removed just as leadership is transferred to it.
 bugs: [follow-the-hint]
 cluster: { nodes: 2, disk: { sync: 100ms..200ms } }
 workloads:

@@ -1,7 +1,8 @@
-# The vote is not on disk before the reply: after a restart a node votes again in the same term.
+# A node grants its vote without saving it to disk, so after a restart it can vote again in the same
+# term.
 format: 1
 name: forget-vote
-about: Power losses in the middle of elections.
+about: Nodes lose power during elections.
 bugs: [forget-vote]
 cluster: { nodes: 3, network: { latency: 1ms..20ms } }
 workloads:

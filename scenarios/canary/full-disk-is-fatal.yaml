@@ -1,3 +1,4 @@
+# A node exits when its disk is full, instead of waiting for space.
 format: 1
 name: full-disk-is-fatal
 about: Disks are full for seconds while snapshots are due.

@@ -1,4 +1,5 @@
-# The leader's followers have space, so one of them could serve writes if the leader transferred its leadership.
+# The leader's followers have space, so one of them could serve writes if the leader transferred its
+# leadership.
 format: 1
 name: full-leader-stays
 about: The leader's disk fills up. It keeps leading, and rejects every write.

@@ -1,7 +1,7 @@
-# A greeting is for whoever came last.
+# The greeting service shares state between requests, so it may greet the wrong caller.
 format: 1
 name: greets-another
-about: Several clients say hello at once; no fault is needed.
+about: Several clients send hello requests concurrently. No fault is needed.
 bugs: [greets-another]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,8 @@
-# Truncating a conflicting suffix does nothing: entries of an old leader stay behind those of the new one.
+# A follower does not truncate log entries that conflict with the leader's, so an old leader's
+# entries stay in its log.
 format: 1
 name: keep-conflicting-suffix
-about: Writes on both sides of partitions leave logs that differ.
+about: Writes on both sides of a partition make the logs diverge.
 bugs: [keep-conflicting-suffix]
 cluster: { nodes: 3 }
 workloads:

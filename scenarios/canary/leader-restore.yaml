@@ -1,7 +1,8 @@
-# A leader that lost power leads on in its old term: what the others had acknowledged before its own disk did is written over, under one log id.
+# After a power loss, a leader resumes its old term without an election. It reuses the log IDs of
+# entries that its followers synced but it lost.
 format: 1
 name: leader-restore
-about: Leaders lose power while their syncs are slower than the others', and are back before anybody stands for election.
+about: A leader loses power with unsynced entries, and restarts before an election begins.
 bugs: [leader-restore]
 cluster: { nodes: 3, disk: { sync: 5ms..60ms } }
 workloads:

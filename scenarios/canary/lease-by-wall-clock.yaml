@@ -1,7 +1,7 @@
-# Leases end by the wall clock.
+# Leases expire by the wall clock instead of the monotonic clock.
 format: 1
 name: lease-by-wall-clock
-about: Wall clocks jump while leases are renewed; no lease may end for that.
+about: Wall clocks jump while clients renew leases. No lease may expire early.
 bugs: [lease-by-wall-clock]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,7 @@
-# Whenever a leader looks whether leases are over, it gives them their whole time again.
+# Every expiry check resets all leases to their full TTL, so none ever expires.
 format: 1
 name: lease-never-expires
-about: Leases that are forgotten must end at last; no fault is needed.
+about: Abandoned leases must eventually expire. No fault is needed.
 bugs: [lease-never-expires]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,7 @@
-# A keep-alive of a lease that is gone grants it anew.
+# A keep-alive for an expired or revoked lease grants the lease again.
 format: 1
 name: lease-revives
-about: Clients that keep leases are paused for longer than these live, and go on to renew them.
+about: Clients are paused for longer than their leases' TTL, then try to renew them.
 bugs: [lease-revives]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,7 @@
-# Whoever asks how long a lease has left is told how long it lives.
+# LeaseTimeToLive returns the granted TTL instead of the remaining time.
 format: 1
 name: left-is-granted
-about: Clients take leases, renew them, and ask how long they have left.
+about: Clients grant and renew leases, and query their remaining time.
 bugs: [left-is-granted]
 cluster: { nodes: 3 }
 workloads:

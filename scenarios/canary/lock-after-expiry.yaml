@@ -1,7 +1,7 @@
-# A lock is granted to somebody whose lease ran out while they waited.
+# A lock is granted to a client whose lease expired while it waited.
 format: 1
 name: lock-after-expiry
-about: Nodes that clients wait at are cut off for longer than the clients' leases live.
+about: Nodes with waiting lock requests are partitioned for longer than the leases' TTL.
 bugs: [lock-after-expiry]
 cluster: { nodes: 3 }
 workloads:

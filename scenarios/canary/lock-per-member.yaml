@@ -1,7 +1,8 @@
-# Each member has a line of its own for a lock: whoever asks another member gets the same lock.
+# Each member has its own wait queue for a lock, so clients of different members can hold it at
+# once.
 format: 1
 name: lock-per-member
-about: Clients of several members want one lock; no fault is needed.
+about: Clients of different members compete for one lock. No fault is needed.
 bugs: [lock-per-member]
 cluster: { nodes: 3 }
 workloads:

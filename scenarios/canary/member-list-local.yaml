@@ -1,7 +1,7 @@
-# Members are listed from local state, whatever was asked for.
+# A linearizable MemberList is served from local state.
 format: 1
 name: member-list-local
-about: Members come and go, and nodes that lag are asked who there is.
+about: Members are added and removed while clients list the members on lagging nodes.
 bugs: [member-list-local]
 cluster: { nodes: 3 }
 workloads:

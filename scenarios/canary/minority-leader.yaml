@@ -1,7 +1,8 @@
-# The leader cannot commit, but its heartbeats stop one follower from voting, and the other followers have no quorum without that one.
+# The leader cannot commit, but its heartbeats stop one follower from voting, and the other
+# followers have no quorum without that one.
 format: 1
 name: minority-leader
-about: Of four nodes, the leader reaches one follower only. The three followers are connected, and never elect a leader.
+about: The leader reaches only one of three connected followers, which never elect a new leader.
 bugs: [minority-leader]
 cluster: { nodes: 4 }
 workloads:

@@ -1,7 +1,8 @@
-# A log segment or a snapshot is created without syncing its directory: a power loss takes the file away.
+# Log segments and snapshots are created without syncing their directory, so a power loss can remove
+# them.
 format: 1
 name: no-dir-sync
-about: Power losses of majorities, while logs and snapshots are rotated.
+about: A majority loses power while log segments and snapshots are rotated.
 bugs: [no-dir-sync]
 cluster: { nodes: 3, snapshot_every: 100 }
 workloads:

@@ -1,7 +1,7 @@
-# A compare of a create revision holds whatever it was asked for: fencing tokens fence nothing.
+# Compares against a non-zero create revision always succeed, so fencing tokens have no effect.
 format: 1
 name: no-fencing
-about: Clients that hold a lock are paused for longer than their leases live, and go on.
+about: Lock holders are paused for longer than their leases' TTL, then continue to write.
 bugs: [no-fencing]
 cluster: { nodes: 3 }
 workloads:

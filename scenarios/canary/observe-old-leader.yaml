@@ -1,7 +1,7 @@
-# Observe begins with what the node knows that is asked.
+# Election Observe starts from local state, so it may report a leader that has resigned.
 format: 1
 name: observe-old-leader
-about: Nodes that lag are asked who leads.
+about: Clients observe an election through lagging nodes.
 bugs: [observe-old-leader]
 cluster: { nodes: 5 }
 workloads:

@@ -1,7 +1,7 @@
-# Observe looks now and then who leads: whoever led in between is not shown.
+# Election Observe polls instead of following every change, so it misses leaders.
 format: 1
 name: observe-polls
-about: Elections that change hands often are observed.
+about: Clients observe an election whose leader changes often.
 bugs: [observe-polls]
 cluster: { nodes: 3 }
 workloads:

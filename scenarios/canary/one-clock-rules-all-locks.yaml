@@ -1,7 +1,7 @@
-# Whichever member passes on a keep-alive says what time it is, and every lease is judged by that.
+# The leader expires all leases by the wall clock of any member that forwards a keep-alive.
 format: 1
 name: one-clock-rules-all-locks
-about: The wall clock of a member that does not lead jumps ahead, while leases are renewed at all of them.
+about: A follower's wall clock jumps forward while clients renew leases through all members.
 bugs: [one-clock-rules-all-locks]
 cluster: { nodes: 3 }
 workloads:

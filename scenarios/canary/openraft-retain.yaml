@@ -1,7 +1,7 @@
-# A choice that openraft leaves to its user: who was removed stays as a learner, and the list of members still has it.
+# With this openraft option, a removed voter remains as a learner, so MemberList still returns it.
 format: 1
 name: openraft-retain
-about: Members are removed, and the list of members is looked at.
+about: Members are removed while clients list the members.
 bugs: [openraft-retain]
 cluster: { nodes: 5 }
 workloads:

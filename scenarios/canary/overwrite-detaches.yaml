@@ -1,7 +1,7 @@
-# A key that is written again under its lease outlives the lease.
+# Overwriting a key with the same lease detaches the key, so it outlives the lease.
 format: 1
 name: overwrite-detaches
-about: Keys that hang on leases, often written again.
+about: Clients repeatedly overwrite keys that are attached to leases.
 bugs: [overwrite-detaches]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,8 @@
-# A read is answered before the applied index reaches the read index: a fresh leader answers with its past.
+# A read is served before the applied index reaches the read index, so a new leader returns stale
+# data.
 format: 1
 name: read-index-no-wait
-about: The leadership is handed over again and again; readers ask the new leader at once.
+about: Leadership is transferred repeatedly, and clients read from the new leader at once.
 bugs: [read-index-no-wait]
 cluster: { nodes: 3, disk: { sync: 2ms..20ms } }
 workloads:

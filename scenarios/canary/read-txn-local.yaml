@@ -1,7 +1,7 @@
-# A transaction that only reads is answered from local state: a follower that lags answers with the past.
+# A read-only transaction is served from local state, so a lagging node returns stale data.
 format: 1
 name: read-txn-local
-about: Transactions that only read, while a leader is cut off from its peers, not from its clients.
+about: Clients run read-only transactions while the leader is cut off from its peers.
 bugs: [read-txn-local]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,7 @@
-# At its start a node takes the last entry of its log for a torn one, and forgets what it had acknowledged.
+# Recovery discards the last log entry as if it were torn, even if the node had acknowledged it.
 format: 1
 name: recover-one-too-few
-about: Nodes are killed and start again while clients write.
+about: Nodes are killed and restarted while clients write.
 bugs: [recover-one-too-few]
 cluster: { nodes: 3 }
 workloads:

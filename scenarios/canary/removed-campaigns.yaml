@@ -1,7 +1,7 @@
-# A member that was removed goes on, stands for election again and again, and makes every leader step down.
+# A removed member keeps running and starts elections, which force each leader to step down.
 format: 1
 name: removed-campaigns
-about: A follower is removed; nothing else happens.
+about: A follower is removed. No other fault is needed.
 bugs: [removed-campaigns]
 cluster: { nodes: 4 }
 workloads:

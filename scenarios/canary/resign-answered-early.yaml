@@ -1,7 +1,7 @@
-# A resignation is answered before it is done.
+# Election Resign responds before the resignation takes effect.
 format: 1
 name: resign-answered-early
-about: Somebody asks who leads right after another one has resigned; no fault is needed.
+about: Clients query an election's leader just after it has resigned. No fault is needed.
 bugs: [resign-answered-early]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,7 @@
-# A leader that lost its quorum answers reads as before: it asks nobody whether it still leads.
+# A leader serves reads without confirming that it still leads, even after losing its quorum.
 format: 1
 name: retained-leader
-about: A leader is cut off from its peers, not from its clients.
+about: The leader is cut off from its peers, but not from its clients.
 bugs: [retained-leader]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,7 @@
-# A request that is sent again in its session is applied again.
+# A request that is retried within a session is applied again.
 format: 1
 name: retry-applied-twice
-about: Clients write in sessions and send again what is not answered; a watch sees each write once.
+about: Clients retry writes within sessions. A watch must report each write once.
 bugs: [retry-applied-twice]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,8 @@
-# A replication RPC may wait for ever: once an answer is lost with the power of its sender, nobody asks again.
+# Replication RPCs have no deadline. If a follower loses power before it responds, the leader waits
+# forever.
 format: 1
 name: rpc-without-deadline
-about: Followers lose power while answers are on their way.
+about: Followers lose power while their responses are in flight.
 bugs: [rpc-without-deadline]
 cluster: { nodes: 3, network: { latency: 5ms..40ms } }
 workloads:

@@ -1,7 +1,7 @@
-# The header of a serializable read tells what the node has a little later.
+# A serializable read's header reports a later revision than the one that was read.
 format: 1
 name: serializable-header-late
-about: Serializable reads beside writes.
+about: Serializable reads run concurrently with writes.
 bugs: [serializable-header-late]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,8 @@
-# A member that was away starts from a snapshot, and takes its index for the epoch of what it says of moves.
+# Installing a snapshot replaces the epochs of moved shards with the snapshot's index, so the node
+# routes by wrong epochs.
 format: 1
 name: shard-epoch-from-snapshot
-about: Members are away while shards move, and start from snapshots.
+about: Members are partitioned while shards move, and catch up from snapshots.
 cluster: { nodes: 3, shards: 2, snapshot_every: 20 }
 workloads:
   - shard: { clients: 10, tags: 4, keys: 2, think: 5ms..20ms }

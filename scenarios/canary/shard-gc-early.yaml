@@ -1,6 +1,7 @@
+# A moving shard is deleted from its old group before it is durable in the new one.
 format: 1
 name: shard-gc-early
-about: Where a shard was it is gone before it is anywhere else, and whoever moves it dies in between.
+about: The node that drives a shard move is killed just before the shard is installed.
 cluster: { nodes: 3, shards: 2 }
 workloads:
   - shard: { clients: 10, tags: 4, keys: 2, think: 5ms..20ms }

@@ -1,6 +1,7 @@
+# A shard's old group accepts writes after the shard was copied, and they are lost.
 format: 1
 name: shard-handoff-loses
-about: What is written to a shard after it was copied is acknowledged, and gone with the copy that stays behind.
+about: Shards move while clients write to them.
 cluster: { nodes: 3, shards: 2 }
 workloads:
   - shard: { clients: 10, tags: 4, keys: 2, think: 5ms..20ms }

@@ -1,6 +1,7 @@
+# A Raft group keeps serving reads for a shard that has moved to another group.
 format: 1
 name: shard-old-owner-serves
-about: A node that hears of no moves asks the group that had the keys, and is answered.
+about: A partitioned node misses shard moves and sends reads to a shard's old group.
 cluster: { nodes: 3, shards: 2 }
 workloads:
   - shard: { clients: 10, tags: 4, keys: 2, think: 5ms..20ms }

@@ -1,6 +1,7 @@
+# The cached responses of sessions do not move with their shard, so retries are applied again.
 format: 1
 name: shard-sessions-stay
-about: A request that is sent again after its shard has moved is done again.
+about: Connections are reset while shards move, so clients retry in a shard's new group.
 cluster: { nodes: 3, shards: 2 }
 workloads:
   - shard: { clients: 10, tags: 4, keys: 2, think: 5ms..20ms }

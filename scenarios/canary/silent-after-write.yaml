@@ -1,7 +1,7 @@
-# A leader without its quorum answers reads until it is asked for a write.
+# A leader without a quorum serves reads until it receives a write, and then stops responding.
 format: 1
 name: silent-after-write
-about: A leader is cut off from its peers, not from its clients, who write seldom.
+about: The leader is cut off from its peers, but not from its clients, which rarely write.
 bugs: [silent-after-write]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,8 @@
-# The leader hands over while it sends a snapshot over a narrow link, and gives it up: what came of it looks like a whole one.
+# A leadership transfer cancels a snapshot transfer, and the follower treats the partial snapshot as
+# complete.
 format: 1
 name: snapshot-cut-short
-about: A member that was away gets a long snapshot over a narrow link, while leaders come and go.
+about: A restarted member receives a large snapshot over a slow link while leaders change.
 cluster: { nodes: 3, snapshot_every: 100 }
 workloads:
   - kv: { clients: 10, keys: 400, think: 1ms..5ms, large: 100%, mix: { put: 1 } }

@@ -1,7 +1,7 @@
-# A member that needs a snapshot dies while it takes one, and waits for the next one for ever.
+# After one failed snapshot transfer, the leader never sends that follower another snapshot.
 format: 1
 name: snapshot-never-again
-about: Members are away until only a snapshot can bring them up, and die while they take it.
+about: Followers fall far enough behind to need a snapshot, and are killed while installing it.
 cluster: { nodes: 3, shards: 2, snapshot_every: 20 }
 workloads:
   - shard: { clients: 10, tags: 4, keys: 2, think: 5ms..20ms }

@@ -1,7 +1,7 @@
-# A snapshot forgets the leases; whoever is restored from it, and leads, knows none.
+# Snapshots omit leases, so a node that restores one and becomes the leader has lost them.
 format: 1
 name: snapshot-without-leases
-about: Nodes lose power often, and come back from snapshots, while leases are renewed.
+about: Leaders lose power and restart from snapshots while clients renew leases.
 bugs: [snapshot-without-leases]
 cluster: { nodes: 3, snapshot_every: 40 }
 workloads:

@@ -1,7 +1,8 @@
-# A snapshot has sessions, and not what they were answered: who starts from it applies again what it applied before.
+# Snapshots omit the cached responses of sessions, so a node that restores one applies retries
+# again.
 format: 1
 name: snapshot-without-sessions
-about: All nodes are killed again and again, and start from their snapshots, while clients send their requests once more.
+about: All nodes are repeatedly killed and restart from snapshots while clients retry requests.
 bugs: [snapshot-without-sessions]
 cluster: { nodes: 3, snapshot_every: 40 }
 workloads:

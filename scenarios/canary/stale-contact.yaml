@@ -1,9 +1,10 @@
-# An answer that a partition held up counts as a sign of life from after it: the old leader answers a read from before the new one's write.
+# A follower's response that a partition delayed counts as recent contact, so the deposed leader
+# serves a read that misses the new leader's write.
 format: 1
 name: stale-contact
-about: The leader is cut off while its followers' answers are on their way, and asked to read when they come at last.
+about: The leader is cut off with responses in flight, and gets a read just after they arrive.
 bugs: [stale-contact]
-cluster: { nodes: 3, election_timeout: 1s..2s, prompt_elections: true, network: { latency: 10ms..30ms } }
+cluster: { nodes: 3, election_timeout: 1s..2s, eager_elections: true, network: { latency: 10ms..30ms } }
 workloads:
   - script:
       clients: 60

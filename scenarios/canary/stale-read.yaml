@@ -1,7 +1,8 @@
-# Reads are served from local state: a leader that lost its quorum, or any follower, answers with the past.
+# Linearizable reads are served from local state, so a follower or a deposed leader returns stale
+# data.
 format: 1
 name: stale-read
-about: A leader is cut off from its peers, not from its clients.
+about: The leader is cut off from its peers, but not from its clients.
 bugs: [stale-read]
 cluster: { nodes: 3 }
 workloads:

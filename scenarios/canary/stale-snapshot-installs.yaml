@@ -1,7 +1,7 @@
-# A snapshot is installed though the node is ahead of it.
+# A node installs a snapshot that is older than its own state.
 format: 1
 name: stale-snapshot-installs
-about: Messages between nodes come twice, while one of them is often gone for a while.
+about: Messages between nodes are duplicated while one follower is repeatedly down.
 bugs: [stale-snapshot-installs]
 cluster: { nodes: 3, snapshot_every: 100 }
 workloads:

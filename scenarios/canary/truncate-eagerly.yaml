@@ -1,7 +1,8 @@
-# A log is cut off before the snapshot is there that takes its place: with the power gone between the two, acknowledged entries are, too.
+# The log is truncated before the snapshot that replaces it is durable, so a power loss in between
+# loses acknowledged entries.
 format: 1
 name: truncate-eagerly
-about: Leaders are cut off while much is under way, and are sent a snapshot then; the power fails before it is installed.
+about: A partitioned leader is later sent a snapshot, and loses power before installing it.
 bugs: [truncate-eagerly]
 cluster: { nodes: 3, snapshot_every: 10, network: { latency: 1ms..8ms } }
 workloads:

@@ -1,7 +1,7 @@
-# Truncating a conflicting suffix eats one entry that does not conflict, and was acknowledged.
+# Truncating a conflicting log suffix also removes the last matching entry, which was acknowledged.
 format: 1
 name: truncate-one-too-many
-about: Writes on both sides of partitions leave suffixes that must go.
+about: Writes on both sides of a partition leave conflicting log suffixes.
 bugs: [truncate-one-too-many]
 cluster: { nodes: 3 }
 workloads:

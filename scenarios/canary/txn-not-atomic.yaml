@@ -1,7 +1,7 @@
-# Compares are evaluated after the transaction's first operation.
+# A transaction's compares are evaluated after its first write instead of before it.
 format: 1
 name: txn-not-atomic
-about: Transactions on few keys; no fault is needed.
+about: Clients run transactions on a few keys. No fault is needed.
 bugs: [txn-not-atomic]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,7 @@
-# Inside a transaction a read of the past is answered as of now.
+# A read of a past revision inside a transaction returns current data.
 format: 1
 name: txn-reads-now
-about: Transactions that read the past.
+about: Transactions read past revisions.
 bugs: [txn-reads-now]
 cluster: { nodes: 3 }
 workloads:

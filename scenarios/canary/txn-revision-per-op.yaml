@@ -1,7 +1,7 @@
-# Each write of a transaction takes a revision of its own.
+# Each write in a transaction gets its own revision instead of sharing one.
 format: 1
 name: txn-revision-per-op
-about: Transactions that write several keys, and ranges that show what wrote them; no fault is needed.
+about: Transactions write several keys, and range reads show their revisions. No fault is needed.
 bugs: [txn-revision-per-op]
 cluster: { nodes: 3 }
 workloads:

@@ -1,7 +1,8 @@
-# No checksum on the log's records: what a power loss left of a write is taken for an entry.
+# Recovery does not verify the checksums of log records, so it accepts a record that a power loss
+# tore.
 format: 1
 name: wal-accepts-torn-tail
-about: Large values, slow disks, and the power fails while records are on their way to the disk.
+about: Nodes with slow disks lose power while they write large records.
 bugs: [wal-accepts-torn-tail]
 cluster: { nodes: 3, disk: { sync: 10ms..40ms } }
 workloads:

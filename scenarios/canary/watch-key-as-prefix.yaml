@@ -1,12 +1,12 @@
-# A watch of one key is told of the keys, too, that begin with it.
+# A watch on a single key also receives events for keys with that prefix.
 format: 1
 name: watch-key-as-prefix
-about: Watches of one key, beside writes of keys that begin with it.
+about: Clients watch single keys while others write longer keys with the same prefix.
 bugs: [watch-key-as-prefix]
 cluster: { nodes: 3 }
 workloads:
   - kv: { clients: 4, keys: 40, think: 10ms, mix: { put: 4, delete: 2 } }
-  - watch: { clients: 4, lasts: 200ms..600ms }
+  - watch: { clients: 4, duration: 200ms..600ms }
 duration: 6s
 liveness: { within: 10s }
 expect: { violation: watch, within_seeds: 100 }

@@ -1,12 +1,12 @@
-# A watch that is taken up again begins one revision too late.
+# A resumed watch starts one revision too late.
 format: 1
 name: watch-resume-off-by-one
-about: Watches that are broken off and taken up again; no fault is needed.
+about: Watches are interrupted and resumed. No fault is needed.
 bugs: [watch-resume-off-by-one]
 cluster: { nodes: 3 }
 workloads:
   - kv: { clients: 3, keys: 3, think: 5ms..15ms }
-  - watch: { clients: 3, lasts: 200ms..500ms }
+  - watch: { clients: 3, duration: 200ms..500ms }
 duration: 4s
 liveness: { within: 10s }
 expect: { violation: watch, within_seeds: 100 }

@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../schema.json
-# A shard that moves is frozen, copied, installed, announced, and cleared away (MIT's 6.5840, lab 5; MadRaft, challenge 1). Whoever
-# drives the move dies between any two of these steps, and so do others while it is on its way: the next leader goes on from there.
+# A move freezes, copies, installs, announces and finally deletes a shard (MIT 6.5840, lab 5;
+# MadRaft, challenge 1). The node that drives the move is killed between these steps, and followers
+# lose power during the move. The next leader must complete it.
 format: 1
 name: a-move-with-a-death-at-each-step
-about: Shards move, and their driver dies between any two steps of a move.
+about: The node that drives a shard move is killed between the steps of the move.
 cluster: { nodes: 3, shards: 2, snapshot_every: 100 }
 workloads:
   - shard: { clients: 10, tags: 4, keys: 2, think: 5ms..20ms }
@@ -24,4 +25,4 @@ faults:
     kill: { target: one-follower, power_loss: true, restart_after: 300ms }
 liveness: { within: 15s }
 sometimes: [shard-moving, shard-moved, failpoint-hit, node-restarted]
-bites: { with: { bugs: [shard-gc-early] }, violation: shards, within_seeds: 20 }
+sensitivity: { with: { bugs: [shard-gc-early] }, violation: shards, within_seeds: 20 }

@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# Raft, 5.1: a vote must be durable before it is answered, or a node that lost power in an election votes twice in one term.
+# Raft paper, section 5.1: a node must save its vote before it responds. Otherwise, a node that
+# loses power during an election can vote twice in one term.
 format: 1
 name: a-vote-forgotten
-about: Nodes lose power right after they voted.
+about: Nodes lose power just after voting.
 cluster: { nodes: 5 }
 workloads:
   - register: { clients: 5, keys: 3, think: 10ms }
@@ -15,4 +16,4 @@ faults:
     disk: { lose-unsynced: { target: all, restart_after: 5ms } }
 liveness: { within: 10s }
 sometimes: [election-started]
-bites: { with: { bugs: [forget-vote] }, violation: raft, within_seeds: 20 }
+sensitivity: { with: { bugs: [forget-vote] }, violation: raft, within_seeds: 20 }

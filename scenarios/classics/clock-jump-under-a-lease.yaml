@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema.json
-# Wall clocks jump, by NTP or by hand, while leases are kept (tikv, jraft and etcd have all had to learn it): a lease that
-# ends by the wall clock ends early.
+# NTP or an operator steps the wall clocks while clients hold leases. Leases that expire by the wall
+# clock then expire early. TiKV, JRaft and etcd have all had to handle this.
 format: 1
 name: clock-jump-under-a-lease
 about: The wall clocks of all nodes jump while leases are renewed.
@@ -12,4 +12,4 @@ faults:
   - every: 1s..2s
     clock: { jump: { target: all, by: -10s..10s } }
 liveness: { within: 10s }
-bites: { with: { bugs: [lease-by-wall-clock] }, violation: lease, within_seeds: 20 }
+sensitivity: { with: { bugs: [lease-by-wall-clock] }, violation: lease, within_seeds: 20 }

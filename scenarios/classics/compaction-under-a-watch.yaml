@@ -1,12 +1,13 @@
 # yaml-language-server: $schema=../schema.json
-# A watch resumes from a revision that was compacted meanwhile: it must be told so, or it misses changes without a word.
+# A watch resumes from a revision that has since been compacted. The server must report this, or the
+# client silently misses changes.
 format: 1
 name: compaction-under-a-watch
-about: Watches of the past, while the past is compacted away.
+about: Watches resume from past revisions while those revisions are being compacted.
 cluster: { nodes: 3 }
 workloads:
   - kv: { clients: 4, keys: 4, think: 5ms..15ms }
-  - watch: { clients: 4, lasts: 200ms..800ms }
+  - watch: { clients: 4, duration: 200ms..800ms }
 duration: 8s
 faults:
   - every: 300ms..800ms
@@ -15,4 +16,4 @@ faults:
     reset-connections: { target: all, links: clients }
 liveness: { within: 10s }
 sometimes: [watch-compacted, watch-resumed]
-bites: { with: { bugs: [watch-ignores-compaction] }, violation: watch, within_seeds: 20 }
+sensitivity: { with: { bugs: [watch-ignores-compaction] }, violation: watch, within_seeds: 20 }

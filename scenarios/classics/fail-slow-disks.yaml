@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# Gunawi et al., "Fail-Slow at Scale", FAST 2018: disks are worn, not dead. What is acknowledged before
-# it is on a disk is lost with the power.
+# Gunawi et al., "Fail-Slow at Scale", FAST 2018: worn disks become slow instead of failing. A write
+# that is acknowledged before it is synced is then likely to be lost in a power failure.
 format: 1
 name: fail-slow-disks
-about: The disks of a majority take their time, then the power goes there.
+about: The disks of a majority are slow, and a majority loses power.
 cluster: { nodes: 5 }
 workloads:
   - kv: { clients: 6, keys: 4, think: 5ms }
@@ -15,4 +15,4 @@ faults:
     kill: { target: majority, power_loss: true, restart_after: 300ms }
 liveness: { within: 10s }
 sometimes: [leader-changed]
-bites: { with: { bugs: [ack-before-sync] }, violation: liveness, within_seeds: 20 }
+sensitivity: { with: { bugs: [ack-before-sync] }, violation: liveness, within_seeds: 20 }

@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../schema.json
-# A bad cable: a follower hears the leader for moments at a time. It must not drag the others into an election each time
-# (Raft thesis, 9.6; hashicorp/raft and etcd have pre-vote for this).
+# A bad cable lets a follower reach the leader only briefly. The follower must not force an election
+# each time it reconnects. hashicorp/raft and etcd use pre-vote to prevent this (Raft thesis,
+# section 9.6).
 format: 1
 name: flapping-link
-about: A follower's links come and go, faster than it can make up its mind.
+about: A follower's links repeatedly go down for 900 ms and come up for 100 ms.
 cluster: { nodes: 5 }
 workloads:
   - register: { clients: 6, keys: 4, think: 10ms }
@@ -13,4 +14,4 @@ faults:
     flap: { target: one-follower, down: 900ms, up: 100ms, for: 9s }
 liveness: { within: 10s }
 available: { max_gap: 500ms }
-bites: { with: { cluster: { pre_vote: false } }, violation: available, within_seeds: 20 }
+sensitivity: { with: { cluster: { pre_vote: false } }, violation: available, within_seeds: 20 }

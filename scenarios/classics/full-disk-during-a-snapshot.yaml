@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../schema.json
-# A disk fills up while a snapshot is written: the oldest outage there is (etcd has a space quota for it since 3.0). Writes may
-# be refused, reads go on, and once there is room everything does.
+# A disk fills up while a snapshot is written. This is a common outage, and etcd has had a space
+# quota since 3.0 to prevent it. Writes may be rejected, but reads must continue, and writes must
+# resume once there is space.
 format: 1
 name: full-disk-during-a-snapshot
 about: Disks are full for seconds while snapshots are due.
@@ -13,4 +14,4 @@ faults:
     disk: { full: { target: all, for: 2s } }
 liveness: { within: 10s }
 sometimes: [snapshot-built, space-exceeded]
-bites: { with: { bugs: [full-disk-is-fatal] }, violation: no-panic, within_seeds: 20 }
+sensitivity: { with: { bugs: [full-disk-is-fatal] }, violation: no-panic, within_seeds: 20 }

@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../schema.json
-# Kleppmann, "How to do distributed locking", 2016: whoever holds the lock is paused for longer than its lease lives, wakes up
-# and works on. Work that is fenced by the lock's token is refused; work that is not corrupts what the lock protects.
+# Kleppmann, "How to do distributed locking", 2016: a lock holder is paused for longer than its
+# lease's TTL, then continues its work. Writes that carry a fencing token are rejected. Unfenced
+# writes corrupt the data that the lock protects.
 format: 1
 name: gc-paused-lock-holder
-about: Leaders of an election are paused for longer than their leases live.
+about: Clients that lead an election are paused for longer than their leases' TTL.
 cluster: { nodes: 3 }
 workloads:
   - election: { clients: 4, ttl: 1 }
@@ -14,4 +15,4 @@ faults:
     pause: { target: subject, for: 2500ms }
 liveness: { within: 10s }
 sometimes: [lock-acquired, work-refused]
-bites: { with: { workloads: [ { election: { clients: 4, ttl: 1, fenced: false } } ] }, violation: mutual-exclusion, within_seeds: 20 }
+sensitivity: { with: { workloads: [ { election: { clients: 4, ttl: 1, fenced: false } } ] }, violation: mutual-exclusion, within_seeds: 20 }

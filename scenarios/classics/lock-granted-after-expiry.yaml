@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# Jepsen, "etcd 3.4.3", 2020: a lock is granted to somebody whose lease is gone; two hold it.
+# Jepsen, "etcd 3.4.3", 2020: a lock is granted to a client whose lease has expired, so two clients
+# hold it.
 format: 1
 name: lock-granted-after-expiry
-about: Nodes that clients wait at are cut off, and clients are paused, for longer than leases live.
+about: Nodes are partitioned and waiting clients are paused for longer than the leases' TTL.
 cluster: { nodes: 3 }
 workloads:
   - lock: { clients: 6, ttl: 1, think: 10ms..200ms }
@@ -14,4 +15,4 @@ faults:
     pause: { target: { clients: 2 }, for: 1s..2s }
 liveness: { within: 10s }
 sometimes: [lock-acquired]
-bites: { with: { bugs: [lock-after-expiry] }, violation: mutual-exclusion, within_seeds: 60 }
+sensitivity: { with: { bugs: [lock-after-expiry] }, violation: mutual-exclusion, within_seeds: 60 }

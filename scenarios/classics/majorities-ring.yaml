@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# Jepsen's classic: every node hears a majority, and no two hear the same one. Nobody is cut off, and nobody agrees who leads.
+# Jepsen's ring partition: every node reaches a majority, but no two nodes reach the same one. No
+# node is isolated, yet the nodes can disagree about the leader.
 format: 1
 name: majorities-ring
-about: Each node hears a majority, each another one.
+about: Each node reaches a different majority.
 cluster: { nodes: 5 }
 workloads:
   - register: { clients: 6, keys: 3, think: 10ms }
@@ -12,4 +13,4 @@ faults:
     partition: { shape: majorities-ring, for: 2s }
 liveness: { within: 10s }
 sometimes: [write-during-partition]
-bites: { with: { bugs: [stale-read] }, violation: linearizable, within_seeds: 20 }
+sensitivity: { with: { bugs: [stale-read] }, violation: linearizable, within_seeds: 20 }

@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../schema.json
-# Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm", figure 8: leaders fall in turn, each with
-# entries that only some have. What conflicts with a later leader's log must go, and nothing that is committed may.
+# Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm", figure 8: successive
+# leaders fail with partially replicated entries. Entries that conflict with a later leader's log
+# must be removed, and committed entries must survive.
 format: 1
 name: raft-figure-8
-about: Leaders are cut off and fall one after another, with entries of theirs on a minority.
+about: Successive leaders are cut off or lose power while only a minority has their entries.
 cluster: { nodes: 5 }
 workloads:
   - kv: { clients: 6, keys: 3, think: 5ms }
@@ -16,4 +17,4 @@ faults:
     kill: { target: subject, power_loss: true, restart_after: 400ms }
 liveness: { within: 10s }
 sometimes: [leader-changed, log-truncated]
-bites: { with: { bugs: [keep-conflicting-suffix] }, violation: raft, within_seeds: 20 }
+sensitivity: { with: { bugs: [keep-conflicting-suffix] }, violation: raft, within_seeds: 20 }

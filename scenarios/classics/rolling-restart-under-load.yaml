@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../schema.json
-# An upgrade, on a Friday: every node is restarted in turn, under load, and somebody pulls the plug instead of waiting. Names of
-# files are durable only once their directory is (Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014).
+# A careless upgrade: every node is power-cycled in turn, under load. A file's name is durable only
+# after its directory is synced (Pillai et al., "All File Systems Are Not Created Equal", OSDI
+# 2014).
 format: 1
 name: rolling-restart-under-load
-about: Nodes are restarted one after another, by their power switch, under an open-loop load.
+about: Nodes are power-cycled one after another under an open-loop load.
 cluster: { nodes: 3, snapshot_every: 100 }
 workloads:
   - kv: { clients: 5, keys: 4, rate: 300/s }
@@ -15,4 +16,4 @@ faults:
     kill: { target: majority, power_loss: true, restart_after: 300ms }
 liveness: { within: 10s }
 sometimes: [node-restarted]
-bites: { with: { bugs: [no-dir-sync] }, violation: raft, within_seeds: 40 }
+sensitivity: { with: { bugs: [no-dir-sync] }, violation: raft, within_seeds: 40 }

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schema.json
-# The leader's disk takes seconds for a sync: it still sends heartbeats, so nobody else stands for election, and every write
-# waits for it, unless the leader counts its own log only when it is durable and lets the others be the quorum
-# (Ongaro's thesis, 10.2.1: writing to the leader's disk in parallel).
+# A leader with a slow disk still sends heartbeats, so no election starts. Every write waits for
+# that disk, unless the leader replicates in parallel with its own sync and lets the followers form
+# the quorum (Raft thesis, section 10.2.1).
 format: 1
 name: slow-disk-leader
-about: The leader's disk takes half a second for a sync; writes must go on without it.
+about: The leader's disk takes half a second per sync. Writes must not wait for it.
 cluster: { nodes: 5 }
 workloads:
   - register: { clients: 6, keys: 4, think: 10ms }
@@ -17,4 +17,4 @@ faults:
 liveness: { within: 10s }
 available: { max_gap: 2s }
 sometimes: [node-restarted]
-bites: { with: { bugs: [read-index-no-wait] }, violation: linearizable, within_seeds: 40 }
+sensitivity: { with: { bugs: [read-index-no-wait] }, violation: linearizable, within_seeds: 40 }

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../schema.json
-# Jepsen, "etcd and Consul", 2014: a leader that does not know yet that it was deposed answers reads.
+# Jepsen, "etcd and Consul", 2014: a leader serves reads before it learns that it was deposed.
 format: 1
 name: stale-leader-reads
-about: A leader is cut off from its peers, and not from its clients.
+about: The leader is cut off from its peers, but not from its clients.
 cluster: { nodes: 5 }
 workloads:
   - register: { clients: 6, keys: 2, think: 10ms }
@@ -12,4 +12,4 @@ faults:
     partition: { isolate: leader, for: 1s..2s }
 liveness: { within: 10s }
 sometimes: [leader-changed, write-during-partition]
-bites: { with: { bugs: [stale-read] }, violation: linearizable, within_seeds: 20 }
+sensitivity: { with: { bugs: [stale-read] }, violation: linearizable, within_seeds: 20 }

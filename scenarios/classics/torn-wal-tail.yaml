@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../schema.json
-# The power fails while a record is on its way: half of it is there (etcd's WAL has checksums and repairs its tail for this).
+# A power loss during a write leaves a partial record. etcd's write-ahead log has checksums and
+# repairs its tail for this reason.
 format: 1
 name: torn-wal-tail
-about: Large records are torn by power losses; what is torn was never acknowledged.
+about: Power losses tear large log records that have not been acknowledged yet.
 cluster: { nodes: 3, disk: { sync: 10ms..40ms } }
 workloads:
   - kv: { clients: 6, keys: 4, think: 5ms, mix: { put: 4, range: 1 }, large: 80% }
@@ -12,4 +13,4 @@ faults:
     disk: { torn-write: { target: one, restart_after: 50ms..300ms } }
 liveness: { within: 10s }
 sometimes: [node-restarted]
-bites: { with: { bugs: [wal-accepts-torn-tail] }, violation: raft, within_seeds: 60 }
+sensitivity: { with: { bugs: [wal-accepts-torn-tail] }, violation: raft, within_seeds: 60 }

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../schema.json
-# Two administrators change the membership at once, while the network is bad: one adds, one removes, and the leader falls
-# (Ongaro, "bug in single-server membership changes", raft-dev, 2015). Joint consensus takes one change at a time.
+# One administrator adds a member while another removes one, and the leader is partitioned (Ongaro,
+# "bug in single-server membership changes", raft-dev, 2015). Joint consensus must apply one change
+# at a time.
 format: 1
 name: two-admins
 about: Members join and leave at the same time, while leaders are cut off.
@@ -17,4 +18,4 @@ faults:
     partition: { isolate: leader, for: 1300ms }
 liveness: { within: 15s }
 sometimes: [member-added, member-removed, leader-changed]
-bites: { with: { bugs: [keep-conflicting-suffix] }, violation: raft, within_seeds: 30 }
+sensitivity: { with: { bugs: [keep-conflicting-suffix] }, violation: raft, within_seeds: 30 }

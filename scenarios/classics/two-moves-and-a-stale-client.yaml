@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../schema.json
-# Two shards move at once, there and back, while some clients ask a node that hears of nothing. What they send to the group that had the
-# keys must be refused, and reach the one that has them, once (MIT's 6.5840, lab 5: "clients may retry a request in another group").
+# Two shards move back and forth while some clients use a partitioned node. A shard's old group must
+# reject their requests, and the new group must apply each exactly once (MIT 6.5840, lab 5: "clients
+# may retry a request in another group").
 format: 1
 name: two-moves-and-a-stale-client
-about: Two shards move at once, again and again, under clients whose node is behind.
+about: Two shards repeatedly move at the same time while some clients use a lagging node.
 cluster: { nodes: 3, shards: 2 }
 workloads:
   - shard: { clients: 10, tags: 2, keys: 2, think: 5ms..20ms }
@@ -17,4 +18,4 @@ faults:
     partition: { isolate: one-follower, for: 800ms }
 liveness: { within: 15s }
 sometimes: [shard-moved, request-repeated]
-bites: { with: { bugs: [shard-handoff-loses] }, violation: linearizable, within_seeds: 20 }
+sensitivity: { with: { bugs: [shard-handoff-loses] }, violation: linearizable, within_seeds: 20 }

@@ -1,8 +1,8 @@
-# Every kind of fault, and much else that each seed draws: the size of the cluster, its timeouts, latencies, how many
-# clients there are and how much they are in each other's way, whether a minority stays dead.
+# Every kind of fault. Each seed also chooses the cluster's size, timeouts and latencies, the number
+# of clients and keys, and whether a minority stays down after the heal.
 format: 1
 name: everything
-about: A swarm of everything, on 3 to 7 nodes, under all the workloads.
+about: A swarm of all fault kinds on 3 to 7 nodes, with all workloads.
 cluster: { nodes: 3, snapshot_every: 200 }
 workloads:
   - register: { clients: 3, keys: 4, think: 2ms..30ms }
@@ -14,7 +14,7 @@ workloads:
   - election: { clients: 2, ttl: 1 }
   - membership: { clients: 1 }
 duration: 12s
-swarm: { pick: 2..7, also: [http2], vary: [size, timeouts, latency, keys, clients, heal], conditions: [wan, idle, long-fault] }
+swarm: { pick: 2..7, extra_families: [http2], vary: [size, timeouts, latency, keys, clients, heal], conditions: [wan, idle, long-fault] }
 quorum_writes: { within: 12s }
 liveness: { within: 20s }
 sometimes:

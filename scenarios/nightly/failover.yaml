@@ -1,8 +1,9 @@
-# The leader dies, loses its power, stops, or is deaf or mute, with the clocks of `squall-node` as it comes. Somebody else serves soon.
+# The leader is killed, loses power, is paused, cannot send, and cannot receive. With the default
+# timeouts of `squall-node`, a new leader must take over quickly each time.
 format: 1
 name: failover
-about: One leader after another is lost, each in its own way; writes go on within seconds.
-cluster: { nodes: [3, 5], election_timeout: 1s..2s, prompt_elections: true, network: { latency: 100us..500us } }
+about: Successive leaders fail in different ways. Writes must resume within seconds.
+cluster: { nodes: [3, 5], election_timeout: 1s..2s, eager_elections: true, network: { latency: 100us..500us } }
 workloads:
   - register: { clients: 3, keys: 4, think: 20ms }
   - kv: { clients: 1, keys: 3, think: 50ms }
@@ -18,7 +19,8 @@ faults:
     partition: { isolate: leader, direction: from, for: 4s }
   - between: 27s..28s
     partition: { isolate: leader, direction: to, for: 4s }
-# A deaf leader is the worst: it is heard until its connections are given up.
+# The worst case is a leader that cannot receive: its heartbeats prevent an election until its
+# connections time out.
 available: { max_gap: 6s }
 liveness: { within: 15s }
 sometimes: [leader-changed, node-restarted]

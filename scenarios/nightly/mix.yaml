@@ -1,6 +1,6 @@
 format: 1
 name: mix
-about: Partitions of every shape and direction, kills, power losses, restarts and pauses, on three or five nodes.
+about: All kinds of partitions, kills, power losses, restarts and pauses, on 3 or 5 nodes.
 cluster: { nodes: [3, 5], snapshot_every: 300 }
 workloads:
   - register: { clients: 5, keys: 6, think: 10ms }

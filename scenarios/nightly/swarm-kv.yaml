@@ -1,12 +1,12 @@
-# Every kind of fault, a few of them in each seed, under clients that use all of the KV service.
+# Each seed selects a few of all the fault kinds. The clients use the whole KV service.
 format: 1
 name: swarm-kv
-about: A swarm of faults; gets, puts, deletes, transactions, ranges, reads of the past; 3 to 7 nodes.
+about: A swarm of faults on 3 to 7 nodes, with all KV operations.
 cluster: { nodes: [3, 5, 7], snapshot_every: 200, disk: { sync: 1ms..25ms } }
 workloads:
   - kv: { clients: 5, keys: 6, think: 5ms..40ms }
 duration: 15s
-swarm: { pick: 2..6, also: [http2], conditions: [wan, idle, long-fault] }
+swarm: { pick: 2..6, extra_families: [http2], conditions: [wan, idle, long-fault] }
 quorum_writes: { within: 8s }
 liveness: { within: 20s }
 sometimes:

@@ -1,7 +1,7 @@
-# Every kind of fault, a few of them in each seed, under clients that use all of the service.
+# Each seed selects a few of all the fault kinds. The clients use all services.
 format: 1
 name: swarm-service
-about: A swarm of faults under all the workloads; 3 to 5 nodes.
+about: A swarm of faults on 3 or 5 nodes, with all workloads.
 cluster: { nodes: [3, 5], snapshot_every: 200, disk: { sync: 1ms..15ms } }
 workloads:
   - kv: { clients: 2, keys: 5, think: 10ms..50ms }
@@ -14,7 +14,7 @@ workloads:
   - membership: { clients: 1 }
   - hello: { clients: 1, rate: 5/s }
 duration: 15s
-swarm: { pick: 2..6, also: [http2], conditions: [wan, idle, long-fault] }
+swarm: { pick: 2..6, extra_families: [http2], conditions: [wan, idle, long-fault] }
 quorum_writes: { within: 8s }
 liveness: { within: 20s }
 sometimes:

@@ -1,9 +1,9 @@
-# For `squall record`, against a real etcd: watches that begin in the past and ask at once how far they have come. Up to
-# 3.5.7 etcd answers with the store's revision although the watch is still catching up, and the events come after that
-# (issue 15220): the checker `watch` says so.
+# For `squall record` against a real etcd. Watches start at a past revision and immediately request
+# progress. Up to 3.5.7, etcd responds with the store's revision while the watch is still catching
+# up, and sends older events afterwards (etcd #15220). The `watch` checker detects this.
 format: 1
 name: progress
-about: Watches that catch up ask how far they have come, while others write.
+about: Watches request progress while they catch up and other clients write.
 cluster: { nodes: 3 }
 workloads:
   - kv: { clients: 4, keys: 4, think: 1ms..5ms }

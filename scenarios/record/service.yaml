@@ -1,4 +1,5 @@
-# Everything that the service does, at once, but for compactions (see compaction.yaml): what a real etcd does right.
+# For `squall record` against a real etcd, which must pass. Uses all services at once, except
+# compaction (see compaction.yaml).
 format: 1
 name: record-service
 about: Keys, transactions, watches, leases, locks, elections, members and greetings.

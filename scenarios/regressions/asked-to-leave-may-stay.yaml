@@ -1,8 +1,9 @@
-# Whoever was asked to leave may be there yet: n2 and n4, with empty disks, were counted out, n1 was let go besides, and two of four were left.
-# (A mistake of the harness, not of the cluster: the guard of DESIGN for what may be recovered.)
+# Guards against a bug in the harness's damage budget. It assumed that n2 and n4, whose disks were
+# wiped, had left as soon as their removal was requested. It then allowed n1's removal too, which
+# left two of four members.
 format: 1
 name: asked-to-leave-may-stay
-about: "Two members with empty disks are asked to leave while nobody leads: they stay, and a third must not be let go."
+about: Removing two wiped members fails for lack of a leader. A third must not be removed.
 seed: "401780435113"
 world_seed: 8197733223451199997
 cluster:

@@ -1,10 +1,9 @@
-# Shrunk from `swarm-service`, seed 1087: it fails by liveness/not-served.
-# There: c8 was not served within 20 s of the heal at 31.196115s
-# 5 of 20 fresh world seeds fail in the same way (world_seed is one that does).
-# Kept from `swarm-service`, seed 1087.
+# Shrunk from `swarm-service`, seed 1087, which failed with liveness/not-served: c8 was not served
+# within 20 s of the heal. It reproduced with 5 of 20 other timing seeds, and `world_seed` is one
+# that did.
 format: 1
 name: clients-pass-nodes-that-never-joined
-about: "On slow links, a client must not spend its whole liveness bound on nodes that were started but never joined."
+about: On slow links, a client must not spend its liveness bound on nodes that never joined.
 seed: "1087"
 world_seed: 132872825970899077
 cluster:

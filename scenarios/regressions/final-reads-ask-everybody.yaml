@@ -1,7 +1,6 @@
 format: 1
 name: final-reads-ask-everybody
-about: 'Members that were let go are up and lead nobody after the heal: the final
-  reads go on to those that serve.'
+about: Removed members still run after the heal. The final reads must try the other nodes.
 seed: '1945'
 world_seed: 1280879366181813370
 cluster:

@@ -1,6 +1,6 @@
 format: 1
 name: hand-over-to-a-removed-member
-about: "A leader is asked to hand over to a member that is removed at that moment, and is the only voter afterwards: it must serve again."
+about: The target of a leadership transfer is removed. The only remaining voter must serve again.
 seed: "6"
 world_seed: 2782077569868945761
 cluster: { nodes: 2, network: { latency: 10ms..30ms }, disk: { sync: 100ms..200ms } }

@@ -1,6 +1,6 @@
 format: 1
 name: hand-over-to-one-that-lags
-about: "A leader is asked to hand over to a member that lags and whose disk fails: both must be led again."
+about: The target of a leadership transfer lags and its disk fails. The cluster must recover.
 seed: "313"
 world_seed: 3
 cluster:

@@ -1,6 +1,6 @@
 format: 1
 name: io-error-told-after-the-heal
-about: "A node comes to an error of its disk after the heal, and gives up: the error belongs to the fault, its restart included."
+about: A node exits after the heal because of an injected disk error. It must be restarted.
 seed: "102"
 world_seed: 7917109971218777520
 cluster: { nodes: 2, snapshot_every: 5, disk: { sync: 20ms..60ms } }

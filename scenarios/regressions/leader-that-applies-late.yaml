@@ -1,8 +1,8 @@
-# A read at the leader was older than one at a follower before it: it went by what the leader had applied, and not by what it had told others is
-# committed. (Never released: the sweep of failpoints found it while reads were made anew, ADR 20.)
+# A read at the leader returned older data than an earlier read at a follower. The leader used its
+# applied index instead of the commit index that it had sent to the followers (see ADR 20).
 format: 1
 name: leader-that-applies-late
-about: A leader applies late what its followers have applied and shown already, and is asked to read.
+about: The leader serves a read while its followers have applied more entries than it has.
 seed: "18"
 world_seed: 4722337262518217980
 cluster: { nodes: 2 }

@@ -1,7 +1,8 @@
-# A lease was renewed while its end was on the way. The only member of a cluster asked itself again and again whether that was over, and did nothing else.
+# A lease was renewed while its expiry was pending. The cluster's only member retried the renewal in
+# a busy loop and made no other progress.
 format: 1
 name: lease-that-ends-on-one-node
-about: "Leases end on the only node while clients renew them; the end is held up for a moment."
+about: Leases expire on a single node while clients renew them, and the expiry is delayed.
 seed: "2"
 world_seed: 5808617378111329696
 cluster: { nodes: 1 }

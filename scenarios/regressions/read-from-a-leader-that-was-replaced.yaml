@@ -1,8 +1,9 @@
-# The old leader answered with v1 after v2 was written at the new one: an answer that the partition had held up counted as a sign of life from after it.
-# (openraft's; docs/findings/openraft-stale-read)
+# The old leader returned v1 after the new leader had written v2, because a response that the
+# partition delayed counted as recent contact. This is an openraft bug: see
+# docs/findings/openraft-stale-read.
 format: 1
 name: read-from-a-leader-that-was-replaced
-about: A leader is cut off while answers are on their way to it, and asked to read when they come.
+about: The leader is cut off with responses in flight, and gets a read just after they arrive.
 seed: "51"
 world_seed: 6459027253627935770
 cluster: { nodes: 3, election_timeout: 1s..2s, prompt_elections: true, network: { latency: 10ms..30ms } }

@@ -1,7 +1,8 @@
-# A transaction that only reads was answered twice in its session, each time as of now.
+# A read-only transaction that was retried in its session ran twice and returned two different
+# results.
 format: 1
 name: read-in-a-session
-about: "What is read in a session is answered alike when it is asked again, whatever others write meanwhile."
+about: A read that is retried in a session must return the same result despite other writes.
 seed: "1"
 world_seed: 8467144129071614358
 cluster: { nodes: 3 }

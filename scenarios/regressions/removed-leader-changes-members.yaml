@@ -1,7 +1,8 @@
-# There: n1 panicked: Only leader is allowed to call update_effective_membership() at mod.rs:102 (in builds with openraft's debug assertions)
+# With openraft's debug assertions, n1 panicked with "Only leader is allowed to call
+# update_effective_membership()".
 format: 1
 name: removed-leader-changes-members
-about: A leader whose removal was committed proposed the next change of members, and panicked where openraft asserts (debug builds).
+about: A leader whose removal is committed must not propose another membership change.
 seed: "8"
 world_seed: 5304126110068485192
 cluster: { nodes: 4 }

@@ -1,6 +1,6 @@
 format: 1
 name: snapshot-given-up
-about: "A leader hands over while it sends a snapshot over a narrow link: the member that was to get it must not take the part that came for the whole, nor refuse to go on."
+about: A leadership transfer cancels a snapshot. The follower must discard it and keep running.
 seed: "9"
 world_seed: 4370260408859005641
 cluster: { nodes: 3, snapshot_every: 100 }

@@ -1,6 +1,8 @@
+# Guards against a bug in the harness's damage budget. A third wipe leaves four of seven voters in
+# the new configuration, but no majority in the old one.
 format: 1
 name: third-wipe-in-a-joint-configuration
-about: "Two of six voters are damaged while a seventh joins: a third one may not be, though that leaves four of seven. (The harness once let it.)"
+about: Two of six voters are damaged while a seventh joins. A third must not be damaged.
 seed: "1071"
 world_seed: 9
 cluster:

@@ -1,5 +1,6 @@
-# A leader that was cut off is sent a snapshot over a log that conflicts with it, and loses power before it is installed: what it had
-# acknowledged must be found again. (openraft 0.10; docs/findings/openraft-truncate-before-snapshot.)
+# A deposed leader receives a snapshot that conflicts with its log, and loses power before
+# installing it. The entries that it acknowledged must survive. This is an openraft 0.10 bug: see
+# docs/findings/openraft-truncate-before-snapshot.
 format: 1
 name: truncated-before-snapshot
 seed: "200"

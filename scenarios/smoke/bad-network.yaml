@@ -1,7 +1,7 @@
-# Links that work, but badly; connections that die; listeners that refuse.
+# Degraded links, reset connections and refused connections.
 format: 1
 name: bad-network
-about: Delay, loss, bandwidth, resets and refusals.
+about: Delay, packet loss, bandwidth limits, connection resets and refused connections.
 cluster: { nodes: 5 }
 workloads:
   - kv: { clients: 4, keys: 4, think: 15ms }

@@ -1,7 +1,8 @@
-# Continents apart: an answer takes seconds, and a client that gives up sooner is not one that is not served.
+# Nodes on different continents: a response can take seconds. A client timeout that is shorter than
+# that must not be reported as a liveness violation.
 format: 1
 name: far-apart
-about: Links take 300 ms one way, and a leader is lost.
+about: Links have a one-way latency of 300 ms, and the leader is killed.
 cluster: { nodes: 3, heartbeat: 1s, election_timeout: 3s..5s, network: { latency: 300ms } }
 clients: { timeout: 4s }
 workloads:

@@ -1,6 +1,6 @@
 format: 1
 name: first
-about: The first look, a real Raft cluster under partitions, crashes and pauses.
+about: A Raft cluster under partitions, crashes and pauses.
 cluster: { nodes: 5 }
 workloads:
   - register: { clients: 5, keys: 5, think: 10ms }

@@ -1,7 +1,8 @@
-# What operators do: upgrades, restarts, transfers, compactions, snapshots; and a node that crashes in a loop.
+# Routine operations: rolling restarts, leadership transfers, compactions and snapshots. One node
+# also crashes in a loop.
 format: 1
 name: operations
-about: A day in the life of a cluster, in twenty seconds.
+about: Twenty seconds of routine cluster operations.
 cluster: { nodes: 3, snapshot_every: 200 }
 workloads:
   - kv: { clients: 4, keys: 4, think: 10ms }

@@ -1,7 +1,8 @@
-# Everything that the service does, at once. `squall record` runs the same against a real etcd.
+# Uses all services at once. scenarios/record/service.yaml runs similar workloads against a real
+# etcd.
 format: 1
 name: service
-about: Keys, transactions, watches, leases, locks, elections, members and greetings, under a few faults.
+about: All etcd services and the greeting service, under a few faults.
 cluster: { nodes: 3, snapshot_every: 200 }
 workloads:
   - kv: { clients: 2, keys: 5, think: 10ms..40ms }

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../schema.json
-# The smallest scenario: a cluster, a workload and a duration. There are no faults, so every checker must pass.
+# The smallest scenario: a cluster, a workload and a duration. There are no faults, so every checker
+# must pass.
 #   squall run scenarios/tutorial/01-no-faults.yaml
 format: 1
 name: 01-no-faults

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../schema.json
-# Each fault has a trigger and a kind. `at` fires once, `every` repeatedly, and `between` once at a random time.
-# After `duration`, all faults are healed, and every client must be served within `liveness.within`.
+# Each fault has a trigger and a kind. `at` fires once, `every` repeatedly, and `between` once at a
+# random time. After `duration`, all faults are healed, and every client must be served within
+# `liveness.within`.
 format: 1
 name: 02-partition
 about: A leader is cut off from its peers, but not from its clients. It must not serve reads.

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema.json
-# `kill` is a SIGKILL. With `power_loss`, unsynced writes may also be lost or torn.
-# With `heal: quorum`, a minority stays down at the end, and the remaining nodes must still serve clients.
+# `kill` is a SIGKILL. With `power_loss`, unsynced writes may also be lost or torn. With `heal:
+# quorum`, a minority stays down at the end, and the remaining nodes must still serve clients.
 format: 1
 name: 03-power
 about: A majority loses power repeatedly. Acknowledged writes must survive.

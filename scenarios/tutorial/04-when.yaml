@@ -3,7 +3,7 @@
 # `squall list events` lists the events.
 format: 1
 name: 04-when
-about: The leader is cut off in one direction while two clients are paused, and election candidates are killed.
+about: The leader cannot send while two clients are paused, and election candidates are killed.
 cluster: { nodes: 5 }
 workloads:
   - kv: { clients: 5, keys: 4, think: 10ms }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema.json
-# A swarm generates the faults: each seed selects a few kinds and a rate for each.
-# `available` is stricter than liveness: no outage may exceed `max_gap`, even while faults are active.
+# A swarm generates the faults: each seed selects a few kinds and a rate for each. `available` is
+# stricter than liveness: no outage may exceed `max_gap`, even while faults are active.
 #   squall sweep scenarios/tutorial/05-swarm.yaml --count 100
 format: 1
 name: 05-swarm

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../schema.json
-# A planted bug: a follower does not truncate a conflicting log suffix. The `raft` checker must detect it.
+# A planted bug: a follower does not truncate a conflicting log suffix. The `raft` checker must
+# detect it.
 #   squall run scenarios/tutorial/06-a-bug.yaml --seed 5 --keep
 #   squall shrink reports/latest/06-a-bug/5
 #   squall keep reports/latest/06-a-bug/5

@@ -1,13 +1,14 @@
 # yaml-language-server: $schema=../schema.json
-# `watch` does not write, so a `kv` workload supplies the changes. Watches are interrupted and resumed on other
-# nodes, from their last revision or an earlier one, while nodes crash and old revisions are compacted.
+# `watch` does not write, so a `kv` workload supplies the changes. Watches are interrupted and
+# resumed on other nodes, from their last revision or an earlier one, while nodes crash and old
+# revisions are compacted.
 format: 1
 name: 07-watch
 about: Watches deliver every change once and in order, even if the serving node fails.
 cluster: { nodes: 3, snapshot_every: 200 }
 workloads:
   - kv: { clients: 3, keys: 6, think: 10ms..30ms }
-  - watch: { clients: 3, prefix: kv/, lasts: 500ms..2s }
+  - watch: { clients: 3, prefix: kv/, duration: 500ms..2s }
 duration: 12s
 faults:
   - every: 2s..4s

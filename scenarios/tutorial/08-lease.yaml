@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema.json
-# A lease lasts at least its TTL after the last renewal, even across leader changes. It may expire late.
-# The `watch` workload verifies that all keys of a lease are deleted in one revision.
+# A lease lasts at least its TTL after the last renewal, even across leader changes. It may expire
+# late. The `watch` workload verifies that all keys of a lease are deleted in one revision.
 format: 1
 name: 08-lease
 about: Leases are renewed, abandoned and revoked while leaders change and are cut off.

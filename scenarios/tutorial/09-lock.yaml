@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema.json
-# A client that is paused for longer than its lease still believes that it holds the lock when it resumes.
-# Fencing rejects its writes. Set `fenced: false` to see the violation.
+# A client that is paused for longer than its lease still believes that it holds the lock when it
+# resumes. Fencing rejects its writes. Set `fenced: false` to see the violation.
 format: 1
 name: 09-lock
 about: Lock holders work one at a time, in the order of their fencing tokens.

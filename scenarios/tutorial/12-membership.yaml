@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema.json
-# The faults `grow`, `shrink` and `replace` change the set of voters. The `membership` workload adds two
-# administrators that make their own changes concurrently.
+# The faults `grow`, `shrink` and `replace` change the set of voters. The `membership` workload adds
+# two administrators that make their own changes concurrently.
 format: 1
 name: 12-membership
 about: The cluster changes its membership under load without losing data.

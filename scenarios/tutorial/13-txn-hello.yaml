@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema.json
-# Several workloads can run together, each with its own clients. `rate` starts operations at a fixed rate
-# (an open loop) instead of pausing after each response.
+# Several workloads can run together, each with its own clients. `rate` starts operations at a fixed
+# rate (an open loop) instead of pausing after each response.
 format: 1
 name: 13-txn-hello
 about: Multi-key transactions run alongside hello requests to every node.

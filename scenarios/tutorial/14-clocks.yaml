@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../schema.json
-# Each node has a wall clock, which may jump, and a monotonic clock, which may run fast or slow. Correctness must
-# not depend on the wall clock. Drift of the monotonic clock may make a lease expire late, but never early.
+# Each node has a wall clock, which may jump, and a monotonic clock, which may run fast or slow.
+# Correctness must not depend on the wall clock. Drift of the monotonic clock may make a lease
+# expire late, but never early.
 format: 1
 name: 14-clocks
 about: Leases and locks stay correct while every node's clocks are wrong.

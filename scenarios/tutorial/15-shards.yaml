@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../schema.json
-# `shards: 3` spreads the keys over three Raft groups; a fourth group stores the assignment. Keys share a shard if they
-# begin with the same {tag} or are equal up to their first /. A shard can move to another group at any time.
+# `shards: 3` spreads the keys over three Raft groups; a fourth group stores the assignment. Keys
+# share a shard if they begin with the same {tag} or are equal up to their first /. A shard can move
+# to another group at any time.
 format: 1
 name: 15-shards
-about: Shards move while clients read, write, watch and attach keys to leases, and the leader is killed during moves.
+about: Shards move while clients use keys, watches and leases. The leader is killed during moves.
 cluster: { nodes: 3, shards: 3 }
 workloads:
   - shard: { clients: 10, tags: 4, keys: 3, think: 10ms..40ms }

@@ -1,7 +1,8 @@
-# Clients die, with and without their host's power, and come back; so does the leader.
+# Clients crash, with or without power loss, and restart. The leader also crashes. A crashed
+# client's pending operation has an unknown outcome, but within a session it is applied only once.
 format: 1
 name: clients
-about: Clients and leaders are killed. What a client was asking has an unknown outcome, and what it asks in a session is done once.
+about: Clients and leaders are killed while requests are pending.
 cluster: { nodes: 3 }
 workloads:
   - session: { clients: 4, keys: 3, think: 5ms..40ms }

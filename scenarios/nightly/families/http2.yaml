@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=../../schema.json
+# The values are large enough to fill the flow-control windows.
 format: 1
 name: family-http2
-about: Faults of the family http2 alone, on five nodes. What is written and watched is long enough to fill the windows of flow control.
+about: Only faults of the `http2` family, on five nodes.
 cluster: { nodes: 5, snapshot_every: 150 }
 workloads:
   - kv: { clients: 4, keys: 4, think: 2ms..30ms, large: 20% }

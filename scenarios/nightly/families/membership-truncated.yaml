@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../schema.json
-# A change of the members is put into a leader's log, and the leader is cut off at once: its peers elect another one,
-# and what it has is truncated. Whoever went by it must go back to the members before.
+# The leader appends a membership change and is cut off at once. Its peers elect a new leader, which
+# truncates the change. Every node that had adopted it must revert to the previous membership.
 format: 1
 name: membership-truncated
-about: Leaders are cut off at the moment at which they propose other members.
+about: Leaders are cut off just as they propose a membership change.
 cluster: { nodes: [3, 5], snapshot_every: 150 }
 workloads:
   - kv: { clients: 3, keys: 4, think: 5ms..40ms }

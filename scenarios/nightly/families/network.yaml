@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../schema.json
 format: 1
 name: family-network
-about: Faults of the family network alone, on five nodes.
+about: Only faults of the `network` family, on five nodes.
 cluster: { nodes: 5, snapshot_every: 150 }
 workloads:
   - register: { clients: 4, keys: 4, think: 2ms..30ms }

@@ -1,7 +1,8 @@
-# Data over several Raft groups, and shards that move every few seconds, under every kind of fault.
+# Data is spread over several Raft groups, and shards move every few seconds under every kind of
+# fault.
 format: 1
 name: families-shards
-about: Shards move between Raft groups while clients read, write, watch, and hang keys on leases; every kind of fault.
+about: Shards move under faults while clients read, write, watch and attach keys to leases.
 cluster: { nodes: [3, 5], shards: 3, snapshot_every: 200 }
 workloads:
   - shard: { clients: 10, tags: 6, keys: 3, think: 10ms..60ms }

@@ -1,7 +1,8 @@
-# As behind a balancer that never changes its mind: whoever was cut off from the others is still asked, and so is who led before.
+# Models a load balancer with sticky sessions: partitioned nodes and deposed leaders keep receiving
+# requests.
 format: 1
 name: sticky
-about: Each client keeps to a node of its own while nodes are cut off, killed and paused.
+about: Each client stays with one node while nodes are partitioned, killed and paused.
 cluster: { nodes: 3..5 }
 clients: { sticky: each, timeout: 3s }
 workloads:
