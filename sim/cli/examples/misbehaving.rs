@@ -1,5 +1,5 @@
-//! Systems of one's own are given to [`squall::main`]. These are what a sweep must live with: nodes whose
-//! process crashes, hangs or eats memory, and one that is not the same twice.
+//! A `squall` binary with custom packs, which are passed to [`squall::main`]. The packs crash,
+//! hang, exhaust memory or are nondeterministic, so that tests can check how a sweep copes.
 
 use squall_history::{Answer, Dialect, Observation, Op, Outcome, Output};
 use squall_primary_backup::{PrimaryBackup, Ticket};
@@ -15,35 +15,36 @@ use std::{
 };
 
 #[derive(Clone, Copy)]
-enum How {
+enum Misbehavior {
     Crashes,
     Hangs,
     /// Loops without yielding.
     Loops,
     /// Yields in a loop without ever sleeping.
     Yields,
-    Eats,
-    /// What it holds at the end depends on the process that it runs in.
-    TossesCoins,
-    /// Says that its runs may share a process, but counts its boots there, and crashes at the fourth.
-    Remembers,
+    ExhaustsMemory,
+    /// Reports a final state that depends on the process id.
+    Nondeterministic,
+    /// Claims that its runs may share a process, but counts its boots in a static and crashes at
+    /// the fourth.
+    LeaksState,
 }
 
-struct Misbehaving(How);
+struct Misbehaving(Misbehavior);
 
-/// Needs no node for its answers.
-struct Nobody;
+/// A client that completes every operation without contacting a node.
+struct StubClient;
 
 impl Pack for Misbehaving {
     fn name(&self) -> &'static str {
         match self.0 {
-            How::Crashes => "crashes",
-            How::Hangs => "hangs",
-            How::Loops => "loops",
-            How::Yields => "yields",
-            How::Eats => "eats",
-            How::TossesCoins => "tosses-coins",
-            How::Remembers => "remembers",
+            Misbehavior::Crashes => "crashes",
+            Misbehavior::Hangs => "hangs",
+            Misbehavior::Loops => "loops",
+            Misbehavior::Yields => "yields",
+            Misbehavior::ExhaustsMemory => "exhausts-memory",
+            Misbehavior::Nondeterministic => "nondeterministic",
+            Misbehavior::LeaksState => "leaks-state",
         }
     }
 
@@ -64,61 +65,63 @@ impl Pack for Misbehaving {
     }
 
     fn prepare(&self) {
-        if let (How::TossesCoins, Some(told)) = (self.0, std::env::var_os("TELLS_WHO_PREPARES")) {
-            let mut told = std::fs::OpenOptions::new()
+        if let (Misbehavior::Nondeterministic, Some(log)) =
+            (self.0, std::env::var_os("PREPARE_LOG"))
+        {
+            let mut log = std::fs::OpenOptions::new()
                 .append(true)
                 .create(true)
-                .open(told)
-                .expect("a file to tell it");
-            writeln!(told, "{}", std::process::id()).expect("a file to tell it");
+                .open(log)
+                .expect("the log file is writable");
+            writeln!(log, "{}", std::process::id()).expect("the log file is writable");
         }
     }
 
     fn may_share_process(&self) -> bool {
-        matches!(self.0, How::Remembers)
+        matches!(self.0, Misbehavior::LeaksState)
     }
 
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
         static BOOTS: AtomicU64 = AtomicU64::new(0);
-        let before = BOOTS.fetch_add(1, Ordering::Relaxed);
-        if let Some(told) = std::env::var_os("TELLS_BOOTS_BEFORE") {
-            let mut told = std::fs::OpenOptions::new()
+        let earlier_boots = BOOTS.fetch_add(1, Ordering::Relaxed);
+        if let Some(log) = std::env::var_os("BOOT_LOG") {
+            let mut log = std::fs::OpenOptions::new()
                 .append(true)
                 .create(true)
-                .open(told)
-                .expect("a file to tell it");
-            write!(told, "{before}").expect("a file to tell it");
+                .open(log)
+                .expect("the log file is writable");
+            write!(log, "{earlier_boots}").expect("the log file is writable");
         }
         match self.0 {
-            How::Remembers if before < 3 => {
+            Misbehavior::LeaksState if earlier_boots < 3 => {
                 node.on_probe(move || {
                     vec![Observation::Final {
                         applied: 1,
-                        hash: before,
+                        hash: earlier_boots,
                     }]
                 });
                 Box::pin(std::future::pending())
             }
-            How::Crashes | How::Remembers => std::process::abort(),
-            How::Hangs => loop {
+            Misbehavior::Crashes | Misbehavior::LeaksState => std::process::abort(),
+            Misbehavior::Hangs => loop {
                 std::thread::park();
             },
-            How::Loops => Box::pin(async {
+            Misbehavior::Loops => Box::pin(async {
                 loop {
                     std::hint::spin_loop();
                 }
             }),
-            How::Yields => Box::pin(std::future::poll_fn(|cx| {
+            Misbehavior::Yields => Box::pin(std::future::poll_fn(|cx| {
                 cx.waker().wake_by_ref();
                 std::task::Poll::Pending
             })),
-            How::Eats => {
-                let mut eaten: Vec<Vec<u8>> = Vec::new();
+            Misbehavior::ExhaustsMemory => {
+                let mut allocations: Vec<Vec<u8>> = Vec::new();
                 loop {
-                    eaten.push(vec![1; 4 << 20]);
+                    allocations.push(vec![1; 4 << 20]);
                 }
             }
-            How::TossesCoins => {
+            Misbehavior::Nondeterministic => {
                 node.on_probe(|| {
                     vec![Observation::Final {
                         applied: 1,
@@ -131,11 +134,11 @@ impl Pack for Misbehaving {
     }
 
     fn client(&self, _client: ClientContext) -> Box<dyn Client> {
-        Box::new(Nobody)
+        Box::new(StubClient)
     }
 }
 
-impl Client for Nobody {
+impl Client for StubClient {
     fn call<'a>(&'a mut self, _op: &'a Op) -> BoxFuture<'a, Outcome> {
         Box::pin(async {
             Outcome::Ok(Answer {
@@ -147,21 +150,21 @@ impl Client for Nobody {
 }
 
 fn main() -> ExitCode {
-    if std::env::var_os("HAS_A_THREAD").is_some() {
+    if std::env::var_os("SPAWN_THREAD").is_some() {
         std::thread::spawn(std::thread::park);
     }
     let mut systems: Vec<Arc<dyn Pack>> =
         vec![Arc::new(squall_etcd::Etcd), Arc::new(PrimaryBackup)];
-    for how in [
-        How::Crashes,
-        How::Hangs,
-        How::Loops,
-        How::Yields,
-        How::Eats,
-        How::TossesCoins,
-        How::Remembers,
+    for misbehavior in [
+        Misbehavior::Crashes,
+        Misbehavior::Hangs,
+        Misbehavior::Loops,
+        Misbehavior::Yields,
+        Misbehavior::ExhaustsMemory,
+        Misbehavior::Nondeterministic,
+        Misbehavior::LeaksState,
     ] {
-        systems.push(Arc::new(Misbehaving(how)));
+        systems.push(Arc::new(Misbehaving(misbehavior)));
     }
     squall::main(systems)
 }

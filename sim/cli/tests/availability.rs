@@ -1,4 +1,5 @@
-//! Availability of the built-in cluster on slow links, behind partial partitions and with a full disk.
+//! Availability of the built-in cluster on slow links, behind partial partitions and with a full
+//! disk.
 
 use crate::support::{parse, scenario};
 use squall_history::{OpEnd, View};
@@ -7,17 +8,18 @@ use squall_run::{Pack, run};
 use squall_scenario::{Plan, Scenario, plan};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-fn read(name: &str) -> Scenario {
+fn load_scenario(name: &str) -> Scenario {
     parse(name, &std::fs::read_to_string(scenario(name)).unwrap()).unwrap_or_else(|e| panic!("{e}"))
 }
 
-/// Runs a plan. Returns the checkers that it violates, and whether `quorum-writes` had anything to check.
+/// Runs a plan. Returns the checkers that it violates, and whether `quorum-writes` had anything to
+/// check.
 fn violations(plan: &Plan) -> (Vec<&'static str>, bool) {
     let history = run(plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
-    let judged = judge(&history, &[], squall_etcd::Etcd.checkers());
+    let checked = judge(&history, &[], squall_etcd::Etcd.checkers());
     (
-        judged.violated(),
-        !judged.not_applicable.contains(&"quorum-writes"),
+        checked.violated(),
+        !checked.not_applicable.contains(&"quorum-writes"),
     )
 }
 
@@ -27,7 +29,7 @@ fn canaries_pass_without_their_bug(seeds: u64) {
         "minority-leader",
         "full-leader-stays",
     ] {
-        let mut scenario = read(&format!("canary/{name}.yaml"));
+        let mut scenario = load_scenario(&format!("canary/{name}.yaml"));
         scenario.bugs.clear();
         for seed in 0..seeds {
             assert_eq!(
@@ -61,8 +63,10 @@ fn the_first_write_after_an_idle_period_succeeds_on_slow_links() {
         ("600ms", slow),
     ] {
         let source = format!(
-            "format: 1\nname: x\ncluster: {{ nodes: 3, {cluster} network: {{ latency: {latency} }} }}\nclients: {{ timeout: 10s }}\nliveness: {{ within: 60s }}\n\
-             workloads: [ script: {{ clients: 1, ops: [ {{ client: 1, at: 20s, put: {{ key: k, value: v }} }} ] }} ]\nduration: 21s\n"
+            "format: 1\nname: x\ncluster: {{ nodes: 3, {cluster} network: {{ latency: {latency} \
+             }} }}\nclients: {{ timeout: 10s }}\nliveness: {{ within: 60s }}\n\
+             workloads: [ script: {{ clients: 1, ops: [ {{ client: 1, at: 20s, put: {{ key: k, \
+             value: v }} }} ] }} ]\nduration: 21s\n"
         );
         let plan = plan(&parse("x", &source).unwrap_or_else(|e| panic!("{e}")), 0);
         let history = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
@@ -86,7 +90,8 @@ fn no_quorum_is_expected_to_serve_while_none_is_healthy() {
         "disk: { slow: { target: leader, latency: 2s, for: 3s } }",
     ] {
         let source = format!(
-            "format: 1\nname: x\ncluster: {{ nodes: 3 }}\nworkloads: [ register: {{ clients: 1, think: 200ms }} ]\nduration: 4s\n\
+            "format: 1\nname: x\ncluster: {{ nodes: 3 }}\n\
+             workloads: [ register: {{ clients: 1, think: 200ms }} ]\nduration: 4s\n\
              quorum_writes: {{ within: 1500ms }}\nfaults: [ {{ at: 1s, {fault} }} ]\n"
         );
         assert_eq!(
@@ -102,7 +107,7 @@ fn no_quorum_is_expected_to_serve_while_none_is_healthy() {
 
 #[test]
 fn swarm_conditions_reach_some_seeds_and_leave_replayable_plans() {
-    let scenario = read("nightly/swarm-kv.yaml");
+    let scenario = load_scenario("nightly/swarm-kv.yaml");
     let mut seen = BTreeSet::new();
     for seed in 0..24 {
         let planned = plan(&scenario, seed);

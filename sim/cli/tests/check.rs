@@ -1,4 +1,4 @@
-//! `squall check`: histories of ours and of other tools.
+//! Tests of `squall check` on Squall's own histories and on those of other tools.
 
 use crate::support::squall as squall_in;
 use std::{fs, path::Path, process::Output};
@@ -10,21 +10,22 @@ fn squall(args: &[&str]) -> Output {
 fn check(dir: &Path, name: &str, text: &str, more: &[&str]) -> (i32, String) {
     let file = dir.join(name);
     fs::write(&file, text).unwrap();
-    told(squall(&[&["check", file.to_str().unwrap()], more].concat()))
+    code_and_output(squall(&[&["check", file.to_str().unwrap()], more].concat()))
 }
 
-fn told(out: Output) -> (i32, String) {
+fn code_and_output(out: Output) -> (i32, String) {
     let text =
         String::from_utf8_lossy(&out.stdout).into_owned() + &String::from_utf8_lossy(&out.stderr);
     (out.status.code().unwrap(), text)
 }
 
-const STALE: &str = "INFO  jepsen.util - 0\t:invoke\t:write\t1\nINFO  jepsen.util - 0\t:ok\t:write\t1\n\
-                     INFO  jepsen.util - 0\t:invoke\t:write\t2\nINFO  jepsen.util - 0\t:ok\t:write\t2\n\
-                     INFO  jepsen.util - 1\t:invoke\t:read\tnil\nINFO  jepsen.util - 1\t:ok\t:read\t1\n";
+const STALE: &str = "INFO  jepsen.util - 0\t:invoke\t:write\t1\n\
+     INFO  jepsen.util - 0\t:ok\t:write\t1\n\
+     INFO  jepsen.util - 0\t:invoke\t:write\t2\nINFO  jepsen.util - 0\t:ok\t:write\t2\n\
+     INFO  jepsen.util - 1\t:invoke\t:read\tnil\nINFO  jepsen.util - 1\t:ok\t:read\t1\n";
 
 #[test]
-fn logs_of_other_tools_are_judged_and_explained() {
+fn logs_of_other_tools_are_checked_and_explained() {
     let dir = tempfile::tempdir().unwrap();
     let (code, text) = check(dir.path(), "a.log", STALE, &["--model", "cas-register"]);
     assert_eq!(code, 1, "{text}");
@@ -53,10 +54,12 @@ fn logs_of_other_tools_are_judged_and_explained() {
     assert_eq!(
         (code, text.lines().count()),
         (0, 2),
-        "a verdict and its cost, no more: {text}"
+        "expected only the verdict and its cost: {text}"
     );
-    let kv = "{:process 0, :type :invoke, :f :append, :key \"a\", :value \"x\"}\n{:process 0, :type :ok, :f :append, :key \"a\", :value \"x\"}\n\
-              {:process 1, :type :invoke, :f :get, :key \"a\", :value nil}\n{:process 1, :type :ok, :f :get, :key \"a\", :value \"\"}\n";
+    let kv = "{:process 0, :type :invoke, :f :append, :key \"a\", :value \"x\"}\n\
+         {:process 0, :type :ok, :f :append, :key \"a\", :value \"x\"}\n\
+         {:process 1, :type :invoke, :f :get, :key \"a\", :value nil}\n\
+         {:process 1, :type :ok, :f :get, :key \"a\", :value \"\"}\n";
     let (code, text) = check(
         dir.path(),
         "kv.txt",
@@ -73,10 +76,12 @@ fn logs_of_other_tools_are_judged_and_explained() {
 }
 
 #[test]
-fn a_read_of_nil_in_edn_says_nothing_unless_it_is_said_to() {
+fn nil_reads_and_independent_keys_in_edn_follow_their_flags() {
     let dir = tempfile::tempdir().unwrap();
-    let edn = "[{:process 0, :type :invoke, :f :write, :value 1, :time 1}\n {:process 0, :type :ok, :f :write, :value 1, :time 2}\n\
-               {:process 1, :type :invoke, :f :read, :value nil, :time 3}\n {:process 1, :type :ok, :f :read, :value nil, :time 4}]";
+    let edn = "[{:process 0, :type :invoke, :f :write, :value 1, :time 1}\n {:process 0, \
+         :type :ok, :f :write, :value 1, :time 2}\n\
+         {:process 1, :type :invoke, :f :read, :value nil, :time 3}\n {:process 1, :type :ok, \
+         :f :read, :value nil, :time 4}]";
     assert_eq!(
         check(dir.path(), "a.edn", edn, &["--model", "register"]).0,
         0
@@ -86,14 +91,16 @@ fn a_read_of_nil_in_edn_says_nothing_unless_it_is_said_to() {
             dir.path(),
             "b.edn",
             edn,
-            &["--model", "register", "--nil-is-seen"]
+            &["--model", "register", "--nil-means-absent"]
         )
         .0,
         1
     );
-    // jepsen.independent: each key by itself.
-    let keyed = "{:process 0, :type :invoke, :f :write, :value [1 5]}\n{:process 0, :type :ok, :f :write, :value [1 5]}\n\
-                 {:process 1, :type :invoke, :f :read, :value [2 nil]}\n{:process 1, :type :ok, :f :read, :value [2 5]}\n";
+    // In the format of jepsen.independent, each key is checked separately.
+    let keyed = "{:process 0, :type :invoke, :f :write, :value [1 5]}\n\
+         {:process 0, :type :ok, :f :write, :value [1 5]}\n\
+         {:process 1, :type :invoke, :f :read, :value [2 nil]}\n\
+         {:process 1, :type :ok, :f :read, :value [2 5]}\n";
     let (code, text) = check(
         dir.path(),
         "c.edn",
@@ -104,16 +111,21 @@ fn a_read_of_nil_in_edn_says_nothing_unless_it_is_said_to() {
 }
 
 #[test]
-fn anomalies_of_transactions_are_named_with_the_cycle() {
+fn transaction_anomalies_are_reported_with_their_cycle() {
     let dir = tempfile::tempdir().unwrap();
-    let lost = "{:process 0, :type :invoke, :f :txn, :value [[:append 1 4]]}\n{:process 0, :type :ok, :f :txn, :value [[:append 1 4]]}\n\
-                {:process 1, :type :invoke, :f :txn, :value [[:append 1 5]]}\n{:process 1, :type :ok, :f :txn, :value [[:append 1 5]]}\n\
-                {:process 2, :type :invoke, :f :txn, :value [[:r 1 nil]]}\n{:process 2, :type :ok, :f :txn, :value [[:r 1 [4]]]}\n";
+    let lost = "{:process 0, :type :invoke, :f :txn, :value [[:append 1 4]]}\n\
+         {:process 0, :type :ok, :f :txn, :value [[:append 1 4]]}\n\
+         {:process 1, :type :invoke, :f :txn, :value [[:append 1 5]]}\n\
+         {:process 1, :type :ok, :f :txn, :value [[:append 1 5]]}\n\
+         {:process 2, :type :invoke, :f :txn, :value [[:r 1 nil]]}\n\
+         {:process 2, :type :ok, :f :txn, :value [[:r 1 [4]]]}\n";
     let (code, text) = check(dir.path(), "lost.edn", lost, &["--model", "list-append"]);
     assert_eq!(code, 1, "{text}");
-    let expect = "G-single-realtime:\n  call 3 comes before call 2: it did not observe 5 in key 1, which call 2 appended\n  \
-                  call 2 comes before call 3: it completed before call 3 was invoked\n\n  \
-                  2  txn [[append 1 5]] by 1  ├─────┤\n  3  txn [[r 1 [4]]] by 2                 ├─────┤\n";
+    let expect = "G-single-realtime:\n  call 3 comes before call 2: it did not observe 5 in key \
+         1, which call 2 appended\n  \
+         call 2 comes before call 3: it completed before call 3 was invoked\n\n  \
+         2  txn [[append 1 5]] by 1  ├─────┤\n  3  txn [[r 1 [4]]] by 2                 \
+         ├─────┤\n";
     assert!(text.contains(expect), "{text}");
     let (code, text) = check(
         dir.path(),
@@ -150,7 +162,7 @@ fn anomalies_of_transactions_are_named_with_the_cycle() {
         code == 2 && text.contains("list-append and rw-register"),
         "{code} {text}"
     );
-    for (option, value) in [("--explain", "0"), ("--nil-is-seen", "")] {
+    for (option, value) in [("--explain", "0"), ("--nil-means-absent", "")] {
         let more: Vec<&str> = ["--model", "list-append", option, value]
             .into_iter()
             .filter(|word| !word.is_empty())
@@ -174,7 +186,7 @@ fn anomalies_of_transactions_are_named_with_the_cycle() {
 }
 
 #[test]
-fn what_is_too_hard_is_unknown_and_says_how_far_it_came() {
+fn a_check_that_hits_a_limit_is_unknown_and_reports_its_progress() {
     let dir = tempfile::tempdir().unwrap();
     let (code, text) = check(
         dir.path(),
@@ -195,7 +207,8 @@ fn what_is_too_hard_is_unknown_and_says_how_far_it_came() {
     assert!(code == 4 && text.starts_with("UNKNOWN"), "{code} {text}");
 }
 
-/// Sixteen elements put in at once, and taken out so that the last two cannot be.
+/// Returns a queue history that is expensive to check: 16 concurrent enqueues, and then two
+/// dequeues that return the same element.
 pub(crate) fn hard_queue() -> String {
     let mut lines = Vec::new();
     for i in 0..16 {
@@ -214,7 +227,7 @@ pub(crate) fn hard_queue() -> String {
 }
 
 #[test]
-fn a_history_is_read_as_that_of_its_own_system() {
+fn the_system_of_a_native_history_is_detected() {
     let dir = tempfile::tempdir().unwrap();
     let tickets = |name: &str, more: &str| {
         let lines = [
@@ -236,13 +249,13 @@ fn a_history_is_read_as_that_of_its_own_system() {
         code == 1 && text.contains("tickets          invalid"),
         "{code} {text}"
     );
-    // Broken, it is told by whom it came furthest with.
+    // For a corrupt history, the error comes from the system that parsed the most lines.
     let (code, text) = tickets("torn.jsonl", "{\"t\":5,\"wh");
     assert!(
         code == 2 && text.contains("line 6 is not a history entry"),
         "{code} {text}"
     );
-    let (code, text) = told(squall(&[
+    let (code, text) = code_and_output(squall(&[
         "check",
         dir.path().join("twice.jsonl").to_str().unwrap(),
         "--system",
@@ -252,16 +265,17 @@ fn a_history_is_read_as_that_of_its_own_system() {
         code == 2 && text.contains("line 2 is not a history entry"),
         "{code} {text}"
     );
-    // What a service has not is not passed over.
+    // A field that the service does not have is an error.
     let put = r#"{"squall_history":6}"#.to_string()
         + "\n"
-        + r#"{"t":1,"what":{"invoke":{"client":1,"op":1,"ask":{"put":{"key":"k","value":"v","tenant":"t"}}}}}"#;
+        + r#"{"t":1,"what":{"invoke":{"client":1,"op":1,"#
+        + r#""ask":{"put":{"key":"k","value":"v","tenant":"t"}}}}}"#;
     let (code, text) = check(dir.path(), "foreign.jsonl", &put, &[]);
     assert!(code == 2 && text.contains("tenant"), "{code} {text}");
 }
 
 #[test]
-fn histories_of_ours_are_judged_by_every_checker_and_exported() {
+fn native_histories_are_checked_and_exported() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("h.jsonl");
     let name = file.to_str().unwrap();
@@ -276,18 +290,18 @@ fn histories_of_ours_are_judged_by_every_checker_and_exported() {
         "20",
     ]);
     assert!(out.status.success());
-    // Nobody read at its end, so durable cannot say.
-    let (code, text) = told(squall(&["check", name]));
+    // The history has no final reads, so `durable` reports `unknown`.
+    let (code, text) = code_and_output(squall(&["check", name]));
     assert!(
         code == 4 && text.contains("linearizable     valid") && text.contains("has no final reads"),
         "{code} {text}"
     );
-    let (code, text) = told(squall(&["check", name, "--model", "kv", "--json"]));
+    let (code, text) = code_and_output(squall(&["check", name, "--model", "kv", "--json"]));
     assert!(
         code == 0 && text.contains("\"verdict\":\"valid\""),
         "{code} {text}"
     );
-    // Spoilt: the last answer of a get is one that nobody wrote.
+    // Make the last get return a value that was never written.
     let good = fs::read_to_string(&file).unwrap();
     let at = good.rfind("{\"got\":{\"value\":\"v").unwrap() + 17;
     let bad = format!("{}nobody-{}", &good[..at], &good[at + 1..]);
@@ -296,11 +310,11 @@ fn histories_of_ours_are_judged_by_every_checker_and_exported() {
         code == 1 && text.contains("nobody-") && text.contains("alone is a counterexample"),
         "{code} {text}"
     );
-    // Cut off, it is not valid.
+    // A truncated history is `unknown`.
     let cut = &good[..good[..good.len() / 2].rfind('\n').unwrap() + 1];
     let (code, text) = check(dir.path(), "cut.jsonl", cut, &["--model", "kv"]);
     assert!(code == 4 && text.contains("is truncated"), "{code} {text}");
-    // An order, at once, and one that names every call that was answered.
+    // `--witness` returns an order that includes every successful call.
     let (code, text) = check(
         dir.path(),
         "good.jsonl",
@@ -308,18 +322,21 @@ fn histories_of_ours_are_judged_by_every_checker_and_exported() {
         &["--model", "kv", "--witness", "--json"],
     );
     let json: serde_json::Value = serde_json::from_str(&text).unwrap();
-    let (order, answered) = (
+    let (order, completed) = (
         json["orders"][0]["order"].as_array().unwrap().len(),
         good.matches("{\"ok\":{").count(),
     );
-    assert!(code == 0 && order >= answered, "{order} of {answered}");
-    // As EDN, the gets, puts and swaps of a history without deletes say the same.
+    assert!(code == 0 && order >= completed, "{order} of {completed}");
+    // A history without deletes keeps its verdict when it is exported as EDN.
     let registers: String = "{\"squall_history\":3}\n\
-        {\"t\":1,\"what\":{\"invoke\":{\"client\":1,\"op\":1,\"ask\":{\"put\":{\"key\":\"k\",\"value\":\"a\\\"b\"}}}}}\n\
-        {\"t\":2,\"what\":{\"ok\":{\"op\":1,\"output\":\"done\",\"revision\":2}}}\n\
-        {\"t\":3,\"what\":{\"invoke\":{\"client\":1,\"op\":2,\"ask\":{\"get\":{\"key\":\"k\"}}}}}\n\
-        {\"t\":4,\"what\":{\"ok\":{\"op\":2,\"output\":{\"got\":{\"value\":\"a\\\"b\"}},\"revision\":2}}}\n\
-        {\"t\":4,\"what\":\"end\"}\n"
+         {\"t\":1,\"what\":{\"invoke\":{\"client\":1,\"op\":1,\"ask\":{\"put\":{\"key\":\"k\",\
+         \"value\":\"a\\\"b\"}}}}}\n\
+         {\"t\":2,\"what\":{\"ok\":{\"op\":1,\"output\":\"done\",\"revision\":2}}}\n\
+         {\"t\":3,\"what\":{\"invoke\":{\"client\":1,\"op\":2,\
+         \"ask\":{\"get\":{\"key\":\"k\"}}}}}\n\
+         {\"t\":4,\"what\":{\"ok\":{\"op\":2,\"output\":{\"got\":{\"value\":\"a\\\"b\"}},\
+         \"revision\":2}}}\n\
+         {\"t\":4,\"what\":\"end\"}\n"
         .to_string();
     let (code, edn) = check(dir.path(), "r.jsonl", &registers, &["--export", "edn"]);
     assert_eq!(code, 0, "{edn}");
@@ -346,9 +363,10 @@ fn histories_of_ours_are_judged_by_every_checker_and_exported() {
     );
 }
 
-/// The limit is in CPU time, so load does not affect the lower bound. The full test also checks how far the limit is exceeded.
+/// The limit is in CPU time, so load does not affect the lower bound. The full test also checks how
+/// far the limit is exceeded.
 #[test]
-fn limits_hold_whatever_it_is_at() {
+fn time_limit_stops_the_search_but_not_early() {
     let dir = tempfile::tempdir().unwrap();
     let (code, text) = check(
         dir.path(),
@@ -365,20 +383,23 @@ fn limits_hold_whatever_it_is_at() {
         .iter()
         .filter_map(|field| json[field].as_f64())
         .sum();
-    assert!(cpu_ms >= 180.0, "it gave up early: {text}");
+    assert!(
+        cpu_ms >= 180.0,
+        "the check stopped before its limit: {text}"
+    );
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn full_limits_hold_whatever_it_is_at() {
+fn full_time_and_memory_limits_apply_in_every_phase() {
     let dir = tempfile::tempdir().unwrap();
-    // The thread that keeps the limits waits for its turn on a machine that does much else, and then looks late: what it can do is
-    // what it did at best. A limit that is not kept is passed every time.
-    let keeps = |bound: f64, run: &dyn Fn() -> (f64, serde_json::Value)| {
+    // On a busy machine the thread that enforces the limits may be scheduled late, so the best of
+    // up to eight attempts counts. A limit that is not enforced is exceeded in every attempt.
+    let assert_stays_below = |bound: f64, run: &dyn Fn() -> (f64, serde_json::Value)| {
         let runs: Vec<_> = (0..8)
             .map(|_| run())
-            .scan(false, |kept, run| {
-                (!std::mem::replace(kept, run.0 < bound)).then_some(run)
+            .scan(false, |passed, run| {
+                (!std::mem::replace(passed, run.0 < bound)).then_some(run)
             })
             .collect();
         assert!(
@@ -400,9 +421,10 @@ fn full_limits_hold_whatever_it_is_at() {
     ]);
     assert!(out.status.success());
     fs::write(queue, hard_queue()).unwrap();
-    // Reading, putting together, searching: the whole process keeps to it, in CPU time.
-    let ended = |args: &[&str]| {
-        let (code, text) = told(squall(&[&["check", "--json"], args].concat()));
+    // The limit applies to the CPU time of the whole process: parsing, pairing events and
+    // searching.
+    let check_until_limit = |args: &[&str]| {
+        let (code, text) = code_and_output(squall(&[&["check", "--json"], args].concat()));
         let json: serde_json::Value =
             serde_json::from_str(&text).unwrap_or_else(|e| panic!("{args:?}: {e}: {text}"));
         assert!(
@@ -411,70 +433,75 @@ fn full_limits_hold_whatever_it_is_at() {
         );
         json
     };
-    for what in [
+    for input in [
         &[name, "--model", "kv"][..],
         &[name, "--model", "kv", "--witness"],
         &[name],
         &[queue, "--model", "queue"],
     ] {
         for limit in [100.0, 200.0, 300.0, 500.0, 1500.0] {
-            // Some are done by then.
-            if what[0] == name && limit > if what.len() == 3 { 100.0 } else { 300.0 } {
+            // Skip limits that are long enough for the check to finish.
+            if input[0] == name && limit > if input.len() == 3 { 100.0 } else { 300.0 } {
                 continue;
             }
-            keeps(limit * 1.1, &|| {
-                let json = ended(&[what, &["--time-limit", &format!("{limit}ms")]].concat());
+            assert_stays_below(limit * 1.1, &|| {
+                let json =
+                    check_until_limit(&[input, &["--time-limit", &format!("{limit}ms")]].concat());
                 let ms = |field: &str| json[field].as_f64();
-                // Without a model it is not told how long each part took.
+                // Without `--model`, the report has only the total time.
                 let took = ms("cpu_ms")
                     .or_else(|| Some(ms("read_cpu_ms")? + ms("check_cpu_ms")?))
                     .unwrap();
-                assert!(took >= limit * 0.9, "{what:?} {limit} ms: {json}");
+                assert!(took >= limit * 0.9, "{input:?} {limit} ms: {json}");
                 (took, json)
             });
         }
     }
-    let (_, text) = told(squall(&["check", name, "--time-limit", "150ms"]));
+    let (_, text) = code_and_output(squall(&["check", name, "--time-limit", "150ms"]));
     assert!(text.contains("stopped by --time-limit 150ms"), "{text}");
-    for (what, limit) in [
+    for (input, limit) in [
         (&[name, "--model", "kv", "--witness"][..], 100.0),
         (&[queue, "--model", "queue"], 100.0),
     ] {
-        keeps(limit * 1.3, &|| {
-            let json = ended(&[what, &["--memory-limit", &format!("{limit}MB")]].concat());
+        assert_stays_below(limit * 1.3, &|| {
+            let json =
+                check_until_limit(&[input, &["--memory-limit", &format!("{limit}MB")]].concat());
             (json["peak_mb"].as_f64().unwrap(), json)
         });
     }
 }
 
 #[test]
-fn calls_are_named_as_the_file_names_them() {
+fn calls_keep_their_ids_from_the_file() {
     let dir = tempfile::tempdir().unwrap();
-    // Some were taken out of it by hand.
+    // The ids are neither consecutive nor ordered, as in a history that was edited by hand.
     let text = "{\"squall_history\":5}\n\
-        {\"t\":1,\"what\":{\"invoke\":{\"client\":1,\"op\":700,\"ask\":{\"put\":{\"key\":\"k\",\"value\":\"a\"}}}}}\n\
-        {\"t\":2,\"what\":{\"ok\":{\"op\":700,\"output\":\"done\",\"revision\":2}}}\n\
-        {\"t\":3,\"what\":{\"invoke\":{\"client\":2,\"op\":80,\"ask\":{\"get\":{\"key\":\"k\"}}}}}\n\
-        {\"t\":4,\"what\":{\"ok\":{\"op\":80,\"output\":{\"got\":{\"value\":null}},\"revision\":2}}}\n\
-        {\"t\":4,\"what\":\"end\"}\n";
+         {\"t\":1,\"what\":{\"invoke\":{\"client\":1,\"op\":700,\"ask\":{\"put\":{\"key\":\"k\",\
+         \"value\":\"a\"}}}}}\n\
+         {\"t\":2,\"what\":{\"ok\":{\"op\":700,\"output\":\"done\",\"revision\":2}}}\n\
+         {\"t\":3,\"what\":{\"invoke\":{\"client\":2,\"op\":80,\
+         \"ask\":{\"get\":{\"key\":\"k\"}}}}}\n\
+         {\"t\":4,\"what\":{\"ok\":{\"op\":80,\"output\":{\"got\":{\"value\":null}},\
+         \"revision\":2}}}\n\
+         {\"t\":4,\"what\":\"end\"}\n";
     for model in ["kv", "register"] {
-        let (code, told) = check(dir.path(), "h.jsonl", text, &["--model", model]);
+        let (code, output) = check(dir.path(), "h.jsonl", text, &["--model", model]);
         assert!(
             code == 1
-                && told.contains("Call 80")
-                && told.contains("`read: nil` by 2, cannot be linearized"),
-            "{model}: {code} {told}"
+                && output.contains("Call 80")
+                && output.contains("`read: nil` by 2, cannot be linearized"),
+            "{model}: {code} {output}"
         );
         assert!(
-            told.contains("  80  ") && (model == "kv" || told.contains("  700  write")),
-            "{model}: {told}"
+            output.contains("  80  ") && (model == "kv" || output.contains("  700  write")),
+            "{model}: {output}"
         );
-        assert!(!told.contains('\0'), "{model}: {told:?}");
+        assert!(!output.contains('\0'), "{model}: {output:?}");
     }
 }
 
 #[test]
-fn mistakes_say_what_to_do() {
+fn errors_explain_the_fix() {
     let dir = tempfile::tempdir().unwrap();
     let (code, text) = check(dir.path(), "a.log", STALE, &["--model", "regster"]);
     assert!(
@@ -527,8 +554,8 @@ fn mistakes_say_what_to_do() {
             ),
         "{code} {text}"
     );
-    let (code, text) = told(squall(&["bench", "checker", "--ops", "5"]));
+    let (code, text) = code_and_output(squall(&["bench", "checker", "--ops", "5"]));
     assert!(code == 2 && text.contains("--generate"), "{code} {text}");
-    let (code, text) = told(squall(&["check", "/no/such/file", "--model", "register"]));
+    let (code, text) = code_and_output(squall(&["check", "/no/such/file", "--model", "register"]));
     assert!(code == 2 && text.contains("/no/such/file"), "{code} {text}");
 }

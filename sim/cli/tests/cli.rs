@@ -1,14 +1,14 @@
-//! The command line, as its users meet it: answers, exit codes, machine-readable output.
+//! Tests of the basic commands: their messages, exit codes and JSON output.
 
 use crate::support::{
-    broken_store, ends, quick, scenario, scenarios, squall, text, write_short_first,
+    broken_store, expect_exit, quick, scenario, scenarios, squall, text, write_short_first,
 };
 use squall_primary_backup::PrimaryBackup;
 use squall_run::Pack as _;
 use std::{fs, path::Path, process::Command};
 
 #[test]
-fn the_broken_store_goes_red_shows_why_and_replays() {
+fn the_broken_store_fails_with_a_witness_and_replays() {
     let dir = tempfile::tempdir().unwrap();
     let out = squall(
         dir.path(),
@@ -18,7 +18,7 @@ fn the_broken_store_goes_red_shows_why_and_replays() {
     assert_eq!(
         out.status.code(),
         Some(0),
-        "it is expected to fail: {shown}"
+        "a canary that fails must exit with 0: {shown}"
     );
     for expect in [
         "INVALID  00-broken-store",
@@ -41,22 +41,22 @@ fn the_broken_store_goes_red_shows_why_and_replays() {
     assert_eq!(
         digest(&text(&again.stdout)),
         digest(&shown),
-        "the replay is the same run"
+        "the replay must have the same digest"
     );
     let history = std::fs::read(
         dir.path()
             .join("reports/latest/00-broken-store/0/history.jsonl"),
     )
     .unwrap();
-    let back = squall_history::read_jsonl(&history[..], PrimaryBackup.dialect()).unwrap();
+    let decoded = squall_history::read_jsonl(&history[..], PrimaryBackup.dialect()).unwrap();
     assert!(
-        digest(&shown).ends_with(&squall_history::digest_of(&back)),
-        "the kept history is the run's"
+        digest(&shown).ends_with(&squall_history::digest_of(&decoded)),
+        "the saved history must have the run's digest"
     );
 }
 
 #[test]
-fn json_has_the_promised_keys() {
+fn json_has_the_documented_keys() {
     let dir = tempfile::tempdir().unwrap();
     let out = squall(
         dir.path(),
@@ -79,45 +79,45 @@ fn json_has_the_promised_keys() {
 }
 
 #[test]
-fn mistakes_get_an_answer_and_their_exit_code() {
+fn invalid_input_gets_an_error_message_and_exit_code() {
     let dir = tempfile::tempdir().unwrap();
     let bad = dir.path().join("bad.yaml");
     std::fs::write(&bad, "format: 1\nname: bad\nworkloads: []\nduration: 5s\n").unwrap();
-    let stranger = dir.path().join("stranger.yaml");
+    let unknown_system = dir.path().join("unknown-system.yaml");
     std::fs::write(
-        &stranger,
+        &unknown_system,
         "format: 1\nname: s\nsystem: oracle\nworkloads: [ register: {} ]\nduration: 1s\n",
     )
     .unwrap();
     let first = scenario("smoke/first.yaml");
     let plan = dir.path().join("plan.yaml");
     std::fs::write(&plan, squall(dir.path(), &["plan", &first]).stdout).unwrap();
-    let evil = dir.path().join("evil.yaml");
+    let path_as_seed = dir.path().join("path-as-seed.yaml");
     std::fs::write(
-        &evil,
+        &path_as_seed,
         std::fs::read_to_string(&plan)
             .unwrap()
             .replace("seed: \"0\"", "seed: /etc"),
     )
     .unwrap();
     std::fs::write(
-        dir.path().join("asks.yaml"),
-        quick("asks", "").replace("tickets: { clients: 2, think: 50ms }", "kv: {}"),
+        dir.path().join("unsupported.yaml"),
+        quick("unsupported", "").replace("tickets: { clients: 2, think: 50ms }", "kv: {}"),
     )
     .unwrap();
     let cases: [(&[&str], i32, &str); 12] = [
         (
-            &["run", "asks.yaml"],
+            &["run", "unsupported.yaml"],
             65,
             "a workload needs one of the keys `tickets`, `script`",
         ),
         (
             &["run", "plan.yaml", "--seeds", "0..9"],
             2,
-            "is a plan: nothing in it is left to a seed",
+            "is a plan, so a seed has no effect",
         ),
         (
-            &["run", "evil.yaml"],
+            &["run", "path-as-seed.yaml"],
             65,
             "`seed` must be a name of letters, digits and dashes, found `/etc`",
         ),
@@ -128,7 +128,7 @@ fn mistakes_get_an_answer_and_their_exit_code() {
             "`workloads` must have at least one workload",
         ),
         (
-            &["run", "stranger.yaml"],
+            &["run", "unknown-system.yaml"],
             65,
             "`system` must be a system under test, found `oracle`",
         ),
@@ -146,7 +146,7 @@ fn mistakes_get_an_answer_and_their_exit_code() {
         (
             &["run", &first, "--seeds", "5..5"],
             2,
-            "5..5 has no seed in it: the last one is left out",
+            "5..5 is empty: the end is excluded",
         ),
         (
             &["run", &first, "--no-such-option"],
@@ -172,7 +172,7 @@ fn mistakes_get_an_answer_and_their_exit_code() {
 }
 
 #[test]
-fn lists_name_what_there_is() {
+fn list_prints_every_topic() {
     let dir = tempfile::tempdir().unwrap();
     for (what, expect) in [
         ("systems", "primary-backup"),
@@ -203,19 +203,22 @@ fn lists_name_what_there_is() {
 }
 
 #[test]
-fn a_replay_stops_where_it_is_told_and_shows_where_runs_part() {
+fn replay_stops_steps_traces_and_diffs() {
     let dir = tempfile::tempdir().unwrap();
     write_short_first(dir.path());
-    ends(
-        &squall(dir.path(), &["run", "first.yaml", "--seed", "3", "--keep"]),
+    expect_exit(
+        &squall(dir.path(), &["run", "first.yaml", "--seed", "3", "--save"]),
         0,
     );
-    let kept = "reports/latest/first/3";
-    let shown = ends(&squall(dir.path(), &["replay", kept, "--until", "1.5s"]), 0);
+    let saved = "reports/latest/first/3";
+    let shown = expect_exit(
+        &squall(dir.path(), &["replay", saved, "--until", "1.5s"]),
+        0,
+    );
     for expect in [
         "at 1.500000s",
         "leader",
-        "log ends",
+        "last index",
         "active faults:",
         "open operations:",
         "on the wire:",
@@ -229,10 +232,10 @@ fn a_replay_stops_where_it_is_told_and_shows_where_runs_part() {
             .filter(|l| l.starts_with(" n") && (l.contains(" up, ") || l.contains(" down ")))
             .count(),
         5,
-        "five nodes:\n{shown}"
+        "expected five nodes:\n{shown}"
     );
-    let shown: serde_json::Value = serde_json::from_str(&ends(
-        &squall(dir.path(), &["replay", kept, "--until", "1.5s", "--json"]),
+    let shown: serde_json::Value = serde_json::from_str(&expect_exit(
+        &squall(dir.path(), &["replay", saved, "--until", "1.5s", "--json"]),
         0,
     ))
     .unwrap();
@@ -240,81 +243,89 @@ fn a_replay_stops_where_it_is_told_and_shows_where_runs_part() {
         shown["at_ns"] == 1_500_000_000u64 && shown["nodes"]["n1"]["holds"]["keys"].is_object(),
         "{shown}"
     );
-    let out = squall(dir.path(), &["replay", kept, "--until", "1h"]);
+    let out = squall(dir.path(), &["replay", saved, "--until", "1h"]);
     assert!(
         text(&out.stderr).contains("the run ends at"),
         "{}",
         text(&out.stderr)
     );
-    let steps = ends(
+    let steps = expect_exit(
         &squall(
             dir.path(),
-            &["replay", kept, "--step", "write-acknowledged"],
+            &["replay", saved, "--step", "write-acknowledged"],
         ),
         0,
     );
     assert!(
-        steps.starts_with("write-acknowledged, 1 of ") && steps.contains("log ends"),
+        steps.starts_with("write-acknowledged, 1 of ") && steps.contains("last index"),
         "{steps}"
     );
-    let out = squall(dir.path(), &["replay", kept, "--step", "no-such-thing"]);
+    let out = squall(dir.path(), &["replay", saved, "--step", "no-such-thing"]);
     assert!(
-        text(&out.stderr).contains("What did: "),
+        text(&out.stderr).contains("these events did: "),
         "{}",
         text(&out.stderr)
     );
-    // What was said then, as lines and on the page.
-    let said = ends(
-        &squall(dir.path(), &["replay", kept, "--trace", "1s..1.1s"]),
+    // A trace is available as text and as an HTML page.
+    let printed = expect_exit(
+        &squall(dir.path(), &["replay", saved, "--trace", "1s..1.1s"]),
         0,
     );
     assert!(
-        said.lines().count() > 20 && said.contains(" > n") && said.contains("Raft/Append"),
-        "{said}"
+        printed.lines().count() > 20 && printed.contains(" > n") && printed.contains("Raft/Append"),
+        "{printed}"
     );
-    let page = ends(
+    let page = expect_exit(
         &squall(
             dir.path(),
-            &["replay", kept, "--trace", "1s..1.1s", "--format", "html"],
+            &["replay", saved, "--trace", "1s..1.1s", "--format", "html"],
         ),
         0,
     );
     assert!(
         page.contains(r#""messages":[["#) && page.contains("Arrows are messages"),
-        "no message is on the page"
+        "the page shows no messages"
     );
     for (window, why) in [
-        ("1s", "is not a part of a run"),
-        ("2s..1s", "write the earlier moment first"),
+        ("1s", "is not an interval"),
+        ("2s..1s", "write the earlier time first"),
         ("1h..2h", "the run ends at"),
     ] {
-        let out = squall(dir.path(), &["replay", kept, "--trace", window]);
+        let out = squall(dir.path(), &["replay", saved, "--trace", window]);
         assert!(
             text(&out.stderr).contains(why),
             "{window}: {}",
             text(&out.stderr)
         );
     }
-    let led = ends(
+    let causes = expect_exit(
         &squall(
             dir.path(),
-            &["replay", kept, "--trace", "0s..1500ms", "--led-to", "c1"],
+            &[
+                "replay",
+                saved,
+                "--trace",
+                "0s..1500ms",
+                "--causes-of",
+                "c1",
+            ],
         ),
         0,
     );
     assert!(
-        led.lines().count() > 1
-            && led
+        causes.lines().count() > 1
+            && causes
                 .lines()
                 .last()
                 .is_some_and(|last| last.contains(" > c1 ")),
-        "{led}"
+        "{causes}"
     );
     assert!(
-        ends(&squall(dir.path(), &["replay", kept, "--diff", kept]), 0).contains("the same run")
+        expect_exit(&squall(dir.path(), &["replay", saved, "--diff", saved]), 0)
+            .contains("the same run")
     );
-    // Another world seed is another run, from some entry on.
-    let plan = fs::read_to_string(dir.path().join(kept).join("plan.yaml")).unwrap();
+    // With another timing seed, the run diverges at some entry.
+    let plan = fs::read_to_string(dir.path().join(saved).join("plan.yaml")).unwrap();
     let other: String = plan
         .lines()
         .map(|l| {
@@ -326,43 +337,43 @@ fn a_replay_stops_where_it_is_told_and_shows_where_runs_part() {
         })
         .collect();
     fs::write(dir.path().join("other.yaml"), other).unwrap();
-    let shown = ends(
-        &squall(dir.path(), &["replay", "other.yaml", "--diff", kept]),
+    let shown = expect_exit(
+        &squall(dir.path(), &["replay", "other.yaml", "--diff", saved]),
         1,
     );
     assert!(
-        shown.contains("they part at entry ")
+        shown.contains("they first differ at entry ")
             && shown.contains("\n  - {")
             && shown.contains("\n  + {"),
         "{shown}"
     );
-    // Made by other code: it says so, and runs.
-    let run = dir.path().join(kept).join("run.json");
-    let text_of = fs::read_to_string(&run).unwrap();
-    let source = text_of.split("\"source_sha256\": \"").nth(1).unwrap()[..64].to_string();
-    fs::write(&run, text_of.replace(&source, &"0".repeat(64))).unwrap();
-    let out = squall(dir.path(), &["replay", kept]);
-    ends(&out, 0);
+    // A run that was saved by a different build replays with a warning.
+    let run = dir.path().join(saved).join("run.json");
+    let run_json = fs::read_to_string(&run).unwrap();
+    let source = run_json.split("\"source_sha256\": \"").nth(1).unwrap()[..64].to_string();
+    fs::write(&run, run_json.replace(&source, &"0".repeat(64))).unwrap();
+    let out = squall(dir.path(), &["replay", saved]);
+    expect_exit(&out, 0);
     assert!(
-        text(&out.stderr).contains("this run was saved by other code (sources differ"),
+        text(&out.stderr).contains("this run was saved by a different build (sources differ"),
         "{}",
         text(&out.stderr)
     );
 }
 
 #[test]
-fn a_report_directory_tells_the_whole_story() {
+fn a_saved_run_has_all_its_files() {
     let dir = tempfile::tempdir().unwrap();
-    ends(
+    expect_exit(
         &squall(
             dir.path(),
-            &["run", &scenario("tutorial/04-when.yaml"), "--keep"],
+            &["run", &scenario("tutorial/04-when.yaml"), "--save"],
         ),
         0,
     );
-    let kept = dir.path().join("reports/latest/04-when/0");
+    let saved = dir.path().join("reports/latest/04-when/0");
     let read =
-        |name: &str| fs::read_to_string(kept.join(name)).unwrap_or_else(|e| panic!("{name}: {e}"));
+        |name: &str| fs::read_to_string(saved.join(name)).unwrap_or_else(|e| panic!("{name}: {e}"));
     assert_eq!(
         read("scenario.yaml"),
         fs::read_to_string(scenario("tutorial/04-when.yaml")).unwrap()
@@ -406,17 +417,20 @@ fn a_report_directory_tells_the_whole_story() {
     for file in ["history.jsonl", "report.txt"] {
         assert!(!read(file).is_empty());
     }
-    assert!(!kept.with_extension("partial").exists());
+    assert!(!saved.with_extension("partial").exists());
 }
 
 #[test]
-fn a_scenario_is_begun_linted_and_completed_in_an_editor() {
+fn new_lint_and_completions_work() {
     let dir = tempfile::tempdir().unwrap();
-    ends(&squall(dir.path(), &["new", "my-first.yaml"]), 0);
-    assert!(ends(&squall(dir.path(), &["lint", "my-first.yaml"]), 0).contains("1 file, 0 errors"));
-    ends(&squall(dir.path(), &["run", "my-first.yaml"]), 0);
-    ends(&squall(dir.path(), &["new", "my-first.yaml"]), 2);
-    ends(&squall(dir.path(), &["new", "my first.yaml"]), 2);
+    expect_exit(&squall(dir.path(), &["new", "my-first.yaml"]), 0);
+    assert!(
+        expect_exit(&squall(dir.path(), &["lint", "my-first.yaml"]), 0)
+            .contains("1 file, 0 errors")
+    );
+    expect_exit(&squall(dir.path(), &["run", "my-first.yaml"]), 0);
+    expect_exit(&squall(dir.path(), &["new", "my-first.yaml"]), 2);
+    expect_exit(&squall(dir.path(), &["new", "my first.yaml"]), 2);
     fs::write(
         dir.path().join("bad.yaml"),
         quick(
@@ -426,22 +440,18 @@ fn a_scenario_is_begun_linted_and_completed_in_an_editor() {
     )
     .unwrap();
     let out = squall(dir.path(), &["lint", ".", "--json"]);
-    let mistakes: Vec<serde_json::Value> = ends(&out, 65)
+    let errors: Vec<serde_json::Value> = expect_exit(&out, 65)
         .lines()
         .map(|l| serde_json::from_str(l).unwrap())
         .collect();
-    assert_eq!(mistakes.len(), 2, "{mistakes:?}");
+    assert_eq!(errors.len(), 2, "{errors:?}");
     assert_eq!(
-        (
-            &mistakes[0]["line"],
-            &mistakes[0]["column"],
-            &mistakes[0]["help"]
-        ),
+        (&errors[0]["line"], &errors[0]["column"], &errors[0]["help"]),
         (&8.into(), &22.into(), &"did you mean `liveness`?".into())
     );
-    assert!(ends(&squall(dir.path(), &["completions", "bash"]), 0).contains("squall"));
+    assert!(expect_exit(&squall(dir.path(), &["completions", "bash"]), 0).contains("squall"));
     assert!(
-        ends(
+        expect_exit(
             &squall(dir.path(), &["lint", &scenarios().display().to_string()]),
             0
         )
@@ -450,36 +460,36 @@ fn a_scenario_is_begun_linted_and_completed_in_an_editor() {
 }
 
 #[test]
-fn the_schema_in_the_repository_is_fresh() {
-    let fresh = ends(&squall(&scenarios(), &["schema"]), 0);
-    let kept = fs::read_to_string(scenarios().join("schema.json")).unwrap();
+fn the_committed_schema_is_current() {
+    let fresh = expect_exit(&squall(&scenarios(), &["schema"]), 0);
+    let saved = fs::read_to_string(scenarios().join("schema.json")).unwrap();
     assert!(
-        fresh == kept,
-        "scenarios/schema.json is stale: `squall schema > scenarios/schema.json`"
+        fresh == saved,
+        "scenarios/schema.json is stale: run `squall schema > scenarios/schema.json`"
     );
 }
 
 #[test]
-fn a_failure_is_explained_by_experiment() {
+fn explain_finds_the_fault_that_a_failure_needs() {
     let dir = tempfile::tempdir().unwrap();
     let source = broken_store(
         "two",
         "  - { at: 100ms, pause: { target: n2, for: 50ms } }\n",
     );
     fs::write(dir.path().join("two.yaml"), source).unwrap();
-    ends(&squall(dir.path(), &["run", "two.yaml"]), 1);
-    let shown = ends(
+    expect_exit(&squall(dir.path(), &["run", "two.yaml"]), 1);
+    let shown = expect_exit(
         &squall(
             dir.path(),
             &["explain", "reports/latest/two/0", "--budget", "60"],
         ),
         0,
     );
-    let line = |begins: &str| {
+    let line = |prefix: &str| {
         shown
             .lines()
-            .find(|line| line.starts_with(begins))
-            .unwrap_or_else(|| panic!("no {begins:?}:\n{shown}"))
+            .find(|line| line.starts_with(prefix))
+            .unwrap_or_else(|| panic!("no {prefix:?}:\n{shown}"))
     };
     assert!(
         shown.starts_with("Plan: reports/latest/two/0/plan.yaml (the original plan"),
@@ -487,7 +497,7 @@ fn a_failure_is_explained_by_experiment() {
     );
     assert!(
         shown.find("partition-1, at") < shown.find("pause-1, at"),
-        "the needed fault comes first: {shown}"
+        "the necessary fault must be listed first: {shown}"
     );
     assert!(
         line("partition-1, at 500ms").ends_with("enough by itself"),
@@ -510,11 +520,12 @@ fn a_failure_is_explained_by_experiment() {
     );
 }
 
-/// Explains this plan; then tells the moment that stands behind some words of that.
-fn explained(plan: &[&str]) -> impl Fn(&str) -> f64 {
+/// Runs `squall explain` on a plan. Returns a function that parses the time, in seconds, that
+/// follows a given phrase in the output.
+fn explain_times(plan: &[&str]) -> impl Fn(&str) -> f64 {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("plan.yaml"), plan.join("\n")).unwrap();
-    let shown = ends(&squall(dir.path(), &["explain", "plan.yaml"]), 0);
+    let shown = expect_exit(&squall(dir.path(), &["explain", "plan.yaml"]), 0);
     move |words| {
         let (_, after) = shown
             .split_once(words)
@@ -524,8 +535,8 @@ fn explained(plan: &[&str]) -> impl Fn(&str) -> f64 {
 }
 
 #[test]
-fn what_is_seen_after_the_plans_end_is_certain_before() {
-    let at = explained(&[
+fn a_violation_after_the_plans_duration_becomes_certain_within_it() {
+    let at = explain_times(&[
         "format: 1",
         "name: late",
         "seed: '0'",
@@ -534,89 +545,94 @@ fn what_is_seen_after_the_plans_end_is_certain_before() {
         "cluster: { nodes: 1 }",
         "workloads:",
         "  - { kv: { clients: 2, keys: 4, think: 5ms..15ms, seed: 8021412430405416736 } }",
-        "  - { watch: { lasts: 200ms..800ms, seed: 4553493819721789750 } }",
+        "  - { watch: { duration: 200ms..800ms, seed: 4553493819721789750 } }",
         "duration: 1s",
     ]);
     let (fails, certain) = (at("fails at "), at("\nFrom "));
     assert!(
         fails > 1.0 && certain < 1.0,
-        "it fails at {fails} s, and is certain from {certain} s on"
+        "violation at {fails} s, certain from {certain} s"
     );
 }
 
 #[test]
-fn the_harm_is_done_when_the_answer_comes_not_when_it_is_asked_for() {
-    let at = explained(&[
+fn explain_dates_the_damage_by_the_response_not_the_request() {
+    let at = explain_times(&[
         "format: 1",
         "name: two-leaders",
         "seed: '0'",
         "world_seed: 6015368778505196800",
         "bugs: [campaign-watches-one]",
         "cluster: { nodes: 1 }",
-        "workloads: [ election: { clients: 6, think: 20ms..200ms, ttl: 1, seed: 8700534048885592636 } ]",
+        "workloads: [ election: { clients: 6, think: 20ms..200ms, ttl: 1, \
+         seed: 8700534048885592636 } ]",
         "duration: 500ms",
     ]);
-    let (fails, certain, harm) = (
+    let (fails, certain, damage) = (
         at("fails at "),
         at("\nFrom "),
         at("The damage occurs between "),
     );
     assert!(
-        certain < 0.5 && harm > 1.0 && harm < fails,
-        "certain from {certain} s on, done at {harm} s, seen at {fails} s"
+        certain < 0.5 && damage > 1.0 && damage < fails,
+        "certain from {certain} s, damage at {damage} s, violation at {fails} s"
     );
 }
 
 #[test]
-fn a_kept_run_goes_to_another_machine_in_one_file() {
+fn an_exported_run_replays_in_another_directory() {
     let dir = tempfile::tempdir().unwrap();
     write_short_first(dir.path());
-    ends(
-        &squall(dir.path(), &["run", "first.yaml", "--seed", "3", "--keep"]),
+    expect_exit(
+        &squall(dir.path(), &["run", "first.yaml", "--seed", "3", "--save"]),
         0,
     );
     let digest =
         |out: &str| serde_json::from_str::<serde_json::Value>(out).unwrap()["digest"].clone();
-    let ours = digest(&ends(
+    let original_digest = digest(&expect_exit(
         &squall(dir.path(), &["replay", "reports/latest/first/3", "--json"]),
         0,
     ));
-    let said = ends(
+    let printed = expect_exit(
         &squall(dir.path(), &["export", "reports/latest/first/3"]),
         0,
     );
-    assert!(said.contains("replay first-3.zip"), "{said}");
-    let there = tempfile::tempdir().unwrap();
-    fs::rename(dir.path().join("first-3.zip"), there.path().join("it.zip")).unwrap();
+    assert!(printed.contains("replay first-3.zip"), "{printed}");
+    let other_dir = tempfile::tempdir().unwrap();
+    fs::rename(
+        dir.path().join("first-3.zip"),
+        other_dir.path().join("it.zip"),
+    )
+    .unwrap();
     assert_eq!(
-        digest(&ends(
-            &squall(there.path(), &["replay", "it.zip", "--json"]),
+        digest(&expect_exit(
+            &squall(other_dir.path(), &["replay", "it.zip", "--json"]),
             0
         )),
-        ours
+        original_digest
     );
     for (file, what) in [("it.zip", "the file"), ("plan.yaml", "a plan")] {
         let given = if file == "it.zip" {
-            there.path().join(file)
+            other_dir.path().join(file)
         } else {
             dir.path().join("reports/latest/first/3").join(file)
         };
         let mut command = Command::new(env!("CARGO_BIN_EXE_squall"));
         let out = command
             .args(["replay", "-", "--json"])
-            .current_dir(there.path())
+            .current_dir(other_dir.path())
             .stdin(fs::File::open(given).unwrap())
             .output()
             .unwrap();
         assert_eq!(
             digest(&text(&out.stdout)),
-            ours,
+            original_digest,
             "{what} from standard input: {}",
             text(&out.stderr)
         );
     }
-    fs::write(there.path().join("other.zip"), "no zip").unwrap();
-    let out = squall(there.path(), &["replay", "other.zip"]);
+    fs::write(other_dir.path().join("other.zip"), "no zip").unwrap();
+    let out = squall(other_dir.path(), &["replay", "other.zip"]);
     assert!(
         out.status.code() == Some(2) && text(&out.stderr).contains("other.zip"),
         "{}",
@@ -624,14 +640,14 @@ fn a_kept_run_goes_to_another_machine_in_one_file() {
     );
     let out = squall(dir.path(), &["export", "reports"]);
     assert!(
-        out.status.code() == Some(2) && text(&out.stderr).contains("holds no plan.yaml"),
+        out.status.code() == Some(2) && text(&out.stderr).contains("has no plan.yaml"),
         "{}",
         text(&out.stderr)
     );
 }
 
 #[test]
-fn colours_come_where_they_are_asked_for() {
+fn colours_follow_the_environment_variables() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("quick.yaml"), quick("quick", "")).unwrap();
     for (name, value, coloured) in [("CLICOLOR_FORCE", "1", true), ("NO_COLOR", "1", false)] {
@@ -652,26 +668,26 @@ fn colours_come_where_they_are_asked_for() {
 }
 
 #[test]
-fn the_gallery_shows_what_its_plans_do_now() {
+fn the_committed_gallery_is_current() {
     let fresh = tempfile::tempdir().unwrap();
     let gallery = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/gallery");
-    let made = Command::new(gallery.join("make"))
+    let output = Command::new(gallery.join("make"))
         .arg(env!("CARGO_BIN_EXE_squall"))
         .arg(fresh.path())
         .output()
         .unwrap();
-    assert!(made.status.success(), "{}", text(&made.stderr));
+    assert!(output.status.success(), "{}", text(&output.stderr));
     let files: Vec<_> = fs::read_dir(fresh.path())
         .unwrap()
         .map(|file| file.unwrap().file_name())
         .collect();
     assert!(files.len() >= 6, "{files:?}");
     for file in files {
-        let [fresh, kept] = [fresh.path(), &gallery]
+        let [fresh, saved] = [fresh.path(), &gallery]
             .map(|dir| fs::read_to_string(dir.join(&file)).unwrap_or_default());
         assert!(
-            fresh == kept,
-            "{file:?} is not what its plan does now: run docs/gallery/make, and look at it"
+            fresh == saved,
+            "{file:?} is stale: run docs/gallery/make and review the result"
         );
     }
 }
@@ -686,13 +702,13 @@ fn a_broken_pipe_does_not_end_a_recording() {
         .args(["--endpoints", &node.local_addr().unwrap().to_string()]);
     let mut recording = command.spawn().unwrap();
     let connection = node.accept().unwrap();
-    // What the kernel sends for a write to a node that has just died.
+    // The kernel sends SIGPIPE for a write to a node that has just died.
     rustix::process::kill_process(
         rustix::process::Pid::from_child(&recording),
         rustix::process::Signal::PIPE,
     )
     .unwrap();
     drop((connection, node));
-    let ended = recording.wait().unwrap();
-    assert!(ended.code().is_some(), "{ended}");
+    let status = recording.wait().unwrap();
+    assert!(status.code().is_some(), "{status}");
 }

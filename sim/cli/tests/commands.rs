@@ -1,5 +1,6 @@
-//! Integration tests of the command line, of whole simulated runs, and of the layout of the repository.
-//! They share one test program because each additional program is linked against all of its dependencies again.
+//! Integration tests of the command line, of whole simulated runs, and of the layout of the
+//! repository. They share one test program because each additional program is linked against all of
+//! its dependencies again.
 
 mod availability;
 mod backoff;
@@ -10,20 +11,20 @@ mod determinism;
 mod docs;
 mod fail_fast;
 mod faults;
-mod files;
 mod formats;
-mod harness_honesty;
+mod harness_failures;
 mod history_input;
+mod import_cycles;
 mod isolation;
 mod messages;
 mod nightly;
-mod printed;
+mod printed_commands;
 mod reference;
 mod reports;
 mod scenario_input;
-mod stuck;
 mod support;
 mod sweep;
 mod targets;
 mod tidy;
 mod verdicts;
+mod watchdog;

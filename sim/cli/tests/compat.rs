@@ -1,9 +1,10 @@
-//! Stored files, flags and JSON keys of released commits keep working. The fixtures are in `.ci/fixtures`.
+//! Stored files, flags and JSON keys of released commits keep working. The fixtures are in
+//! `.ci/fixtures`.
 
 mod interface;
 mod sweeps;
 
-use crate::support::{ends, squall, text};
+use crate::support::{expect_exit, squall, text};
 use serde_json::{Value, json};
 use squall_run::{Pack, service};
 use squall_scenario::{Plan, Vocabulary};
@@ -39,7 +40,7 @@ fn unpack(release: &str, archive: &str) -> TempDir {
     dir
 }
 
-/// A directory with a release's stored files and inputs.
+/// Returns a temporary directory with a release's stored files and inputs.
 fn stored(release: &str) -> TempDir {
     let dir = unpack(release, "stored.tar.gz");
     for input in fs::read_dir(fixture(release, "inputs"))
@@ -51,9 +52,10 @@ fn stored(release: &str) -> TempDir {
     dir
 }
 
-/// Runs `squall` with whitespace-separated arguments, asserts its exit code, and returns its standard output.
+/// Runs `squall` with whitespace-separated arguments, asserts its exit code, and returns its
+/// standard output.
 fn stdout(dir: &TempDir, args: &str, code: i32) -> String {
-    ends(
+    expect_exit(
         &squall(dir.path(), &args.split_whitespace().collect::<Vec<_>>()),
         code,
     )
@@ -175,7 +177,8 @@ fn saved_histories_are_read_whole_and_get_their_recorded_verdicts() {
             &format!("check {run}/history.jsonl"),
             i32::from(recorded["verdict"] == "invalid"),
         );
-        // Release 1657bdb reported `raft` as valid even for a system without Raft; it is now "not applicable".
+        // Release 1657bdb reported `raft` as valid even for a system without Raft; it is now "not
+        // applicable".
         for (name, was) in recorded["checkers"]
             .as_object()
             .unwrap()
@@ -274,7 +277,8 @@ fn the_old_broken_store_runs_and_is_checked_as_a_register() {
         ]),
         json!(["valid", "valid"])
     );
-    // Plans are written with the current name, and errors in a current scenario still refer to the ticket system.
+    // Plans are written with the current name, and errors in a current scenario still refer to the
+    // ticket system.
     assert!(stdout(&dir, "plan 00-broken-store.yaml", 0).contains("system: primary-backup-kv\n"));
     fs::write(
         dir.path().join("typo.yaml"),
@@ -282,7 +286,7 @@ fn the_old_broken_store_runs_and_is_checked_as_a_register() {
     )
     .unwrap();
     let linted = squall(dir.path(), &["lint", "typo.yaml"]);
-    assert!((ends(&linted, 65) + &text(&linted.stderr)).contains("tickets"));
+    assert!((expect_exit(&linted, 65) + &text(&linted.stderr)).contains("tickets"));
 }
 
 #[test]
@@ -316,7 +320,7 @@ fn check_format_edn_still_exports() {
             dir.path(),
             &[&["check", history, "--format", "edn"], more].concat(),
         );
-        assert_eq!(ends(&out, 0), exported);
+        assert_eq!(expect_exit(&out, 0), exported);
         assert!(
             text(&out.stderr).contains("deprecated; use `check --export edn`"),
             "{}",

@@ -1,5 +1,5 @@
-//! The same plan gives the same run, bit for bit: again in this process, from its printed form, in
-//! another thread beside others, and in another process.
+//! A plan always gives the same history: when it is run again, parsed from its YAML, run
+//! concurrently with other runs, or run in another process.
 
 use crate::support::{in_parallel, parse};
 use squall_history::{Entry, EntryKind, SimTime, digest_of};
@@ -20,7 +20,7 @@ fn digest(plan: &Plan) -> String {
     assert_eq!(run.digest, digest_of(&run.history));
     assert!(
         run.history.len() > 500,
-        "a run of {} lines proves little",
+        "the history has only {} entries",
         run.history.len()
     );
     run.digest
@@ -37,7 +37,11 @@ fn full_the_same_plan_gives_the_same_digest_everywhere() {
     let digests: std::collections::BTreeSet<String> = in_parallel(0..3, same_digest_everywhere)
         .into_iter()
         .collect();
-    assert_eq!(digests.len(), 3, "different seeds are different runs");
+    assert_eq!(
+        digests.len(),
+        3,
+        "different seeds must give different digests"
+    );
 }
 
 /// Runs the plan of `seed` in every way, and returns the digest that all runs share.
@@ -45,21 +49,21 @@ fn same_digest_everywhere(seed: u64) -> String {
     let dir = tempfile::tempdir().unwrap();
     let plan = plan(&scenario(), seed);
     let first = digest(&plan);
-    assert_eq!(digest(&plan), first, "seed {seed}: again");
+    assert_eq!(digest(&plan), first, "seed {seed}: second run");
     let printed = plan.to_yaml_text();
     assert_eq!(
         digest(&Plan::try_from(parse("plan", &printed).unwrap()).unwrap()),
         first,
-        "seed {seed}: from its printed form"
+        "seed {seed}: parsed from YAML"
     );
-    let beside: Vec<String> = std::thread::scope(|scope| {
+    let concurrent: Vec<String> = std::thread::scope(|scope| {
         let running: Vec<_> = (0..2).map(|_| scope.spawn(|| digest(&plan))).collect();
         running.into_iter().map(|r| r.join().unwrap()).collect()
     });
     assert_eq!(
-        beside,
+        concurrent,
         [first.clone(), first.clone()],
-        "seed {seed}: beside another run"
+        "seed {seed}: concurrently with another run"
     );
 
     let file = dir.path().join(format!("plan-{seed}.yaml"));
@@ -75,15 +79,15 @@ fn same_digest_everywhere(seed: u64) -> String {
     assert_eq!(
         json["digest"],
         first.as_str(),
-        "seed {seed}: in another process, another directory"
+        "seed {seed}: in another process and directory"
     );
     first
 }
 
 #[test]
-fn whoever_listens_changes_nothing_and_hears_every_write() {
+fn tracing_keeps_the_digest_and_records_every_write() {
     let plan = plan(&scenario(), 1);
-    let (run, told) =
+    let (run, trace) =
         run_traced(&plan, Arc::new(squall_etcd::Etcd), SimTime(0), SimTime::MAX).unwrap();
     assert_eq!(run.digest, digest(&plan));
     let mut writes = 0;
@@ -91,45 +95,48 @@ fn whoever_listens_changes_nothing_and_hears_every_write() {
         let EntryKind::Invoke { client, ask, .. } = &entry.what else {
             continue;
         };
-        // `put k1 = c1-7`: each value is written once. A long one is `c1-7~`, and what makes it long.
-        let asked = ask.to_string();
-        let Some(value) = asked
+        // A put is displayed as `put k1 = c1-7`, and its value is unique. A large value is `c1-7~`
+        // followed by padding.
+        let request = ask.to_string();
+        let Some(value) = request
             .strip_prefix("put ")
             .and_then(|put| put.split(" = ").nth(1))
         else {
             continue;
         };
         let value = value.split([' ', '~']).next().unwrap();
-        let is_asked = |text: &str| {
+        let has_value = |text: &str| {
             text.starts_with("key ")
                 && ['"', '~']
                     .iter()
                     .any(|end| text.contains(&format!("\"{value}{end}")))
         };
         assert!(
-            told.iter()
-                .any(|told| told.from.to_string() == client.to_string() && is_asked(&told.text)),
-            "nobody heard `{asked}`"
+            trace.iter()
+                .any(|event| event.from.to_string() == client.to_string()
+                    && has_value(&event.text)),
+            "`{request}` is not in the trace"
         );
         writes += 1;
     }
-    assert!(writes > 50, "{writes} writes prove little");
-    let replicated = |told: &&squall_run::Told| {
-        told.about == "Raft/Append" && told.text.contains("entries [{term")
+    assert!(writes > 50, "the run has only {writes} writes");
+    let replicated = |event: &&squall_run::Told| {
+        event.about == "Raft/Append" && event.text.contains("entries [{term")
     };
     assert!(
-        told.iter().filter(replicated).count() > writes,
-        "what is replicated is told, too"
+        trace.iter().filter(replicated).count() > writes,
+        "the trace must include replicated entries"
     );
     assert!(
-        told.iter()
-            .any(|told| told.to == To::Log && told.about == "INFO"),
-        "the nodes log"
+        trace
+            .iter()
+            .any(|event| event.to == To::Log && event.about == "INFO"),
+        "the trace must include log lines"
     );
 }
 
 #[test]
-fn a_run_that_ends_earlier_is_the_same_up_to_there_and_shows_what_its_nodes_hold() {
+fn a_stopped_run_is_a_prefix_and_reports_node_state() {
     let plan = plan(&scenario(), 1);
     let whole = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
     let at = SimTime(3_000_000_000);
@@ -140,88 +147,101 @@ fn a_run_that_ends_earlier_is_the_same_up_to_there_and_shows_what_its_nodes_hold
         "{before} of {}",
         part.history.len()
     );
-    let (holdings, on_the_wire) = moment.expect("the run goes on after that");
+    let (state, in_flight) = moment.expect("the run lasts longer than 3 s");
     assert!(
-        !on_the_wire.is_empty()
-            && on_the_wire
+        !in_flight.is_empty()
+            && in_flight
                 .iter()
-                .all(|told| told.at <= at && told.arrived.is_none())
+                .all(|event| event.at <= at && event.arrived.is_none())
     );
-    let held = holdings.services.values().filter(|holds| {
-        holds["keys"]
+    let nodes_with_keys = state.services.values().filter(|service| {
+        service["keys"]
             .as_object()
             .is_some_and(|keys| !keys.is_empty())
     });
-    assert!(held.count() >= 2, "{holdings:?}");
+    assert!(nodes_with_keys.count() >= 2, "{state:?}");
     assert!(
         run_to(&plan, Arc::new(squall_etcd::Etcd), SimTime(600_000_000_000))
             .unwrap()
             .1
             .is_none(),
-        "it was over by then"
+        "there is no state to report after the run has finished"
     );
 }
 
 #[test]
-fn what_is_drawn_anew_changes_nothing_before() {
+fn reseeding_changes_only_later_entries() {
     let plan = plan(&scenario(), 2);
     let whole = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
     let from = SimTime(3_000_000_000);
-    let anew = |seed| {
-        let otherwise = Otherwise {
+    let reseeded = |seed| {
+        let overrides = Otherwise {
             drawn_anew: Some((from, seed)),
             ..Default::default()
         };
-        run_otherwise(&plan, Arc::new(squall_etcd::Etcd), otherwise, None)
+        run_otherwise(&plan, Arc::new(squall_etcd::Etcd), overrides, None)
             .unwrap()
             .history
     };
     let before = whole.iter().take_while(|entry| entry.t < from).count();
-    assert!(before > 100, "{before} entries prove little");
-    let (one, other) = (anew(1), anew(2));
+    assert!(before > 100, "only {before} entries precede the reseeding");
+    let (one, other) = (reseeded(1), reseeded(2));
     assert!(
         one[..before] == whole[..before] && other[..before] == whole[..before],
-        "the past is the same"
+        "entries before the reseeding must not change"
     );
     assert!(
         one != whole && one != other,
-        "the future is another one each time"
+        "each seed must give a different continuation"
     );
-    assert!(anew(1) == one, "and the same each time with the same key");
+    assert!(
+        reseeded(1) == one,
+        "the same seed must give the same continuation"
+    );
 }
 
 #[test]
-fn once_the_clients_have_left_only_the_last_reads_are_asked() {
+fn only_final_reads_are_invoked_after_the_clients_leave() {
     let plan = plan(&scenario(), 2);
     let whole = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
     let at = SimTime(3_000_000_000);
-    let otherwise = Otherwise {
+    let overrides = Otherwise {
         clients_leave: Some(at),
         ..Default::default()
     };
-    let left = run_otherwise(&plan, Arc::new(squall_etcd::Etcd), otherwise, None)
+    let history = run_otherwise(&plan, Arc::new(squall_etcd::Etcd), overrides, None)
         .unwrap()
         .history;
     let before = whole.iter().take_while(|entry| entry.t < at).count();
     assert!(
-        before > 100 && left[..before] == whole[..before],
-        "{before} entries are the same until then"
+        before > 100 && history[..before] == whole[..before],
+        "the {before} entries before the clients leave must not change"
     );
-    let last = left
+    let final_reads = history
         .iter()
         .position(|entry| matches!(entry.what, EntryKind::FinalReads))
-        .expect("it comes to its end");
-    let asks = |entries: &[Entry]| {
+        .expect("the run reaches its final reads");
+    let invocations = |entries: &[Entry]| {
         entries
             .iter()
             .filter(|entry| matches!(entry.what, EntryKind::Invoke { .. }))
             .count()
     };
-    assert_eq!(asks(&left[before..last]), 0, "nobody is left who asks");
-    assert!(asks(&left[last..]) > 0 && asks(&whole[before..]) > asks(&left[last..]));
-    let unanswered = |entry: &Entry| matches!(&entry.what, EntryKind::Info { why, .. } if why == "its client was killed");
+    assert_eq!(
+        invocations(&history[before..final_reads]),
+        0,
+        "an operation was invoked after the clients left"
+    );
     assert!(
-        left[before..last].iter().any(unanswered),
-        "somebody was waiting"
+        invocations(&history[final_reads..]) > 0
+            && invocations(&whole[before..]) > invocations(&history[final_reads..])
+    );
+    let was_in_flight = |entry: &Entry| match &entry.what {
+        EntryKind::Info { why, .. } => why == "its client was killed",
+        _ => false,
+    };
+    assert!(
+        history[before..final_reads].iter().any(was_in_flight),
+        "no operation was in flight when the clients left"
     );
 }

@@ -1,7 +1,8 @@
-//! A run that is stopped at its first violation: it is the same run up to there, and what was found there is found at the end.
+//! Tests of `--fail-fast`: a stopped run is a prefix of the whole run, and a violation in a prefix
+//! is also a violation in the whole history.
 
 use crate::support::parse;
-use crate::support::{ends, in_parallel, scenario, scenarios, squall};
+use crate::support::{expect_exit, in_parallel, scenario, scenarios, squall};
 use squall_etcd_model::checks::ALL as CHECKERS;
 use squall_history::{Entry, EntryKind, View, read_jsonl};
 use squall_judge::{Verdict, check_all, violations_so_far};
@@ -12,8 +13,9 @@ use std::{
     sync::Arc,
 };
 
-/// The checkers that find a violation in the beginning of a history, up to its final reads.
-fn so_far(history: &[Entry]) -> BTreeSet<&'static str> {
+/// Returns the checkers that find a violation in a prefix of a history. The prefix must end before
+/// the final reads.
+fn violated_in_prefix(history: &[Entry]) -> BTreeSet<&'static str> {
     violations_so_far(&View::new(history), &[], CHECKERS)
         .into_iter()
         .map(|(name, _)| name)
@@ -21,7 +23,7 @@ fn so_far(history: &[Entry]) -> BTreeSet<&'static str> {
 }
 
 #[test]
-fn what_is_invalid_in_the_beginning_is_invalid_at_the_end() {
+fn a_violation_in_a_prefix_is_also_found_in_the_whole_history() {
     let sample = [
         "canary/txn-revision-per-op.yaml",
         "canary/watch-resume-off-by-one.yaml",
@@ -36,7 +38,7 @@ fn what_is_invalid_in_the_beginning_is_invalid_at_the_end() {
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn full_what_is_invalid_in_the_beginning_is_invalid_at_the_end() {
+fn full_a_violation_in_a_prefix_is_also_found_in_the_whole_history() {
     let canaries = std::fs::read_dir(scenarios().join("canary"))
         .unwrap()
         .map(|entry| entry.unwrap().path());
@@ -55,7 +57,8 @@ fn full_what_is_invalid_in_the_beginning_is_invalid_at_the_end() {
     check_prefixes(canaries.chain(nightly), 12, &checkers);
 }
 
-/// Runs each scenario and checks `parts` prefixes of its history. Each of `checkers` must find a violation in some prefix.
+/// Runs each scenario and checks `parts` prefixes of its history. Each of `checkers` must find a
+/// violation in some prefix.
 fn check_prefixes(files: impl IntoIterator<Item = PathBuf>, parts: usize, checkers: &[&str]) {
     let results = in_parallel(files, |file| {
         let mut early = BTreeSet::new();
@@ -74,7 +77,7 @@ fn check_prefixes(files: impl IntoIterator<Item = PathBuf>, parts: usize, checke
             .position(|entry| entry.what == EntryKind::FinalReads)
             .unwrap_or(history.len());
         for part in 1..=parts {
-            let found = so_far(&history[..end * part / parts]);
+            let found = violated_in_prefix(&history[..end * part / parts]);
             assert!(
                 found.is_subset(&invalid),
                 "{}: {found:?} in {part}/{parts}, and {invalid:?} in the whole",
@@ -106,14 +109,14 @@ fn history(dir: &Path, name: &str) -> Vec<Entry> {
 }
 
 #[test]
-fn a_stopped_run_is_the_beginning_of_the_whole_one() {
+fn a_stopped_run_is_a_prefix_of_the_whole_run() {
     let dir = tempfile::tempdir().unwrap();
     let canary = scenario("canary/watch-resume-off-by-one.yaml");
     let json = |output: String| {
         serde_json::from_str::<serde_json::Value>(output.lines().next().unwrap()).unwrap()
     };
     let run = |more: &[&str]| {
-        ends(
+        expect_exit(
             &squall(
                 dir.path(),
                 &[&["run", &canary, "--seed", "0", "--json"], more].concat(),
@@ -127,7 +130,7 @@ fn a_stopped_run_is_the_beginning_of_the_whole_one() {
         "stopped.jsonl",
         "--fail-fast",
         "--recheck",
-        "--keep",
+        "--save",
     ]));
     let (whole, part) = (
         history(dir.path(), "whole.jsonl"),
@@ -139,7 +142,10 @@ fn a_stopped_run_is_the_beginning_of_the_whole_one() {
         part.len(),
         whole.len()
     );
-    assert!(whole.starts_with(&part), "it went another way");
+    assert!(
+        whole.starts_with(&part),
+        "the stopped run is not a prefix of the whole run"
+    );
     assert!(
         stopped["reasons"]
             .to_string()
@@ -147,25 +153,25 @@ fn a_stopped_run_is_the_beginning_of_the_whole_one() {
         "{stopped}"
     );
 
-    // What was kept is replayed, whole, and nobody complains that it is another run.
-    let kept = dir.path().join("reports/latest/watch-resume-off-by-one/0");
-    ends(&squall(dir.path(), &["replay", kept.to_str().unwrap()]), 1);
-    ends(
+    // The saved run replays with or without `--fail-fast`, and its digest is accepted.
+    let saved = dir.path().join("reports/latest/watch-resume-off-by-one/0");
+    expect_exit(&squall(dir.path(), &["replay", saved.to_str().unwrap()]), 1);
+    expect_exit(
         &squall(
             dir.path(),
-            &["replay", "--fail-fast", kept.to_str().unwrap()],
+            &["replay", "--fail-fast", saved.to_str().unwrap()],
         ),
         1,
     );
-    // Unless it is.
-    let file = kept.join("run.json");
+    // A wrong saved digest is still reported as nondeterminism.
+    let file = saved.join("run.json");
     let text = std::fs::read_to_string(&file).unwrap();
     let digest = serde_json::from_str::<serde_json::Value>(&text).unwrap()["digest"]
         .as_str()
         .unwrap()
         .to_string();
     std::fs::write(&file, text.replace(&digest, &"0".repeat(64))).unwrap();
-    ends(&squall(dir.path(), &["replay", kept.to_str().unwrap()]), 5);
+    expect_exit(&squall(dir.path(), &["replay", saved.to_str().unwrap()]), 5);
 }
 
 #[test]
@@ -173,7 +179,7 @@ fn a_valid_run_is_not_stopped() {
     let dir = tempfile::tempdir().unwrap();
     let kv = scenario("nightly/swarm-kv.yaml");
     let digest = |more: &[&str]| {
-        let out = ends(
+        let out = expect_exit(
             &squall(
                 dir.path(),
                 &[&["run", &kv, "--seed", "3", "--json"], more].concat(),

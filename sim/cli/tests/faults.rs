@@ -1,4 +1,4 @@
-//! Faults of plans, as the history tells them: when they fire, whom they hit, and that they end.
+//! Checks in the history when each fault fires, which hosts it targets, and that it ends.
 
 use crate::support::{in_parallel, parse};
 use squall_etcd_model::checks::ALL as CHECKERS;
@@ -10,10 +10,12 @@ use squall_run::run;
 use squall_scenario::plan;
 use std::sync::Arc;
 
-/// The history of a short run of the cluster with these faults.
+/// Runs the cluster for 6 s with `faults`, asserts that every verdict is valid, and returns the
+/// history.
 fn history(nodes: u32, faults: &str) -> Vec<Entry> {
     let source = format!(
-        "format: 1\nname: x\ncluster: {{ nodes: {nodes}, snapshot_every: 100 }}\nworkloads: [ kv: {{ clients: 3, think: 10ms }} ]\n\
+        "format: 1\nname: x\ncluster: {{ nodes: {nodes}, snapshot_every: 100 }}\n\
+         workloads: [ kv: {{ clients: 3, think: 10ms }} ]\n\
          duration: 6s\nliveness: {{ within: 10s }}\nfaults:\n{faults}"
     );
     let scenario = parse("x", &source).unwrap_or_else(|e| panic!("{e}"));
@@ -26,36 +28,37 @@ fn history(nodes: u32, faults: &str) -> Vec<Entry> {
     run.history
 }
 
-/// What a fault did, and when.
+/// Returns the effects of the fault `id`, with their times.
 fn effects(history: &[Entry], id: &str) -> Vec<(SimTime, Effect)> {
-    let of = |e: &Entry| match &e.what {
+    let select = |e: &Entry| match &e.what {
         EntryKind::Effect(effect) if effect.fault.id == id => Some((e.t, (**effect).clone())),
         _ => None,
     };
-    history.iter().filter_map(of).collect()
+    history.iter().filter_map(select).collect()
 }
 
 fn events(history: &[Entry], event: Event) -> Vec<(SimTime, Option<NodeId>)> {
-    let of = |e: &Entry| match e.what {
+    let select = |e: &Entry| match e.what {
         EntryKind::Event {
             event: happened,
             node,
         } if happened == event => Some((e.t, node)),
         _ => None,
     };
-    history.iter().filter_map(of).collect()
+    history.iter().filter_map(select).collect()
 }
 
-fn ms(from: SimTime, to: SimTime) -> u64 {
+fn millis_between(from: SimTime, to: SimTime) -> u64 {
     to.since(from).as_millis() as u64
 }
 
 #[test]
-fn a_trigger_waits_for_its_event_counts_it_and_hits_its_subject() {
+fn a_trigger_counts_events_and_targets_their_subject() {
     let history = history(
         3,
         "  - { every: 1s, repeat: 4, partition: { isolate: leader, for: 950ms } }\n\
-         \x20 - { id: hit, when: { event: election-started, count: 2, after: 50ms }, repeat: 2, kill: { target: subject, restart_after: 300ms } }\n",
+         \x20 - { id: hit, when: { event: election-started, count: 2, after: 50ms }, repeat: 2, \
+         kill: { target: subject, restart_after: 300ms } }\n",
     );
     let elections = events(&history, Event::ElectionStarted);
     let kills: Vec<_> = effects(&history, "hit")
@@ -65,7 +68,11 @@ fn a_trigger_waits_for_its_event_counts_it_and_hits_its_subject() {
     assert!(!kills.is_empty() && kills.len() <= 2, "{kills:?}");
     for (nth, (at, effect)) in kills.iter().enumerate() {
         let (started, node) = elections[2 * (nth + 1) - 1];
-        assert_eq!(ms(started, *at), 50, "after {started}: {effect}");
+        assert_eq!(
+            millis_between(started, *at),
+            50,
+            "after {started}: {effect}"
+        );
         assert_eq!(
             (&effect.change, &effect.on[..]),
             (&EffectChange::Kill, &[Party::Node(node.unwrap())][..])
@@ -74,31 +81,41 @@ fn a_trigger_waits_for_its_event_counts_it_and_hits_its_subject() {
 }
 
 #[test]
-fn a_paused_client_asks_nothing_and_goes_on_after() {
+fn a_paused_client_invokes_nothing_until_it_resumes() {
     let history = history(
         3,
         "  - { at: 2s, pause: { target: [c1, c2], for: 1500ms } }\n",
     );
-    let asked = |client: u32, from: u64, to: u64| {
+    let invoked = |client: u32, from: u64, to: u64| {
         let within = |e: &&Entry| e.t >= SimTime(from * 1_000_000) && e.t < SimTime(to * 1_000_000);
-        history.iter().filter(within).filter(|e| matches!(&e.what, EntryKind::Invoke { client: c, .. } if *c == ClientId(client))).count()
+        history
+            .iter()
+            .filter(within)
+            .filter(|e| match &e.what {
+                EntryKind::Invoke { client: c, .. } => *c == ClientId(client),
+                _ => false,
+            })
+            .count()
     };
     for client in [1, 2] {
         assert!(
-            asked(client, 1_000, 2_000) > 10 && asked(client, 3_600, 5_000) > 10,
-            "c{client} asks before and after"
+            invoked(client, 1_000, 2_000) > 10 && invoked(client, 3_600, 5_000) > 10,
+            "c{client} must invoke operations before and after the pause"
         );
-        assert_eq!(asked(client, 2_001, 3_500), 0, "c{client} is paused");
+        assert_eq!(invoked(client, 2_001, 3_500), 0, "c{client} is paused");
     }
-    assert!(asked(3, 2_001, 3_500) > 10, "c3 is not");
+    assert!(invoked(3, 2_001, 3_500) > 10, "c3 is not paused");
 }
 
 #[test]
-fn clients_that_stick_to_a_node_ask_no_other_until_the_faults_are_over() {
-    let source = "format: 1\nname: x\ncluster: { nodes: 3 }\nworkloads: [ kv: { clients: 3, think: 10ms } ]\nduration: 6s\n\
-                  clients: { sticky: WHOM, timeout: 300ms, retries: 2 }\nfaults: [{ at: 2s, kill: { target: n2 } }]\n";
-    let answered = |whom: &str| {
-        let scenario = parse("x", &source.replace("WHOM", whom)).unwrap_or_else(|e| panic!("{e}"));
+fn sticky_clients_do_not_fail_over_before_the_heal() {
+    let source = "format: 1\nname: x\ncluster: { nodes: 3 }\n\
+         workloads: [ kv: { clients: 3, think: 10ms } ]\nduration: 6s\n\
+         clients: { sticky: STICKY, timeout: 300ms, retries: 2 }\n\
+         faults: [{ at: 2s, kill: { target: n2 } }]\n";
+    let served = |sticky: &str| {
+        let scenario =
+            parse("x", &source.replace("STICKY", sticky)).unwrap_or_else(|e| panic!("{e}"));
         let run = run(&plan(&scenario, 4), Arc::new(squall_etcd::Etcd)).unwrap();
         let view = squall_history::View::new(&run.history);
         let verdicts = squall_judge::check_all(&view, &[], CHECKERS);
@@ -107,7 +124,7 @@ fn clients_that_stick_to_a_node_ask_no_other_until_the_faults_are_over() {
             "{verdicts:?}"
         );
         let dead = SimTime(2_400_000_000)..SimTime(5_900_000_000);
-        let of = |client: u32| {
+        let select = |client: u32| {
             view.ops()
                 .iter()
                 .filter(|op| {
@@ -117,14 +134,14 @@ fn clients_that_stick_to_a_node_ask_no_other_until_the_faults_are_over() {
                 })
                 .count()
         };
-        [1, 2, 3].map(|client| of(client) > 0)
+        [1, 2, 3].map(|client| select(client) > 0)
     };
-    assert_eq!(answered("n2"), [false; 3]);
-    assert_eq!(answered("each"), [true, false, true]);
+    assert_eq!(served("n2"), [false; 3]);
+    assert_eq!(served("each"), [true, false, true]);
 }
 
 #[test]
-fn the_end_of_a_fault_takes_back_what_that_one_did_and_nothing_of_another() {
+fn ending_a_fault_undoes_only_its_own_effects() {
     let history = history(
         3,
         "  - { id: kill, at: 1s, kill: { target: n1, restart_after: 2s } }\n\
@@ -163,8 +180,8 @@ fn the_end_of_a_fault_takes_back_what_that_one_did_and_nothing_of_another() {
         .map(|e| e.t.0 / 1_000_000)
         .collect();
     assert_eq!(booted, [0, 3_000]);
-    let is_still = |e: &&Entry| (SimTime(3_210_000_000)..SimTime(4_190_000_000)).contains(&e.t);
-    let acts = history.iter().filter(is_still).any(|e| {
+    let during_pause = |e: &&Entry| (SimTime(3_210_000_000)..SimTime(4_190_000_000)).contains(&e.t);
+    let acts = history.iter().filter(during_pause).any(|e| {
         matches!(
             e.what,
             EntryKind::Node {
@@ -175,43 +192,43 @@ fn the_end_of_a_fault_takes_back_what_that_one_did_and_nothing_of_another() {
     });
     assert!(
         !acts,
-        "it is paused for all of that time, though another pause of it would have ended at 3.5 s"
+        "n1 must stay paused until 4.2 s, although the pause `dead` would have ended at 3.5 s"
     );
 }
 
 #[test]
-fn who_is_asked_to_end_hands_over_and_is_killed_only_after_its_grace() {
-    let of_node = |history: &[Entry], node: NodeId, from: SimTime| {
-        let word = |e: &Entry| match &e.what {
+fn a_stopped_leader_hands_over_and_is_killed_only_after_the_grace_period() {
+    let lifecycle = |history: &[Entry], node: NodeId, from: SimTime| {
+        let transition = |e: &Entry| match &e.what {
             EntryKind::Node {
                 node: n,
                 saw: Observation::Stopped,
-            } if *n == node => Some(("stopped", ms(from, e.t))),
+            } if *n == node => Some(("stopped", millis_between(from, e.t))),
             EntryKind::Node {
                 node: n,
                 saw: Observation::Booted { .. },
-            } if *n == node => Some(("booted", ms(from, e.t))),
+            } if *n == node => Some(("booted", millis_between(from, e.t))),
             _ => None,
         };
         history
             .iter()
             .filter(|e| e.t >= from)
-            .filter_map(word)
+            .filter_map(transition)
             .collect::<Vec<_>>()
     };
-    let seen = history(
+    let entries = history(
         3,
         "  - { id: ask, at: 3s, stop: { target: leader, grace: 1500ms, restart_after: 500ms } }\n",
     );
-    let told = effects(&seen, "ask");
-    let [(asked, ask), (_, boot)] = &told[..] else {
-        panic!("{told:?}")
+    let stop_effects = effects(&entries, "ask");
+    let [(requested_at, stop), (_, boot)] = &stop_effects[..] else {
+        panic!("{stop_effects:?}")
     };
-    let [Party::Node(leader)] = ask.on[..] else {
-        panic!("{ask}")
+    let [Party::Node(leader)] = stop.on[..] else {
+        panic!("{stop}")
     };
     assert_eq!(
-        (ask.result, &boot.change),
+        (stop.result, &boot.change),
         (EffectResult::Started, &EffectChange::Boot)
     );
     let leads = |e: &Entry| match e.what {
@@ -223,28 +240,28 @@ fn who_is_asked_to_end_hands_over_and_is_killed_only_after_its_grace() {
         } if node != leader => Some(e.t),
         _ => None,
     };
-    let next = seen
+    let next = entries
         .iter()
-        .filter(|e| e.t > *asked)
+        .filter(|e| e.t > *requested_at)
         .find_map(leads)
-        .expect("another leads");
+        .expect("another node becomes leader");
     assert!(
-        ms(*asked, next) < 300,
-        "the leadership is handed over, and nobody waits for an election: {} ms",
-        ms(*asked, next)
+        millis_between(*requested_at, next) < 300,
+        "a handover must be faster than an election, but took {} ms",
+        millis_between(*requested_at, next)
     );
-    let lives = of_node(&seen, leader, *asked);
+    let transitions = lifecycle(&entries, leader, *requested_at);
     assert!(
-        matches!(lives[..], [("stopped", 1..1_400), ("booted", 2_000)]),
-        "{lives:?}"
+        matches!(transitions[..], [("stopped", 1..1_400), ("booted", 2_000)]),
+        "{transitions:?}"
     );
 
-    // It cannot hand over.
-    let seen = history(
+    // All nodes stop, so the leader cannot hand over and is killed after the grace period.
+    let entries = history(
         3,
         "  - { id: ask, at: 3s, stop: { target: all, grace: 20ms, restart_after: 500ms } }\n",
     );
-    let kills: Vec<_> = effects(&seen, "ask")
+    let kills: Vec<_> = effects(&entries, "ask")
         .into_iter()
         .filter(|(_, effect)| effect.change == EffectChange::Kill)
         .collect();
@@ -253,27 +270,27 @@ fn who_is_asked_to_end_hands_over_and_is_killed_only_after_its_grace() {
         "{kills:?}"
     );
 
-    // The heal comes first.
-    let seen = history(
+    // The heal comes before the grace period is over.
+    let entries = history(
         3,
         "  - { id: ask, at: 5990ms, stop: { target: leader, grace: 2s } }\n",
     );
-    let (asked, ask) = effects(&seen, "ask").remove(0);
-    let [Party::Node(leader)] = ask.on[..] else {
-        panic!("{ask}")
+    let (requested_at, stop) = effects(&entries, "ask").remove(0);
+    let [Party::Node(leader)] = stop.on[..] else {
+        panic!("{stop}")
     };
     assert!(
         matches!(
-            of_node(&seen, leader, asked)[..],
+            lifecycle(&entries, leader, requested_at)[..],
             [("stopped", _), ("booted", 10..100)]
         ),
         "{:?}",
-        of_node(&seen, leader, asked)
+        lifecycle(&entries, leader, requested_at)
     );
 }
 
 #[test]
-fn administrators_are_obeyed() {
+fn admin_requests_are_applied() {
     let history = history(
         3,
         "  - { id: hand-over, at: 2s, transfer-leader: { to: one-follower } }\n\
@@ -281,13 +298,17 @@ fn administrators_are_obeyed() {
          \x20 - { id: save, at: 4s, snapshot: { target: n2 } }\n",
     );
     for id in ["hand-over", "forget", "save"] {
-        let told: Vec<EffectResult> = effects(&history, id)
+        let results: Vec<EffectResult> = effects(&history, id)
             .into_iter()
             .map(|(_, effect)| effect.result)
             .collect();
-        assert_eq!(told, [EffectResult::Asked, EffectResult::Applied], "{id}");
+        assert_eq!(
+            results,
+            [EffectResult::Asked, EffectResult::Applied],
+            "{id}"
+        );
     }
-    let asked = effects(&history, "hand-over")[0].clone();
+    let transfer = effects(&history, "hand-over")[0].clone();
     let leads = |e: &Entry| match e.what {
         EntryKind::Node {
             node,
@@ -300,16 +321,16 @@ fn administrators_are_obeyed() {
     let (at, leader) = history
         .iter()
         .filter_map(leads)
-        .find(|(t, _)| *t > asked.0)
-        .expect("another node leads");
-    let ask = EffectChange::Admin {
+        .find(|(t, _)| *t > transfer.0)
+        .expect("another node becomes leader");
+    let expected = EffectChange::Admin {
         ask: format!("transfer the leadership to {leader}"),
         said: None,
     };
     assert!(
-        ms(asked.0, at) < 1_000 && asked.1.change == ask,
+        millis_between(transfer.0, at) < 1_000 && transfer.1.change == expected,
         "{} at {at}",
-        asked.1
+        transfer.1
     );
     let built = |e: &Entry| {
         matches!(
@@ -324,23 +345,23 @@ fn administrators_are_obeyed() {
     assert!(
         history
             .iter()
-            .any(|e| built(e) && e.t >= save && ms(save, e.t) < 200),
-        "n2 wrote a snapshot when it was told to"
+            .any(|e| built(e) && e.t >= save && millis_between(save, e.t) < 200),
+        "n2 must build a snapshot within 200 ms of the request"
     );
 }
 
 #[test]
-fn a_leader_that_is_to_hand_over_to_a_dead_member_leads_on_and_serves() {
+fn a_leadership_transfer_to_a_dead_member_does_not_disrupt_service() {
     let history = history(
         3,
         "  - { id: kill, at: 1s, kill: { target: n2 } }\n\
          \x20 - { id: hand-over, at: 3s, transfer-leader: { to: n2 } }\n",
     );
-    let told: Vec<EffectResult> = effects(&history, "hand-over")
+    let results: Vec<EffectResult> = effects(&history, "hand-over")
         .into_iter()
         .map(|(_, effect)| effect.result)
         .collect();
-    assert_eq!(told[0], EffectResult::Asked);
+    assert_eq!(results[0], EffectResult::Asked);
     let since =
         |t: u64| move |e: &&Entry| (SimTime(t * 1_000_000)..SimTime(5_900_000_000)).contains(&e.t);
     let roles = |e: &&Entry| {
@@ -355,7 +376,7 @@ fn a_leader_that_is_to_hand_over_to_a_dead_member_leads_on_and_serves() {
     assert_eq!(
         history.iter().filter(since(1_500)).filter(roles).count(),
         0,
-        "nobody leads but the one that led before"
+        "no node may change its role"
     );
     let served: Vec<SimTime> = history
         .iter()
@@ -363,7 +384,10 @@ fn a_leader_that_is_to_hand_over_to_a_dead_member_leads_on_and_serves() {
         .filter(|e| matches!(&e.what, EntryKind::Ok { .. }))
         .map(|e| e.t)
         .collect();
-    let gap = served.windows(2).map(|two| ms(two[0], two[1])).max();
+    let gap = served
+        .windows(2)
+        .map(|two| millis_between(two[0], two[1]))
+        .max();
     assert!(
         gap.is_some_and(|gap| gap < 100),
         "clients waited for {gap:?} ms"
@@ -374,8 +398,10 @@ fn a_leader_that_is_to_hand_over_to_a_dead_member_leads_on_and_serves() {
 fn a_rolling_restart_takes_one_node_at_a_time_and_a_crash_loop_the_same_one() {
     let history = history(
         3,
-        "  - { id: roll, at: 1s, rolling-restart: { order: leader-last, down: 200ms, gap: 300ms } }\n\
-         \x20 - { id: loop, at: 4s, crash-loop: { target: n2, up: 300ms, down: 100ms, for: 1s } }\n",
+        "  - { id: roll, at: 1s, rolling-restart: { order: leader-last, down: 200ms, \
+         gap: 300ms } }\n\
+         \x20 - { id: loop, at: 4s, crash-loop: { target: n2, up: 300ms, down: 100ms, \
+         for: 1s } }\n",
     );
     let roll = effects(&history, "roll");
     let (mut down, mut order) = (0, Vec::new());
@@ -412,12 +438,12 @@ fn a_rolling_restart_takes_one_node_at_a_time_and_a_crash_loop_the_same_one() {
 
 #[test]
 fn a_replica_that_is_still_booting_is_waited_for_and_a_dead_minority_is_not() {
-    // Booted by the heal itself, a moment before the end.
+    // The heal restarts n1 shortly before the run finishes.
     let history = history(
         3,
         "  - { at: 5900ms, kill: { target: n1, power_loss: true } }\n",
     );
-    let told: Vec<NodeId> = history
+    let probed: Vec<NodeId> = history
         .iter()
         .filter_map(|e| {
             if let EntryKind::Node {
@@ -431,10 +457,12 @@ fn a_replica_that_is_still_booting_is_waited_for_and_a_dead_minority_is_not() {
             }
         })
         .collect();
-    assert_eq!(told, [NodeId(1), NodeId(2), NodeId(3)]);
+    assert_eq!(probed, [NodeId(1), NodeId(2), NodeId(3)]);
 
-    let source = "format: 1\nname: x\ncluster: { nodes: 5 }\nworkloads: [ kv: { clients: 3, think: 10ms } ]\nduration: 3s\n\
-                  faults: [ { at: 1s, kill: { target: [n1, n2, n3] } } ]\nliveness: { heal: quorum, within: 10s }\n";
+    let source = "format: 1\nname: x\ncluster: { nodes: 5 }\n\
+         workloads: [ kv: { clients: 3, think: 10ms } ]\nduration: 3s\n\
+         faults: [ { at: 1s, kill: { target: [n1, n2, n3] } } ]\n\
+         liveness: { heal: quorum, within: 10s }\n";
     let run = run(
         &plan(&parse("x", source).unwrap(), 1),
         Arc::new(squall_etcd::Etcd),
@@ -450,7 +478,7 @@ fn a_replica_that_is_still_booting_is_waited_for_and_a_dead_minority_is_not() {
     assert_eq!(
         healed.unwrap(),
         [3, 4, 5].map(NodeId),
-        "a quorum, and a minority stays dead"
+        "only a quorum must be healed"
     );
     let verdicts = squall_judge::check_all(&squall_history::View::new(&run.history), &[], CHECKERS);
     assert!(
@@ -459,10 +487,10 @@ fn a_replica_that_is_still_booting_is_waited_for_and_a_dead_minority_is_not() {
     );
 }
 
-/// What clients were told between two moments, in milliseconds.
-fn ended(history: &[Entry], from: u64, to: u64) -> Vec<&EntryKind> {
+/// Returns the completions of operations between two times, in milliseconds.
+fn completions(history: &[Entry], from: u64, to: u64) -> Vec<&EntryKind> {
     let inside = |e: &&Entry| (from * 1_000_000..to * 1_000_000).contains(&e.t.0);
-    let ends = |what: &&EntryKind| {
+    let is_completion = |what: &&EntryKind| {
         matches!(
             what,
             EntryKind::Ok { .. } | EntryKind::Fail { .. } | EntryKind::Info { .. }
@@ -472,29 +500,31 @@ fn ended(history: &[Entry], from: u64, to: u64) -> Vec<&EntryKind> {
         .iter()
         .filter(inside)
         .map(|e| &e.what)
-        .filter(ends)
+        .filter(is_completion)
         .collect()
 }
 
 #[test]
-fn the_ends_of_http2_connections_drain_them_drop_calls_and_read_nothing() {
+fn http2_faults_drain_cancel_stall_and_limit_streams() {
     let history = history(
         3,
-        "  - { id: goes, at: 1s, drain-connections: { target: all } }\n  - { id: drops, every: 50ms, within: 2s..2900ms, cancel: { target: clients } }\n\
+        "  - { id: goes, at: 1s, drain-connections: { target: all } }\n  - { id: drops, \
+         every: 50ms, within: 2s..2900ms, cancel: { target: clients } }\n\
          \x20 - { id: deaf, at: 3s, slow-reader: { target: clients, for: 900ms } }\n\
          \x20 - { id: few, at: 4500ms, limit-streams: { target: all, streams: 1, for: 1s } }\n",
     );
     let counted = |id: &str| -> u64 {
-        let of = |(_, effect): &(SimTime, Effect)| {
+        let select = |(_, effect): &(SimTime, Effect)| {
             if let EffectChange::Http2 { count, .. } = effect.change {
                 count
             } else {
                 None
             }
         };
-        effects(&history, id).iter().filter_map(of).sum()
+        effects(&history, id).iter().filter_map(select).sum()
     };
-    // Each node has connections of its peers and of clients; a client has one call at a time.
+    // Each node has connections from peers and from clients. A client has one call in flight at
+    // most.
     assert!(counted("goes") >= 6, "{}", counted("goes"));
     let drops: Vec<u64> = (1..=17)
         .map(|nth| counted(&format!("drops-{nth}")))
@@ -505,31 +535,35 @@ fn the_ends_of_http2_connections_drain_them_drop_calls_and_read_nothing() {
     );
     let is_unknown = |what: &&&EntryKind| matches!(what, EntryKind::Info { .. });
     assert_eq!(
-        ended(&history, 990, 1_900)
+        completions(&history, 990, 1_900)
             .iter()
             .filter(is_unknown)
             .count(),
         0,
         "calls in flight are served"
     );
-    let dropped = |what: &&EntryKind| matches!(what, EntryKind::Info { why, .. } if why.starts_with("Cancelled"));
+    let dropped = |what: &&EntryKind| match what {
+        EntryKind::Info { why, .. } => why.starts_with("Cancelled"),
+        _ => false,
+    };
     assert!(
-        ended(&history, 2_000, 2_900).iter().any(dropped),
-        "nobody knows what became of a write"
+        completions(&history, 2_000, 2_900).iter().any(dropped),
+        "a cancelled write must have an unknown outcome"
     );
-    // A refusal is told in an answer's head.
-    let is_answered = |what: &&&EntryKind| matches!(what, EntryKind::Ok { .. });
+    // Only successes count: a rejection arrives in the response headers, which are not held back.
+    let is_ok = |what: &&&EntryKind| matches!(what, EntryKind::Ok { .. });
     assert_eq!(
-        ended(&history, 3_001, 3_899)
+        completions(&history, 3_001, 3_899)
             .iter()
-            .filter(is_answered)
+            .filter(is_ok)
             .count(),
         0,
-        "nobody reads an answer"
+        "no operation may succeed while the clients do not read"
     );
     assert!(
-        ended(&history, 3_900, 4_400).len() > 3 && ended(&history, 4_600, 5_500).len() > 3,
-        "they read on, and are served one by one"
+        completions(&history, 3_900, 4_400).len() > 3
+            && completions(&history, 4_600, 5_500).len() > 3,
+        "operations must complete after the slow reader ends and under the stream limit"
     );
     let results = |id: &str| {
         effects(&history, id)
@@ -544,13 +578,14 @@ fn the_ends_of_http2_connections_drain_them_drop_calls_and_read_nothing() {
 }
 
 #[test]
-fn a_fault_that_finds_nobody_is_said() {
-    // At the very start nobody leads, and no event has a subject.
+fn a_fault_without_a_target_is_reported() {
+    // At time 0 there is no leader yet.
     let history = history(
         3,
-        "  - { id: too-early, at: 0s, kill: { target: leader, restart_after: 1s } }\n  - { at: 2s, pause: { target: leader, for: 1s } }\n",
+        "  - { id: too-early, at: 0s, kill: { target: leader, \
+         restart_after: 1s } }\n  - { at: 2s, pause: { target: leader, for: 1s } }\n",
     );
-    let judging = squall_report::Judging {
+    let context = squall_report::Judging {
         scenario: "x",
         seed: "4",
         nodes: 3,
@@ -558,7 +593,7 @@ fn a_fault_that_finds_nobody_is_said() {
         canary: None,
     };
     let report =
-        squall_report::RunReport::of(&judging, squall_judge::judge(&history, &[], CHECKERS), "");
+        squall_report::RunReport::of(&context, squall_judge::judge(&history, &[], CHECKERS), "");
     assert_eq!(
         report
             .facts
@@ -575,8 +610,8 @@ fn a_fault_that_finds_nobody_is_said() {
     );
 }
 
-/// How many operations were asked between two moments, in seconds.
-fn asked(history: &[Entry], from: u64, to: u64) -> usize {
+/// Returns the number of operations invoked between two times, in seconds.
+fn invocations(history: &[Entry], from: u64, to: u64) -> usize {
     let inside = |e: &&Entry| (from * 1_000_000_000..to * 1_000_000_000).contains(&e.t.0);
     history
         .iter()
@@ -597,38 +632,41 @@ fn run_valid(source: &str) -> Vec<Entry> {
 }
 
 #[test]
-fn clients_rush_or_ask_for_nothing_and_phases_say_when() {
+fn phases_change_the_load_and_offset_their_faults() {
     let history = run_valid(
-        "format: 1\nname: x\ncluster: { nodes: 3 }\nworkloads: [ kv: { clients: 3, think: 100ms } ]\nphases:\n\
+        "format: 1\nname: x\ncluster: { nodes: 3 }\n\
+         workloads: [ kv: { clients: 3, think: 100ms } ]\nphases:\n\
          \x20 - { name: calm, duration: 2s }\n\
-         \x20 - { name: rush, duration: 2s, load: { times: 10 }, faults: [ { id: late, at: 1s, pause: { target: n1, for: 100ms } } ] }\n\
+         \x20 - { name: rush, duration: 2s, load: { times: 10 }, faults: [ { id: late, at: 1s, \
+         pause: { target: n1, for: 100ms } } ] }\n\
          \x20 - { name: silence, duration: 3s, load: idle }\n",
     );
     let (calm, rush, silence) = (
-        asked(&history, 0, 2),
-        asked(&history, 2, 4),
-        asked(&history, 5, 7),
+        invocations(&history, 0, 2),
+        invocations(&history, 2, 4),
+        invocations(&history, 5, 7),
     );
     assert!(rush > 3 * calm && calm > 20, "calm {calm}, rush {rush}");
     assert_eq!(silence, 0);
     assert_eq!(
         effects(&history, "late")[0].0,
         SimTime(3_000_000_000) + std::time::Duration::from_nanos(50),
-        "the phase's second"
+        "`at` counts from the start of the phase"
     );
 }
 
 #[test]
-fn what_did_nothing_does_not_count_as_fired_and_an_id_counts_under_its_kind() {
+fn only_effective_faults_are_counted_by_kind_and_by_id() {
     let history = history(
         3,
         "  - { id: down, at: 1s, kill: { target: n1, restart_after: 2s } }\n\
          \x20 - { id: again, at: 2s, kill: { target: n1 } }\n\
          \x20 - { id: asleep, at: 2s, pause: { target: n1, for: 200ms } }\n\
          \x20 - { id: away, at: 2s, snapshot: { target: n1 } }\n\
-         \x20 - { id: never, at: 4s, failpoint: { point: during-snapshot-install, target: n2, action: kill, for: 1s } }\n",
+         \x20 - { id: never, at: 4s, failpoint: { point: during-snapshot-install, target: n2, \
+         action: kill, for: 1s } }\n",
     );
-    let judging = squall_report::Judging {
+    let context = squall_report::Judging {
         scenario: "x",
         seed: "4",
         nodes: 3,
@@ -636,7 +674,7 @@ fn what_did_nothing_does_not_count_as_fired_and_an_id_counts_under_its_kind() {
         canary: None,
     };
     let report =
-        squall_report::RunReport::of(&judging, squall_judge::judge(&history, &[], CHECKERS), "");
+        squall_report::RunReport::of(&context, squall_judge::judge(&history, &[], CHECKERS), "");
     assert_eq!(
         report
             .facts
@@ -660,7 +698,7 @@ fn what_did_nothing_does_not_count_as_fired_and_an_id_counts_under_its_kind() {
 }
 
 #[test]
-fn a_binding_is_whom_the_other_fault_was_done_to() {
+fn a_binding_resolves_to_the_target_of_the_fault_that_set_it() {
     let history = history(
         5,
         "  - { id: first, at: 2s, as: victim, pause: { target: leader, for: 1s } }\n\
@@ -682,9 +720,12 @@ fn a_binding_is_whom_the_other_fault_was_done_to() {
 #[test]
 fn the_lease_holder_and_the_subject_of_a_lock_are_clients() {
     let history = run_valid(
-        "format: 1\nname: x\ncluster: { nodes: 3 }\nworkloads: [ lock: { clients: 3, ttl: 2 } ]\nduration: 6s\nfaults:\n\
-         \x20 - { id: holder, when: { event: lock-acquired, count: 2 }, pause: { target: lease-holder, for: 500ms } }\n\
-         \x20 - { id: subject, when: { event: lock-acquired, count: 2 }, clock: { jump: { target: subject, by: -6s } } }\n",
+        "format: 1\nname: x\ncluster: { nodes: 3 }\nworkloads: [ lock: { clients: 3, ttl: 2 } ]\n\
+         duration: 6s\nfaults:\n\
+         \x20 - { id: holder, when: { event: lock-acquired, count: 2 }, \
+         pause: { target: lease-holder, for: 500ms } }\n\
+         \x20 - { id: subject, when: { event: lock-acquired, count: 2 }, \
+         clock: { jump: { target: subject, by: -6s } } }\n",
     );
     let (holder, subject) = (
         &effects(&history, "holder")[0].1,
@@ -697,9 +738,9 @@ fn the_lease_holder_and_the_subject_of_a_lock_are_clients() {
 }
 
 #[test]
-fn every_failpoint_is_somewhere_on_the_way() {
+fn failpoints_are_reachable() {
     let all = squall_run::Pack::failpoints(&squall_etcd::Etcd);
-    pass_failpoints([false, true].map(|only_moves| {
+    assert_failpoints_are_hit([false, true].map(|only_moves| {
         all.iter()
             .find(|point| point.only_moves == only_moves)
             .unwrap()
@@ -708,58 +749,68 @@ fn every_failpoint_is_somewhere_on_the_way() {
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn full_every_failpoint_is_somewhere_on_the_way() {
-    pass_failpoints(squall_run::Pack::failpoints(&squall_etcd::Etcd));
+fn full_every_failpoint_is_reachable() {
+    assert_failpoints_are_hit(squall_run::Pack::failpoints(&squall_etcd::Etcd));
 }
 
-fn pass_failpoints<'a>(points: impl IntoIterator<Item = &'a squall_run::Failpoint>) {
+fn assert_failpoints_are_hit<'a>(points: impl IntoIterator<Item = &'a squall_run::Failpoint>) {
     in_parallel(points, |point| {
         let (shards, moves) = if point.only_moves {
             (2, "\x20 - { every: 500ms, move-shard: {} }\n")
         } else {
             (1, "")
         };
-        // A snapshot is installed by who was away for long enough.
+        // The kill makes n1 lag far enough behind to need a snapshot.
         let history = run_valid(&format!(
             "format: 1\nname: x\ncluster: {{ nodes: 3, snapshot_every: 40, shards: {shards} }}\n\
-             workloads: [ kv: {{ clients: 4, think: 5ms, large: 30% }}, watch: {{ clients: 1 }}, lease: {{ clients: 3, ttl: 1 }} ]\nduration: 6s\nfaults:\n\
-             \x20 - {{ id: hit, at: 10ms, failpoint: {{ point: {}, target: all, action: delay, by: 1ms, for: 5900ms }} }}\n\
+             workloads: [ kv: {{ clients: 4, think: 5ms, large: 30% }}, watch: {{ clients: 1 }}, \
+             lease: {{ clients: 3, ttl: 1 }} ]\nduration: 6s\nfaults:\n\
+             \x20 - {{ id: hit, at: 10ms, failpoint: {{ point: {}, target: all, action: delay, \
+             by: 1ms, for: 5900ms }} }}\n\
              \x20 - {{ at: 1s, kill: {{ target: n1, restart_after: 2s }} }}\n\
              \x20 - {{ at: 4s, compact: {{ keep: 10 }} }}\n{moves}",
             point.name
         ));
         assert!(
             !events(&history, Event::FailpointHit).is_empty(),
-            "{} is never passed",
+            "failpoint {} was never hit",
             point.name
         );
     });
 }
 
 #[test]
-fn who_dies_at_a_failpoint_dies_there_and_comes_back_when_it_is_said() {
+fn a_failpoint_kills_at_once_and_restarts_after_the_delay() {
     for (action, loses_power) in [("kill", false), ("power-loss", true)] {
         let history = history(
             3,
             &format!(
-                "  - {{ id: hit, at: 2s, failpoint: {{ point: after-log-sync, target: leader, action: {action}, skip: 3, for: 2s, restart_after: 700ms }} }}\n"
+                "  - {{ id: hit, at: 2s, failpoint: {{ point: after-log-sync, target: leader, \
+                 action: {action}, skip: 3, for: 2s, restart_after: 700ms }} }}\n"
             ),
         );
         let (at, node) = events(&history, Event::FailpointHit)[0];
         let node = node.unwrap();
-        let saw = |wanted: fn(&Observation) -> bool| {
-            let of = |e: &Entry| {
-                matches!(&e.what, EntryKind::Node { node: who, saw } if *who == node && e.t >= at && wanted(saw)).then_some(e.t)
+        let saw = |is_wanted: fn(&Observation) -> bool| {
+            let select = |e: &Entry| {
+                let EntryKind::Node {
+                    node: observed,
+                    saw,
+                } = &e.what
+                else {
+                    return None;
+                };
+                (*observed == node && e.t >= at && is_wanted(saw)).then_some(e.t)
             };
-            history.iter().find_map(of).unwrap()
+            history.iter().find_map(select).unwrap()
         };
         assert_eq!(
-            ms(at, saw(|s| matches!(s, Observation::Stopped))),
+            millis_between(at, saw(|s| matches!(s, Observation::Stopped))),
             0,
             "{loses_power}"
         );
         assert_eq!(
-            ms(at, saw(|s| matches!(s, Observation::Booted { .. }))),
+            millis_between(at, saw(|s| matches!(s, Observation::Booted { .. }))),
             700
         );
     }
@@ -771,17 +822,18 @@ fn a_full_disk_stops_writes_and_not_reads_and_recovers() {
         "format: 1\nname: x\ncluster: { nodes: 3, snapshot_every: 5000 }\nworkloads:\n\
          \x20 - kv: { clients: 12, keys: 6, think: 2ms, mix: { put: 1 }, large: 80% }\n\
          \x20 - kv: { clients: 2, keys: 6, think: 10ms, mix: { get: 1 } }\n\
-         duration: 8s\nfaults:\n  - { id: full, at: 1s, disk: { full: { target: all, for: 4s } } }\n",
+         duration: 8s\nfaults:\n  - { id: full, at: 1s, disk: { full: { target: all, \
+         for: 4s } } }\n",
     );
-    let refused = events(&history, Event::SpaceExceeded);
-    assert!(refused.len() > 3, "{}", refused.len());
-    let mut asks = std::collections::BTreeMap::new();
+    let rejections = events(&history, Event::SpaceExceeded);
+    assert!(rejections.len() > 3, "{}", rejections.len());
+    let mut may_write = std::collections::BTreeMap::new();
     let (mut reads_while_full, mut writes_after) = (0, 0);
     for entry in &history {
         match &entry.what {
-            EntryKind::Invoke { op, ask, .. } => _ = asks.insert(*op, ask.may_write()),
-            EntryKind::Ok { op, .. } => match asks[op] {
-                false if refused[5].0 < entry.t && entry.t.0 < 5_000_000_000 => {
+            EntryKind::Invoke { op, ask, .. } => _ = may_write.insert(*op, ask.may_write()),
+            EntryKind::Ok { op, .. } => match may_write[op] {
+                false if rejections[5].0 < entry.t && entry.t.0 < 5_000_000_000 => {
                     reads_while_full += 1
                 }
                 true if entry.t.0 > 6_000_000_000 => writes_after += 1,
@@ -797,15 +849,16 @@ fn a_full_disk_stops_writes_and_not_reads_and_recovers() {
 }
 
 #[test]
-fn a_member_that_was_wiped_refuses_to_vote_and_can_be_replaced() {
+fn a_wiped_member_does_not_rejoin_and_can_be_replaced() {
     let history = run_valid(
-        "format: 1\nname: x\ncluster: { nodes: 3 }\nworkloads: [ kv: { clients: 3, think: 10ms } ]\nduration: 8s\nfaults:\n\
+        "format: 1\nname: x\ncluster: { nodes: 3 }\n\
+         workloads: [ kv: { clients: 3, think: 10ms } ]\nduration: 8s\nfaults:\n\
          \x20 - { id: wiped, at: 2s, wipe: { target: n2, restart_after: 500ms } }\n\
          \x20 - { at: 4s, replace: { target: n2 } }\n",
     );
-    let refused = events(&history, Event::NodeRefused);
+    let rejections = events(&history, Event::NodeRefused);
     assert_eq!(
-        refused.iter().map(|(_, node)| *node).collect::<Vec<_>>(),
+        rejections.iter().map(|(_, node)| *node).collect::<Vec<_>>(),
         [Some(NodeId(2))]
     );
     assert_eq!(
@@ -825,9 +878,11 @@ fn a_member_that_was_wiped_refuses_to_vote_and_can_be_replaced() {
 fn no_more_than_a_minority_is_destroyed_unless_that_is_allowed() {
     let source = |extra: &str| {
         format!(
-            "format: 1\nname: x\ncluster: {{ nodes: 3 }}\nworkloads: [ kv: {{ clients: 3, think: 10ms }} ]\nduration: 6s\n{extra}faults:\n\
+            "format: 1\nname: x\ncluster: {{ nodes: 3 }}\n\
+             workloads: [ kv: {{ clients: 3, think: 10ms }} ]\nduration: 6s\n{extra}faults:\n\
              \x20 - {{ id: a, at: 2s, wipe: {{ target: n2, restart_after: 300ms }} }}\n\
-             \x20 - {{ id: b, at: 3s, disk: {{ bitflip: {{ target: n3, files: wal, bits: 50, restart_after: 300ms }} }} }}\n\
+             \x20 - {{ id: b, at: 3s, disk: {{ bitflip: {{ target: n3, files: wal, bits: 50, \
+             restart_after: 300ms }} }} }}\n\
              \x20 - {{ id: c, at: 4s, wipe: {{ target: leader, restart_after: 300ms }} }}\n"
         )
     };
@@ -841,29 +896,35 @@ fn no_more_than_a_minority_is_destroyed_unless_that_is_allowed() {
     assert_eq!(
         effects(&history, "c")[0].1.result,
         EffectResult::Spared,
-        "whom only the run knows, the run spares"
+        "a target that is resolved at run time must be spared at run time"
     );
     let allowed = plan(&parse("x", &source("allow_data_loss: true\n")).unwrap(), 1);
     assert!(allowed.dropped.is_empty() && allowed.faults.len() == 3);
 }
 
 #[test]
-fn hosts_of_another_zone_are_further_away() {
+fn latency_is_higher_between_zones() {
     let history = run_valid(
-        "format: 1\nname: x\ncluster: { nodes: 3, network: { latency: 1ms..2ms, zones: { groups: [[n1, n2, n3, c1], [c2]], between: 100ms } } }\n\
+        "format: 1\nname: x\ncluster: { nodes: 3, network: { latency: 1ms..2ms, \
+         zones: { groups: [[n1, n2, n3, c1], [c2]], between: 100ms } } }\n\
          workloads: [ kv: { clients: 2, think: 50ms, mix: { get: 1 } } ]\nduration: 4s\n",
     );
     let view = squall_history::View::new(&history);
     let fastest = |client: u32| {
-        let of = |op: &&squall_history::CompletedOp| op.client == ClientId(client);
-        let took = |op: &squall_history::CompletedOp| {
+        let select = |op: &&squall_history::CompletedOp| op.client == ClientId(client);
+        let latency = |op: &squall_history::CompletedOp| {
             if let squall_history::OpEnd::Ok(at, _) = op.end {
-                Some(ms(op.invoked, at))
+                Some(millis_between(op.invoked, at))
             } else {
                 None
             }
         };
-        view.ops().iter().filter(of).filter_map(took).min().unwrap()
+        view.ops()
+            .iter()
+            .filter(select)
+            .filter_map(latency)
+            .min()
+            .unwrap()
     };
     assert!(
         fastest(1) < 50 && fastest(2) >= 200,

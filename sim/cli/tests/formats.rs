@@ -1,6 +1,6 @@
-//! `--format NAME`: one registry, from which `run`, `replay`, `check` and `sweep` choose.
+//! Tests of `--format NAME`, which `run`, `replay`, `check` and `sweep` look up in one registry.
 
-use crate::support::{binary, broken_store, ends, quick, squall, text, write_short_first};
+use crate::support::{binary, broken_store, expect_exit, quick, squall, text, write_short_first};
 use squall_report::{Kind, REGISTRY};
 use std::{
     fs,
@@ -8,7 +8,8 @@ use std::{
     process::{Command, Output},
 };
 
-/// A directory with a scenario `quick.yaml`, its plan `plan.yaml` and its history `h.jsonl`.
+/// Creates a directory with the scenario `quick.yaml`, its plan `plan.yaml`, and `h.jsonl`, a
+/// history of the built-in cluster.
 fn prepared() -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("quick.yaml"), quick("quick", "")).unwrap();
@@ -18,14 +19,14 @@ fn prepared() -> tempfile::TempDir {
     )
     .unwrap();
     write_short_first(dir.path());
-    ends(
+    expect_exit(
         &squall(dir.path(), &["run", "first.yaml", "--history", "h.jsonl"]),
         0,
     );
     dir
 }
 
-/// The commands that write a report, and of what.
+/// The commands that write a report, each with its kind of report.
 const COMMANDS: [(Kind, &[&str]); 5] = [
     (Kind::Run, &["run", "quick.yaml"]),
     (Kind::Runs, &["run", "quick.yaml", "--seeds", "0..3"]),
@@ -37,7 +38,8 @@ const COMMANDS: [(Kind, &[&str]); 5] = [
     (Kind::Check, &["check", "h.jsonl"]),
 ];
 
-/// What a command offers formats for: `run` does not know yet whether one run is asked for, or many.
+/// Returns the kind whose formats a command lists. `run` offers the formats of a single run even
+/// with `--seeds`.
 fn offered(kind: Kind) -> Kind {
     if kind == Kind::Runs { Kind::Run } else { kind }
 }
@@ -47,7 +49,7 @@ fn with_format(dir: &Path, args: &[&str], format: &str) -> Output {
 }
 
 #[test]
-fn every_command_writes_every_format_that_can_and_refuses_the_others() {
+fn every_command_writes_supported_formats_and_rejects_the_others() {
     let dir = prepared();
     for (kind, args) in COMMANDS {
         for format in REGISTRY {
@@ -56,24 +58,24 @@ fn every_command_writes_every_format_that_can_and_refuses_the_others() {
                 continue;
             }
             let out = with_format(dir.path(), args, format.name);
-            if let Err(why) = format
+            if let Err(error) = format
                 .can_write(offered(kind))
                 .and_then(|()| format.can_write(kind))
             {
                 assert!(
-                    ends(&out, 2).is_empty(),
-                    "{args:?} {}: nothing is run",
+                    expect_exit(&out, 2).is_empty(),
+                    "{args:?} {}: a rejected format must print nothing",
                     format.name
                 );
                 assert!(
-                    text(&out.stderr).contains(&why.to_string()),
+                    text(&out.stderr).contains(&error.to_string()),
                     "{args:?} {}: {}",
                     format.name,
                     text(&out.stderr)
                 );
                 continue;
             }
-            let shown = ends(&out, 0);
+            let shown = expect_exit(&out, 0);
             let expect: &[&str] = match (format.name, kind) {
                 ("text", Kind::Run) => &["VALID  quick", "digest      "],
                 ("text", Kind::Runs) => &["quick: 3 runs, "],
@@ -94,14 +96,14 @@ fn every_command_writes_every_format_that_can_and_refuses_the_others() {
                     "<testcase name=\"linearizable\"",
                     "</testsuites>",
                 ],
-                // Nothing is wrong.
+                // A valid result has no annotations.
                 ("github", _) => &[],
                 ("markdown", Kind::Check) => &["| linearizable | valid |"],
                 ("markdown", _) => &["## squall", " 0 failed"],
                 ("verdicts", Kind::Run) => &["\"tickets\": {"],
                 ("timeline", Kind::Run) => &["  n1 ", "  c1 ", "leaders:"],
                 ("nodes", Kind::Run) => &["n1\n", "n3\n", "first boot"],
-                // A format that was added since: its own tests say more.
+                // Other formats have their own tests.
                 _ => &["\n"],
             };
             assert!(
@@ -116,7 +118,7 @@ fn every_command_writes_every_format_that_can_and_refuses_the_others() {
                     format.name
                 )
             });
-            // What programs read stands alone.
+            // Machine-readable output must contain nothing else.
             match format.name {
                 "json" => shown
                     .lines()
@@ -133,15 +135,15 @@ fn every_command_writes_every_format_that_can_and_refuses_the_others() {
 }
 
 #[test]
-fn help_lists_the_formats_of_a_command_and_a_mistake_is_answered_with_the_nearest() {
+fn help_lists_the_formats_and_a_typo_gets_a_suggestion() {
     let dir = prepared();
     for (kind, args) in COMMANDS {
-        let help = ends(&squall(dir.path(), &[args[0], "--help"]), 0);
+        let help = expect_exit(&squall(dir.path(), &[args[0], "--help"]), 0);
         for format in REGISTRY {
             let line = format!("- {}:", format.name);
-            let there = help.lines().any(|l| l.trim_start().starts_with(&line));
+            let is_listed = help.lines().any(|l| l.trim_start().starts_with(&line));
             assert_eq!(
-                there,
+                is_listed,
                 format.can_write(offered(kind)).is_ok(),
                 "{} in the help of {}:\n{help}",
                 format.name,
@@ -149,18 +151,18 @@ fn help_lists_the_formats_of_a_command_and_a_mistake_is_answered_with_the_neares
             );
         }
         let out = with_format(dir.path(), args, "jsno");
-        ends(&out, 2);
-        let said = text(&out.stderr);
+        expect_exit(&out, 2);
+        let stderr = text(&out.stderr);
         assert!(
-            said.contains("invalid value 'jsno'")
-                && said.contains("a similar value exists: 'json'"),
-            "{said}"
+            stderr.contains("invalid value 'jsno'")
+                && stderr.contains("a similar value exists: 'json'"),
+            "{stderr}"
         );
         let both = squall(
             dir.path(),
             &[args, &["--json", "--format", "text"]].concat(),
         );
-        ends(&both, 2);
+        expect_exit(&both, 2);
         assert!(
             text(&both.stderr).contains("cannot be used with"),
             "{}",
@@ -171,8 +173,8 @@ fn help_lists_the_formats_of_a_command_and_a_mistake_is_answered_with_the_neares
         dir.path(),
         &["replay", "plan.yaml", "--until", "1s", "--format", "json"],
     );
-    ends(&out, 2);
-    let shown = ends(&squall(dir.path(), &["list", "formats"]), 0);
+    expect_exit(&out, 2);
+    let shown = expect_exit(&squall(dir.path(), &["list", "formats"]), 0);
     for format in REGISTRY {
         let row = shown
             .lines()
@@ -182,23 +184,23 @@ fn help_lists_the_formats_of_a_command_and_a_mistake_is_answered_with_the_neares
     let flat = shown.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(
         flat.contains(
-            "on a terminal. Writes a run, many runs, a sweep, a check; saved as report.txt"
+            "for a terminal. Writes a run, many runs, a sweep, a check; saved as report.txt"
         ),
         "{flat}"
     );
     assert!(
-        flat.contains("as text, with more columns. Writes a sweep json"),
+        flat.contains("like text, with more columns. Writes a sweep json"),
         "{flat}"
     );
 }
 
 #[test]
-fn short_forms_are_the_same_formats() {
+fn shorthand_flags_equal_their_formats() {
     let dir = prepared();
     let record = |args: &[&str]| {
         let mut json: serde_json::Value =
-            serde_json::from_str(&ends(&squall(dir.path(), args), 0)).unwrap();
-        // What the machine has to do with.
+            serde_json::from_str(&expect_exit(&squall(dir.path(), args), 0)).unwrap();
+        // These fields depend on the machine.
         ["cpu_s", "rss_mb", "cpu_ms"]
             .iter()
             .for_each(|key| _ = json.as_object_mut().unwrap().remove(*key));
@@ -216,7 +218,7 @@ fn short_forms_are_the_same_formats() {
         );
     }
     let head = |args: &[&str]| {
-        let shown = ends(
+        let shown = expect_exit(
             &squall(
                 dir.path(),
                 &[&["sweep", "quick.yaml", "--count", "1"], args].concat(),
@@ -230,11 +232,11 @@ fn short_forms_are_the_same_formats() {
 }
 
 #[test]
-fn a_violation_is_written_in_every_format_and_people_are_told_beside_it() {
+fn a_violation_is_written_in_every_format_with_hints_on_stderr() {
     let dir = tempfile::tempdir().unwrap();
-    fs::write(dir.path().join("hopeful.yaml"), broken_store("hopeful", "")).unwrap();
-    let out = with_format(dir.path(), &["run", "hopeful.yaml"], "junit");
-    let xml = ends(&out, 1);
+    fs::write(dir.path().join("failing.yaml"), broken_store("failing", "")).unwrap();
+    let out = with_format(dir.path(), &["run", "failing.yaml"], "junit");
+    let xml = expect_exit(&out, 1);
     assert!(
         xml.starts_with("<?xml")
             && xml.contains("<failure")
@@ -248,13 +250,13 @@ fn a_violation_is_written_in_every_format_and_people_are_told_beside_it() {
     );
     let out = with_format(
         dir.path(),
-        &["run", "hopeful.yaml", "--seeds", "0..9"],
+        &["run", "failing.yaml", "--seeds", "0..9"],
         "junit",
     );
-    let xml = ends(&out, 1);
+    let xml = expect_exit(&out, 1);
     assert!(
         xml.contains("tests=\"1\"") && xml.contains("squall replay reports/runs/"),
-        "it ends at the first, which is kept: {xml}"
+        "the run must stop at the first failing seed and save it: {xml}"
     );
     assert!(
         text(&out.stderr).starts_with("seed 0: invalid (tickets"),
@@ -262,8 +264,8 @@ fn a_violation_is_written_in_every_format_and_people_are_told_beside_it() {
         text(&out.stderr)
     );
 
-    // What is kept of a run is written by the same formats.
-    let kept = dir.path().join("reports/latest/hopeful/0");
+    // The files of a saved run are written by the same formats.
+    let saved = dir.path().join("reports/latest/failing/0");
     let page = fs::read_to_string(dir.path().join("reports/latest/README.md")).unwrap();
     assert!(!page.contains("{{"), "{page}");
     let mut count = 0;
@@ -271,27 +273,27 @@ fn a_violation_is_written_in_every_format_and_people_are_told_beside_it() {
         let Some((file, what)) = format.kept_as() else {
             continue;
         };
-        let written = fs::read_to_string(kept.join(file)).unwrap();
+        let written = fs::read_to_string(saved.join(file)).unwrap();
         assert!(
             page.contains(&format!("| `{file}` | {what} |\n")),
-            "{file} is not explained:\n{page}"
+            "{file} is not in the README:\n{page}"
         );
-        let shown = ends(
+        let shown = expect_exit(
             &with_format(
                 dir.path(),
-                &["replay", "reports/latest/hopeful/0"],
+                &["replay", "reports/latest/failing/0"],
                 format.name,
             ),
             1,
         );
-        // Costs differ from run to run, and only the text tells them.
+        // Only the text format includes the cost, which varies between runs.
         let same = match format.name {
             "text" => shown.split("\ncost ").next() == written.split("\ncost ").next(),
-            // One was kept there, the other is of what is there.
+            // The headers differ, because only the saved page has the path of the saved run.
             "html" => {
                 assert!(
                     written.contains("squall replay reports/runs/"),
-                    "a page says how to run it again"
+                    "the saved page has no replay command"
                 );
                 shown.split("</header>").nth(1) == written.split("</header>").nth(1)
             }
@@ -302,8 +304,8 @@ fn a_violation_is_written_in_every_format_and_people_are_told_beside_it() {
         count += 1;
     }
     assert!(count >= 4);
-    let history = kept.join("history.jsonl").display().to_string();
-    let lines = ends(&with_format(dir.path(), &["check", &history], "github"), 1);
+    let history = saved.join("history.jsonl").display().to_string();
+    let lines = expect_exit(&with_format(dir.path(), &["check", &history], "github"), 1);
     assert!(
         lines.starts_with("::error file=") && lines.contains("title=tickets/"),
         "{lines}"
@@ -311,7 +313,7 @@ fn a_violation_is_written_in_every_format_and_people_are_told_beside_it() {
 }
 
 #[test]
-fn on_a_runner_nothing_is_annotated_twice() {
+fn github_annotations_are_written_once() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("s.yaml"), broken_store("s", "")).unwrap();
     let annotated = |format: &str| {
@@ -343,17 +345,17 @@ fn on_a_runner_nothing_is_annotated_twice() {
 }
 
 #[test]
-fn a_check_exports_the_history_in_its_own_formats() {
+fn check_exports_edn_and_rejects_conflicting_flags() {
     let dir = prepared();
     let out = with_format(dir.path(), &["check", "h.jsonl"], "edn");
-    ends(&out, 0);
+    expect_exit(&out, 0);
     assert!(
         text(&out.stderr).contains("deprecated; use `check --export edn`"),
         "{}",
         text(&out.stderr)
     );
     assert!(
-        ends(
+        expect_exit(
             &squall(dir.path(), &["check", "h.jsonl", "--export", "edn"]),
             0
         )
@@ -369,7 +371,7 @@ fn a_check_exports_the_history_in_its_own_formats() {
             dir.path(),
             &["check", "h.jsonl", "--export", "edn", more, value],
         );
-        ends(&out, 2);
+        expect_exit(&out, 2);
         assert!(
             text(&out.stderr).contains("cannot be used with"),
             "{more}: {}",

@@ -1,16 +1,18 @@
 //! The encodings and layouts of histories that `squall check` reads.
 
-use crate::support::{binary, ends, squall, text};
+use crate::support::{binary, expect_exit, squall, text};
 use std::{
     fs,
     io::Write,
     process::{Command, Stdio},
 };
 
-const STALE_READ: &str = "0 :invoke :write :red\n0 :ok :write :red\n0 :invoke :write :green\n0 :ok :write :green\n\
-                          1 :invoke :read nil\n1 :ok :read :red\n";
+const STALE_READ: &str = "0 :invoke :write :red\n0 :ok :write :red\n0 :invoke :write :green\n\
+     0 :ok :write :green\n\
+     1 :invoke :read nil\n1 :ok :read :red\n";
 
-/// Client 1 writes with an unknown outcome and continues. Client 2 then reads a value that was never written.
+/// Client 1 writes with an unknown outcome and continues. Client 2 then reads a value that was
+/// never written.
 const NATIVE: &str = r#"{"squall_history":6}
 {"t":1,"what":{"invoke":{"client":1,"op":1,"ask":{"put":{"key":"a\n\u001b[31m","value":"v"}}}}}
 {"t":2,"what":{"invoke":{"client":1,"op":2,"ask":{"get":{"key":"a\n\u001b[31m"}}}}}
@@ -53,7 +55,7 @@ fn assert_check(input: impl AsRef<[u8]>, args: &str, code: i32, expected: &str) 
     output
 }
 
-/// A gzip file with one uncompressed block.
+/// Returns a gzip file that holds `bytes` in one uncompressed block.
 fn gzip(bytes: &[u8]) -> Vec<u8> {
     let step = |crc: u32, byte: &u8| {
         (0..8).fold(crc ^ u32::from(*byte), |crc, _| {
@@ -94,7 +96,7 @@ fn files_and_pipes_in_any_encoding_give_the_same_verdict() {
         ] {
             fs::write(dir.path().join("history"), bytes).unwrap();
             assert!(
-                ends(
+                expect_exit(
                     &squall(dir.path(), &["check", "history", "--model", "register"]),
                     1
                 )
@@ -136,15 +138,17 @@ fn unreadable_input_is_named() {
 
 #[test]
 fn keyed_values_need_independent() {
-    let keyed = "0 :invoke :write [7 1]\n0 :ok :write [7 1]\n0 :invoke :write [8 2]\n0 :ok :write [8 2]\n\
-                 :nemesis :info :start :one\n1 :invoke :read [7 nil]\n1 :ok :read [7 1]\n";
+    let keyed = "0 :invoke :write [7 1]\n0 :ok :write [7 1]\n0 :invoke :write [8 2]\n\
+         0 :ok :write [8 2]\n\
+         :nemesis :info :start :one\n1 :invoke :read [7 nil]\n1 :ok :read [7 1]\n";
     assert_check(keyed, "- --model register", 2, "pass --independent");
     assert_check(keyed, "- --model register --independent", 0, "2 keys");
 }
 
 #[test]
 fn history_without_invocations_is_checked_only_without_real_time() {
-    let serial = "{:process 0 :type :ok :value [[:r :x [1]]]}\n{:process 1 :type :ok :value [[:append :x 1]]}\n";
+    let serial = "{:process 0 :type :ok :value [[:r :x [1]]]}\n\
+         {:process 1 :type :ok :value [[:append :x 1]]}\n";
     assert_check(
         serial,
         "- --model list-append --isolation serializable",

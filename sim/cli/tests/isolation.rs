@@ -3,7 +3,8 @@
 use crate::support::{squall, text};
 use std::fs;
 
-/// Turns `PROCESS OUTCOME F VALUE` rows into a sequential EDN history. An invocation repeats the value of its completion.
+/// Turns `PROCESS OUTCOME F VALUE` rows into a sequential EDN history. An invocation repeats the
+/// value of its completion.
 fn edn(rows: &[&str]) -> String {
     let call = |row: &&str| {
         let [process, outcome, f, value] = row.splitn(4, ' ').collect::<Vec<_>>()[..] else {
@@ -11,7 +12,8 @@ fn edn(rows: &[&str]) -> String {
         };
         let request = if f == "read" { "nil" } else { value };
         format!(
-            "{{:process {process}, :type :invoke, :f :{f}, :value {request}}}\n{{:process {process}, :type :{outcome}, :f :{f}, :value {value}}}\n"
+            "{{:process {process}, :type :invoke, :f :{f}, :value {request}}}\n\
+             {{:process {process}, :type :{outcome}, :f :{f}, :value {value}}}\n"
         )
     };
     rows.iter().map(call).collect()
@@ -92,12 +94,12 @@ fn a_history_without_a_successful_call_is_unknown() {
     );
     let dead = edn(&["0 fail write 1", "1 ok read nil"]);
     check(&dead, "--model register", 4, "only reads of nil succeeded");
-    check(&dead, "--model register --nil-is-seen", 0, "VALID");
-    let ours = r#"{"squall_history":6}
+    check(&dead, "--model register --nil-means-absent", 0, "VALID");
+    let native = r#"{"squall_history":6}
 {"t":1,"what":{"invoke":{"client":1,"op":1,"ask":{"put":{"key":"k","value":"a"}}}}}
 {"t":2,"what":"end"}
 "#;
-    check(ours, "--model kv", 4, "no call succeeded");
+    check(native, "--model kv", 4, "no call succeeded");
 }
 
 #[test]

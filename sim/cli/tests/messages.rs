@@ -1,10 +1,11 @@
-//! What the product once said badly, each case with what it says now; and forms that no text for people may have.
+//! Error messages and reports point to the problem and contain no Rust `Debug` output.
 
 use crate::support::{in_parallel, scenario, squall, text};
 use std::{fs, path::Path};
 
-/// A form that only programmers read, if the text has one.
-fn not_for_people(shown: &str) -> Option<&str> {
+/// Returns the first line that has `Debug` output, a negative zero, a vague phrase or a repeated
+/// node such as "n1 and n1".
+fn unreadable_line(shown: &str) -> Option<&str> {
     let forms = [
         "Some(",
         "None)",
@@ -18,7 +19,7 @@ fn not_for_people(shown: &str) -> Option<&str> {
         "another value",
     ];
     let line = |line: &&str| {
-        // What a library says as it panics is told as it says it.
+        // Panic messages are quoted verbatim.
         if line.contains(" panicked: ") {
             return false;
         }
@@ -26,13 +27,13 @@ fn not_for_people(shown: &str) -> Option<&str> {
             .split_whitespace()
             .any(|word| matches!(word.trim_end_matches(['s', ',']), "-0.0" | "-0" | "-0.00"));
         let words: Vec<&str> = line.split_whitespace().collect();
-        let twice = words.windows(3).any(|w| {
+        let repeats_node = words.windows(3).any(|w| {
             w[1] == "and"
                 && w[0] == w[2]
                 && w[0].starts_with('n')
                 && w[0][1..].parse::<u32>().is_ok()
         });
-        minus_zero || twice || forms.iter().any(|form| line.contains(form))
+        minus_zero || repeats_node || forms.iter().any(|form| line.contains(form))
     };
     shown.lines().find(line)
 }
@@ -48,10 +49,10 @@ const HEAD: &str =
     "format: 1\nname: x\ncluster: { nodes: 3 }\nworkloads:\n  - kv: { clients: 2 }\nduration: 2m\n";
 
 #[test]
-fn authors_are_told_what_to_write_and_where() {
+fn lint_errors_show_the_position_and_the_fix() {
     let dir = tempfile::tempdir().unwrap();
     let cases: [(&str, &[&str]); 8] = [
-        // Durations as people write them.
+        // A compound duration such as `1m30s` is accepted.
         (
             "faults:\n  - { at: 1m30s, kill: { target: leedr } }\n",
             &[
@@ -67,12 +68,12 @@ fn authors_are_told_what_to_write_and_where() {
             "faults:\n  - { every: 5s..2s, kill: { target: one } }\n",
             &["found `5s..2s`", "put the shorter duration first: `2s..5s`"],
         ),
-        // The mark is below the word that is wrong.
+        // The carets point at the offending key.
         (
             "faults:\n  - at: 1s\n    every: 2s\n    kill: { target: one }\n",
             &["9 |     every: 2s\n   |     ^^^^^"],
         ),
-        // A mistake does not hide another one.
+        // One error does not hide another.
         (
             "faults:\n  - { at: 1s, partition: { isolate: leader, forr: 5s }, name: x }\nsedd: 1\n",
             &[
@@ -82,7 +83,7 @@ fn authors_are_told_what_to_write_and_where() {
                 "a scenario has no key `sedd`",
             ],
         ),
-        // A kind of a group, without its group; a word of other tools.
+        // A fault kind without its group, and a term from another tool.
         (
             "faults:\n  - at: 1s\n    isolate: leader\n",
             &[
@@ -94,7 +95,7 @@ fn authors_are_told_what_to_write_and_where() {
             "faults:\n  - at: 1s\n    crash: { target: one }\n",
             &["did you mean `kill`?"],
         ),
-        // What only plans have is not offered.
+        // Keys that only plans have are not suggested.
         ("nemesis: []\n", &["did you mean `faults`?"]),
     ];
     for (tail, expect) in cases {
@@ -105,7 +106,7 @@ fn authors_are_told_what_to_write_and_where() {
                 "{tail}: missing {expect:?} in:\n{shown}"
             );
         }
-        assert_eq!(not_for_people(&shown), None, "{shown}");
+        assert_eq!(unreadable_line(&shown), None, "{shown}");
     }
     let shown = lint(dir.path(), &format!("{HEAD}zebra: 1\n"));
     assert!(
@@ -122,21 +123,22 @@ fn authors_are_told_what_to_write_and_where() {
 }
 
 #[test]
-fn files_of_others_are_told_of_in_words() {
+fn check_messages_contain_no_debug_output() {
     let dir = tempfile::tempdir().unwrap();
     let check = |file: &str, args: &[&str]| {
         fs::write(dir.path().join("h.edn"), file).unwrap();
         let out = squall(dir.path(), &[&["check", "h.edn"], args].concat());
         text(&out.stdout) + &text(&out.stderr)
     };
-    // Broken EDN: the line, and what is wrong.
+    // Malformed EDN is reported with its line.
     let shown = check(
-        "{:process 0, :type :invoke, :f :read, :value nil}\n{:process 0, :type :ok, :f :read, :value [1 2}\n",
+        "{:process 0, :type :invoke, :f :read, :value nil}\n\
+         {:process 0, :type :ok, :f :read, :value [1 2}\n",
         &["--model", "set"],
     );
     assert!(shown.contains("line 2"), "{shown}");
-    assert_eq!(not_for_people(&shown), None, "{shown}");
-    // Nothing to put in order.
+    assert_eq!(unreadable_line(&shown), None, "{shown}");
+    // Without a successful call, there is no order to print.
     let shown = check(
         "{:process 0, :type :invoke, :f :write, :value 1}\n",
         &["--model", "register", "--witness"],
@@ -145,15 +147,16 @@ fn files_of_others_are_told_of_in_words() {
         shown.contains("no call succeeded") && !shown.contains("in this order"),
         "{shown}"
     );
-    // An answer that the model does not know.
-    let file = "{:process 0, :type :invoke, :f :read, :value nil}\n{:process 0, :type :ok, :f :read, :value [1]}\n";
+    // A result of the wrong type for the model.
+    let file = "{:process 0, :type :invoke, :f :read, :value nil}\n\
+         {:process 0, :type :ok, :f :read, :value [1]}\n";
     let shown = check(file, &["--model", "counter"]);
     assert!(
         shown.contains("answered with `[1]`; this model takes a number"),
         "{shown}"
     );
-    assert_eq!(not_for_people(&shown), None, "{shown}");
-    // What is missing in a store: not "another value", where there was none.
+    assert_eq!(unreadable_line(&shown), None, "{shown}");
+    // A missing key must not be described as having "another value".
     let store = "\
 {\"squall_history\":5}
 {\"t\":1000,\"what\":{\"invoke\":{\"client\":1,\"op\":1,\"ask\":{\"put\":{\"key\":\"kv/5\",\"value\":\"a\"}}}}}
@@ -166,18 +169,18 @@ fn files_of_others_are_told_of_in_words() {
     let out = squall(dir.path(), &["check", "h.jsonl", "--model", "kv"]);
     let shown = text(&out.stdout) + &text(&out.stderr);
     assert!(shown.contains("INVALID"), "{shown}");
-    assert_eq!(not_for_people(&shown), None, "{shown}");
+    assert_eq!(unreadable_line(&shown), None, "{shown}");
 }
 
-/// Reports of violations of several checkers have no such forms, and a picture each.
+/// The report of a violation has no `Debug` output and includes a timeline.
 #[test]
-fn reports_are_for_people() {
+fn reports_are_readable() {
     check_report("txn-revision-per-op");
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn full_reports_are_for_people() {
+fn full_reports_are_readable() {
     in_parallel(
         [
             "forget-vote",
@@ -199,9 +202,9 @@ fn check_report(canary: &str) {
         .map(run)
         .find(|shown| shown.contains("INVALID"))
         .unwrap_or_else(|| panic!("{canary}: no violation"));
-    assert_eq!(not_for_people(&report), None, "{canary}:\n{report}");
+    assert_eq!(unreadable_line(&report), None, "{canary}:\n{report}");
     assert!(
         report.contains('█') || report.contains("L leads") || report.contains('├'),
-        "{canary}: no picture in\n{report}"
+        "{canary}: no timeline in\n{report}"
     );
 }

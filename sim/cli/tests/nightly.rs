@@ -1,6 +1,7 @@
-//! Generated jobs run unedited for three nights in a row: green, red and fixed.
+//! Generated jobs run unedited for three nights in a row: one passes, one fails, and one is fixed.
 //!
-//! Each engine is emulated from the generated file alone. `.ci/night` repeats the test on a real Slurm.
+//! Each scheduler is emulated from the generated file alone. `.ci/night` repeats the test on a real
+//! Slurm.
 
 mod github;
 mod gitlab;
@@ -14,21 +15,22 @@ use serde_json::Value;
 use site::{Outcome, Program, Site};
 use std::{collections::BTreeSet, fs};
 
-/// What goes wrong in the second night.
+/// The cause of the failure in the second nightly run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Defect {
     /// A canary is not caught. This is cheap, because there is nothing to shrink.
-    MuteCanary,
+    UncaughtCanary,
     /// The store violates a checker.
     Violation,
 }
 
-/// The number of seeds in each night.
+/// The number of seeds in each nightly run.
 const SEEDS: usize = 2;
 
-const STORE: &str = "format: 1\nname: store\ncluster: { nodes: 1 }\nworkloads: [ txn: { clients: 1, keys: 3, think: 10ms } ]\nduration: 1s\n";
+const STORE: &str = "format: 1\nname: store\ncluster: { nodes: 1 }\n\
+     workloads: [ txn: { clients: 1, keys: 3, think: 10ms } ]\nduration: 1s\n";
 
-/// Commits the scenarios of a good or a bad night.
+/// Commits scenarios that pass, or that fail because of `defect`.
 fn commit_scenarios(site: &Site, defect: Option<Defect>) {
     let canary = "expect: { violation: tickets, within_seeds: 1 }\n";
     let bugs = if defect == Some(Defect::Violation) {
@@ -41,7 +43,7 @@ fn commit_scenarios(site: &Site, defect: Option<Defect>) {
     let caught = broken_store("canary", &format!("world_seed: 1\n{canary}"));
     site.write(
         "scenarios/canary.yaml",
-        &if defect == Some(Defect::MuteCanary) {
+        &if defect == Some(Defect::UncaughtCanary) {
             quick("canary", canary)
         } else {
             caught
@@ -50,7 +52,8 @@ fn commit_scenarios(site: &Site, defect: Option<Defect>) {
     site.commit();
 }
 
-/// Runs three nights. `night` runs the job for the site's last commit; its argument counts from 1.
+/// Performs and checks three nightly runs. `night` runs the job for the site's last commit; its
+/// argument counts from 1.
 fn three_nights(site: &Site, defect: Defect, mut night: impl FnMut(u64) -> Outcome) {
     let fingerprint = if defect == Defect::Violation {
         "linearizable/"
@@ -125,11 +128,11 @@ fn three_nights(site: &Site, defect: Defect, mut night: impl FnMut(u64) -> Outco
     }
 }
 
-fn check(engine: &str, program: Program, defect: Defect) {
+fn check(scheduler: &str, program: Program, defect: Defect) {
     let site = Site::new(program);
     commit_scenarios(&site, None);
-    site.generate(engine);
-    match engine {
+    site.generate(scheduler);
+    match scheduler {
         "cron" => three_nights(&site, defect, |_| scripts::cron(&site)),
         "slurm" => three_nights(&site, defect, |_| scripts::slurm(&site)),
         "github" => {
@@ -141,49 +144,50 @@ fn check(engine: &str, program: Program, defect: Defect) {
         }),
         "kubernetes" => three_nights(&site, defect, |number| {
             if program == Program::Installed {
-                // The scenarios are in the manifest, which says to generate it again when they change.
-                site.generate(engine);
+                // The scenarios are in the manifest, which says to generate it again when they
+                // change.
+                site.generate(scheduler);
             }
             kubernetes::job(&site, number)
         }),
-        _ => panic!("unknown engine {engine}"),
+        _ => panic!("unknown scheduler {scheduler}"),
     }
 }
 
-const ENGINES: [&str; 5] = ["cron", "github", "gitlab", "kubernetes", "slurm"];
+const SCHEDULERS: [&str; 5] = ["cron", "github", "gitlab", "kubernetes", "slurm"];
 
 #[test]
 fn three_nights_with_cron() {
-    check("cron", Program::Installed, Defect::MuteCanary);
+    check("cron", Program::Installed, Defect::UncaughtCanary);
 }
 
 #[test]
 fn three_nights_on_github() {
-    check("github", Program::Installed, Defect::MuteCanary);
+    check("github", Program::Installed, Defect::UncaughtCanary);
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
 fn full_three_nights_with_an_installed_binary() {
-    ENGINES
+    SCHEDULERS
         .iter()
-        .for_each(|engine| check(engine, Program::Installed, Defect::Violation));
+        .for_each(|scheduler| check(scheduler, Program::Installed, Defect::Violation));
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
 fn full_three_nights_in_a_checkout() {
-    ENGINES
+    SCHEDULERS
         .iter()
-        .for_each(|engine| check(engine, Program::Checkout, Defect::MuteCanary));
+        .for_each(|scheduler| check(scheduler, Program::Checkout, Defect::UncaughtCanary));
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
 fn full_three_nights_in_a_project_with_a_harness() {
-    ENGINES
+    SCHEDULERS
         .iter()
-        .for_each(|engine| check(engine, Program::Harness, Defect::MuteCanary));
+        .for_each(|scheduler| check(scheduler, Program::Harness, Defect::UncaughtCanary));
 }
 
 #[test]
@@ -192,12 +196,12 @@ fn full_three_nights_with_the_workflow_of_a_new_project() {
     let site = Site::new(Program::Harness);
     let mut github = github::GitHub::new(&site, "squall.yml", "reports");
     github.set_variable("SQUALL_NIGHTLY_SEEDS", &SEEDS.to_string());
-    three_nights(&site, Defect::MuteCanary, |number| github.run(number));
+    three_nights(&site, Defect::UncaughtCanary, |number| github.run(number));
 }
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn full_a_lost_runner_makes_the_night_red() {
+fn full_a_lost_runner_fails_the_nightly_run() {
     let site = Site::new(Program::Checkout);
     commit_scenarios(&site, None);
     site.generate("github");

@@ -1,6 +1,7 @@
-//! The scenario reference in `docs/reference/scenario/` is current and complete, and its examples run.
+//! The scenario reference in `docs/reference/scenario/` is current and complete, and its examples
+//! run.
 
-use crate::support::{ends, in_parallel, parse, scenarios, squall, text};
+use crate::support::{expect_exit, in_parallel, parse, scenarios, squall, text};
 use squall_etcd_model::checks::ALL as CHECKERS;
 use squall_history::{Entry, EntryKind, View};
 use squall_judge::check_all;
@@ -28,7 +29,7 @@ fn committed() -> BTreeMap<String, String> {
 #[test]
 fn the_committed_reference_is_current() {
     let dir = tempfile::tempdir().unwrap();
-    ends(
+    expect_exit(
         &squall(dir.path(), &["list", "reference", "--out", "new/pages"]),
         0,
     );
@@ -78,7 +79,7 @@ fn both_forms_of_the_reference_cover_the_whole_language() {
             .map(|checker| format!("| `{}` |", checker.name)),
     );
     for reference in [
-        ends(&squall(&scenarios(), &["list", "reference"]), 0),
+        expect_exit(&squall(&scenarios(), &["list", "reference"]), 0),
         committed().into_values().collect(),
     ] {
         let missing: Vec<&String> = expected
@@ -99,7 +100,7 @@ fn out_replaces_generated_pages_but_no_other_file() {
     );
     fs::write(&readme, "# My project\n").unwrap();
     let rejected = squall(dir.path(), &args);
-    ends(&rejected, 2);
+    expect_exit(&rejected, 2);
     assert!(
         text(&rejected.stderr).contains("README.md exists and is not a generated page"),
         "{}",
@@ -111,10 +112,10 @@ fn out_replaces_generated_pages_but_no_other_file() {
     );
 
     fs::remove_file(&readme).unwrap();
-    ends(&squall(dir.path(), &args), 0);
+    expect_exit(&squall(dir.path(), &args), 0);
     let generated = fs::read_to_string(&readme).unwrap();
     fs::write(&readme, format!("{generated}outdated\n")).unwrap();
-    ends(&squall(dir.path(), &args), 0);
+    expect_exit(&squall(dir.path(), &args), 0);
     assert_eq!(fs::read_to_string(&readme).unwrap(), generated);
 }
 
@@ -122,7 +123,7 @@ fn out_replaces_generated_pages_but_no_other_file() {
 fn out_is_rejected_for_other_topics() {
     let dir = tempfile::tempdir().unwrap();
     let rejected = squall(dir.path(), &["list", "faults", "--out", "pages"]);
-    ends(&rejected, 2);
+    expect_exit(&rejected, 2);
     assert!(
         text(&rejected.stderr).contains("only to `list reference`"),
         "{}",
@@ -154,7 +155,8 @@ fn every_scenario_in_the_reference_runs() {
             .split("```yaml\n")
             .skip(1)
             .map(|rest| rest.split("```").next().unwrap());
-        // A block that is a list entry is the example of one fault or workload. Those are tested from their registries.
+        // A block that is a list entry is the example of one fault or workload. Those are tested
+        // from their registries.
         for (index, block) in blocks.filter(|block| !block.starts_with("- ")).enumerate() {
             runs_valid(&format!("{name}, scenario {}", index + 1), block, 1);
             count += 1;
@@ -175,11 +177,16 @@ fn assert_example_has_an_effect(kind: &faults::FaultKind) {
         1
     };
     let text = format!(
-        "format: 1\nname: example\ncluster: {{ nodes: 5, shards: {shards} }}\nworkloads:\n  - kv: {{ clients: 3, keys: 4 }}\nduration: 5s\nfaults:\n  - {when}\n    {}\n",
+        "format: 1\nname: example\ncluster: {{ nodes: 5, shards: {shards} }}\n\
+         workloads:\n  - kv: {{ clients: 3, keys: 4 }}\nduration: 5s\n\
+         faults:\n  - {when}\n    {}\n",
         kind.example
     );
     let ran = runs_valid(kind.name, &text, 3);
-    let is_effect = |entry: &Entry| matches!(&entry.what, EntryKind::Effect(effect) if effect.did_something() && !effect.fault.is_heal());
+    let is_effect = |entry: &Entry| match &entry.what {
+        EntryKind::Effect(effect) => effect.did_something() && !effect.fault.is_heal(),
+        _ => false,
+    };
     assert!(
         ran.history.iter().any(is_effect),
         "the example of `{}` had no effect",

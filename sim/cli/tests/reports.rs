@@ -1,6 +1,6 @@
-//! Reports lead with the answer: the rule, the violation, the trigger and the command.
+//! Reports start with the essentials: the rule, the violation, the trigger and the replay command.
 
-use crate::support::{broken_store, ends, quick, scenario, squall};
+use crate::support::{broken_store, expect_exit, quick, scenario, squall};
 use serde_json::Value;
 use std::{fs, path::Path};
 
@@ -39,7 +39,7 @@ fn chart(page: &str) -> Value {
 
 fn sweep(dir: &Path, source: &str, options: &[&str], code: i32) -> String {
     fs::write(dir.join("s.yaml"), source).unwrap();
-    ends(
+    expect_exit(
         &squall(
             dir,
             &[
@@ -169,10 +169,11 @@ fn every_acknowledged_write_is_counted() {
     let ops = "[{ client: 1, at: 0s, put: { key: a, value: x } }, { client: 1, at: 0s, get: a }, \
                { client: 1, at: 0s, put: { key: a, value: y } }]";
     let source = format!(
-        "format: 1\nname: few\nsystem: primary-backup-kv\nworkloads: [ script: {{ ops: {ops} }} ]\nduration: 500ms\n"
+        "format: 1\nname: few\nsystem: primary-backup-kv\n\
+         workloads: [ script: {{ ops: {ops} }} ]\nduration: 500ms\n"
     );
     fs::write(dir.path().join("few.yaml"), source).unwrap();
-    let record: Value = serde_json::from_str(&ends(
+    let record: Value = serde_json::from_str(&expect_exit(
         &squall(dir.path(), &["run", "few.yaml", "--json"]),
         0,
     ))
@@ -190,8 +191,10 @@ fn control_characters_in_a_key_stay_text_in_every_saved_report() {
     let dir = tempfile::tempdir().unwrap();
     let key = r#""k\n::warning::x\r\e[2J</td>""#;
     let source = format!(
-        "format: 1\nname: odd\nsystem: primary-backup-kv\ncluster: {{ nodes: 2 }}\nclients: {{ sticky: each }}\ncheckers: [linearizable]\nduration: 2500ms\n\
-         workloads: [ script: {{ clients: 2, ops: [{{ client: 1, at: 1s, put: {{ key: {key}, value: v }} }}, \
+        "format: 1\nname: odd\nsystem: primary-backup-kv\ncluster: {{ nodes: 2 }}\n\
+         clients: {{ sticky: each }}\ncheckers: [linearizable]\nduration: 2500ms\n\
+         workloads: [ script: {{ clients: 2, ops: [{{ client: 1, at: 1s, put: {{ key: {key}, \
+         value: v }} }}, \
          {{ client: 2, at: 2s, get: {key} }}] }} ]\n\
          faults: [ {{ at: 100ms, partition: {{ isolate: n1, for: 2300ms }} }} ]\n"
     );

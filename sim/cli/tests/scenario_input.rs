@@ -1,6 +1,7 @@
-//! Every command reads scenarios and plans in the same encodings, and every flag has the same grammar for durations and sizes.
+//! Every command reads scenarios and plans in the same encodings, and every flag has the same
+//! grammar for durations and sizes.
 
-use crate::support::{binary, ends, quick, squall, text};
+use crate::support::{binary, expect_exit, quick, squall, text};
 use std::{
     fs,
     io::Write,
@@ -37,7 +38,7 @@ fn squall_piped(dir: &Path, args: &[&str], input: &[u8]) -> Output {
 }
 
 fn digest(output: &Output) -> String {
-    let record: serde_json::Value = serde_json::from_str(&ends(output, 0)).unwrap();
+    let record: serde_json::Value = serde_json::from_str(&expect_exit(output, 0)).unwrap();
     record["digest"].as_str().unwrap().to_string()
 }
 
@@ -49,7 +50,7 @@ fn encodings_and_pipes_give_the_same_plan() {
     );
     let plan = |bytes: &[u8]| {
         fs::write(dir.path().join("s.yaml"), bytes).unwrap();
-        ends(&squall(dir.path(), &["plan", "s.yaml"]), 0)
+        expect_exit(&squall(dir.path(), &["plan", "s.yaml"]), 0)
     };
     let expected = plan(source.as_bytes());
     let gzipped = piped(Command::new("gzip"), &utf16(&source)).stdout;
@@ -61,11 +62,11 @@ fn encodings_and_pipes_give_the_same_plan() {
     ] {
         assert_eq!(plan(&bytes), expected);
         assert_eq!(
-            ends(&squall_piped(dir.path(), &["plan", "-"], &bytes), 0),
+            expect_exit(&squall_piped(dir.path(), &["plan", "-"], &bytes), 0),
             expected
         );
         assert_eq!(
-            ends(
+            expect_exit(
                 &squall_piped(dir.path(), &["lint", "s.yaml", "/dev/stdin"], &bytes),
                 0
             ),
@@ -79,7 +80,7 @@ fn run_and_replay_give_the_same_digest_for_a_piped_utf16_file() {
     let (dir, source) = (tempfile::tempdir().unwrap(), quick("piped", ""));
     fs::write(dir.path().join("s.yaml"), &source).unwrap();
     let expected = digest(&squall(dir.path(), &["run", "s.yaml", "--json"]));
-    let plan = ends(&squall(dir.path(), &["plan", "s.yaml"]), 0);
+    let plan = expect_exit(&squall(dir.path(), &["plan", "s.yaml"]), 0);
     assert_eq!(
         digest(&squall_piped(
             dir.path(),
@@ -106,7 +107,7 @@ fn every_command_reports_invalid_utf8_at_its_position() {
         "lint", "plan", "run", "sweep", "replay", "shrink", "explain", "keep",
     ] {
         let output = squall(dir.path(), &[command, "plan.yaml"]);
-        ends(&output, 65);
+        expect_exit(&output, 65);
         let shown = text(&output.stderr);
         assert!(
             shown.contains("save it as UTF-8") && shown.contains("plan.yaml:2:11"),
@@ -115,22 +116,24 @@ fn every_command_reports_invalid_utf8_at_its_position() {
     }
 }
 
-/// A run in which n1 founds the cluster alone, and faults and a zone name the nodes that join it.
+/// In this run n1 starts the cluster alone. The faults and a zone name nodes that join later.
 #[test]
 fn faults_reach_nodes_that_joined_and_skip_those_that_have_not() {
     let dir = tempfile::tempdir().unwrap();
-    let source = "format: 1\nname: joined\ncluster: { nodes: 1, network: { zones: { groups: [[n3]], between: 5ms } } }\n\
-                  workloads: [ register: { clients: 1, think: 200ms } ]\nduration: 4s\nfaults:\n\
-                  - { at: 500ms, grow: { nodes: 2 } }\n\
-                  - { id: early, every: 100ms, repeat: 1, within: 0s..4s, pause: { target: n1, for: 1ms } }\n\
-                  - { id: late, at: 2s, pause: { target: n3, for: 10ms } }\n\
-                  - { id: leave, at: 2500ms, shrink: { target: n1 } }\n";
+    let source = "format: 1\nname: joined\n\
+         cluster: { nodes: 1, network: { zones: { groups: [[n3]], between: 5ms } } }\n\
+         workloads: [ register: { clients: 1, think: 200ms } ]\nduration: 4s\nfaults:\n\
+         - { at: 500ms, grow: { nodes: 2 } }\n\
+         - { id: early, every: 100ms, repeat: 1, within: 0s..4s, pause: { target: n1, \
+         for: 1ms } }\n\
+         - { id: late, at: 2s, pause: { target: n3, for: 10ms } }\n\
+         - { id: leave, at: 2500ms, shrink: { target: n1 } }\n";
     fs::write(dir.path().join("s.yaml"), source).unwrap();
     // Only a plan can have a fault before its node joins.
-    let plan = ends(&squall(dir.path(), &["plan", "s.yaml"]), 0)
+    let plan = expect_exit(&squall(dir.path(), &["plan", "s.yaml"]), 0)
         .replace("pause: { target: n1, for: 1ms }", "restart: { target: n2 }");
     fs::write(dir.path().join("plan.yaml"), plan).unwrap();
-    ends(
+    expect_exit(
         &squall(dir.path(), &["replay", "plan.yaml", "--history", "h.jsonl"]),
         0,
     );
@@ -163,10 +166,10 @@ struct Flag {
     help: String,
 }
 
-/// The flags of a command and all its subcommands, according to `-h`.
+/// Returns the flags of a command and all its subcommands, according to `-h`.
 fn flags(command: &[String]) -> Vec<Flag> {
     let args: Vec<&str> = command.iter().map(String::as_str).chain(["-h"]).collect();
-    let help = ends(&squall(Path::new("."), &args), 0);
+    let help = expect_exit(&squall(Path::new("."), &args), 0);
     let section = |title: &str| help.split_once(title).map_or("", |(_, rest)| rest);
     let entry = |text: &str| {
         let (name, rest) = text.split_once(" <")?;
@@ -263,7 +266,7 @@ fn sweep_takes_a_scenario_from_standard_input() {
         "--recheck",
         "0%",
     ];
-    let shown = ends(
+    let shown = expect_exit(
         &squall_piped(dir.path(), &args, &utf16(&quick("from-a-pipe", ""))),
         0,
     );

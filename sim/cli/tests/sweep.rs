@@ -1,7 +1,8 @@
-//! Sweeps: whatever happens to one seed, or to the sweep, what is done is kept.
+//! Tests of sweeps and the commands that use their results. Completed runs survive a failure of
+//! another seed or of the sweep itself.
 
 use crate::support::{
-    binary, broken_store, ends, in_parallel, misbehaving, quick, run, scenario, squall, text,
+    binary, broken_store, expect_exit, in_parallel, misbehaving, quick, run, scenario, squall, text,
 };
 use rustix::process::{Pid, Signal, kill_process};
 use std::{
@@ -14,7 +15,7 @@ use std::{
 };
 
 fn records(dir: &Path) -> Vec<serde_json::Value> {
-    // Each process writes a file of its own; a kill tears the last line.
+    // Each process writes its own file. A kill can leave an incomplete last line, which is skipped.
     let mut files: Vec<_> = fs::read_dir(dir)
         .unwrap()
         .map(|entry| entry.unwrap().path())
@@ -38,7 +39,7 @@ fn records(dir: &Path) -> Vec<serde_json::Value> {
         .collect()
 }
 
-/// What of a record is the run's, and not the machine's.
+/// Returns the deterministic fields of each record: scenario, seed, verdict and digest.
 fn runs(dir: &Path) -> BTreeSet<String> {
     records(dir)
         .iter()
@@ -56,7 +57,7 @@ fn write(dir: &Path, name: &str, text: &str) {
 }
 
 #[test]
-fn a_sweep_says_what_it_did_in_a_table_in_json_and_in_files() {
+fn a_sweep_reports_in_a_table_in_json_and_in_files() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
     let broken = scenario("tutorial/00-broken-store.yaml");
@@ -73,7 +74,7 @@ fn a_sweep_says_what_it_did_in_a_table_in_json_and_in_files() {
             "--github",
         ],
     );
-    let shown = ends(&out, 0);
+    let shown = expect_exit(&out, 0);
     for expect in [
         "4/4",
         "00-broken-store (canary)",
@@ -98,7 +99,10 @@ fn a_sweep_says_what_it_did_in_a_table_in_json_and_in_files() {
     ] {
         assert!(latest.join(file).exists(), "{file} is missing");
     }
-    assert!(!latest.join("quick").exists(), "what is valid is not kept");
+    assert!(
+        !latest.join("quick").exists(),
+        "valid runs must not be saved"
+    );
     let page = fs::read_to_string(latest.join("report.html")).unwrap();
     let link = page
         .split("href=\"")
@@ -127,7 +131,7 @@ fn a_sweep_says_what_it_did_in_a_table_in_json_and_in_files() {
             "100%",
         ],
     );
-    let json: serde_json::Value = serde_json::from_str(&ends(&out, 0)).unwrap();
+    let json: serde_json::Value = serde_json::from_str(&expect_exit(&out, 0)).unwrap();
     assert_eq!(
         (&json["runs"], &json["rechecked"], &json["failures"]),
         (&2.into(), &2.into(), &serde_json::json!([]))
@@ -135,14 +139,14 @@ fn a_sweep_says_what_it_did_in_a_table_in_json_and_in_files() {
 }
 
 #[test]
-fn failures_are_grouped_kept_and_counted_and_the_exit_code_says_so() {
+fn failures_are_saved_and_counted_and_set_the_exit_code() {
     let dir = tempfile::tempdir().unwrap();
-    write(dir.path(), "hopeful.yaml", &broken_store("hopeful", ""));
+    write(dir.path(), "failing.yaml", &broken_store("failing", ""));
     let out = squall(
         dir.path(),
         &[
             "sweep",
-            "hopeful.yaml",
+            "failing.yaml",
             "--count",
             "6",
             "--max-fail",
@@ -154,16 +158,16 @@ fn failures_are_grouped_kept_and_counted_and_the_exit_code_says_so() {
             "j.xml",
         ],
     );
-    let shown = ends(&out, 1);
+    let shown = expect_exit(&out, 1);
     assert!(shown.contains("cut short: reached --max-fail"), "{shown}");
     let replay = shown
         .lines()
         .find(|l| l.trim().starts_with("squall replay "))
         .unwrap_or_else(|| panic!("{shown}"));
-    let kept = replay.trim().strip_prefix("squall replay ").unwrap();
+    let saved = replay.trim().strip_prefix("squall replay ").unwrap();
     assert!(
-        shown.contains("::error file=hopeful.yaml,line=1,title=")
-            && text(&out.stderr).contains("hopeful seed "),
+        shown.contains("::error file=failing.yaml,line=1,title=")
+            && text(&out.stderr).contains("failing seed "),
         "{shown}"
     );
     assert!(
@@ -171,31 +175,32 @@ fn failures_are_grouped_kept_and_counted_and_the_exit_code_says_so() {
             .unwrap()
             .contains("<failure")
     );
-    ends(&squall(dir.path(), &["replay", kept]), 1);
+    expect_exit(&squall(dir.path(), &["replay", saved]), 1);
 }
 
 #[test]
-fn a_crash_a_hang_and_a_memory_hog_are_that_seeds_result() {
+fn a_crash_hang_or_memory_exhaustion_affects_only_its_seed() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
-    for system in ["crashes", "hangs", "eats"] {
+    for system in ["crashes", "hangs", "exhausts-memory"] {
         write(
             dir.path(),
             &format!("{system}.yaml"),
             &quick(system, "").replace("primary-backup", system),
         );
     }
-    // The short timeout applies only to the runs that hang, so that a slow machine cannot trigger it for the others.
+    // The short timeout applies only to the runs that hang, so that a slow machine cannot trigger
+    // it for the others.
     let (mut shown, mut all) = (String::new(), vec![]);
     for args in [
-        "quick.yaml crashes.yaml eats.yaml --timeout 120s --memory-limit 300MiB",
+        "quick.yaml crashes.yaml exhausts-memory.yaml --timeout 120s --memory-limit 300MiB",
         "hangs.yaml --timeout 1s",
     ] {
         let args: Vec<&str> = ["sweep", "--count", "2", "--recheck", "0%"]
             .into_iter()
             .chain(args.split(' '))
             .collect();
-        shown += &ends(&run(&misbehaving(), dir.path(), &args), 70);
+        shown += &expect_exit(&run(&misbehaving(), dir.path(), &args), 70);
         all.extend(records(&dir.path().join("reports/latest")));
     }
     let verdicts = |scenario: &str| {
@@ -208,22 +213,22 @@ fn a_crash_a_hang_and_a_memory_hog_are_that_seeds_result() {
     assert_eq!(verdicts("crashes"), ["crashed", "crashed"], "{shown}");
     assert_eq!(verdicts("hangs"), ["timed-out", "timed-out"], "{shown}");
     assert_eq!(
-        verdicts("eats"),
+        verdicts("exhausts-memory"),
         ["out-of-memory", "out-of-memory"],
         "{shown}"
     );
     for expect in [
         "FAIL  harness/crashed/",
         "harness/timed-out: 2 runs",
-        "it took longer than 1s",
-        "it took more than 300 MiB",
+        "the run took longer than 1s",
+        "the run used more than 300 MiB",
     ] {
         assert!(shown.contains(expect), "missing {expect:?}:\n{shown}");
     }
 }
 
 #[test]
-fn runs_are_forked_from_a_process_that_has_set_up_what_all_need() {
+fn runs_are_forked_from_one_prepared_process() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
     let sweep = |reports: &str, extra: &[(&str, &str)]| {
@@ -242,27 +247,32 @@ fn runs_are_forked_from_a_process_that_has_set_up_what_all_need() {
             reports,
         ]);
         command
-            .env("TELLS_WHO_PREPARES", &prepared)
+            .env("PREPARE_LOG", &prepared)
             .envs(extra.iter().copied())
             .current_dir(dir.path());
-        ends(&command.output().unwrap(), 0);
+        expect_exit(&command.output().unwrap(), 0);
         (
             runs(&dir.path().join(reports).join("latest")),
             fs::read_to_string(prepared).unwrap().lines().count(),
         )
     };
-    let (parted, times) = sweep("parted", &[]);
-    assert_eq!((parted.len(), times), (6, 1), "one process for six runs");
-    // A service that has threads before anything runs would miss them: each of its runs begins from nothing.
+    let (forked, preparations) = sweep("forked", &[]);
     assert_eq!(
-        sweep("threads", &[("HAS_A_THREAD", "1")]),
-        (parted.clone(), 1)
+        (forked.len(), preparations),
+        (6, 1),
+        "six runs must share one preparation"
     );
-    // So do all when nothing gets ready: nobody reads what this one writes.
-    let never = dir.path().join("never");
+    // Threads do not survive a fork, so a program that already has one starts each run in a new
+    // process.
+    assert_eq!(
+        sweep("threads", &[("SPAWN_THREAD", "1")]),
+        (forked.clone(), 1)
+    );
+    // Runs also start in new processes if the preparation hangs, here on a FIFO that has no reader.
+    let fifo = dir.path().join("never");
     assert!(
         Command::new("mkfifo")
-            .arg(&never)
+            .arg(&fifo)
             .status()
             .unwrap()
             .success()
@@ -282,38 +292,41 @@ fn runs_are_forked_from_a_process_that_has_set_up_what_all_need() {
         "--reports",
         "stuck",
     ]);
-    ends(
+    expect_exit(
         &command
-            .env("TELLS_WHO_PREPARES", never)
+            .env("PREPARE_LOG", fifo)
             .current_dir(dir.path())
             .output()
             .unwrap(),
         0,
     );
-    assert_eq!(runs(&dir.path().join("stuck/latest")), parted);
+    assert_eq!(runs(&dir.path().join("stuck/latest")), forked);
 }
 
 #[test]
-fn runs_share_a_process_only_if_their_pack_says_so_and_a_wrong_promise_is_found() {
+fn runs_share_a_process_only_if_the_pack_allows_it_and_leaked_state_is_detected() {
     let dir = tempfile::tempdir().unwrap();
-    for system in ["remembers", "tosses-coins"] {
+    for system in ["leaks-state", "nondeterministic"] {
         let text = quick(system, "checkers: [no-panic]")
             .replace("primary-backup", system)
             .replace("nodes: 3", "nodes: 1");
         write(dir.path(), &format!("{system}.yaml"), &text);
     }
-    // For each run, how many its process has made before.
+    // Returns one digit for each run: the number of earlier runs in its process.
     let sweep = |args: &str, exit: i32| {
         write(dir.path(), "boots", "");
         let mut command = Command::new(misbehaving());
         command
             .args(["sweep", "--jobs", "1"])
             .args(args.split(' '))
-            .env("TELLS_BOOTS_BEFORE", "boots");
-        ends(&command.current_dir(dir.path()).output().unwrap(), exit);
+            .env("BOOT_LOG", "boots");
+        expect_exit(&command.current_dir(dir.path()).output().unwrap(), exit);
         fs::read_to_string(dir.path().join("boots")).unwrap()
     };
-    assert_eq!(sweep("remembers.yaml --count 6 --recheck 0%", 70), "012301");
+    assert_eq!(
+        sweep("leaks-state.yaml --count 6 --recheck 0%", 70),
+        "012301"
+    );
     let verdicts: Vec<_> = records(&dir.path().join("reports/latest"))
         .iter()
         .map(|record| record["verdict"].clone())
@@ -326,22 +339,28 @@ fn runs_share_a_process_only_if_their_pack_says_so_and_a_wrong_promise_is_found(
     assert!(
         records(&dir.path().join("reports/latest"))[3]
             .to_string()
-            .contains("it was run 4 of that process")
-    );
-    assert_eq!(
-        sweep("remembers.yaml tosses-coins.yaml --count 2 --recheck 0%", 0),
-        "0000",
-        "they take turns"
+            .contains("this was run 4 of that process")
     );
     assert_eq!(
         sweep(
-            "remembers.yaml --count 3 --recheck 0% --memory-limit 100MiB",
+            "leaks-state.yaml nondeterministic.yaml --count 2 --recheck 0%",
+            0
+        ),
+        "0000",
+        "alternating with a pack that cannot share a process must start a new one each time"
+    );
+    assert_eq!(
+        sweep(
+            "leaks-state.yaml --count 3 --recheck 0% --memory-limit 100MiB",
             0
         ),
         "000",
-        "too near to its limit"
+        "a process that is close to its memory limit must not be reused"
     );
-    assert_eq!(sweep("remembers.yaml --count 2 --recheck 100%", 5), "0010");
+    assert_eq!(
+        sweep("leaks-state.yaml --count 2 --recheck 100%", 5),
+        "0010"
+    );
 }
 
 #[test]
@@ -349,13 +368,17 @@ fn runs_share_a_process_only_if_their_pack_says_so_and_a_wrong_promise_is_found(
 fn tune_rebuilds_a_program_with_a_profile_of_its_runs() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
-    // It does what this one does, and is built in a moment.
+    // A stand-in that forwards to `squall` and compiles quickly.
     let source = "fn main() {
-        let status = std::process::Command::new(env!(\"SQUALL\")).args(std::env::args_os().skip(1)).status().unwrap();
+        let status = std::process::Command::new(env!(\"SQUALL\"))
+            .args(std::env::args_os().skip(1))
+            .status()
+            .unwrap();
         std::process::exit(status.code().unwrap());
     }";
     write(dir.path(), "program.rs", source);
-    let build = r#"flag=$(echo "$2" | cut -d'"' -f2) && echo "$flag" >>flags && mkdir -p "$4/release" &&
+    let build = r#"flag=$(echo "$2" | cut -d'"' -f2) && echo "$flag" >>flags &&
+        mkdir -p "$4/release" &&
         rustc -O "$flag" program.rs -o "$4/release/squall""#;
     write(dir.path(), "build", build);
     let tune = || {
@@ -366,16 +389,16 @@ fn tune_rebuilds_a_program_with_a_profile_of_its_runs() {
             .current_dir(dir.path());
         command.output().unwrap()
     };
-    let shown = ends(&tune(), 0);
-    let mistaken = squall(dir.path(), &["tune", "build", "--build", "touch built"]);
+    let shown = expect_exit(&tune(), 0);
+    let rejected = squall(dir.path(), &["tune", "build", "--build", "touch built"]);
     assert!(
-        text(&mistaken.stderr).contains("build:1:"),
+        text(&rejected.stderr).contains("build:1:"),
         "{}",
-        text(&mistaken.stderr)
+        text(&rejected.stderr)
     );
     assert!(
         !dir.path().join("built").exists(),
-        "a mistake is told before anything is built"
+        "an invalid scenario must be reported before the build"
     );
     assert!(
         shown.contains("target/tuned/release/squall\nthe same runs in "),
@@ -387,7 +410,7 @@ fn tune_rebuilds_a_program_with_a_profile_of_its_runs() {
         first.starts_with("-Cprofile-generate=/") && second.starts_with("-Cprofile-use=/"),
         "{flags}"
     );
-    // With the profile it does something else: nobody is told to use that.
+    // An optimized build whose runs differ is rejected.
     let other = format!(
         "#!/bin/sh\nexec {} \"$@\" --seeds-from elsewhere\n",
         binary().display()
@@ -400,16 +423,17 @@ fn tune_rebuilds_a_program_with_a_profile_of_its_runs() {
     );
     assert!(
         text(&tune().stderr)
-            .contains("gives other runs than a program that was built from the same sources")
+            .contains("gives different runs than a build of the same sources without the profile")
     );
 }
 
 #[test]
-fn two_runs_of_one_plan_that_differ_are_shown_where_they_part() {
+fn nondeterminism_is_reported_with_the_first_differing_entry() {
     let dir = tempfile::tempdir().unwrap();
-    let source = quick("coins", "checkers: [no-panic]\n").replace("primary-backup", "tosses-coins");
+    let source =
+        quick("coins", "checkers: [no-panic]\n").replace("primary-backup", "nondeterministic");
     write(dir.path(), "coins.yaml", &source);
-    let shown = ends(
+    let shown = expect_exit(
         &run(
             &misbehaving(),
             dir.path(),
@@ -423,10 +447,10 @@ fn two_runs_of_one_plan_that_differ_are_shown_where_they_part() {
         "{shown}"
     );
     let record = &records(&dir.path().join("reports/latest"))[0];
-    let why = record["reasons"]["harness"].as_str().unwrap();
+    let reason = record["reasons"]["harness"].as_str().unwrap();
     assert!(
-        why.contains("they part at entry") && why.matches("\"hash\":").count() == 2,
-        "{why}"
+        reason.contains("they first differ at entry") && reason.matches("\"hash\":").count() == 2,
+        "{reason}"
     );
     let twice = dir.path().join("reports/latest/coins/0-twice");
     assert_ne!(
@@ -440,7 +464,8 @@ fn two_runs_of_one_plan_that_differ_are_shown_where_they_part() {
     );
 }
 
-/// Waits until the sweep in `dir` has begun and has recorded `count` runs, or until `child` has exited.
+/// Waits until the sweep in `dir` has begun and has recorded `count` runs, or until `child` has
+/// exited.
 fn wait_for_records(dir: &Path, count: usize, child: &mut Child) {
     while !(dir.join("sweep.json").exists() && records(dir).len() >= count)
         && child.try_wait().unwrap().is_none()
@@ -450,7 +475,7 @@ fn wait_for_records(dir: &Path, count: usize, child: &mut Child) {
 }
 
 #[test]
-fn whatever_kills_the_sweep_resuming_gives_the_same_records() {
+fn resuming_after_a_signal_gives_the_same_records() {
     const RUNS: usize = 16;
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
@@ -462,14 +487,15 @@ fn whatever_kills_the_sweep_resuming_gives_the_same_records() {
         "--jobs",
         "2",
     ];
-    ends(
+    expect_exit(
         &squall(dir.path(), &[&args[..], &["--reports", "whole"]].concat()),
         0,
     );
     let whole = runs(&dir.path().join("whole/latest"));
     assert_eq!(whole.len(), RUNS);
     for (signal, after) in [(Signal::KILL, 0), (Signal::KILL, 8), (Signal::INT, 4)] {
-        // Returns the reports directory if the signal hit a sweep in progress. If this thread stalls, the sweep may finish first.
+        // Returns the reports directory if the signal hit a sweep in progress. If this thread
+        // stalls, the sweep may finish first.
         let interrupt = |attempt: u32| {
             let reports = format!("part-{after}-{attempt}");
             let latest = dir.path().join(&reports).join("latest");
@@ -513,7 +539,7 @@ fn whatever_kills_the_sweep_resuming_gives_the_same_records() {
         let mut torn = fs::read(latest.join("records.jsonl")).unwrap_or_default();
         torn.extend_from_slice(b"{\"format\":1,\"scen");
         fs::write(latest.join("records.jsonl"), torn).unwrap();
-        ends(
+        expect_exit(
             &squall(dir.path(), &["sweep", "--resume", "--reports", &reports]),
             0,
         );
@@ -524,10 +550,10 @@ fn whatever_kills_the_sweep_resuming_gives_the_same_records() {
         );
         assert_eq!(records(&latest).len(), RUNS, "no run is recorded twice");
     }
-    // Another scenario, or another code, is another sweep.
+    // A sweep cannot be resumed after its scenario has changed.
     write(dir.path(), "quick.yaml", &quick("quick", "sometimes: []\n"));
     let out = squall(dir.path(), &["sweep", "--resume", "whole/latest"]);
-    ends(&out, 2);
+    expect_exit(&out, 2);
     assert!(
         text(&out.stderr).contains("quick.yaml has changed since the sweep began"),
         "{}",
@@ -546,12 +572,13 @@ fn full_two_processes_on_one_sweep_lose_nothing_and_count_nothing_twice() {
     kill_one_of_two_processes(0..10);
 }
 
-/// Round `n` kills one of the two processes once `3 * n` of 30 runs are recorded: the first process if `n` is even, else the second.
+/// Round `n` kills one of the two processes once `3 * n` of 30 runs are recorded: the first process
+/// if `n` is even, else the second.
 fn kill_one_of_two_processes(rounds: std::ops::Range<usize>) {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
     let digest = |out: &std::process::Output| {
-        let json: serde_json::Value = serde_json::from_str(&ends(out, 0)).unwrap();
+        let json: serde_json::Value = serde_json::from_str(&expect_exit(out, 0)).unwrap();
         (
             json["records_digest"].to_string(),
             json["runs"].as_u64().unwrap(),
@@ -594,20 +621,19 @@ fn kill_one_of_two_processes(rounds: std::ops::Range<usize>) {
         let latest = dir.path().join(&reports).join("latest");
         wait_for_records(&latest, 0, &mut first);
         let latest = latest.to_str().unwrap();
-        // As when a scheduler starts a task again that still runs.
+        // This happens when a scheduler restarts a task that is still running.
         let second = start(&["sweep", "--resume", latest, "--jobs", "1", "--json"]);
         let killed_after = 3 * nth;
         wait_for_records(Path::new(latest), killed_after, &mut first);
-        // Either of them, at any moment.
-        let (mut dies, lives) = if nth % 2 == 0 {
+        let (mut victim, survivor) = if nth % 2 == 0 {
             (first, second)
         } else {
             (second, first)
         };
-        dies.kill().unwrap();
-        dies.wait().unwrap();
+        victim.kill().unwrap();
+        victim.wait().unwrap();
         assert_eq!(
-            digest(&lives.wait_with_output().unwrap()),
+            digest(&survivor.wait_with_output().unwrap()),
             whole,
             "killed after {killed_after} runs"
         );
@@ -627,7 +653,8 @@ fn kill_one_of_two_processes(rounds: std::ops::Range<usize>) {
     });
 }
 
-/// A set of signals that a process tells of itself in /proc: `SigCgt`, those that it handles; `SigIgn`, those that it ignores.
+/// Returns a signal mask from `/proc/PROCESS/status`. `set` is `SigCgt` for handled signals or
+/// `SigIgn` for ignored ones.
 #[cfg(target_os = "linux")]
 fn signals(process: &str, set: &str) -> u64 {
     let status = fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
@@ -638,9 +665,10 @@ fn signals(process: &str, set: &str) -> u64 {
         .unwrap_or(0)
 }
 
-/// Starts a command, and sends it a signal once it handles that it is to end (SIGTERM); how it ended, and what it said.
+/// Starts a command and sends it `signal` once it has a handler for SIGTERM. Returns its exit
+/// status and output.
 #[cfg(target_os = "linux")]
-fn signalled(
+fn run_and_signal(
     dir: &std::path::Path,
     command: &[&str],
     signal: &str,
@@ -656,7 +684,7 @@ fn signalled(
     while signals(&id, "SigCgt") >> 14 & 1 == 0 && child.try_wait().unwrap().is_none() {
         std::thread::park_timeout(Duration::from_millis(5));
     }
-    // Some of its work is done by then, or none.
+    // Give the command time to do some work. The tests must also pass if it has done none.
     std::thread::park_timeout(Duration::from_millis(300));
     Command::new("kill").args([signal, &id]).status().unwrap();
     let out = child.wait_with_output().unwrap();
@@ -665,9 +693,9 @@ fn signalled(
 
 #[test]
 #[cfg(target_os = "linux")]
-fn an_interrupted_run_of_many_seeds_tells_what_it_did() {
+fn an_interrupted_run_of_many_seeds_prints_a_summary() {
     let dir = tempfile::tempdir().unwrap();
-    // Only the interrupt is to end it.
+    // With only `no-panic`, no violation can stop the run before the signal does.
     write(
         dir.path(),
         "quick.yaml",
@@ -683,20 +711,20 @@ fn an_interrupted_run_of_many_seeds_tells_what_it_did() {
         "--jobs",
         "1",
     ];
-    // Whoever started this test may have had it ignored, which is inherited.
-    let hangs_up = signals("self", "SigIgn") & 1 == 0;
+    // The child inherits an ignored SIGHUP, for example if the tests run under nohup.
+    let receives_sighup = signals("self", "SigIgn") & 1 == 0;
     for signal in ["-INT", "-TERM", "-HUP"]
         .into_iter()
-        .filter(|signal| *signal != "-HUP" || hangs_up)
+        .filter(|signal| *signal != "-HUP" || receives_sighup)
     {
-        let (status, shown) = signalled(dir.path(), &many, signal);
+        let (status, shown) = run_and_signal(dir.path(), &many, signal);
         assert_eq!(status.code(), Some(130), "{signal}: {shown}");
         assert!(
             shown.contains("of 100000 runs") && shown.contains("quick: "),
             "{signal}: {shown}"
         );
     }
-    // Whoever starts it with nohup does not want it to end with the terminal.
+    // Under nohup, SIGHUP must not stop the sweep.
     write(
         dir.path(),
         "few.yaml",
@@ -712,7 +740,7 @@ fn an_interrupted_run_of_many_seeds_tells_what_it_did() {
         "--jobs",
         "1",
     ];
-    let (status, shown) = signalled(dir.path(), &nohup, "-HUP");
+    let (status, shown) = run_and_signal(dir.path(), &nohup, "-HUP");
     assert!(status.success() && shown.contains("12 runs"), "{shown}");
 }
 
@@ -727,20 +755,26 @@ fn an_interrupted_shrink_writes_what_it_found() {
             &scenario("canary/txn-revision-per-op.yaml"),
             "--seed",
             "0",
-            "--keep",
+            "--save",
         ],
     );
-    let kept = "reports/latest/txn-revision-per-op/0";
+    let saved = "reports/latest/txn-revision-per-op/0";
     let binary = binary();
-    let shrink = [binary.to_str().unwrap(), "shrink", kept, "--budget", "1000"];
-    let (status, shown) = signalled(dir.path(), &shrink, "-INT");
+    let shrink = [
+        binary.to_str().unwrap(),
+        "shrink",
+        saved,
+        "--budget",
+        "1000",
+    ];
+    let (status, shown) = run_and_signal(dir.path(), &shrink, "-INT");
     assert_eq!(status.code(), Some(130), "{shown}");
     assert!(
-        shown.contains("interrupted: this is what was found so far"),
+        shown.contains("interrupted: this is the smallest plan found so far"),
         "{shown}"
     );
     assert!(
-        fs::read_to_string(dir.path().join(kept).join("plan.min.yaml"))
+        fs::read_to_string(dir.path().join(saved).join("plan.min.yaml"))
             .unwrap()
             .contains("world_seed")
     );
@@ -748,7 +782,7 @@ fn an_interrupted_shrink_writes_what_it_found() {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn an_interrupted_check_tells_what_is_known() {
+fn an_interrupted_check_reports_unknown() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "queue.jsonl", &crate::check::hard_queue());
     let binary = binary();
@@ -761,7 +795,7 @@ fn an_interrupted_check_tells_what_is_known() {
         "--explain",
         "full",
     ];
-    let (status, shown) = signalled(dir.path(), &check, "-INT");
+    let (status, shown) = run_and_signal(dir.path(), &check, "-INT");
     assert!(
         status.code() == Some(130) && shown.starts_with("UNKNOWN"),
         "{status} {shown}"
@@ -769,12 +803,12 @@ fn an_interrupted_check_tells_what_is_known() {
 }
 
 #[test]
-fn parts_make_a_whole_and_what_cannot_be_is_refused() {
+fn shards_cover_all_seeds_and_invalid_options_are_rejected() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
     let mut parts = BTreeSet::new();
     for part in ["1/3", "2/3", "3/3"] {
-        ends(
+        expect_exit(
             &squall(
                 dir.path(),
                 &[
@@ -836,14 +870,14 @@ fn parts_make_a_whole_and_what_cannot_be_is_refused() {
     ];
     for (args, code, expect) in cases {
         let out = squall(dir.path(), args);
-        ends(&out, code);
+        expect_exit(&out, code);
         assert!(
             text(&out.stderr).contains(expect),
             "{args:?}: {}",
             text(&out.stderr)
         );
     }
-    let idle = ends(
+    let idle = expect_exit(
         &squall(
             dir.path(),
             &["sweep", "quick.yaml", "--count", "1", "--shard", "2/2"],
@@ -852,14 +886,14 @@ fn parts_make_a_whole_and_what_cannot_be_is_refused() {
     );
     assert!(
         idle.contains("shard 2 of 2 has nothing to do"),
-        "others have it all: {idle}"
+        "the only seed belongs to shard 1: {idle}"
     );
     write(
         dir.path(),
         "quiet.yaml",
         &quick("quiet", "sometimes: [outcome-unknown]\n"),
     );
-    let shown = ends(
+    let shown = expect_exit(
         &squall(
             dir.path(),
             &["sweep", "quiet.yaml", "--count", "20", "--strict"],
@@ -870,14 +904,14 @@ fn parts_make_a_whole_and_what_cannot_be_is_refused() {
         shown.contains("quiet: `outcome-unknown` is listed under `sometimes` but never happened"),
         "{shown}"
     );
-    ends(
+    expect_exit(
         &squall(
             dir.path(),
             &["sweep", "quiet.yaml", "--count", "20", "--recheck", "0%"],
         ),
         0,
     );
-    let shown = ends(
+    let shown = expect_exit(
         &squall(
             dir.path(),
             &[
@@ -900,10 +934,10 @@ fn parts_make_a_whole_and_what_cannot_be_is_refused() {
 }
 
 #[test]
-fn parts_from_anywhere_are_merged_into_what_one_machine_would_have_said() {
+fn merged_shards_equal_an_unsharded_sweep() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
-    write(dir.path(), "hopeful.yaml", &broken_store("hopeful", ""));
+    write(dir.path(), "failing.yaml", &broken_store("failing", ""));
     write(
         dir.path(),
         "canary.yaml",
@@ -919,7 +953,7 @@ fn parts_from_anywhere_are_merged_into_what_one_machine_would_have_said() {
                 &[
                     "sweep",
                     "quick.yaml",
-                    "hopeful.yaml",
+                    "failing.yaml",
                     "canary.yaml",
                     "--count",
                     "6",
@@ -931,11 +965,11 @@ fn parts_from_anywhere_are_merged_into_what_one_machine_would_have_said() {
         )
     };
     let json = |out: &std::process::Output, code: i32| -> serde_json::Value {
-        serde_json::from_str(&ends(out, code)).unwrap()
+        serde_json::from_str(&expect_exit(out, code)).unwrap()
     };
     let whole = json(&sweep(&["--reports", "whole"]), 1);
     for part in ["1/3", "2/3", "3/3"] {
-        // A part may have no failure.
+        // A shard may have no failure.
         let out = sweep(&["--shard", part, "--reports", &format!("parts/{part}")]);
         assert!(
             matches!(out.status.code(), Some(0 | 1)),
@@ -949,8 +983,8 @@ fn parts_from_anywhere_are_merged_into_what_one_machine_would_have_said() {
             &[&["merge", "--json", "--reports", "merged"], given].concat(),
         )
     };
-    // What a machine took is its own affair.
-    let said = |json: &serde_json::Value| {
+    // Removes the fields that depend on the machine or on the sharding.
+    let summary = |json: &serde_json::Value| {
         let mut json = json.clone();
         json["scenarios"]
             .as_array_mut()
@@ -972,8 +1006,8 @@ fn parts_from_anywhere_are_merged_into_what_one_machine_would_have_said() {
         json
     };
     let merged = json(&merge(&["parts"]), 1);
-    assert_eq!(said(&merged), said(&whole));
-    // In whichever order, twice, and with the whole itself.
+    assert_eq!(summary(&merged), summary(&whole));
+    // Order and duplicates do not matter, and an earlier merge is a valid input.
     let twice = json(
         &merge(&[
             "parts/3/3",
@@ -988,19 +1022,19 @@ fn parts_from_anywhere_are_merged_into_what_one_machine_would_have_said() {
         (&twice["records_digest"], &twice["runs"]),
         (&whole["records_digest"], &whole["runs"])
     );
-    // What failed is there, and runs again.
-    let kept = merged["failures"][0]["kept"].as_str().unwrap();
-    assert!(kept.starts_with("merged/runs/"), "{kept}");
-    ends(&squall(dir.path(), &["replay", kept]), 1);
-    // What was shrunk is told on the page of whoever merges it, and leads to the run where it is now.
+    // Failed runs are copied, and replay from their new location.
+    let saved = merged["failures"][0]["kept"].as_str().unwrap();
+    assert!(saved.starts_with("merged/runs/"), "{saved}");
+    expect_exit(&squall(dir.path(), &["replay", saved]), 1);
+    // A merged report includes the shrunk plan, and its links point to the run's new location.
     let cheapest = |json: &serde_json::Value| {
         json["fingerprints"][0]["seed"]
             .as_str()
             .unwrap()
             .to_string()
     };
-    let kept = format!("merged/latest/hopeful/{}", cheapest(&merged));
-    ends(&squall(dir.path(), &["shrink", &kept, "--budget", "3"]), 0);
+    let saved = format!("merged/latest/failing/{}", cheapest(&merged));
+    expect_exit(&squall(dir.path(), &["shrink", &saved, "--budget", "3"]), 0);
     let again = json(
         &squall(
             dir.path(),
@@ -1015,32 +1049,32 @@ fn parts_from_anywhere_are_merged_into_what_one_machine_would_have_said() {
         .iter()
         .find(|failure| failure["seed"] == cheapest(&again).as_str())
         .unwrap();
-    let kept = same["kept"].as_str().unwrap();
+    let saved = same["kept"].as_str().unwrap();
     assert!(
         page.contains("<dt>Shrunk plan") && page.contains("world_seed: "),
         "{page}"
     );
-    let small = page
+    let shrunk = page
         .split('"')
         .find(|link| link.ends_with("small/report.html"))
         .unwrap();
     assert!(
-        fs::read_to_string(dir.path().join("again/latest").join(small))
+        fs::read_to_string(dir.path().join("again/latest").join(shrunk))
             .unwrap()
-            .contains("Messages")
+            .contains("Arrows are messages")
     );
-    let run = fs::read_to_string(dir.path().join(kept).join("report.txt")).unwrap();
+    let run = fs::read_to_string(dir.path().join(saved).join("report.txt")).unwrap();
     assert!(
-        run.contains(&format!("replay {kept}")) && !run.contains("merged/runs"),
+        run.contains(&format!("replay {saved}")) && !run.contains("merged/runs"),
         "{run}"
     );
-    // A scenario's name from elsewhere leads to no other directory.
-    fs::create_dir_all(dir.path().join("strange/outside/1")).unwrap();
-    fs::create_dir_all(dir.path().join("strange/part")).unwrap();
+    // A scenario name in an untrusted record cannot escape the output directory.
+    fs::create_dir_all(dir.path().join("untrusted/outside/1")).unwrap();
+    fs::create_dir_all(dir.path().join("untrusted/part")).unwrap();
     let latest = dir.path().join("parts/1/3/latest");
     fs::copy(
         latest.join("sweep.json"),
-        dir.path().join("strange/part/sweep.json"),
+        dir.path().join("untrusted/part/sweep.json"),
     )
     .unwrap();
     let mut record = merged["failures"][0].clone();
@@ -1048,27 +1082,27 @@ fn parts_from_anywhere_are_merged_into_what_one_machine_would_have_said() {
         ("../outside".into(), "1".into(), "x/1".into());
     write(
         dir.path(),
-        "strange/part/records.jsonl",
+        "untrusted/part/records.jsonl",
         &format!("{record}\n"),
     );
-    merge(&["strange/part"]);
+    merge(&["untrusted/part"]);
     assert!(
         !dir.path().join("merged/runs/outside").exists(),
-        "nothing is written beside the directory of the merge"
+        "the merge wrote outside its directory"
     );
-    // A part that is not there, and a last line that was torn.
+    // A missing shard and an incomplete last line are both reported.
     let torn = dir.path().join("parts/1/3/latest/records.jsonl");
     let whole_text = fs::read_to_string(&torn).unwrap();
     fs::write(&torn, &whole_text[..whole_text.len() - 40]).unwrap();
-    let said = ends(&squall(dir.path(), &["merge", "parts/1", "parts/2"]), 1);
+    let summary = expect_exit(&squall(dir.path(), &["merge", "parts/1", "parts/2"]), 1);
     assert!(
-        said.contains("runs are missing: ") && said.contains("no results from shard 3/3"),
-        "{said}"
+        summary.contains("runs are missing: ") && summary.contains("no results from shard 3/3"),
+        "{summary}"
     );
     write(dir.path(), "quick.yaml", &quick("quick", "sometimes: []\n"));
     json(&sweep(&["--reports", "other"]), 1);
     let out = merge(&["parts", "other"]);
-    ends(&out, 2);
+    expect_exit(&out, 2);
     assert!(
         text(&out.stderr).contains("are not shards of one sweep: they ran different scenarios"),
         "{}",
@@ -1077,12 +1111,16 @@ fn parts_from_anywhere_are_merged_into_what_one_machine_would_have_said() {
 }
 
 /// Runs `squall` with space-separated arguments.
-fn words(dir: &Path, args: &str) -> std::process::Output {
+fn squall_line(dir: &Path, args: &str) -> std::process::Output {
     squall(dir, &args.split(' ').collect::<Vec<_>>())
 }
 
 fn json(dir: &Path, args: &str, code: i32) -> serde_json::Value {
-    serde_json::from_str(&ends(&words(dir, &format!("{args} --json")), code)).unwrap()
+    serde_json::from_str(&expect_exit(
+        &squall_line(dir, &format!("{args} --json")),
+        code,
+    ))
+    .unwrap()
 }
 
 fn junit_is_red(dir: &Path) -> bool {
@@ -1149,7 +1187,10 @@ fn an_error_replaces_an_earlier_green_junit_report() {
         ("merge empty", 2),
     ] {
         write(dir, "junit.xml", "<testsuites/>");
-        ends(&words(dir, &format!("{args} --junit junit.xml")), code);
+        expect_exit(
+            &squall_line(dir, &format!("{args} --junit junit.xml")),
+            code,
+        );
         assert!(junit_is_red(dir), "{args}");
     }
 }
@@ -1167,7 +1208,8 @@ fn resuming_keeps_the_budget_and_the_options() {
         )["runs"],
         1
     );
-    // A killed sweep has not recorded why it ended. Its records still show how much of the budget it used.
+    // A killed sweep has not recorded why it ended. Its records still show how much of the budget
+    // it used.
     let state = dir.join("reports/latest/sweep.json");
     let mut stored: serde_json::Value =
         serde_json::from_str(&fs::read_to_string(&state).unwrap()).unwrap();
@@ -1200,7 +1242,8 @@ fn a_lost_shard_stays_lost_however_often_it_is_merged() {
         json(
             dir,
             &format!(
-                "sweep quick.yaml --count 9 --jobs 1 --recheck 0% --time-budget 1ms --shard {i}/2 --reports parts/{i}"
+                "sweep quick.yaml --count 9 --jobs 1 --recheck 0% --time-budget 1ms --shard \
+                 {i}/2 --reports parts/{i}"
             ),
             0,
         )
@@ -1251,8 +1294,8 @@ fn different_builds_of_one_commit_are_not_merged() {
     };
     set(1, "c1", "clean");
     set(2, "c1", "edited");
-    let rejected = words(dir, "merge parts");
-    ends(&rejected, 2);
+    let rejected = squall_line(dir, "merge parts");
+    expect_exit(&rejected, 2);
     assert!(
         text(&rejected.stderr).contains("different builds of one commit"),
         "{}",
@@ -1260,7 +1303,7 @@ fn different_builds_of_one_commit_are_not_merged() {
     );
     json(dir, "merge parts --trust-commit", 0);
     set(2, "c2", "edited");
-    ends(&words(dir, "merge parts --trust-commit"), 2);
+    expect_exit(&squall_line(dir, "merge parts --trust-commit"), 2);
 }
 
 #[test]
@@ -1277,10 +1320,10 @@ fn directories_are_searched_for_every_spelling_of_the_extension() {
     }
     std::os::unix::fs::symlink(".", dir.join("loop")).unwrap();
     assert_eq!(
-        ends(&words(dir, "sweep . --count 5 --dry-run"), 0),
+        expect_exit(&squall_line(dir, "sweep . --count 5 --dry-run"), 0),
         "b\t5\t./B.YAML\na\t5\t./a.yml\nc\t5\t./c.Yml\n"
     );
-    assert!(ends(&words(dir, "lint ."), 0).contains("3 files"));
+    assert!(expect_exit(&squall_line(dir, "lint ."), 0).contains("3 files"));
     assert!(!dir.join("reports").exists());
     assert!(
         Command::new("gzip")
@@ -1289,19 +1332,19 @@ fn directories_are_searched_for_every_spelling_of_the_extension() {
             .unwrap()
             .success()
     );
-    assert!(ends(&words(dir, "sweep . --dry-run"), 0).contains("a\t20\t./a.yml.gz"));
+    assert!(expect_exit(&squall_line(dir, "sweep . --dry-run"), 0).contains("a\t20\t./a.yml.gz"));
     // Child processes cannot read the sweep's standard input, so it is saved first.
     let mut piped = Command::new(binary());
     piped
         .args(["sweep", "-", "--count", "1"])
         .stdin(fs::File::open(dir.join("d.txt")).unwrap())
         .current_dir(dir);
-    ends(&piped.output().unwrap(), 0);
+    expect_exit(&piped.output().unwrap(), 0);
     assert_eq!(records(&dir.join("reports/latest"))[0]["scenario"], "d");
 }
 
 #[test]
-fn bites_keeps_scenarios_that_share_a_file_name() {
+fn sensitivity_keeps_scenarios_that_share_a_file_name() {
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();
     let classic = fs::read_to_string(scenario("classics/a-leader-that-never-left.yaml")).unwrap();
@@ -1319,7 +1362,10 @@ fn bites_keeps_scenarios_that_share_a_file_name() {
             .collect();
         write(dir, &format!("{name}/same.yaml"), &renamed.join("\n"));
     }
-    let listed = ends(&words(dir, "sweep one two --bites --dry-run"), 0);
+    let listed = expect_exit(
+        &squall_line(dir, "sweep one two --sensitivity --dry-run"),
+        0,
+    );
     assert_eq!(
         listed.lines().map(|line| &line[..3]).collect::<Vec<_>>(),
         ["one", "two"],
@@ -1328,7 +1374,7 @@ fn bites_keeps_scenarios_that_share_a_file_name() {
 }
 
 #[test]
-fn nights_say_what_is_new_what_is_over_and_what_is_back() {
+fn nightly_findings_are_new_ongoing_resolved_or_regressed() {
     let dir = tempfile::tempdir().unwrap();
     let bad = broken_store("store", "");
     let night = |text: &str, commit: &str, expect: i32| {
@@ -1346,7 +1392,7 @@ fn nights_say_what_is_new_what_is_over_and_what_is_back() {
                 "0%",
             ],
         );
-        ends(
+        expect_exit(
             &squall(
                 dir.path(),
                 &["night", "add", "--commit", commit, "--issues", "issues"],
@@ -1356,12 +1402,12 @@ fn nights_say_what_is_new_what_is_over_and_what_is_back() {
     };
     let good = quick("store", "");
     assert!(night(&good, "one", 0).contains("no findings so far"));
-    let said = night(&bad, "two", 1);
+    let table = night(&bad, "two", 1);
     assert!(
-        said.contains("new") && said.contains("issues/store-tickets-"),
-        "{said}"
+        table.contains("new") && table.contains("issues/store-tickets-"),
+        "{table}"
     );
-    let issue = fs::read_to_string(dir.path().join(said.lines().last().unwrap())).unwrap();
+    let issue = fs::read_to_string(dir.path().join(table.lines().last().unwrap())).unwrap();
     assert!(
         issue.contains("In 4 of 4 runs at commit two")
             && issue.contains("run store.yaml --seed ")
@@ -1376,39 +1422,39 @@ fn nights_say_what_is_new_what_is_over_and_what_is_back() {
         "nights.jsonl",
         &format!("{history}{}", &history[..40]),
     );
-    // Every run failed: none of four is proof.
+    // Every earlier run failed, so four passing runs are enough to resolve the finding.
     assert!(night(&good, "four", 0).contains("resolved"));
     assert!(night(&bad, "five", 1).contains("regressed"));
-    // What somebody knows of is no news, and the same night counts once.
-    let finding = said
+    // A known finding does not fail the command, and the same sweep is added only once.
+    let finding = table
         .lines()
         .find(|line| line.contains("tickets/"))
         .unwrap()
         .split_whitespace()
         .next()
         .unwrap();
-    let know = [
+    let mark_known = [
         "night",
-        "know",
+        "mark-known",
         finding,
         "--link",
         "https://example.org/7",
         "--until",
     ];
     assert!(
-        text(&squall(dir.path(), &[&know[..], &["soon"]].concat()).stderr)
+        text(&squall(dir.path(), &[&mark_known[..], &["soon"]].concat()).stderr)
             .contains("is not a date such as")
     );
-    ends(
-        &squall(dir.path(), &[&know[..], &["2999-01-01"]].concat()),
+    expect_exit(
+        &squall(dir.path(), &[&mark_known[..], &["2999-01-01"]].concat()),
         0,
     );
     let again = squall(dir.path(), &["night", "add", "--commit", "five"]);
     assert!(
-        ends(&again, 0).contains("https://example.org/7")
+        expect_exit(&again, 0).contains("https://example.org/7")
             && text(&again.stderr).contains("already")
     );
-    let page = ends(
+    let page = expect_exit(
         &squall(
             dir.path(),
             &["night", "page", "nights.jsonl", "nights.jsonl"],
@@ -1417,20 +1463,21 @@ fn nights_say_what_is_new_what_is_over_and_what_is_back() {
     );
     let page = fs::read_to_string(dir.path().join(page.trim())).unwrap();
     assert!(
-        page.contains("Nights: 5. Findings: 1, of which 1 were seen") && page.contains("regressed"),
+        page.contains("Nightly runs: 5. Findings: 1, of which 1 occurred")
+            && page.contains("regressed"),
         "{page}"
     );
 }
 
 #[test]
 #[cfg(unix)]
-fn the_commit_with_which_a_plan_began_to_fail_is_found() {
+fn bisect_finds_the_first_failing_commit() {
     use std::os::unix::fs::PermissionsExt as _;
     let dir = tempfile::tempdir().unwrap();
     let git = |args: &[&str]| {
-        let as_somebody = ["-c", "user.name=x", "-c", "user.email=x@example.org"];
+        let identity = ["-c", "user.name=x", "-c", "user.email=x@example.org"];
         let out = Command::new("git")
-            .args([&as_somebody, args].concat())
+            .args([&identity, args].concat())
             .current_dir(dir.path())
             .output()
             .unwrap();
@@ -1438,14 +1485,15 @@ fn the_commit_with_which_a_plan_began_to_fail_is_found() {
         text(&out.stdout)
     };
     git(&["init", "-q"]);
-    // A service that is good at first, cannot be built for a while, and then is bad. Its program is this one, with its own plan.
+    // The service passes at first, fails to build in one commit, and later violates the plan. Its
+    // program is a script that exits with 0 in good commits, and otherwise runs `squall`.
     for (nth, store) in ["good", "good", "broken build", "good", "bad", "bad", "bad"]
         .into_iter()
         .enumerate()
     {
-        let planned = if store == "bad" { "" } else { "--bug nothing" };
+        let pass_marker = if store == "bad" { "" } else { "--bug nothing" };
         let program = format!(
-            "#!/bin/sh\n# {nth}\n[ -z '{planned}' ] || exit 0\nexec {} \"$@\"\n",
+            "#!/bin/sh\n# {nth}\n[ -z '{pass_marker}' ] || exit 0\nexec {} \"$@\"\n",
             binary().display()
         );
         write(dir.path(), "program", &program);
@@ -1474,7 +1522,7 @@ fn the_commit_with_which_a_plan_began_to_fail_is_found() {
     write(
         dir.path(),
         "plan.yaml",
-        &ends(
+        &expect_exit(
             &squall(dir.path(), &["plan", "store.yaml", "--seed", "0"]),
             0,
         ),
@@ -1493,7 +1541,7 @@ fn the_commit_with_which_a_plan_began_to_fail_is_found() {
         squall(dir.path(), &range)
     };
     assert!(
-        ends(&find("HEAD~6"), 0).contains(" 4: bad"),
+        expect_exit(&find("HEAD~6"), 0).contains(" 4: bad"),
         "{}",
         text(&find("HEAD~6").stderr)
     );
@@ -1517,7 +1565,7 @@ fn the_commit_with_which_a_plan_began_to_fail_is_found() {
         )
     };
     // Both revisions are relative to the user's HEAD, not to that of the worktree.
-    assert!(ends(&between("HEAD~3", "HEAD~2"), 0).contains(" 4: bad"));
+    assert!(expect_exit(&between("HEAD~3", "HEAD~2"), 0).contains(" 4: bad"));
     for (good, bad, expected) in [
         ("HEAD~6", "HEAD~3", "--bad HEAD~3: the plan passes there"),
         (
@@ -1530,7 +1578,7 @@ fn the_commit_with_which_a_plan_began_to_fail_is_found() {
     ] {
         let output = between(good, bad);
         assert!(
-            ends(&output, 2).is_empty() && text(&output.stderr).contains(expected),
+            expect_exit(&output, 2).is_empty() && text(&output.stderr).contains(expected),
             "{}",
             text(&output.stderr)
         );
@@ -1538,12 +1586,12 @@ fn the_commit_with_which_a_plan_began_to_fail_is_found() {
     assert_eq!(
         git(&["worktree", "list"]).lines().count(),
         1,
-        "nothing is left"
+        "bisect must remove its worktree"
     );
 }
 
 #[test]
-fn what_is_kept_is_run_first_by_every_sweep() {
+fn saved_regressions_run_first_in_every_sweep() {
     let dir = tempfile::tempdir().unwrap();
     write(
         dir.path(),
@@ -1553,44 +1601,44 @@ fn what_is_kept_is_run_first_by_every_sweep() {
             "expect: { violation: tickets, within_seeds: 1 }\n",
         ),
     );
-    ends(&squall(dir.path(), &["run", "store.yaml", "--keep"]), 0);
+    expect_exit(&squall(dir.path(), &["run", "store.yaml", "--save"]), 0);
     let failing = "reports/latest/00-broken-store/0";
-    let shown = ends(
+    let shown = expect_exit(
         &squall(dir.path(), &["shrink", failing, "--budget", "20"]),
         0,
     );
     assert!(
-        shown.contains("tickets/") && shown.contains("fresh world seeds fail too"),
+        shown.contains("tickets/") && shown.contains("other timing seeds fail too"),
         "{shown}"
     );
-    let small = fs::read_to_string(dir.path().join(failing).join("plan.min.yaml")).unwrap();
+    let shrunk = fs::read_to_string(dir.path().join(failing).join("plan.min.yaml")).unwrap();
     assert!(
-        small.starts_with("# Shrunk from `00-broken-store`, seed 0: it fails by tickets/"),
-        "{small}"
+        shrunk.starts_with("# Shrunk from `00-broken-store`, seed 0: it fails by tickets/"),
+        "{shrunk}"
     );
-    assert!(small.lines().count() < 60, "{small}");
+    assert!(shrunk.lines().count() < 60, "{shrunk}");
     let out = squall(dir.path(), &["replay", &format!("{failing}/plan.min.yaml")]);
     assert!(
-        ends(&out, 1).starts_with("INVALID"),
-        "the small plan fails in the same way"
+        expect_exit(&out, 1).starts_with("INVALID"),
+        "the shrunk plan must fail too"
     );
-    ends(
+    expect_exit(
         &squall(dir.path(), &["keep", failing, "--name", "two-primaries"]),
         0,
     );
-    let kept =
+    let saved =
         fs::read_to_string(dir.path().join("scenarios/regressions/two-primaries.yaml")).unwrap();
     assert!(
-        kept.contains("# Kept from `00-broken-store`, seed 0"),
-        "{kept}"
+        saved.contains("# Kept from `00-broken-store`, seed 0"),
+        "{saved}"
     );
     assert!(
         text(&squall(dir.path(), &["keep", failing, "--name", "two-primaries"]).stderr)
-            .contains("exists: give another --name")
+            .contains("exists: choose another --name")
     );
-    // It has no planted bug: that it fails is what must not be.
+    // The regression has no planted bug, so its violation fails the sweep.
     write(dir.path(), "quick.yaml", &quick("quick", ""));
-    let shown = ends(
+    let shown = expect_exit(
         &squall(
             dir.path(),
             &["sweep", "quick.yaml", "--count", "2", "--jobs", "1"],
@@ -1603,7 +1651,7 @@ fn what_is_kept_is_run_first_by_every_sweep() {
         (Some("two-primaries"), Some("invalid")),
         "{shown}"
     );
-    ends(
+    expect_exit(
         &squall(
             dir.path(),
             &["sweep", "quick.yaml", "--count", "2", "--no-regressions"],
@@ -1616,7 +1664,7 @@ fn what_is_kept_is_run_first_by_every_sweep() {
 #[ignore = "exhaustive; CI runs it"]
 fn full_the_bug_of_the_readme_is_shrunk_to_two_clients_within_the_budget() {
     let dir = tempfile::tempdir().unwrap();
-    ends(
+    expect_exit(
         &squall(
             dir.path(),
             &[
@@ -1624,22 +1672,22 @@ fn full_the_bug_of_the_readme_is_shrunk_to_two_clients_within_the_budget() {
                 &scenario("tutorial/06-a-bug.yaml"),
                 "--seed",
                 "13",
-                "--keep",
+                "--save",
             ],
         ),
         0,
     );
     let failing = "reports/latest/06-a-bug/13";
-    let shown = ends(&squall(dir.path(), &["shrink", failing]), 0);
+    let shown = expect_exit(&squall(dir.path(), &["shrink", failing]), 0);
     assert!(!shown.contains("the budget is spent"), "{shown}");
-    let small = fs::read_to_string(dir.path().join(failing).join("plan.min.yaml")).unwrap();
+    let shrunk = fs::read_to_string(dir.path().join(failing).join("plan.min.yaml")).unwrap();
     assert!(
-        small.contains("clients: 1,")
-            || small.contains("clients: 1\n")
-            || small.contains("clients: 2"),
-        "{small}"
+        shrunk.contains("clients: 1,")
+            || shrunk.contains("clients: 1\n")
+            || shrunk.contains("clients: 2"),
+        "{shrunk}"
     );
-    assert_eq!(small.matches("partition:").count(), 1, "{small}");
+    assert_eq!(shrunk.matches("partition:").count(), 1, "{shrunk}");
 }
 
 #[test]
@@ -1650,7 +1698,7 @@ fn a_canary_gets_all_its_seeds_and_is_undecided_without_them() {
         "mute.yaml",
         &quick("mute", "expect: { violation: no-panic, within_seeds: 3 }\n"),
     );
-    let shown = ends(
+    let shown = expect_exit(
         &squall(dir.path(), &["sweep", "mute.yaml", "--count", "1"]),
         1,
     );
@@ -1658,9 +1706,9 @@ fn a_canary_gets_all_its_seeds_and_is_undecided_without_them() {
         shown.contains("mute: canary not caught: `no-panic`"),
         "{shown}"
     );
-    // It belongs to one part, whole.
+    // All seeds of a canary belong to one shard.
     assert!(
-        ends(
+        expect_exit(
             &squall(dir.path(), &["sweep", "mute.yaml", "--shard", "2/2"]),
             0
         )
@@ -1674,7 +1722,7 @@ fn a_canary_gets_all_its_seeds_and_is_undecided_without_them() {
             "expect: { violation: no-panic, within_seeds: 10000 }\n",
         ),
     );
-    let shown = ends(
+    let shown = expect_exit(
         &squall(
             dir.path(),
             &["sweep", "long.yaml", "--jobs", "1", "--time-budget", "1s"],
@@ -1685,15 +1733,15 @@ fn a_canary_gets_all_its_seeds_and_is_undecided_without_them() {
 }
 
 #[test]
-fn what_cannot_be_told_apart_or_done_is_refused_before_anything_runs() {
+fn ambiguous_or_impossible_input_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
-    // Two plans of one name, of which different things are expected.
+    // Two plans with the same name but different expectations.
     for (file, seed, extra) in [
         ("a.yaml", 0, "expect: { violation: tickets }\n"),
         ("b.yaml", 1, ""),
     ] {
         write(dir.path(), "source.yaml", &quick("same", extra));
-        let plan = ends(
+        let plan = expect_exit(
             &squall(
                 dir.path(),
                 &["plan", "source.yaml", "--seed", &seed.to_string()],
@@ -1703,7 +1751,7 @@ fn what_cannot_be_told_apart_or_done_is_refused_before_anything_runs() {
         write(dir.path(), file, &plan);
     }
     let out = squall(dir.path(), &["sweep", "a.yaml", "b.yaml"]);
-    ends(&out, 2);
+    expect_exit(&out, 2);
     assert!(
         text(&out.stderr).contains("are both named `same`"),
         "{}",
@@ -1711,13 +1759,13 @@ fn what_cannot_be_told_apart_or_done_is_refused_before_anything_runs() {
     );
     write(
         dir.path(),
-        "asks.yaml",
-        &quick("asks", "").replace("tickets: { clients: 2, think: 50ms }", "kv: {}"),
+        "unsupported.yaml",
+        &quick("unsupported", "").replace("tickets: { clients: 2, think: 50ms }", "kv: {}"),
     );
-    ends(&squall(dir.path(), &["sweep", "asks.yaml"]), 65);
-    // A fixed world seed leaves the rest to the seed: each run has a name of its own.
+    expect_exit(&squall(dir.path(), &["sweep", "unsupported.yaml"]), 65);
+    // A scenario with a fixed `world_seed` is not a plan, so it still runs under each seed.
     write(dir.path(), "fixed.yaml", &quick("fixed", "world_seed: 5\n"));
-    ends(
+    expect_exit(
         &squall(dir.path(), &["sweep", "fixed.yaml", "--count", "3"]),
         0,
     );
@@ -1726,23 +1774,24 @@ fn what_cannot_be_told_apart_or_done_is_refused_before_anything_runs() {
         .map(|r| r["seed"].to_string())
         .collect();
     assert_eq!(seeds.iter().collect::<BTreeSet<_>>().len(), 3, "{seeds:?}");
-    ends(&squall(dir.path(), &["shrink", "a.yaml"]), 2);
-    ends(
+    expect_exit(&squall(dir.path(), &["shrink", "a.yaml"]), 2);
+    expect_exit(
         &squall(
             dir.path(),
-            &["run", "source.yaml", "--seeds", "0..2", "--keep"],
+            &["run", "source.yaml", "--seeds", "0..2", "--save"],
         ),
         2,
     );
 }
 
 #[test]
-fn a_planted_bug_that_is_kept_must_go_on_failing() {
+fn a_regression_with_a_planted_bug_becomes_a_canary() {
     let dir = tempfile::tempdir().unwrap();
-    let source = "format: 1\nname: planted\ncluster: { nodes: 3 }\nworkloads: [ register: { clients: 5, keys: 1, think: 10ms } ]\nduration: 3s\n\
-                  faults: [ { at: 1s, partition: { isolate: leader, for: 2s } } ]\n";
+    let source = "format: 1\nname: planted\ncluster: { nodes: 3 }\n\
+         workloads: [ register: { clients: 5, keys: 1, think: 10ms } ]\nduration: 3s\n\
+         faults: [ { at: 1s, partition: { isolate: leader, for: 2s } } ]\n";
     write(dir.path(), "planted.yaml", source);
-    ends(
+    expect_exit(
         &squall(
             dir.path(),
             &[
@@ -1764,20 +1813,20 @@ fn a_planted_bug_that_is_kept_must_go_on_failing() {
         .unwrap()
         .unwrap()
         .path();
-    ends(
+    expect_exit(
         &squall(
             dir.path(),
             &["keep", failed.to_str().unwrap(), "--name", "stale"],
         ),
         0,
     );
-    let shown = ends(&squall(dir.path(), &["sweep", "scenarios/regressions"]), 0);
+    let shown = expect_exit(&squall(dir.path(), &["sweep", "scenarios/regressions"]), 0);
     assert!(
         shown.contains("stale: canary caught by `linearizable`"),
         "{shown}"
     );
-    // What does not fail is nothing to keep.
+    // A valid run cannot be saved as a regression.
     write(dir.path(), "quick.yaml", &quick("quick", ""));
-    ends(&squall(dir.path(), &["run", "quick.yaml", "--keep"]), 0);
-    ends(&squall(dir.path(), &["keep", "reports/latest/quick/0"]), 2);
+    expect_exit(&squall(dir.path(), &["run", "quick.yaml", "--save"]), 0);
+    expect_exit(&squall(dir.path(), &["keep", "reports/latest/quick/0"]), 2);
 }

@@ -1,5 +1,6 @@
-//! Checks that Cargo runs every test. The manifests turn off empty test programs (`test = false`, `doctest = false`) and the discovery
-//! of integration tests (`autotests = false`), so a test in the wrong place would be skipped without notice.
+//! Checks that Cargo runs every test. The manifests turn off empty test programs (`test = false`,
+//! `doctest = false`) and the discovery of integration tests (`autotests = false`), so a test in
+//! the wrong place would be skipped without notice.
 
 use crate::{support::files_below, tidy::METADATA};
 use serde_json::Value;
@@ -18,7 +19,7 @@ fn workspace_packages() -> impl Iterator<Item = &'static Value> {
         .filter(|package| members.contains(&package["id"]))
 }
 
-/// The root file of a target, and all files that it reaches through `mod` declarations.
+/// Returns the root file of a target, and all files that it reaches through `mod` declarations.
 fn files_of(target: &Value) -> BTreeSet<PathBuf> {
     let root = PathBuf::from(target["src_path"].as_str().unwrap());
     // Each file, with the directory that holds its submodules.
@@ -102,23 +103,23 @@ fn every_test_is_in_a_target_that_cargo_tests() {
             .filter(|target| target["test"] == true)
             .flat_map(files_of)
             .collect();
-        let home = Path::new(package["manifest_path"].as_str().unwrap())
+        let package_dir = Path::new(package["manifest_path"].as_str().unwrap())
             .parent()
             .unwrap()
             .canonicalize()
             .unwrap();
-        let dirs = ["src", "tests", "examples"].map(|name| home.join(name));
+        let dirs = ["src", "tests", "examples"].map(|name| package_dir.join(name));
         for file in dirs
             .iter()
             .filter(|dir| dir.is_dir())
             .flat_map(|dir| files_below(dir))
         {
             // A fixture with its own manifest is a different package.
-            let is_ours = file
+            let is_in_package = file
                 .ancestors()
                 .find(|dir| dir.join("Cargo.toml").is_file())
-                == Some(home.as_path());
-            if is_ours
+                == Some(package_dir.as_path());
+            if is_in_package
                 && file.extension().is_some_and(|e| e == "rs")
                 && has_test(&fs::read_to_string(&file).unwrap())
             {

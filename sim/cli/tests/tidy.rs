@@ -1,4 +1,5 @@
-//! The house, checked: arrows between rooms, what a binary may link, what must be documented.
+//! Checks the structure of the workspace: dependencies between crates, the code that each crate may
+//! contain, and required documentation.
 
 use crate::support;
 use squall_run::Pack;
@@ -10,17 +11,17 @@ use std::{
     sync::LazyLock,
 };
 
-/// The floors: an arrow may only point down.
-const FLOORS: &[(&str, i32)] = &[
+/// The layer of each crate. A crate may depend only on crates in lower layers.
+const LAYERS: &[(&str, i32)] = &[
     ("xtask", 10),
     ("squall-tests", 10),
     ("squall", 9),
     ("squall-harness", 8),
     ("squall-commands", 7),
     ("squall-bench", 6),
-    ("squall-engine", 4),
     ("squall-etcd", 5),
     ("squall-primary-backup", 5),
+    ("squall-engine", 4),
     ("squall-client", 4),
     ("squall-etcd-model", 4),
     ("squall-server", 4),
@@ -51,18 +52,20 @@ fn root() -> PathBuf {
         .unwrap()
 }
 
-/// The output of `cargo metadata`. It is resolved with the flags of .cargo/config.toml, so `cfg(madsim)` dependencies are included.
+/// The output of `cargo metadata`. It is resolved with the flags of .cargo/config.toml, so
+/// `cfg(madsim)` dependencies are included.
 pub(crate) static METADATA: LazyLock<serde_json::Value> = LazyLock::new(metadata);
 
 fn metadata() -> serde_json::Value {
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".into());
-    // What other platforms would need was never downloaded here.
+    // Restrict the graph to the host platform, because other platforms' crates are not available
+    // offline.
     let rustc = Command::new(std::env::var("RUSTC").unwrap_or_else(|_| "rustc".into()))
         .arg("-vV")
         .output()
         .unwrap();
-    let about = String::from_utf8(rustc.stdout).unwrap();
-    let host = about
+    let version = String::from_utf8(rustc.stdout).unwrap();
+    let host = version
         .lines()
         .find_map(|l| l.strip_prefix("host: "))
         .unwrap();
@@ -88,7 +91,7 @@ fn metadata() -> serde_json::Value {
     serde_json::from_slice(&out.stdout).unwrap()
 }
 
-/// Every package's normal and build dependencies, by id, and the names.
+/// Returns each package's normal and build dependencies, and each package's name, both by id.
 fn graph(
     metadata: &serde_json::Value,
 ) -> (BTreeMap<String, Vec<String>>, BTreeMap<String, String>) {
@@ -136,18 +139,18 @@ fn reachable(
 }
 
 #[test]
-fn arrows_point_down() {
+fn crates_depend_only_on_lower_layers() {
     let (edges, names) = graph(&METADATA);
-    let floor: BTreeMap<&str, i32> = FLOORS.iter().copied().collect();
+    let layer: BTreeMap<&str, i32> = LAYERS.iter().copied().collect();
     for (id, deps) in &edges {
-        let Some(from) = floor.get(names[id].as_str()) else {
+        let Some(from) = layer.get(names[id].as_str()) else {
             continue;
         };
         for dep in deps {
-            if let Some(to) = floor.get(names[dep].as_str()) {
+            if let Some(to) = layer.get(names[dep].as_str()) {
                 assert!(
                     to < from,
-                    "{} (floor {from}) depends on {} (floor {to})",
+                    "{} (layer {from}) depends on {} (layer {to})",
                     names[id],
                     names[dep]
                 );
@@ -162,8 +165,8 @@ fn arrows_point_down() {
         .collect();
     assert_eq!(
         members,
-        floor.keys().copied().collect(),
-        "FLOORS must list exactly the members of the workspace"
+        layer.keys().copied().collect(),
+        "LAYERS must list exactly the members of the workspace"
     );
     for conditional in ["squall", "squall-harness"] {
         let dependencies = reachable(&edges, &names, conditional);
@@ -175,10 +178,10 @@ fn arrows_point_down() {
 }
 
 #[test]
-fn rooms_do_not_know_what_they_must_not() {
+fn forbidden_dependencies_are_absent() {
     let (edges, names) = graph(&METADATA);
-    let knows = |room: &str| reachable(&edges, &names, room);
-    for (room, forbidden) in [
+    let dependencies_of = |package: &str| reachable(&edges, &names, package);
+    for (package, forbidden) in [
         ("squall-server", "madsim"),
         ("squall-cluster", "madsim"),
         ("squall-cluster", "squall-run"),
@@ -208,13 +211,93 @@ fn rooms_do_not_know_what_they_must_not() {
             "there is no package {forbidden}, so this rule checks nothing"
         );
         assert!(
-            !knows(room).contains(forbidden),
-            "{room} must not know {forbidden}"
+            !dependencies_of(package).contains(forbidden),
+            "{package} must not depend on {forbidden}"
         );
     }
     assert!(
-        knows("squall-machine").contains("madsim"),
-        "the test can see madsim where it is"
+        dependencies_of("squall-machine").contains("madsim"),
+        "the search does not find madsim among the dependencies of squall-machine"
+    );
+}
+
+#[test]
+fn the_engine_depends_on_no_terminal_crate_and_no_pack() {
+    let packages = METADATA["packages"].as_array().unwrap();
+    let packs_dir = root().join("sim/packs");
+    let packs: Vec<&str> = packages
+        .iter()
+        .filter(|package| {
+            Path::new(package["manifest_path"].as_str().unwrap()).starts_with(&packs_dir)
+        })
+        .map(|package| package["name"].as_str().unwrap())
+        .collect();
+    assert!(
+        packs.contains(&"squall-etcd"),
+        "the search misses packs: {packs:?}"
+    );
+    // The manifest, unlike the resolved graph, also lists optional dependencies that are disabled.
+    let engine = packages
+        .iter()
+        .find(|package| package["name"] == "squall-engine")
+        .unwrap();
+    let direct: Vec<&str> = engine["dependencies"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|dependency| dependency["kind"] != "dev")
+        .map(|dependency| dependency["name"].as_str().unwrap())
+        .collect();
+    assert!(direct.contains(&"squall-run"), "{direct:?}");
+    for forbidden in ["clap", "console", "indicatif"].iter().chain(&packs) {
+        assert!(
+            !direct.contains(forbidden),
+            "squall-engine must not depend on {forbidden}"
+        );
+    }
+}
+
+/// The engine's files that may use standard output and standard error, each with the reason. Even
+/// these may not use the printing macros.
+const MAY_USE_STANDARD_STREAMS: &[(&str, &str)] = &[
+    ("bisect.rs", "redirects the output of a build to stderr"),
+    ("tune.rs", "redirects the output of a build to stderr"),
+    ("worker.rs", "reports a worker's error to its parent"),
+    ("sweep/child.rs", "sends a worker's records to its parent"),
+    ("sweep/fork_server.rs", "sends results to the sweep"),
+];
+
+#[test]
+fn the_engine_does_not_print() {
+    let prints = |code: &str| {
+        ["print!(", "println!(", "dbg!("]
+            .iter()
+            .any(|call| code.contains(call))
+    };
+    assert!(prints(&code_only("eprintln!(\"a\");")) && !prints(&code_only("/// println!();")));
+    let src = root().join("sim/engine/src");
+    let mut stream_users = BTreeSet::new();
+    for path in sources() {
+        if !path.starts_with(&src) || path.ends_with("tests.rs") {
+            continue;
+        }
+        let name = path.strip_prefix(&src).unwrap().display().to_string();
+        let code = code_only(&fs::read_to_string(&path).unwrap());
+        assert!(
+            !prints(&code),
+            "{name} prints: return a value or report an event instead"
+        );
+        if code.contains("stdout()") || code.contains("stderr()") {
+            stream_users.insert(name);
+        }
+    }
+    let allowed = MAY_USE_STANDARD_STREAMS
+        .iter()
+        .map(|(name, _)| name.to_string());
+    assert_eq!(
+        stream_users,
+        allowed.collect(),
+        "MAY_USE_STANDARD_STREAMS must list exactly the files that use stdout or stderr"
     );
 }
 
@@ -239,7 +322,7 @@ fn the_library_without_features_links_no_pack() {
             .current_dir(root())
             .output()
             .unwrap();
-        support::ends(&out, 0)
+        support::expect_exit(&out, 0)
             .lines()
             .filter_map(|line| line.split(' ').next())
             .map(str::to_string)
@@ -247,23 +330,35 @@ fn the_library_without_features_links_no_pack() {
     };
     let (default, bare) = (linked(&[]), linked(&["--no-default-features"]));
     assert!(bare.contains("squall-run"), "{bare:?}");
-    for of_a_pack in [
+    for pack_crate in [
         "openraft",
         "squall-etcd",
         "squall-cluster",
         "squall-primary-backup",
     ] {
         assert!(
-            default.contains(of_a_pack),
-            "squall never links {of_a_pack}, so this rule checks nothing"
+            default.contains(pack_crate),
+            "squall never links {pack_crate}, so this rule checks nothing"
         );
         assert!(
-            !bare.contains(of_a_pack),
-            "without features, squall links {of_a_pack}"
+            !bare.contains(pack_crate),
+            "without features, squall links {pack_crate}"
         );
     }
 }
 
+fn is_comment(line: &str) -> bool {
+    line.trim_start().starts_with("//")
+}
+
+/// Returns `source` without its tests and comment lines, and therefore without doc examples.
+fn code_only(source: &str) -> String {
+    let source = support::without_tests(source);
+    let lines: Vec<&str> = source.lines().filter(|line| !is_comment(line)).collect();
+    lines.join("\n")
+}
+
+/// Returns every Rust file of the repository that is not generated.
 fn sources() -> Vec<PathBuf> {
     let files = ["sim", "cluster-under-test"]
         .into_iter()
@@ -282,19 +377,18 @@ fn sources() -> Vec<PathBuf> {
 }
 
 #[test]
-fn only_the_machine_names_madsim() {
-    let home = root().join("sim/machine");
-    let names_it = |path: &PathBuf| {
-        fs::read_to_string(path)
-            .unwrap()
-            .lines()
-            .any(|line| line.contains("madsim::") || line.contains("use madsim"))
+fn only_the_machine_uses_madsim() {
+    let machine = root().join("sim/machine");
+    let uses_madsim = |path: &PathBuf| {
+        fs::read_to_string(path).unwrap().lines().any(|line| {
+            line.contains("madsim::") || !is_comment(line) && line.contains("use madsim")
+        })
     };
     let users = sources()
         .into_iter()
         .filter(|path| !path.ends_with("tests/tidy.rs"))
-        .filter(names_it);
-    let (inside, outside): (Vec<_>, Vec<_>) = users.partition(|path| path.starts_with(&home));
+        .filter(uses_madsim);
+    let (inside, outside): (Vec<_>, Vec<_>) = users.partition(|path| path.starts_with(&machine));
     assert!(
         !inside.is_empty(),
         "the search does not find madsim in sim/machine"
@@ -308,8 +402,8 @@ fn only_the_machine_names_madsim() {
 #[test]
 fn yaml_has_one_reader() {
     let reads = |name: &String| {
-        let product = support::product(&fs::read_to_string(root().join(name)).unwrap());
-        product.contains("saphyr_parser::") || product.contains("serde_yaml::from_")
+        let code = support::without_tests(&fs::read_to_string(root().join(name)).unwrap());
+        code.contains("saphyr_parser::") || code.contains("serde_yaml::from_")
     };
     let names = sources()
         .into_iter()
@@ -326,7 +420,7 @@ fn yaml_has_one_reader() {
 }
 
 #[test]
-fn every_source_file_says_what_it_is() {
+fn every_source_file_starts_with_a_summary() {
     for path in sources() {
         let source = fs::read_to_string(&path).unwrap();
         let summary = source
@@ -341,8 +435,8 @@ fn every_source_file_says_what_it_is() {
     }
 }
 
-/// Words of one service. (Not `lock`: that is a mutex' word, too.)
-const OF_A_SERVICE: &[&str] = &[
+/// Words that belong to a specific service. `lock` is not listed, because mutexes use it too.
+const SERVICE_WORDS: &[&str] = &[
     "etcd",
     "lease",
     "leases",
@@ -353,53 +447,61 @@ const OF_A_SERVICE: &[&str] = &[
     "raft",
 ];
 
-/// Where they stand nevertheless, and why.
-const NAMES_A_SERVICE: &[(&str, &str)] = &[
-    (
-        "sim/cli/src/main.rs",
-        "the binary brings the packs that we ship",
-    ),
-    ("sim/cli/src/lib.rs", "the feature `etcd`"),
-    ("sim/cli/src/commands/mod.rs", "the feature `etcd`"),
-    (
-        "sim/cli/commands/src/commands/bench/checker.rs",
-        "behind the feature `etcd`",
-    ),
+/// The generic files whose code may use [`SERVICE_WORDS`], each with the reason.
+const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
     ("sim/bench/src/checker.rs", "measures the etcd model"),
     ("sim/bench/src/differential.rs", "tests the etcd model"),
+    ("sim/cli/src/main.rs", "registers the built-in packs"),
+    ("sim/cli/commands/src/lib.rs", "uses the feature `etcd`"),
+    (
+        "sim/cli/commands/src/commands/mod.rs",
+        "uses the feature `etcd`",
+    ),
     (
         "sim/cli/commands/src/commands/check.rs",
-        "the feature `etcd` checks the records of etcd's robustness tests",
+        "checks the records of etcd's robustness tests",
     ),
     (
         "sim/scenario/fuzz/src/main.rs",
-        "a workspace of its own, which fuzzes the language with a real pack",
+        "fuzzes the language with a real pack",
     ),
     (
         "sim/packs/primary-backup/src/kv.rs",
-        "a pack that reuses the etcd model's register workload and checkers",
+        "reuses the etcd model's register workload and checkers",
     ),
     (
         "sim/history/src/entry.rs",
-        "the name in files of a position",
+        "stores a position as `revision`",
     ),
     (
         "sim/history/src/observe.rs",
-        "the name in files of a position",
+        "stores a position as `revision`",
     ),
     (
         "sim/effect/src/effect.rs",
-        "what an administrator asks, as histories have it",
+        "describes admin requests as histories record them",
     ),
-    (
-        "sim/report/src/record.rs",
-        "which checker is the most telling",
-    ),
+    ("sim/report/src/record.rs", "ranks checkers by name"),
+];
+
+/// The generic files that may use [`SERVICE_WORDS`] in comments only, as examples or as ordinary
+/// words.
+const COMMENTS_MAY_NAME_A_SERVICE: &[&str] = &[
+    "sim/cli/commands/src/commands/bench/checker.rs",
+    "sim/cli/src/lib.rs",
+    "sim/effect/src/budget.rs",
+    "sim/engine/src/run/monitor.rs",
+    "sim/run/src/faults.rs",
+    "sim/run/src/pack.rs",
+    "sim/run/src/service_events.rs",
+    "sim/scenario/src/faults/admin.rs",
+    "sim/scenario/src/model/cluster.rs",
 ];
 
 #[test]
-fn nobody_but_its_pack_names_a_service() {
-    let mut idle: BTreeSet<&str> = NAMES_A_SERVICE.iter().map(|(name, _)| *name).collect();
+fn generic_crates_name_no_service() {
+    let mut unused: BTreeSet<&str> = MAY_NAME_A_SERVICE.iter().map(|(name, _)| *name).collect();
+    unused.extend(COMMENTS_MAY_NAME_A_SERVICE);
     for path in sources() {
         let name = path.strip_prefix(root()).unwrap().display().to_string();
         let is_of_a_service =
@@ -409,9 +511,9 @@ fn nobody_but_its_pack_names_a_service() {
             continue;
         }
         let source = fs::read_to_string(&path).unwrap();
-        let product = support::product(&source);
+        let code = support::without_tests(&source);
         let named = |line: &&str| {
-            // `LeaseOp` says lease, too.
+            // Split camel case, so that `LeaseOp` matches `lease`.
             let mut apart = String::new();
             for c in line.chars() {
                 if c.is_ascii_uppercase() {
@@ -421,33 +523,36 @@ fn nobody_but_its_pack_names_a_service() {
             }
             let mut words = apart.split(|c: char| !c.is_ascii_alphanumeric());
             !line.contains("sync::watch")
-                && words.any(|word| OF_A_SERVICE.contains(&word) || word.starts_with("etcd"))
+                && words.any(|word| SERVICE_WORDS.contains(&word) || word.starts_with("etcd"))
         };
-        let Some(line) = product.lines().find(named) else {
-            continue;
-        };
-        let allowed = NAMES_A_SERVICE.iter().any(|(file, _)| *file == name);
-        assert!(
-            allowed,
-            "{name} names a service, which is its pack's business: {}",
-            line.trim()
-        );
-        idle.remove(name.as_str());
+        for line in code.lines().filter(named) {
+            let allowed = MAY_NAME_A_SERVICE.iter().any(|(file, _)| *file == name)
+                || is_comment(line) && COMMENTS_MAY_NAME_A_SERVICE.contains(&name.as_str());
+            assert!(
+                allowed,
+                "{name} names a service, which only packs may do: {}",
+                line.trim()
+            );
+            unused.remove(name.as_str());
+        }
     }
-    assert!(idle.is_empty(), "these name no service any more: {idle:?}");
+    assert!(
+        unused.is_empty(),
+        "these files name no service; remove their exemptions: {unused:?}"
+    );
 }
 
-/// The files that parse message text: that of older histories, of a server's responses, and of Jepsen's log.
-const READS_SENTENCES: &[&str] = &[
-    "sim/history/src/legacy.rs",
+/// The files that parse other programs' messages: those of libtest, Jepsen and an etcd server.
+const MAY_MATCH_MESSAGES: &[&str] = &[
+    "sim/harness/src/test/worker.rs",
     "sim/linear/src/formats/line.rs",
-    "sim/packs/etcd/src/refusals.rs",
-    "sim/packs/etcd/src/user/line.rs",
+    "sim/packs/etcd/src/client/wait_queue.rs",
 ];
 
-/// The literals of several words that a source compares texts with, outside its tests.
-fn compared_sentences(source: &str) -> Vec<String> {
-    let product = support::product(source);
+/// Returns the string literals of several words that `source` compares text with, outside its tests
+/// and comments.
+fn matched_messages(source: &str) -> Vec<String> {
+    let code = code_only(source);
     let mut found = Vec::new();
     for call in [
         "contains(\"",
@@ -458,8 +563,8 @@ fn compared_sentences(source: &str) -> Vec<String> {
         "== \"",
         "!= \"",
     ] {
-        for (at, _) in product.match_indices(call) {
-            let literal = product[at + call.len()..].split('"').next().unwrap();
+        for (at, _) in code.match_indices(call) {
+            let literal = code[at + call.len()..].split('"').next().unwrap();
             let words = literal
                 .split(' ')
                 .filter(|word| word.chars().filter(|c| c.is_alphabetic()).count() > 1)
@@ -473,45 +578,45 @@ fn compared_sentences(source: &str) -> Vec<String> {
 }
 
 #[test]
-fn no_room_matches_on_a_sentence() {
+fn no_crate_matches_on_message_text() {
     assert_eq!(
-        compared_sentences("if why.contains(\"has been compacted\") && name == \"a b\" {}"),
+        matched_messages("if why.contains(\"has been compacted\") && name == \"a b\" {}"),
         ["has been compacted"]
     );
     for path in sources() {
         let name = path.strip_prefix(root()).unwrap().display().to_string();
-        let is_room =
+        let is_library_source =
             name.starts_with("sim/") && name.contains("/src/") && !name.ends_with("tests.rs");
-        if is_room && !READS_SENTENCES.contains(&name.as_str()) {
-            let found = compared_sentences(&fs::read_to_string(&path).unwrap());
+        if is_library_source && !MAY_MATCH_MESSAGES.contains(&name.as_str()) {
+            let found = matched_messages(&fs::read_to_string(&path).unwrap());
             assert!(
                 found.is_empty(),
-                "{name} compares texts with {found:?}: give what is said a type"
+                "{name} matches on the message text {found:?}: use a typed value instead"
             );
         }
     }
 }
 
 #[test]
-fn lanes_over_time_are_drawn_in_one_place() {
-    let home = root().join("sim/linear/src/lanes.rs");
+fn text_timelines_have_one_renderer() {
+    let renderer = root().join("sim/linear/src/lanes.rs");
     let draws = |source: &str| {
-        let product = support::product(source);
-        product.lines().any(|line| {
-            !line.trim_start().starts_with("//") && line.contains(['├', '┤', '┼', '┄', '╌'])
-        })
+        let code = support::without_tests(source);
+        code.lines()
+            .any(|line| !is_comment(line) && line.contains(['├', '┤', '┼', '┄', '╌']))
     };
     assert!(
-        draws(&fs::read_to_string(&home).unwrap()),
-        "the test can see what is drawn where it is"
+        draws(&fs::read_to_string(&renderer).unwrap()),
+        "the search does not find the drawing characters in lanes.rs"
     );
     for path in sources() {
         let name = path.strip_prefix(root()).unwrap().display().to_string();
-        let is_room = name.contains("/src/") && !name.ends_with("tests.rs");
-        let alone = !is_room || path == home || !draws(&fs::read_to_string(&path).unwrap());
+        let is_library_source = name.contains("/src/") && !name.ends_with("tests.rs");
+        let is_allowed =
+            !is_library_source || path == renderer || !draws(&fs::read_to_string(&path).unwrap());
         assert!(
-            alone,
-            "{name} draws a lane of its own: sim/linear's `Lanes` does that"
+            is_allowed,
+            "{name} draws its own timeline: use `Lanes` from sim/linear"
         );
     }
 }
@@ -535,11 +640,12 @@ fn registry_entries_are_documented_and_their_examples_parse() {
                 ""
             };
             format!(
-                "format: 1\nname: x\nsystem: {system}\n{cluster}workloads:\n  - {workload}\nduration: 9s\nfaults:\n  - at: 1s\n    {fault}\n"
+                "format: 1\nname: x\nsystem: {system}\n{cluster}workloads:\n  - {workload}\n\
+                 duration: 9s\nfaults:\n  - at: 1s\n    {fault}\n"
             )
         };
         let (some_load, some_fault) = (pack.workloads()[0].example, "kill: { target: one }");
-        // Not every system has everything that faults are about.
+        // Check the faults only with a pack that supports all of them.
         for kind in faults::REGISTRY
             .iter()
             .filter(|_| pack.gives() == squall_run::Gives::EVERYTHING)
@@ -575,7 +681,8 @@ fn registry_entries_are_documented_and_their_examples_parse() {
 #[test]
 fn every_planted_bug_has_a_canary_that_names_its_checker() {
     let etcd = squall_etcd::Etcd;
-    // What a library does by default is planted, too, to be measured: docs/findings has a table of it. Most of it is no violation.
+    // The `openraft-` bugs restore the library's defaults so that their cost can be measured (see
+    // docs/findings). Most of them violate no property.
     let bugs: Vec<_> = etcd
         .bugs()
         .into_iter()
@@ -598,13 +705,13 @@ fn every_planted_bug_has_a_canary_that_names_its_checker() {
         };
         assert!(
             squall_judge::every(etcd.checkers()).any(|c| c.name == checker),
-            "{checker} is no checker"
+            "{checker} is not a checker"
         );
     }
 }
 
 #[test]
-fn every_scenario_of_the_repository_parses_and_plans_and_its_plan_prints_and_parses() {
+fn every_scenario_parses_and_its_plan_round_trips() {
     let mut files = support::files_below(&root().join("scenarios"));
     files.retain(|path| path.extension().is_some_and(|e| e == "yaml"));
     assert!(
@@ -617,13 +724,13 @@ fn every_scenario_of_the_repository_parses_and_plans_and_its_plan_prints_and_par
         let scenario = support::parse(&name, &fs::read_to_string(&path).unwrap());
         let plan =
             squall_scenario::plan(&scenario.unwrap_or_else(|e| panic!("{e}")), 1).to_yaml_text();
-        let back = support::parse("plan", &plan).unwrap_or_else(|e| panic!("{name}: {e}"));
+        let reparsed = support::parse("plan", &plan).unwrap_or_else(|e| panic!("{name}: {e}"));
         assert!(
-            back.to_yaml_text() == plan,
+            reparsed.to_yaml_text() == plan,
             "{name}: its plan changes when it is printed and parsed"
         );
         assert!(
-            squall_scenario::Plan::try_from(back).is_ok(),
+            squall_scenario::Plan::try_from(reparsed).is_ok(),
             "{name}: its printed plan is not a plan"
         );
     }

@@ -1,4 +1,5 @@
-//! Scenarios that once got a wrong verdict: false passes, false alarms, and timings that cannot work.
+//! Scenarios that are prone to wrong verdicts: false passes, false alarms, and timings that cannot
+//! work.
 
 use crate::support::parse;
 use squall_history::{EntryKind, History};
@@ -18,18 +19,18 @@ fn simulate(body: &str, seed: u64) -> (History, Judged) {
         seed,
     );
     let history = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
-    let judged = judge(&history, &[], squall_etcd_model::checks::ALL);
-    (history, judged)
+    let checked = judge(&history, &[], squall_etcd_model::checks::ALL);
+    (history, checked)
 }
 
-fn assert_valid(judged: &Judged) {
+fn assert_valid(checked: &Judged) {
     assert!(
-        judged
+        checked
             .verdicts
             .iter()
             .all(|(_, verdict)| *verdict == Verdict::Valid),
         "{:?}",
-        judged.verdicts
+        checked.verdicts
     );
 }
 
@@ -53,11 +54,11 @@ fn a_run_that_wrote_does_not_end_before_a_write_succeeds_after_the_heal() {
         "script: { ops: [ { at: 500ms, put: { key: a, value: v } } ] }",
     ] {
         let fault = "faults: [ { at: 450ms, kill: { target: n1 } } ]\nclients: { timeout: 200ms }";
-        let (history, judged) = simulate(
+        let (history, checked) = simulate(
             &format!("cluster: {{ nodes: 1 }}\nworkloads: [ {workloads} ]\nduration: 1s\n{fault}"),
             1,
         );
-        assert_valid(&judged);
+        assert_valid(&checked);
         let view = squall_history::View::new(&history);
         let healed = history
             .iter()
@@ -80,19 +81,20 @@ fn a_run_that_wrote_does_not_end_before_a_write_succeeds_after_the_heal() {
 
 #[test]
 fn waiting_for_a_lock_is_no_outage() {
-    let body = "cluster: { nodes: 1 }\nworkloads: [ lock: { clients: 3, think: 200ms, ttl: 30 } ]\nduration: 5s\n\
-                faults: [ { at: 1s, load: { idle: { for: 3500ms } } } ]\navailable: { max_gap: 1s }";
+    let body = "cluster: { nodes: 1 }\nworkloads: [ lock: { clients: 3, think: 200ms, \
+         ttl: 30 } ]\nduration: 5s\n\
+         faults: [ { at: 1s, load: { idle: { for: 3500ms } } } ]\navailable: { max_gap: 1s }";
     assert_valid(&simulate(body, 1).1);
 }
 
 fn assert_outage_is_found(workloads: &str) {
     let faults =
         "faults: [ { at: 1s, pause: { target: n1, for: 9s } } ]\navailable: { max_gap: 3s }";
-    let (_, judged) = simulate(
+    let (_, checked) = simulate(
         &format!("cluster: {{ nodes: 1 }}\nworkloads: [ {workloads} ]\nduration: 11s\n{faults}"),
         1,
     );
-    assert_eq!(judged.violated(), ["available"], "{workloads}");
+    assert_eq!(checked.violated(), ["available"], "{workloads}");
 }
 
 #[test]
@@ -106,12 +108,12 @@ fn assert_slow_links_work(latency_ms: u64, workload: &str) -> Judged {
         "nodes: 3, heartbeat: 1s, election_timeout: 4s..6s, network: {{ latency: {latency_ms}ms }}"
     );
     let rest = "clients: { timeout: 8s }\nduration: 15s\nliveness: { within: 60s }";
-    let (_, judged) = simulate(
+    let (_, checked) = simulate(
         &format!("cluster: {{ {cluster} }}\nworkloads: [ {workload}: {{ clients: 2 }} ]\n{rest}"),
         1,
     );
-    assert_valid(&judged);
-    judged
+    assert_valid(&checked);
+    checked
 }
 
 #[test]
@@ -168,7 +170,8 @@ fn lint_rejects_only_timeouts_that_cannot_elect_a_leader() {
 
 #[test]
 fn a_scenario_that_expects_a_violation_may_have_impossible_timeouts() {
-    let source = "format: 1\nname: x\ncluster: { network: { latency: 200ms } }\nworkloads: [ register: {} ]\nduration: 1s\n";
+    let source = "format: 1\nname: x\ncluster: { network: { latency: 200ms } }\n\
+         workloads: [ register: {} ]\nduration: 1s\n";
     assert!(crate::support::parse("x", source).is_err());
     assert!(
         crate::support::parse("x", &format!("{source}expect: {{ violation: liveness }}\n")).is_ok()
@@ -176,12 +179,13 @@ fn a_scenario_that_expects_a_violation_may_have_impossible_timeouts() {
 }
 
 #[test]
-fn the_verdict_says_that_there_never_was_a_leader() {
+fn the_witness_reports_that_no_leader_was_elected() {
     // Lint cannot reject this, because a round trip could be fast.
-    let body = "cluster: { nodes: 2, network: { latency: 140ms..5s } }\nworkloads: [ register: { clients: 1 } ]\nduration: 1s\n\
-                liveness: { within: 2s }";
-    let (_, judged) = simulate(body, 1);
-    let summary = judged.verdicts.iter().find_map(|(_, verdict)| {
+    let body = "cluster: { nodes: 2, network: { latency: 140ms..5s } }\n\
+         workloads: [ register: { clients: 1 } ]\nduration: 1s\n\
+         liveness: { within: 2s }";
+    let (_, checked) = simulate(body, 1);
+    let summary = checked.verdicts.iter().find_map(|(_, verdict)| {
         if let Verdict::Invalid(w) = verdict {
             Some(&w.summary)
         } else {
@@ -191,7 +195,7 @@ fn the_verdict_says_that_there_never_was_a_leader() {
     assert!(
         summary.is_some_and(|summary| summary.contains("never elected a leader")),
         "{:?}",
-        judged.verdicts
+        checked.verdicts
     );
 }
 
@@ -235,7 +239,8 @@ fn lint_rejects_a_scenario_in_which_no_time_can_pass() {
 
 #[test]
 fn a_single_election_timeout_is_the_start_of_a_range() {
-    let body = "cluster: { nodes: 3, election_timeout: 250ms }\nworkloads: [ register: { clients: 1, think: 200ms } ]\nduration: 1s";
+    let body = "cluster: { nodes: 3, election_timeout: 250ms }\n\
+         workloads: [ register: { clients: 1, think: 200ms } ]\nduration: 1s";
     let timeouts = parse("x", &source(body))
         .unwrap()
         .cluster

@@ -1,7 +1,7 @@
 //! Released flags are accepted, and released JSON keys are emitted.
 
 use super::{NEW, OLD, documents, fixture, read, stored};
-use crate::support::{ends, squall, text};
+use crate::support::{expect_exit, squall, text};
 use serde_json::{Value, json};
 use std::fs;
 
@@ -40,22 +40,60 @@ fn released_flags_are_accepted() {
         "squall check --time-limit soon",
         "squall list nothing",
     ] {
-        ends(&parse(wrong), 2);
+        expect_exit(&parse(wrong), 2);
     }
 }
 
-/// Whether `value` has a value of this JSON type at a path such as `.failures[].kinds.*.ok`.
-fn has(value: &Value, path: &str, kind: &str) -> bool {
+#[test]
+fn renamed_flags_and_commands_keep_their_old_spellings() {
+    let dir = tempfile::tempdir().unwrap();
+    let run = |line: &str| squall(dir.path(), &line.split(' ').collect::<Vec<_>>());
+    // Each case has a command, the current spelling, an old spelling, and the flag's value.
+    for (command, current, old, value) in [
+        ("run", "--save", "--keep", ""),
+        ("replay", "--save", "--keep", ""),
+        ("replay", "--causes-of", "--led-to", " c1"),
+        ("sweep", "--sensitivity", "--bites", ""),
+        ("sweep", "--sensitivity", "--expect-detection", ""),
+        ("check", "--nil-means-absent", "--nil-is-seen", ""),
+        ("init", "--path", "--squall", " dir"),
+        ("night init", "--scheduler", "--engine", " cron"),
+        ("night add", "--history", "--nights", " a.jsonl"),
+        ("night mark-known", "--history", "--nights", " a.jsonl"),
+    ] {
+        expect_exit(&run(&format!("{command} {old}{value} --help")), 0);
+        // Giving both spellings repeats one argument, which shows that they mean the same.
+        let both = run(&format!("{command} {current}{value} {old}{value}"));
+        expect_exit(&both, 2);
+        let error = text(&both.stderr);
+        assert!(
+            error.contains(&format!("argument '{current}")) && error.contains("multiple times"),
+            "{command} {old}: {error}"
+        );
+    }
+    for (current, old) in [
+        ("night mark-known", "night know"),
+        ("night mark-known", "night acknowledge"),
+        ("bench simulator", "bench world"),
+    ] {
+        let help = |command: &str| expect_exit(&run(&format!("{command} --help")), 0);
+        assert_eq!(help(old), help(current), "{old}");
+    }
+}
+
+/// Returns whether `value` has a value of the JSON type `kind` at a path such as
+/// `.failures[].kinds.*.ok`.
+fn has_path(value: &Value, path: &str, kind: &str) -> bool {
     if let Some(rest) = path.strip_prefix("[]") {
         return value
             .as_array()
-            .is_some_and(|all| all.iter().any(|item| has(item, rest, kind)));
+            .is_some_and(|all| all.iter().any(|item| has_path(item, rest, kind)));
     }
     if let Some(path) = path.strip_prefix('.') {
         let (key, rest) = path.split_at(path.find(['.', '[']).unwrap_or(path.len()));
         return value.as_object().is_some_and(|all| {
             all.iter()
-                .any(|(name, item)| (key == "*" || key == name) && has(item, rest, kind))
+                .any(|(name, item)| (key == "*" || key == name) && has_path(item, rest, kind))
         });
     }
     let actual = match value {
@@ -72,13 +110,13 @@ fn has(value: &Value, path: &str, kind: &str) -> bool {
 #[test]
 fn a_missing_key_or_another_type_is_noticed() {
     let value = json!({ "runs": [{ "kinds": { "get": { "ok": 1 } } }], "none": [] });
-    assert!(has(&value, ".runs[].kinds.*.ok", "number"));
+    assert!(has_path(&value, ".runs[].kinds.*.ok", "number"));
     for (path, kind) in [
         (".runs[].kinds.*.ok", "string"),
         (".runs[].kinds.*.fail", "any"),
         (".none[].ok", "any"),
     ] {
-        assert!(!has(&value, path, kind), "{path} {kind}");
+        assert!(!has_path(&value, path, kind), "{path} {kind}");
     }
 }
 
@@ -102,7 +140,7 @@ fn keys_are_emitted(release: &str) {
             if !values
                 .get_or_insert_with(|| documents(&output))
                 .iter()
-                .any(|value| has(value, path, kind))
+                .any(|value| has_path(value, path, kind))
             {
                 missing.push(format!("{step}: {path} ({kind})"));
             }

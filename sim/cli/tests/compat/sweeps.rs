@@ -5,7 +5,7 @@ use serde_json::Value;
 use std::fs;
 use tempfile::TempDir;
 
-/// Each scenario of a merged sweep, with its verdict counts.
+/// Returns each scenario of a merged sweep, with its verdict counts.
 fn verdicts(sweep: &Value) -> Value {
     let scenarios = sweep["scenarios"].as_array().unwrap().iter();
     scenarios
@@ -15,7 +15,14 @@ fn verdicts(sweep: &Value) -> Value {
 
 /// Returns the groups of failures with only the keys that the releases had.
 fn released_fingerprints(sweep: &Value) -> Value {
-    let released = |g: &Value| json!({ "fingerprint": g["fingerprint"], "count": g["count"], "scenario": g["scenario"], "seed": g["seed"] });
+    let released = |g: &Value| {
+        json!({
+            "fingerprint": g["fingerprint"],
+            "count": g["count"],
+            "scenario": g["scenario"],
+            "seed": g["seed"],
+        })
+    };
     sweep["fingerprints"]
         .as_array()
         .unwrap()
@@ -30,7 +37,11 @@ fn sweeps_and_shards_of_6ceb66f_merge() {
     let recorded = &documents(&read(&dir, "nights.jsonl"))[0]["night"];
     for parts in ["sweep", "shard-1 shard-2"] {
         let merged = json(&dir, &format!("merge {parts}"), 1);
-        let expected = json!({ "stored": { "valid": 2 }, "failing": { "valid": 1, "invalid": 1 }, "00-broken-store": { "invalid": 1 } });
+        let expected = json!({
+            "stored": { "valid": 2 },
+            "failing": { "valid": 1, "invalid": 1 },
+            "00-broken-store": { "invalid": 1 },
+        });
         assert_eq!(verdicts(&merged), expected, "{parts}");
         assert_eq!(
             (&merged["records_digest"], &merged["cut_short"]),
@@ -39,7 +50,12 @@ fn sweeps_and_shards_of_6ceb66f_merge() {
         );
         assert_eq!(
             released_fingerprints(&merged),
-            json!([{ "fingerprint": "tickets/no-order", "count": 1, "scenario": "failing", "seed": "1" }])
+            json!([{
+                "fingerprint": "tickets/no-order",
+                "count": 1,
+                "scenario": "failing",
+                "seed": "1",
+            }])
         );
         let saved = merged["failures"][0]["kept"].as_str().unwrap();
         assert_eq!(
@@ -55,7 +71,7 @@ fn sweeps_and_shards_of_6ceb66f_merge() {
 }
 
 #[test]
-fn nights_of_6ceb66f_are_read_and_continued() {
+fn nightly_history_of_6ceb66f_is_read_and_extended() {
     let dir = stored(NEW);
     let before = read(&dir, "nights.jsonl");
     // The file has this sweep already, and marks its finding as known.
@@ -85,7 +101,7 @@ fn nights_of_6ceb66f_are_read_and_continued() {
 }
 
 #[test]
-fn a_sweep_of_1657bdb_merges_and_becomes_a_night() {
+fn a_sweep_of_1657bdb_merges_and_is_added_to_the_nightly_history() {
     let dir = stored(OLD);
     for parts in ["sweep", "sweep reports/latest"] {
         let merged = json(&dir, &format!("merge {parts}"), 0);
@@ -110,7 +126,8 @@ fn a_sweep_of_1657bdb_merges_and_becomes_a_night() {
     assert!(nights[0]["night"]["at"].as_u64() > Some(0));
 }
 
-/// Writes one of two shards as release 1657bdb did, by varying the fixture. A run is its scenario, seed, verdict and `met`.
+/// Writes one of two shards as release 1657bdb did, by varying the fixture. A run is its scenario,
+/// seed, verdict and `met`.
 fn write_old_shard(dir: &TempDir, shard: u64, runs: &[(&str, &str, &str, bool)]) {
     let (mut header, template) = (
         documents(&read(dir, "sweep/sweep.json")).remove(0),
@@ -184,7 +201,12 @@ fn canaries_regressions_and_missing_shards_of_1657bdb_are_recognized() {
         );
         assert_eq!(
             released_fingerprints(&merged),
-            json!([{ "fingerprint": "durable/lost", "count": 1, "scenario": "stored", "seed": "0" }])
+            json!([{
+                "fingerprint": "durable/lost",
+                "count": 1,
+                "scenario": "stored",
+                "seed": "0",
+            }])
         );
     }
     stdout(&dir, "night add shard-1", 0);

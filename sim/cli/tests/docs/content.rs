@@ -4,7 +4,7 @@ use super::{
     markdown::Page,
     repository::{Problem, Repository, assert_none, assert_reported},
 };
-use crate::support::{ends, scenarios, squall};
+use crate::support::{expect_exit, scenarios, squall};
 
 const SIZE_LIMITS_KB: &[(&str, usize)] = &[
     ("README.md", 7),
@@ -17,9 +17,21 @@ const TEMPLATE_SOURCES: [&str; 2] = [
     "sim/init/template/service/src/lib.rs",
 ];
 
-/// Reports each Rust block of `page` that is not part of one of the `sources`, ignoring whitespace.
+/// Removes the white space and trailing commas of `code`, which depend on its line width.
+fn compact(code: &str) -> String {
+    let code: String = code.split_whitespace().collect();
+    [")", "]", "}", ">"]
+        .iter()
+        .fold(code, |code, close| {
+            code.replace(&format!(",{close}"), close)
+        })
+        .trim_end_matches(',')
+        .to_string()
+}
+
+/// Reports each Rust block of `page` that is not part of one of the `sources`, ignoring white space
+/// and trailing commas.
 fn foreign_excerpts(page: &Page, sources: &[String]) -> Vec<Problem> {
-    let compact = |text: &str| text.split_whitespace().collect::<String>();
     let blocks = page.blocks.iter().filter(|block| block.language == "rust");
     let foreign = blocks.filter(|block| {
         !sources
@@ -37,7 +49,7 @@ fn foreign_excerpts(page: &Page, sources: &[String]) -> Vec<Problem> {
         .collect()
 }
 
-/// Whether `text` has the subcommand as `squall NAME` or at the start of a code span.
+/// Returns whether `text` has the subcommand as `squall NAME` or at the start of a code span.
 fn documents(text: &str, subcommand: &str) -> bool {
     let is_whole_word = |rest: &str| !rest.starts_with(|c: char| c.is_alphanumeric() || c == '-');
     [format!("squall {subcommand}"), format!("`{subcommand}")]
@@ -78,7 +90,7 @@ fn rust_in_the_service_guide_comes_from_the_template() {
 
 #[test]
 fn every_subcommand_is_in_the_command_reference() {
-    let help = ends(&squall(&scenarios(), &["--help"]), 0);
+    let help = expect_exit(&squall(&scenarios(), &["--help"]), 0);
     let section = help
         .lines()
         .skip_while(|line| *line != "Commands:")
@@ -111,6 +123,15 @@ fn an_altered_excerpt_is_reported() {
         &foreign_excerpts(&page, &["fn f() { let a = 1; }".to_string()]),
         &["p.md:5: not an excerpt"],
     );
+}
+
+#[test]
+fn excerpts_may_differ_only_in_white_space_and_trailing_commas() {
+    assert_eq!(
+        compact("f(\n    [a, b,],\n    S { c, },\n),"),
+        compact("f([a, b], S { c })")
+    );
+    assert_ne!(compact("f(a, b)"), compact("f(a b)"));
 }
 
 #[test]

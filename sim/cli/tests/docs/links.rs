@@ -1,10 +1,11 @@
-//! Checks that relative links, images and anchors resolve, and that the index leads to every page of the manual.
+//! Checks that relative links, images and anchors resolve, and that the index leads to every page
+//! of the manual.
 
 use super::{
     markdown::Page,
     repository::{Problem, Repository, assert_none, assert_reported, resolve},
 };
-use crate::support::{ends, squall};
+use crate::support::{expect_exit, squall};
 use std::collections::BTreeSet;
 
 const INDEX: &str = "docs/README.md";
@@ -47,7 +48,8 @@ fn follow(repository: &Repository, from: &str, target: &str) -> Result<Option<St
     Ok(file)
 }
 
-/// Whether `anchor` is a heading of a page, or a line (`L10`, `L10-L20`) or an element id of another file.
+/// Returns whether `anchor` is a heading of a page, or a line (`L10`, `L10-L20`) or an element id
+/// of another file.
 pub fn has_anchor(repository: &Repository, file: &str, anchor: &str) -> bool {
     if file.ends_with(".md") {
         return repository.page(file).anchors.contains(anchor);
@@ -124,7 +126,7 @@ fn every_page_is_reachable_from_the_index() {
 #[test]
 fn links_in_the_single_page_scenario_reference_resolve() {
     let dir = tempfile::tempdir().unwrap();
-    let reference = ends(&squall(dir.path(), &["list", "reference"]), 0);
+    let reference = expect_exit(&squall(dir.path(), &["list", "reference"]), 0);
     let repository = Repository::create(dir.path(), &[("reference.md", &reference)]);
     assert!(!repository.page("reference.md").links.is_empty());
     assert_none(broken_links(&repository));
@@ -132,10 +134,12 @@ fn links_in_the_single_page_scenario_reference_resolve() {
 
 #[test]
 fn broken_links_images_and_anchors_are_reported() {
-    let good = "# The `run` command: flags\n# Twice\n# Twice\n\n[a](#the-run-command-flags) [b](#twice-1) [c](../src) [d](/src/a.rs#L2)\n\
-                [e](https://example.com/missing.md) [f](..#top) `[g](missing.md)` [h]\n";
-    let bad = "[a](missing.md)\n![b](missing.png)\n[c](good.md#twice-2)\n[d](#nothing)\n[e](../../outside.md)\n\
-               <img src=\"missing.svg\"> and\n[f](../src/a.rs#L3)\n[g][label]\n";
+    let good = "# The `run` command: flags\n# Twice\n# Twice\n\n\
+         [a](#the-run-command-flags) [b](#twice-1) [c](../src) [d](/src/a.rs#L2)\n\
+         [e](https://example.com/missing.md) [f](..#top) `[g](missing.md)` [h]\n";
+    let bad = "[a](missing.md)\n![b](missing.png)\n[c](good.md#twice-2)\n[d](#nothing)\n\
+         [e](../../outside.md)\n\
+         <img src=\"missing.svg\"> and\n[f](../src/a.rs#L3)\n[g][label]\n";
     let dir = tempfile::tempdir().unwrap();
     let files = [
         ("README.md", "# Top\n"),

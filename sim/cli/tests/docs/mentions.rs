@@ -7,7 +7,8 @@ use super::{
 
 const SOURCE_EXTENSIONS: &[&str] = &["rs", "yaml", "yml", "toml", "sh", "py", "js", "proto"];
 
-/// A path that starts with one of these is a path in the repository. Other paths belong to other projects or to output.
+/// A path that starts with one of these is a path in the repository. Other paths belong to other
+/// projects or to output.
 const ROOTS: &[&str] = &[
     "docs/",
     "sim/",
@@ -33,7 +34,8 @@ fn mentions(line: &str) -> impl Iterator<Item = (&str, &str)> {
                 name.starts_with(|c: char| c.is_ascii_uppercase()) && name == name.to_uppercase()
             };
             match stem.rsplit_once('/') {
-                // Without a directory, only names in capitals are conventional enough to be checked.
+                // Without a directory, only names in capitals are conventional enough to be
+                // checked.
                 None => is_capitals(stem),
                 Some((directory, _)) => {
                     let has_placeholder =
@@ -75,7 +77,8 @@ fn stale_mentions(repository: &Repository) -> Vec<Problem> {
         let is_test =
             source.ends_with(".rs") && (source.contains("/tests/") || source.ends_with("tests.rs"));
         for (line, number) in repository.read(source).lines().zip(1..) {
-            // String literals of tests name made-up files. Elsewhere they are messages, which must be right too.
+            // String literals of tests name made-up files. Elsewhere they are messages, which must
+            // be right too.
             let text = if is_test {
                 line.split_once("//").map_or("", |(_, comment)| comment)
             } else {
@@ -108,7 +111,8 @@ fn markdown_files_mentioned_in_sources_exist() {
 fn a_mention_of_a_missing_file_is_reported() {
     let comment = "/".repeat(2);
     let source = format!(
-        "{comment} See `docs/a.md#title`, docs/TOPIC/a.md and other/b.md.\n{comment} See docs/a.md#gone and GONE.md.\n"
+        "{comment} See `docs/a.md#title`, docs/TOPIC/a.md and other/b.md.\n\
+         {comment} See docs/a.md#gone and GONE.md.\n"
     );
     let files = [
         ("docs/a.md", "# Title\n"),

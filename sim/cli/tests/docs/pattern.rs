@@ -2,11 +2,13 @@
 
 const WILDCARD: &str = "...";
 
-/// Returns the index of the first expected line that cannot be matched, or `expected.len()` if the output has lines left over.
-/// Returns `None` if the output matches. Whitespace at the end of a line and blank lines at the end of the output are ignored.
+/// Returns the index of the first expected line that cannot be matched, or `expected.len()` if the
+/// output has lines left over. Returns `None` if the output matches. Whitespace at the end of a
+/// line and blank lines at the end of the output are ignored.
 pub fn first_mismatch(expected: &[String], output: &str) -> Option<usize> {
     let lines: Vec<&str> = output.trim_end().lines().map(str::trim_end).collect();
-    // How many lines of output the expected lines so far can have consumed, in ascending order.
+    // The possible numbers of output lines that the expected lines so far have consumed, in
+    // ascending order.
     let mut consumed = vec![0];
     for (index, pattern) in expected.iter().enumerate() {
         consumed = if pattern.trim() == WILDCARD {

@@ -1,4 +1,5 @@
-//! Replaces the loopback ports of a page by free ones, so that pages can run in parallel on any machine.
+//! Replaces the loopback ports of a page by free ones, so that pages can run in parallel on any
+//! machine.
 
 use std::{
     collections::BTreeMap,
@@ -31,9 +32,11 @@ impl Ports {
     }
 }
 
-/// Finds a free port with as many digits as `port` (at least four), so that tables in the output keep their widths.
+/// Finds a free port with as many digits as `port` (at least four), so that tables in the output
+/// keep their widths.
 ///
-/// The candidates lie below Linux's ephemeral range, so another test that binds port 0 cannot take one before the page uses it.
+/// The candidates lie below Linux's ephemeral range, so another test that binds port 0 cannot take
+/// one before the page uses it.
 fn free_port_like(port: u16) -> u16 {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let (first, count) = if port < 10_000 {

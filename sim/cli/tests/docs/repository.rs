@@ -67,7 +67,8 @@ pub struct Repository {
 }
 
 impl Repository {
-    /// Lists this checkout. Files that git ignores are left out, because a fresh clone does not have them.
+    /// Lists this checkout. Files that git ignores are left out, because a fresh clone does not
+    /// have them.
     pub fn checkout() -> Repository {
         let root = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("../..")
@@ -87,7 +88,7 @@ impl Repository {
             "--others",
             "--exclude-standard",
         ];
-        let listed = crate::support::ends(
+        let listed = crate::support::expect_exit(
             &Command::new("git")
                 .args(args)
                 .current_dir(&root)
@@ -162,7 +163,8 @@ impl Repository {
     }
 }
 
-/// Resolves `target` against the directory of the file `from`. Returns `None` if the result is outside the repository.
+/// Resolves `target` against the directory of the file `from`. Returns `None` if the result is
+/// outside the repository.
 pub fn resolve(from: &str, target: &str) -> Option<String> {
     let mut parts: Vec<&str> = if target.starts_with('/') {
         Vec::new()

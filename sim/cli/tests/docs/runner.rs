@@ -166,9 +166,11 @@ $ grep -c :2379 conf/a.yaml  # exits 1
 #[test]
 fn wrong_output_is_reported_with_both_versions() {
     let problems = run_source(
-        "```console\n$ echo actual\nexpected\n$ echo only-stderr >&2\nonly-stderr\n$ seq 2\n1\n```\n",
+        "```console\n$ echo actual\nexpected\n$ echo only-stderr >&2\nonly-stderr\n$ seq 2\n1\n\
+         ```\n",
     );
-    let first = "p.md:2: output does not match at \"expected\"\n  $ echo actual\n  expected output:\n    |expected\n  actual output:\n    |actual\n";
+    let first = "p.md:2: output does not match at \"expected\"\n  $ echo actual\n  expected \
+         output:\n    |expected\n  actual output:\n    |actual\n";
     assert_reported(
         &problems,
         &[
@@ -182,7 +184,8 @@ fn wrong_output_is_reported_with_both_versions() {
 #[test]
 fn wrong_exit_codes_are_reported() {
     let problems = run_source(
-        "```console\n$ false\n$ true # exits 1\n$ (exit 2) # exits 1\n$ echo 'unclosed\n$ exit 0\n$ true\n```\n",
+        "```console\n$ false\n$ true # exits 1\n$ (exit 2) # exits 1\n$ echo 'unclosed\n\
+         $ exit 0\n$ true\n```\n",
     );
     assert_reported(
         &problems,

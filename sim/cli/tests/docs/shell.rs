@@ -1,7 +1,7 @@
 //! Runs the steps of one page in one bash process, in a temporary directory.
 
 use super::{ports::Ports, steps::Step};
-use crate::support::{binary, ends, squall};
+use crate::support::{binary, expect_exit, squall};
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
 use std::{
     fs,
@@ -17,8 +17,9 @@ use std::{
 };
 use tempfile::TempDir;
 
-/// Sources `N.sh` for each step and records its output and exit code. A step sees the previous one's exit code in `$?`.
-/// The trap stops background jobs even if the test program itself is interrupted.
+/// Sources `N.sh` for each step and records its output and exit code. A step sees the previous
+/// one's exit code in `$?`. The trap stops background jobs even if the test program itself is
+/// interrupted.
 const DRIVER: &str = r#"
 trap '((BASHPID == $$)) && kill -KILL 0' EXIT
 docs_dir=$1 docs_count=$2 docs_code=0
@@ -31,7 +32,8 @@ for ((docs_step = 0; docs_step < docs_count; docs_step++)); do
 done
 "#;
 
-/// Stands in for cargo. The harness gets the `argv[0]` that it has in a project made by `squall init`.
+/// Stands in for cargo. The harness gets the `argv[0]` that it has in a project made by `squall
+/// init`.
 const CARGO: &str = r#"#!/usr/bin/env bash
 if [[ ${1-} != harness ]]; then
     echo "the docs test runs only 'cargo harness'; put <!-- run by: .ci/stages/NAME.sh --> before this block" >&2
@@ -48,7 +50,8 @@ pub struct Outcome {
     pub stderr: String,
 }
 
-/// A temporary directory with `work/` (where the page runs), `bin/` (first on its `PATH`), `home/` and `steps/`.
+/// A temporary directory with `work/` (where the page runs), `bin/` (first on its `PATH`), `home/`
+/// and `steps/`.
 pub struct Shell {
     dir: TempDir,
     pub ports: Ports,
@@ -67,7 +70,8 @@ impl Shell {
         }
     }
 
-    /// Creates the environment that the manual assumes: the programs are installed and `squall examples` has run.
+    /// Creates the environment that the manual assumes: the programs are installed and `squall
+    /// examples` has run.
     pub fn with_squall() -> Shell {
         let shell = Shell::bare();
         for name in ["squall", "squall-node", "squall-ctl"] {
@@ -76,7 +80,7 @@ impl Shell {
         symlink(built("examples/ledger"), shell.path("ledger")).unwrap();
         fs::write(shell.path("bin/cargo"), CARGO).unwrap();
         fs::set_permissions(shell.path("bin/cargo"), fs::Permissions::from_mode(0o755)).unwrap();
-        ends(&squall(&shell.path("work"), &["examples"]), 0);
+        expect_exit(&squall(&shell.path("work"), &["examples"]), 0);
         shell
     }
 
@@ -84,7 +88,8 @@ impl Shell {
         self.dir.path().join(name)
     }
 
-    /// Runs the steps and then kills every process that they started. Returns an outcome for each step that was reached.
+    /// Runs the steps and then kills every process that they started. Returns an outcome for each
+    /// step that was reached.
     pub fn run(&mut self, steps: &[Step], timeout: Duration) -> Vec<Outcome> {
         let dir = self.path("steps");
         let file = |index: usize, extension: &str| dir.join(format!("{index}.{extension}"));
@@ -145,7 +150,8 @@ impl Shell {
     }
 }
 
-/// Runs `command` as the leader of a new process group, and kills the group when the leader exits or the time is up.
+/// Runs `command` as the leader of a new process group, and kills the group when the leader exits
+/// or the time is up.
 fn run_process_group(mut command: Command, timeout: Duration) {
     command
         .process_group(0)
@@ -156,7 +162,8 @@ fn run_process_group(mut command: Command, timeout: Duration) {
     let pid = Pid::from_child(&leader);
     let (exited, on_exit) = mpsc::channel();
     thread::scope(|scope| {
-        // NOWAIT leaves the leader unreaped, so its id cannot belong to another group when the signal is sent.
+        // NOWAIT leaves the leader unreaped, so its id cannot belong to another group when the
+        // signal is sent.
         scope.spawn(move || {
             exited.send(
                 waitid(

@@ -1,10 +1,13 @@
 //! Turns the code blocks of a page into steps, and checks the blocks that are not run.
 //!
-//! * In a `console` block, `$ ` starts a command and a trailing `\` continues it. The lines up to the next command are its expected
-//!   standard output; if there are none, the output is not compared. `...` matches any text, or any number of lines if it is alone.
+//! * In a `console` block, `$ ` starts a command and a trailing `\` continues it. The lines up to
+//!   the next command are its expected standard output; if there are none, the output is not
+//!   compared. `...` matches any text, or any number of lines if it is alone.
 //! * A command must exit with 0, unless it ends with the comment `# exits N`.
-//! * A block with `title="PATH"` in its info string is written to that path, relative to the shell's current directory.
-//! * A `console` block after the line `<!-- run by: .ci/stages/NAME.sh -->` is not run. That script must contain its commands.
+//! * A block with `title="PATH"` in its info string is written to that path, relative to the
+//!   shell's current directory.
+//! * A `console` block after the line `<!-- run by: .ci/stages/NAME.sh -->` is not run. That script
+//!   must contain its commands.
 //! * No other block may contain commands.
 
 use super::{
@@ -247,8 +250,9 @@ fn untested_commands_and_malformed_blocks_are_reported() {
 
 #[test]
 fn a_delegated_command_that_its_stage_does_not_run_is_reported() {
-    let page = "<!-- run by: .ci/stages/a.sh -->\n```console\n$ cargo test \\\n    --locked  # exits 1\n$ cargo doc\n```\n\n\
-                <!-- run by: .ci/stages/b.sh -->\n```console\n$ cargo test\n```\n";
+    let page = "<!-- run by: .ci/stages/a.sh -->\n```console\n\
+         $ cargo test \\\n    --locked  # exits 1\n$ cargo doc\n```\n\n\
+         <!-- run by: .ci/stages/b.sh -->\n```console\n$ cargo test\n```\n";
     let dir = tempfile::tempdir().unwrap();
     let repository = Repository::create(
         dir.path(),

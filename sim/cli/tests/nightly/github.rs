@@ -1,4 +1,5 @@
-//! Runs a scheduled GitHub workflow: its jobs, conditions, expressions, artifacts and caches. It panics on anything that it does not model.
+//! Runs a scheduled GitHub workflow: its jobs, conditions, expressions, artifacts and caches. It
+//! panics on anything that it does not model.
 
 use super::site::{Files, Outcome, Site, collect, list, scalar, unpack};
 use serde_json::Value;
@@ -235,7 +236,8 @@ impl<'s> GitHub<'s> {
         match action {
             "actions/checkout" => self.site.clone_into(dir),
             "actions/upload-artifact" => {
-                // One path is the artifact's root. Several are relative to their common ancestor, which is the workspace here.
+                // One path is the artifact's root. Several are relative to their common ancestor,
+                // which is the workspace here.
                 let root = match paths().as_slice() {
                     [only] if dir.join(only).is_dir() => Path::new(only).to_path_buf(),
                     [only] => Path::new(only).parent().unwrap().to_path_buf(),

@@ -34,7 +34,8 @@ pub fn jobs(site: &Site) -> Vec<(String, Value)> {
     jobs
 }
 
-/// Returns the `when` of the first rule that matches a pipeline from `source`. A job without rules is in every pipeline.
+/// Returns the `when` of the first rule that matches a pipeline from `source`. A job without rules
+/// is in every pipeline.
 fn when(job: &Value, source: &str) -> Option<String> {
     let matches = |rule: &&Value| {
         scalar(&rule["if"])

@@ -4,7 +4,7 @@ use super::{
     gitlab,
     site::{Program, Site},
 };
-use crate::support::{ends, quick, squall, text};
+use crate::support::{expect_exit, quick, squall, text};
 use std::{fs, path::Path};
 
 fn site(program: Program) -> Site {
@@ -28,13 +28,13 @@ fn the_committed_workflow_is_up_to_date() {
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."),
         tempfile::tempdir().unwrap(),
     );
-    ends(
+    expect_exit(
         &squall(
             &root,
             &[
                 "night",
                 "init",
-                "--engine",
+                "--scheduler",
                 "github",
                 "--out",
                 out.path().to_str().unwrap(),
@@ -47,23 +47,23 @@ fn the_committed_workflow_is_up_to_date() {
     assert_eq!(
         read(&root),
         read(out.path()),
-        "run `squall night init --engine github --force`"
+        "run `squall night init --scheduler github --force`"
     );
 }
 
 #[test]
 fn an_installed_binary_is_installed_from_its_own_origin() {
     let site = site(Program::Installed);
-    let output = init(&site, "--engine github");
+    let output = init(&site, "--scheduler github");
     let (url, commit) = (
         squall_engine::build_info::ORIGIN_URL,
         squall_engine::build_info::COMMIT,
     );
     if url.is_empty() {
-        ends(&output, 2);
+        expect_exit(&output, 2);
         return assert!(text(&output.stderr).contains("pass --git URL"));
     }
-    ends(&output, 0);
+    expect_exit(&output, 0);
     let workflow = site.read(".github/workflows/squall-night.yml");
     assert!(
         workflow.contains(url)
@@ -75,10 +75,10 @@ fn an_installed_binary_is_installed_from_its_own_origin() {
         text(&output.stderr).contains("exists only on this machine"),
         url.starts_with("file://")
     );
-    ends(
+    expect_exit(
         &init(
             &site,
-            "--engine github --force --git https://user:secret@example.org/squall",
+            "--scheduler github --force --git https://user:secret@example.org/squall",
         ),
         0,
     );
@@ -91,7 +91,7 @@ fn an_installed_binary_is_installed_from_its_own_origin() {
 #[test]
 fn gitlab_jobs_ignore_pushes_and_stay_within_its_limits() {
     let site = site(Program::Checkout);
-    ends(&init(&site, "--engine gitlab --tasks 200"), 0);
+    expect_exit(&init(&site, "--scheduler gitlab --tasks 200"), 0);
     assert!(gitlab::pipeline(&site, 1, "push").is_none());
     let jobs = gitlab::jobs(&site);
     assert_eq!(jobs[1].1["parallel"], 200);
@@ -108,23 +108,27 @@ fn a_job_that_could_not_run_is_not_written() {
     site.write("twins/b.yaml", &quick("twin", ""));
     site.write("invalid.yaml", "format: 1\n");
     for (args, code, expected) in [
-        ("--engine cron twins", 2, "are both named `twin`"),
-        ("--engine cron invalid.yaml", 65, "no job was written"),
-        ("--engine cron nowhere", 2, "nowhere does not exist"),
-        ("--engine cron --tasks 3", 2, "remove --tasks"),
-        ("--engine cron --out /elsewhere", 2, "below this directory"),
-        ("--engine cron --image rust", 2, "--image applies only"),
+        ("--scheduler cron twins", 2, "are both named `twin`"),
+        ("--scheduler cron invalid.yaml", 65, "no job was written"),
+        ("--scheduler cron nowhere", 2, "nowhere does not exist"),
+        ("--scheduler cron --tasks 3", 2, "remove --tasks"),
         (
-            "--engine cron --binary x --git y",
+            "--scheduler cron --out /elsewhere",
+            2,
+            "below this directory",
+        ),
+        ("--scheduler cron --image rust", 2, "--image applies only"),
+        (
+            "--scheduler cron --binary x --git y",
             2,
             "--git and --rev install Squall",
         ),
-        ("--engine gitlab --tasks 201", 2, "at most 200"),
-        ("--engine github --time-budget 6h", 2, "at most 315m"),
-        ("--engine github ${{x}}", 2, "job files cannot hold"),
+        ("--scheduler gitlab --tasks 201", 2, "at most 200"),
+        ("--scheduler github --time-budget 6h", 2, "at most 315m"),
+        ("--scheduler github ${{x}}", 2, "job files cannot hold"),
     ] {
         let output = init(&site, args);
-        ends(&output, code);
+        expect_exit(&output, code);
         assert!(
             text(&output.stderr).contains(expected),
             "{args}: {}",
@@ -133,18 +137,18 @@ fn a_job_that_could_not_run_is_not_written() {
     }
     assert!(!site.project.join("squall-night.sh").exists());
     site.write("squall-night.sh", "edited");
-    ends(&init(&site, "--engine cron"), 2);
+    expect_exit(&init(&site, "--scheduler cron"), 2);
     assert_eq!(site.read("squall-night.sh"), "edited");
 }
 
 #[test]
 fn the_printed_crontab_line_runs_a_script_in_a_subdirectory() {
     let site = site(Program::Installed);
-    let printed = ends(
+    let printed = expect_exit(
         &site.squall(&[
             "night",
             "init",
-            "--engine",
+            "--scheduler",
             "cron",
             "--count",
             "1",

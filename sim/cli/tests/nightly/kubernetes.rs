@@ -56,7 +56,8 @@ fn mounts(site: &Site, objects: &[Value], pod: &Value) -> BTreeMap<String, PathB
         .collect()
 }
 
-/// Runs all pods at the same time. The outcome has the highest exit code: the job is complete only if that is 0.
+/// Runs all pods at the same time. The outcome has the highest exit code: the job is complete only
+/// if that is 0.
 pub fn job(site: &Site, number: u64) -> Outcome {
     let objects = site.documents("squall-night.yaml");
     let cron = &objects

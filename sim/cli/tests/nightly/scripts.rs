@@ -3,7 +3,8 @@
 use super::site::{MINIMAL_PATH, Outcome, Site};
 use std::{collections::BTreeSet, fs, path::PathBuf};
 
-/// Runs each job as soon as it is submitted. Like the real one, it returns the job's exit code only with `--wait`.
+/// Runs each job as soon as it is submitted. Like the real one, it returns the job's exit code only
+/// with `--wait`.
 const SBATCH: &str = r#"#!/bin/bash
 set -eu
 tasks=0 wait=
@@ -18,7 +19,9 @@ while [[ $1 == --* ]]; do
   shift
 done
 status=0
-for task in $tasks; do SLURM_ARRAY_TASK_ID=$task "$(realpath "$1")" "${@:2}" >"${output//%a/$task}" 2>&1 || status=$?; done
+for task in $tasks; do
+  SLURM_ARRAY_TASK_ID=$task "$(realpath "$1")" "${@:2}" >"${output//%a/$task}" 2>&1 || status=$?
+done
 echo "7;cluster"
 [ -z "$wait" ] || exit "$status"
 "#;

@@ -1,6 +1,6 @@
 //! A user's project, and the clean machines on which its jobs run.
 
-use crate::support::{binary, ends, files_below, text};
+use crate::support::{binary, expect_exit, files_below, text};
 use serde_json::Value;
 use squall_report::CommandLine;
 use std::{
@@ -13,7 +13,7 @@ use std::{
 };
 use tempfile::TempDir;
 
-/// Where the program under test comes from.
+/// The origin of the program under test.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Program {
     /// `cargo install`. The project has only scenarios.
@@ -24,7 +24,7 @@ pub enum Program {
     Harness,
 }
 
-/// What a nightly run left for the user.
+/// The results of a nightly run.
 pub struct Outcome {
     /// The exit code of the step that gives the result.
     pub exit: i32,
@@ -36,7 +36,8 @@ pub struct Outcome {
 /// Files by their relative paths, as in an artifact or a cache.
 pub type Files = BTreeMap<PathBuf, Vec<u8>>;
 
-/// Stands in for cargo, whose builds would take minutes. It accepts only the three documented commands, each in its kind of project.
+/// Stands in for cargo, whose builds would take minutes. It accepts only the three documented
+/// commands, each in its kind of project.
 const CARGO: &str = r#"#!/bin/bash
 set -eu
 case "${RUSTFLAGS-unset}: $*" in
@@ -86,7 +87,7 @@ impl Site {
             Program::Checkout => site.write("sim/cli/Cargo.toml", ""),
             Program::Harness => {
                 let checkout = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-                ends(
+                expect_exit(
                     &site.squall(&["init", ".", "--path", checkout.to_str().unwrap()]),
                     0,
                 );
@@ -153,7 +154,7 @@ impl Site {
     }
 
     fn git(&self, args: &[&str]) {
-        ends(
+        expect_exit(
             &self
                 .command("git", &self.project)
                 .args(["-c", "user.name=x", "-c", "user.email=x@example.org"])
@@ -194,15 +195,21 @@ impl Site {
     }
 
     /// Generates a short nightly job with two shards.
-    pub fn generate(&self, engine: &str) {
+    pub fn generate(&self, scheduler: &str) {
         let count = super::SEEDS.to_string();
         let mut args = vec![
-            "night", "init", "--engine", engine, "--count", &count, "--force",
+            "night",
+            "init",
+            "--scheduler",
+            scheduler,
+            "--count",
+            &count,
+            "--force",
         ];
-        if engine != "cron" {
+        if scheduler != "cron" {
             args.extend(["--tasks", "2"]);
         }
-        if self.program == Program::Installed && !["cron", "slurm"].contains(&engine) {
+        if self.program == Program::Installed && !["cron", "slurm"].contains(&scheduler) {
             args.extend([
                 "--git",
                 "https://example.org/squall.git",
@@ -210,7 +217,7 @@ impl Site {
                 "0123abc",
             ]);
         }
-        ends(&self.squall(&args), 0);
+        expect_exit(&self.squall(&args), 0);
     }
 
     /// Parses the YAML documents of a file in the project.

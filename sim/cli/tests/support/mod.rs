@@ -1,6 +1,6 @@
-//! Running the binary as its users do.
+//! Helpers for running the binary and for building scenarios.
 
-#![allow(dead_code, reason = "each test file uses its part of this")]
+#![allow(dead_code, reason = "each test module uses only some of the helpers")]
 
 use squall_run::service;
 use squall_scenario::{Diagnostics, Scenario, Vocabulary};
@@ -10,20 +10,21 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-/// A source without its tests.
-pub fn product(source: &str) -> String {
-    let mut kept = String::new();
+/// Returns `source` without its `#[cfg(test)]` items.
+pub fn without_tests(source: &str) -> String {
+    let mut code = String::new();
     let mut rest = source;
     while let Some(at) = rest.find("#[cfg(test)]") {
-        kept.push_str(&rest[..at]);
+        code.push_str(&rest[..at]);
         let item = &rest[at + "#[cfg(test)]".len()..];
-        // A module in a file of its own ends with its line; one that stands here, with the file.
+        // A declaration such as `mod tests;` ends at its semicolon. An item with a body is assumed
+        // to extend to the end of the file.
         match (item.find(';'), item.find('{')) {
             (Some(end), brace) if brace.is_none_or(|brace| end < brace) => rest = &item[end + 1..],
-            _ => return kept,
+            _ => return code,
         }
     }
-    kept + rest
+    code + rest
 }
 
 /// Lists the files below `dir`, sorted. It skips symbolic links, and directories named `target`.
@@ -69,7 +70,7 @@ pub fn in_parallel<T: Send, R: Send>(
     })
 }
 
-/// Reads a scenario of the systems that we ship.
+/// Parses a scenario for one of the built-in systems.
 pub fn parse(name: &str, text: &str) -> Result<Scenario, Diagnostics> {
     let (etcd, tickets) = (
         service(&squall_etcd::Etcd),
@@ -88,7 +89,8 @@ pub fn binary() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_squall"))
 }
 
-/// The example whose systems misbehave: `cargo test` builds it beside the tests, `--test` alone does not.
+/// Returns the path of the `misbehaving` example, and builds it if it is missing. `cargo test`
+/// builds examples, but not with `--test`.
 pub fn misbehaving() -> PathBuf {
     let built = binary().parent().unwrap().join("examples/misbehaving");
     if !built.exists() {
@@ -109,7 +111,7 @@ pub fn scenarios() -> PathBuf {
         .unwrap()
 }
 
-/// The path of a scenario of the repository.
+/// Returns the path of a file in the repository's `scenarios` directory.
 pub fn scenario(name: &str) -> String {
     scenarios().join(name).display().to_string()
 }
@@ -124,7 +126,7 @@ pub fn run(binary: &Path, dir: &Path, args: &[&str]) -> Output {
         // Printed commands then start with `squall`, as they do for an installed program.
         std::os::unix::process::CommandExt::arg0(&mut command, "squall");
     }
-    // On a CI server these would have a say.
+    // On GitHub Actions, these variables would change the output.
     ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"]
         .iter()
         .for_each(|name| _ = command.env_remove(name));
@@ -135,33 +137,40 @@ pub fn text(bytes: &[u8]) -> String {
     String::from_utf8(bytes.to_vec()).unwrap()
 }
 
-/// What a command printed, if it ended with this exit code.
-pub fn ends(output: &Output, code: i32) -> String {
+/// Asserts that a command exited with `code`, and returns its standard output.
+pub fn expect_exit(output: &Output, code: i32) -> String {
     let (out, err) = (text(&output.stdout), text(&output.stderr));
     assert_eq!(output.status.code(), Some(code), "{out}\n{err}");
     out
 }
 
-/// A scenario whose runs are short.
+/// Returns a scenario that passes quickly. `extra` is appended to it.
 pub fn quick(name: &str, extra: &str) -> String {
     format!(
-        "format: 1\nname: {name}\nsystem: primary-backup\ncluster: {{ nodes: 3 }}\nworkloads: [ tickets: {{ clients: 2, think: 50ms }} ]\n\
+        "format: 1\nname: {name}\nsystem: primary-backup\ncluster: {{ nodes: 3 }}\n\
+         workloads: [ tickets: {{ clients: 2, think: 50ms }} ]\n\
          duration: 500ms\nliveness: {{ within: 2s }}\n{extra}"
     )
 }
 
-/// A small version of the tutorial's broken store. It violates `tickets`.
+/// Returns a small version of the tutorial's broken store, which violates `tickets`. `extra` is
+/// appended after its list of faults.
 pub fn broken_store(name: &str, extra: &str) -> String {
     format!(
-        "format: 1\nname: {name}\nsystem: primary-backup\ncluster: {{ nodes: 2, network: {{ latency: 1ms..5ms }} }}\n\
-         workloads: [ tickets: {{ clients: 2, think: 100ms }} ]\nclients: {{ sticky: each }}\nduration: 2500ms\nliveness: {{ within: 2s }}\n\
-         checkers: [tickets]\nfaults:\n  - {{ at: 500ms, partition: {{ isolate: n1, links: all, for: 2s }} }}\n{extra}"
+        "format: 1\nname: {name}\nsystem: primary-backup\n\
+         cluster: {{ nodes: 2, network: {{ latency: 1ms..5ms }} }}\n\
+         workloads: [ tickets: {{ clients: 2, think: 100ms }} ]\nclients: {{ sticky: each }}\n\
+         duration: 2500ms\nliveness: {{ within: 2s }}\n\
+         checkers: [tickets]\nfaults:\n  - {{ at: 500ms, partition: {{ isolate: n1, links: all, \
+         for: 2s }} }}\n{extra}"
     )
 }
 
-/// Writes `first.yaml`, a short version of scenarios/smoke/first.yaml: five nodes, with a partition from 1 s to 2 s.
+/// Writes `first.yaml`, a short version of scenarios/smoke/first.yaml: five nodes, with a partition
+/// from 1 s to 2 s.
 pub fn write_short_first(dir: &Path) {
-    let source = "format: 1\nname: first\ncluster: { nodes: 5 }\nworkloads: [ register: { clients: 3, keys: 3, think: 20ms } ]\n\
-                  duration: 2s\nfaults: [ { at: 1s, partition: { isolate: one, for: 1s } } ]\n";
+    let source = "format: 1\nname: first\ncluster: { nodes: 5 }\n\
+         workloads: [ register: { clients: 3, keys: 3, think: 20ms } ]\n\
+         duration: 2s\nfaults: [ { at: 1s, partition: { isolate: one, for: 1s } } ]\n";
     std::fs::write(dir.join("first.yaml"), source).unwrap();
 }

@@ -1,7 +1,7 @@
 //! Every command that any output prints reproduces the failure when a shell runs it.
 
 use crate::support::{
-    binary, broken_store, ends, files_below, misbehaving, quick, run, squall, text,
+    binary, broken_store, expect_exit, files_below, misbehaving, quick, run, squall, text,
 };
 use serde_json::Value;
 use std::{
@@ -12,10 +12,12 @@ use std::{
 };
 
 /// A scenario that passes, unless the planted bug [`BUG`] is enabled.
-const SCENARIO: &str = "format: 1\nname: planted\ncluster: { nodes: 1 }\nworkloads: [ txn: { clients: 2, keys: 3, think: 10ms } ]\nduration: 1s\n";
+const SCENARIO: &str = "format: 1\nname: planted\ncluster: { nodes: 1 }\n\
+     workloads: [ txn: { clients: 2, keys: 3, think: 10ms } ]\nduration: 1s\n";
 const BUG: &str = "txn-revision-per-op";
 
-/// Returns the text of a file or stream as its reader sees it, with each command at the end of a line.
+/// Returns the text of a file or stream as its reader sees it, with each command at the end of a
+/// line.
 fn decode(name: &str, raw: &str) -> String {
     fn strings(value: &Value) -> Vec<String> {
         match value {
@@ -96,8 +98,8 @@ impl Printed {
     fn reproduce(&self, dir: &Path, expected: &str) {
         for command in &self.0 {
             if command.starts_with("squall shrink ") {
-                ends(&shell(dir, &format!("{command} --help")), 0);
-                ends(&shell(dir, &command.replacen("shrink", "replay", 1)), 1);
+                expect_exit(&shell(dir, &format!("{command} --help")), 0);
+                expect_exit(&shell(dir, &command.replacen("shrink", "replay", 1)), 1);
             } else {
                 let output = shell(dir, command);
                 let shown = text(&output.stdout) + &text(&output.stderr);
@@ -143,7 +145,7 @@ fn check_every_output(file: &str, reports: &str, shrink: bool) {
     args.extend(shrink.then_some("--shrink"));
     printed.add(
         "text",
-        &ends(&squall(dir, &[&args[..], &["--", file]].concat()), 1),
+        &expect_exit(&squall(dir, &[&args[..], &["--", file]].concat()), 1),
     );
     printed.add_file(&dir.join("sweep.junit"));
     assert!(
@@ -166,7 +168,8 @@ fn check_every_output(file: &str, reports: &str, shrink: bool) {
     let latest = dir.join(reports).join("latest");
     pages(&mut printed, &latest);
 
-    // `merge` knows the bug only from the sweep's directory. The original runs are on another machine by then.
+    // `merge` knows the bug only from the sweep's directory. The original runs are on another
+    // machine by then.
     let part = dir.join("part");
     printed.reproduce(dir, "INVALID");
     fs::rename(latest.canonicalize().unwrap(), &part).unwrap();
@@ -183,15 +186,15 @@ fn check_every_output(file: &str, reports: &str, shrink: bool) {
                 "merged 'x'",
             ],
         );
-        printed.add(format, &ends(&output, 1));
+        printed.add(format, &expect_exit(&output, 1));
     }
     pages(&mut printed, &dir.join("merged 'x'/latest"));
-    ends(
+    expect_exit(
         &squall(dir, &["night", "add", "merged 'x'", "--issues", "issues"]),
         1,
     );
     printed.add_file(&files_below(&dir.join("issues"))[0]);
-    ends(&squall(dir, &["night", "page"]), 0);
+    expect_exit(&squall(dir, &["night", "page"]), 0);
     printed.add_file(&dir.join("nights.html"));
     printed.reproduce(dir, "INVALID");
 }
@@ -233,7 +236,7 @@ fn full_the_commands_of_run_and_replay_reproduce_a_planted_bug() {
                 "it's here",
             ],
         );
-        printed.add(format, &ends(&output, 1));
+        printed.add(format, &expect_exit(&output, 1));
     }
     let saved = dir
         .path()
@@ -242,11 +245,11 @@ fn full_the_commands_of_run_and_replay_reproduce_a_planted_bug() {
         .unwrap();
     printed.add(
         "text",
-        &ends(&squall(dir.path(), &["replay", saved.to_str().unwrap()]), 1),
+        &expect_exit(&squall(dir.path(), &["replay", saved.to_str().unwrap()]), 1),
     );
     printed.add(
         "text",
-        &ends(
+        &expect_exit(
             &squall(
                 dir.path(),
                 &["export", saved.to_str().unwrap(), "--out", "a 'run'.zip"],
@@ -258,7 +261,7 @@ fn full_the_commands_of_run_and_replay_reproduce_a_planted_bug() {
 }
 
 #[test]
-fn plans_that_share_a_name_and_mute_canaries_get_their_own_commands() {
+fn plans_that_share_a_name_and_uncaught_canaries_get_their_own_commands() {
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();
     for (file, seed, source) in [
@@ -268,7 +271,7 @@ fn plans_that_share_a_name_and_mute_canaries_get_their_own_commands() {
         fs::write(dir.join(file), source).unwrap();
         fs::write(
             dir.join(file),
-            ends(&squall(dir, &["plan", file, "--seed", seed]), 0),
+            expect_exit(&squall(dir, &["plan", file, "--seed", seed]), 0),
         )
         .unwrap();
     }
@@ -277,12 +280,12 @@ fn plans_that_share_a_name_and_mute_canaries_get_their_own_commands() {
         quick("mute", "expect: { violation: tickets, within_seeds: 1 }\n"),
     )
     .unwrap();
-    ends(
+    expect_exit(
         &squall(dir, &["sweep", ".", "--seeds", "7..8", "--recheck", "0%"]),
         1,
     );
-    ends(&squall(dir, &["night", "add"]), 1);
-    ends(&squall(dir, &["night", "page"]), 0);
+    expect_exit(&squall(dir, &["night", "add"]), 1);
+    expect_exit(&squall(dir, &["night", "page"]), 0);
     let mut printed = Printed::default();
     printed.add_file(&dir.join("nights.html"));
     assert_eq!(
@@ -301,8 +304,8 @@ fn full_runs_without_a_verdict_are_reproduced_with_their_limits() {
     let dir = tempfile::tempdir().unwrap();
     for (system, option, code) in [
         ("hangs", "--timeout=300ms", 70),
-        ("eats", "--memory-limit=100MiB", 70),
-        ("tosses-coins", "--jobs=1", 5),
+        ("exhausts-memory", "--memory-limit=100MiB", 70),
+        ("nondeterministic", "--jobs=1", 5),
     ] {
         fs::write(
             dir.path().join("s.yaml"),
@@ -312,7 +315,7 @@ fn full_runs_without_a_verdict_are_reproduced_with_their_limits() {
         let sweep = [
             "sweep", "s.yaml", "--seeds", "4..5", option, "--format", "junit",
         ];
-        let junit = ends(&run(&misbehaving(), dir.path(), &sweep), code);
+        let junit = expect_exit(&run(&misbehaving(), dir.path(), &sweep), code);
         let kind = |junit: &str| {
             junit
                 .split(" type=\"")
@@ -330,7 +333,7 @@ fn full_runs_without_a_verdict_are_reproduced_with_their_limits() {
             .collect();
         assert_eq!(commands.len(), 1, "{junit}");
         assert_eq!(
-            kind(&ends(
+            kind(&expect_exit(
                 &shell(dir.path(), &format!("{} --format junit", commands[0])),
                 code
             )),
@@ -346,14 +349,15 @@ fn a_program_that_is_not_on_path_prints_its_own_path() {
     fs::create_dir(dir.path().join("my bin")).unwrap();
     std::os::unix::fs::symlink(binary(), dir.path().join("my bin/squall")).unwrap();
     let sweep = format!(
-        "PATH=/usr/bin; 'my bin/squall' sweep s.yaml --seeds 3..4 --bug {BUG} --recheck 0% --format junit"
+        "PATH=/usr/bin; 'my bin/squall' sweep s.yaml --seeds 3..4 --bug {BUG} --recheck 0% \
+         --format junit"
     );
-    let junit = decode("junit", &ends(&shell(dir.path(), &sweep), 1));
+    let junit = decode("junit", &expect_exit(&shell(dir.path(), &sweep), 1));
     let command = junit
         .lines()
         .find(|line| line.starts_with("'my bin/squall' run "))
         .unwrap_or_else(|| panic!("{junit}"));
-    ends(&shell(dir.path(), &format!("PATH=/usr/bin; {command}")), 1);
+    expect_exit(&shell(dir.path(), &format!("PATH=/usr/bin; {command}")), 1);
 }
 
 #[test]
@@ -361,7 +365,7 @@ fn drafts_and_tables_escape_untrusted_text() {
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();
     fs::write(dir.join("s.yaml"), SCENARIO).unwrap();
-    ends(
+    expect_exit(
         &squall(
             dir,
             &[
@@ -386,7 +390,7 @@ fn drafts_and_tables_escape_untrusted_text() {
         (hostile.into(), serde_json::json!({ "revisions": hostile }));
     fs::write(&records, format!("{record}\n")).unwrap();
     fs::write(dir.join("reports/latest/planted/3/timeline.txt"), hostile).unwrap();
-    let table = ends(
+    let table = expect_exit(
         &squall(
             dir,
             &["night", "add", "--issues", "issues", "--commit", hostile],

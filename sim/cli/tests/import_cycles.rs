@@ -1,4 +1,4 @@
-//! The house, file by file: within a room, too, arrows between files make no circle.
+//! Checks that the modules of each crate have no import cycles.
 
 use crate::support;
 use std::{
@@ -7,8 +7,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Files that know each other in a circle, by room, and why. Nothing may be added here; what is untied must go.
-const KNOTS: &[(&str, &[&str], &str)] = &[];
+/// The tolerated cycles, each with its crate, its modules and the reason. Do not add entries.
+const ALLOWED_CYCLES: &[(&str, &[&str], &str)] = &[];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -17,8 +17,8 @@ fn root() -> PathBuf {
         .unwrap()
 }
 
-/// The directories of sources, by room.
-fn rooms() -> Vec<(String, PathBuf)> {
+/// Returns the path of each crate from the repository root, and its `src` directory.
+fn source_dirs() -> Vec<(String, PathBuf)> {
     let files = ["sim", "cluster-under-test"]
         .into_iter()
         .flat_map(|top| support::files_below(&root().join(top)));
@@ -41,7 +41,7 @@ fn rooms() -> Vec<(String, PathBuf)> {
     found
 }
 
-/// A file of a room: its module, and its text without comments and tests.
+/// The source of each module of a crate, without comments and tests, by module path.
 type Modules = BTreeMap<String, String>;
 
 fn modules(src: &Path) -> Modules {
@@ -64,8 +64,8 @@ fn modules(src: &Path) -> Modules {
                 parts.pop();
             }
             let text = fs::read_to_string(&path).unwrap();
-            let product = support::product(&text);
-            let code: Vec<&str> = product
+            let source = support::without_tests(&text);
+            let code: Vec<&str> = source
                 .lines()
                 .map(|line| line.split("//").next().unwrap())
                 .collect();
@@ -75,18 +75,18 @@ fn modules(src: &Path) -> Modules {
     found
 }
 
-/// `{a, b::{c, d}}` as its paths.
-fn leaves(tree: &str, before: &[String], into: &mut Vec<Vec<String>>) {
+/// Expands a `use` tree such as `{a, b::{c, d}}`, and appends each path to `paths` after `prefix`.
+fn expand_use_tree(tree: &str, prefix: &[String], paths: &mut Vec<Vec<String>>) {
     let tree = tree.trim();
     let Some(inner) = tree.strip_prefix('{') else {
         match tree.split_once("::") {
             Some((head, rest)) => {
-                leaves(rest, &[before, &[head.trim().to_string()]].concat(), into)
+                expand_use_tree(rest, &[prefix, &[head.trim().to_string()]].concat(), paths)
             }
             None if tree.is_empty() => {}
-            None => into.push(
+            None => paths.push(
                 [
-                    before,
+                    prefix,
                     &[tree.split_whitespace().next().unwrap().to_string()],
                 ]
                 .concat(),
@@ -101,17 +101,17 @@ fn leaves(tree: &str, before: &[String], into: &mut Vec<Vec<String>>) {
             '}' if depth == 0 => break,
             '}' => depth -= 1,
             ',' if depth == 0 => {
-                leaves(&std::mem::take(&mut part), before, into);
+                expand_use_tree(&std::mem::take(&mut part), prefix, paths);
                 continue;
             }
             _ => {}
         }
         part.push(c);
     }
-    leaves(&part, before, into);
+    expand_use_tree(&part, prefix, paths);
 }
 
-/// What follows each `use`, up to its end; and whether it is told on.
+/// Returns whether each `use` declaration in `code` is public, and its tree.
 fn uses(code: &str) -> impl Iterator<Item = (bool, &str)> {
     code.match_indices("use ")
         .filter(|(at, _)| *at == 0 || code[..*at].ends_with(['\n', ' ', ')']))
@@ -126,7 +126,8 @@ fn uses(code: &str) -> impl Iterator<Item = (bool, &str)> {
         })
 }
 
-/// The paths from the root of the room that a file's `use` names, its own prefix resolved.
+/// Resolves a path in `module` to a path from the crate root. Returns `None` unless it starts with
+/// `crate`, `self` or `super`.
 fn absolute(module: &str, path: &[String]) -> Option<Vec<String>> {
     let own: Vec<String> = module
         .split("::")
@@ -137,44 +138,48 @@ fn absolute(module: &str, path: &[String]) -> Option<Vec<String>> {
         "crate" => Some(path[1..].to_vec()),
         "self" => Some([&own[..], &path[1..]].concat()),
         "super" => {
-            let ups = path.iter().take_while(|part| *part == "super").count();
-            Some([&own[..own.len().saturating_sub(ups)], &path[ups..]].concat())
+            let levels = path.iter().take_while(|part| *part == "super").count();
+            Some([&own[..own.len().saturating_sub(levels)], &path[levels..]].concat())
         }
         _ => None,
     }
 }
 
-/// The file that has this, as far as the names of modules and what they tell on lead.
-fn home(
+/// Returns the module that defines `path`, following one re-export at most.
+fn defining_module(
     modules: &Modules,
-    told_on: &BTreeMap<(String, String), String>,
+    reexports: &BTreeMap<(String, String), String>,
     path: &[String],
 ) -> String {
-    let mut here = String::new();
+    let mut current = String::new();
     for part in path {
-        let below = if here.is_empty() {
+        let child = if current.is_empty() {
             part.clone()
         } else {
-            format!("{here}::{part}")
+            format!("{current}::{part}")
         };
-        if modules.contains_key(&below) {
-            here = below;
+        if modules.contains_key(&child) {
+            current = child;
         } else {
-            return told_on
-                .get(&(here.clone(), part.clone()))
+            return reexports
+                .get(&(current.clone(), part.clone()))
                 .cloned()
-                .unwrap_or(here);
+                .unwrap_or(current);
         }
     }
-    here
+    current
 }
 
-fn arrows(modules: &Modules) -> BTreeMap<String, BTreeSet<String>> {
-    let mut told_on = BTreeMap::new();
+/// Returns the modules that each module imports from.
+///
+/// Modules named `compat` have no outgoing edges, because they re-export deprecated names from all
+/// over their crate.
+fn dependencies(modules: &Modules) -> BTreeMap<String, BTreeSet<String>> {
+    let mut reexports = BTreeMap::new();
     for (module, code) in modules {
-        for (_, tree) in uses(code).filter(|(on, _)| *on) {
+        for (_, tree) in uses(code).filter(|(is_public, _)| *is_public) {
             let mut paths = vec![];
-            leaves(tree, &[], &mut paths);
+            expand_use_tree(tree, &[], &mut paths);
             for mut path in paths {
                 let name = path.pop().unwrap();
                 let from = if path.is_empty() {
@@ -182,25 +187,25 @@ fn arrows(modules: &Modules) -> BTreeMap<String, BTreeSet<String>> {
                 } else {
                     absolute(module, &path)
                 };
-                let beside = || {
+                let relative = || {
                     if module.is_empty() {
                         path.clone()
                     } else {
                         [std::slice::from_ref(module), &path[..]].concat()
                     }
                 };
-                let from = from.unwrap_or_else(beside).join("::");
+                let from = from.unwrap_or_else(relative).join("::");
                 if modules.contains_key(&from) {
-                    told_on.insert((module.clone(), name), from);
+                    reexports.insert((module.clone(), name), from);
                 }
             }
         }
     }
-    let mut arrows: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut graph: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for (module, code) in modules {
         let mut paths = vec![];
-        uses(code).for_each(|(_, tree)| leaves(tree, &[], &mut paths));
-        // Paths in the middle of the code.
+        uses(code).for_each(|(_, tree)| expand_use_tree(tree, &[], &mut paths));
+        // Add paths that are written out in expressions and types.
         for (at, word) in code
             .match_indices("crate::")
             .filter(|(at, _)| !code[..*at].ends_with(['$', '_']))
@@ -209,7 +214,8 @@ fn arrows(modules: &Modules) -> BTreeMap<String, BTreeSet<String>> {
                 .chars()
                 .take_while(|c| c.is_alphanumeric() || matches!(c, '_' | ':'))
                 .collect();
-            // What ends so is followed by a brace: a `use`, which is read already.
+            // A path that ends with `::` is followed by a brace, so it is a `use` that is already
+            // covered.
             if !rest.ends_with("::") {
                 paths.push(
                     ["crate".to_string()]
@@ -222,20 +228,22 @@ fn arrows(modules: &Modules) -> BTreeMap<String, BTreeSet<String>> {
         let to = paths
             .iter()
             .filter_map(|path| absolute(module, path))
-            .map(|path| home(modules, &told_on, &path));
-        // What the root of a room has is everybody's.
-        arrows.insert(
+            .map(|path| defining_module(modules, &reexports, &path));
+        let is_compat = module.split("::").any(|part| part == "compat");
+        let to = to.filter(|_| !is_compat);
+        // Every module may use the items of the crate root.
+        graph.insert(
             module.clone(),
             to.filter(|to| to != module && !to.is_empty()).collect(),
         );
     }
-    arrows
+    graph
 }
 
-fn reachable<'a>(arrows: &'a BTreeMap<String, BTreeSet<String>>, from: &str) -> BTreeSet<&'a str> {
+fn reachable<'a>(graph: &'a BTreeMap<String, BTreeSet<String>>, from: &str) -> BTreeSet<&'a str> {
     let (mut seen, mut todo) = (BTreeSet::new(), vec![from]);
     while let Some(module) = todo.pop() {
-        for to in &arrows[module] {
+        for to in &graph[module] {
             if seen.insert(to.as_str()) {
                 todo.push(to);
             }
@@ -244,13 +252,13 @@ fn reachable<'a>(arrows: &'a BTreeMap<String, BTreeSet<String>>, from: &str) -> 
     seen
 }
 
-/// The circles of a room: files each of which leads to all the others.
-fn circles(arrows: &BTreeMap<String, BTreeSet<String>>) -> BTreeSet<BTreeSet<String>> {
-    let reach: BTreeMap<&str, BTreeSet<&str>> = arrows
+/// Returns the cycles of `graph`, each as a set of modules that can all reach each other.
+fn cycles(graph: &BTreeMap<String, BTreeSet<String>>) -> BTreeSet<BTreeSet<String>> {
+    let reach: BTreeMap<&str, BTreeSet<&str>> = graph
         .keys()
-        .map(|module| (module.as_str(), reachable(arrows, module)))
+        .map(|module| (module.as_str(), reachable(graph, module)))
         .collect();
-    let circle = |module: &&str| -> BTreeSet<String> {
+    let cycle = |module: &&str| -> BTreeSet<String> {
         reach[module]
             .iter()
             .filter(|other| reach[**other].contains(module))
@@ -260,41 +268,41 @@ fn circles(arrows: &BTreeMap<String, BTreeSet<String>>) -> BTreeSet<BTreeSet<Str
     reach
         .keys()
         .filter(|module| reach[**module].contains(**module))
-        .map(circle)
+        .map(cycle)
         .collect()
 }
 
 #[test]
-fn arrows_between_files_make_no_circle() {
-    let mut untied: BTreeSet<&str> = KNOTS.iter().map(|(room, ..)| *room).collect();
-    for (room, src) in rooms() {
-        for circle in circles(&arrows(&modules(&src))) {
-            let is_known = KNOTS
-                .iter()
-                .any(|(knotted, files, _)| *knotted == room && circle.iter().eq(files.iter()));
+fn modules_have_no_import_cycles() {
+    let mut unused: BTreeSet<&str> = ALLOWED_CYCLES.iter().map(|(krate, ..)| *krate).collect();
+    for (krate, src) in source_dirs() {
+        for cycle in cycles(&dependencies(&modules(&src))) {
+            let is_known = ALLOWED_CYCLES.iter().any(|(allowed_in, files, _)| {
+                *allowed_in == krate && cycle.iter().eq(files.iter())
+            });
             assert!(
                 is_known,
-                "{room}: these files, and no others, know each other in a circle: {circle:?}"
+                "{krate}: these modules import each other in a cycle: {cycle:?}"
             );
-            untied.remove(room.as_str());
+            unused.remove(krate.as_str());
         }
     }
     assert!(
-        untied.is_empty(),
-        "no circle any more, so no knot to name: {untied:?}"
+        unused.is_empty(),
+        "these crates have no cycle; remove them from ALLOWED_CYCLES: {unused:?}"
     );
 }
 
 #[test]
-fn a_circle_is_seen() {
-    let of = |files: &[(&str, &str)]| -> Modules {
+fn cycles_are_detected() {
+    let to_modules = |files: &[(&str, &str)]| -> Modules {
         files
             .iter()
             .map(|(name, code)| (name.to_string(), code.to_string()))
             .collect()
     };
     let found = |files| {
-        circles(&arrows(&of(files)))
+        cycles(&dependencies(&to_modules(files)))
             .into_iter()
             .flatten()
             .collect::<Vec<_>>()
@@ -308,14 +316,19 @@ fn a_circle_is_seen() {
         ]),
         ["a", "b"]
     );
-    // Through what a module tells on, by `super`, and in the middle of the code.
-    let on = [
+    let compat = [
+        ("a", "use crate::compat::Old;"),
+        ("compat", "pub use crate::a::New as Old;"),
+    ];
+    assert!(found(&compat).is_empty());
+    // Cycles through re-exports, inline paths and `super`.
+    let reexported = [
         ("", "mod m;"),
         ("m", "mod x;\npub use x::X;"),
         ("m::x", "fn f() { crate::y::g() }"),
         ("y", "use crate::m::X;"),
     ];
-    assert_eq!(found(&on), ["m::x", "y"]);
+    assert_eq!(found(&reexported), ["m::x", "y"]);
     let groups = [
         ("m", "mod a;"),
         ("m::a", "use crate::n::{B};"),

@@ -1,4 +1,4 @@
-//! What goes wrong in the harness is the harness' failure, never a verdict on the system.
+//! Errors in the harness are reported as harness failures, never as verdicts on the system.
 
 use crate::support::parse;
 use squall_history::{Dialect, Op, Outcome};
@@ -6,12 +6,12 @@ use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack, R
 use squall_scenario::{plan, workloads::WorkloadKind};
 use std::{path::Path, process::Command, sync::Arc};
 
-/// Nodes that do nothing, and clients that panic.
-struct Panicky;
+/// A pack whose nodes do nothing and whose clients panic.
+struct PanickingPack;
 
-struct Panics;
+struct PanickingClient;
 
-impl Pack for Panicky {
+impl Pack for PanickingPack {
     fn name(&self) -> &'static str {
         "panicky"
     }
@@ -37,31 +37,35 @@ impl Pack for Panicky {
     }
 
     fn client(&self, _client: ClientContext) -> Box<dyn Client> {
-        Box::new(Panics)
+        Box::new(PanickingClient)
     }
 }
 
-impl Client for Panics {
+impl Client for PanickingClient {
     fn call<'a>(&'a mut self, _op: &'a Op) -> BoxFuture<'a, Outcome> {
         Box::pin(async { panic!("a reply without a value") })
     }
 }
 
 #[test]
-fn a_clients_panic_is_the_harness_failure() {
+fn a_client_panic_is_a_harness_failure() {
     let scenario = parse(
         "x",
-        "format: 1\nname: x\ncluster: { nodes: 1 }\nworkloads: [ register: {} ]\nduration: 1s\nliveness: { within: 2s }\n",
+        "format: 1\nname: x\ncluster: { nodes: 1 }\nworkloads: [ register: {} ]\nduration: 1s\n\
+         liveness: { within: 2s }\n",
     );
-    let ended = run(&plan(&scenario.unwrap(), 1), Arc::new(Panicky)).unwrap_err();
-    let RunError::Harness(why) = ended else {
-        panic!("{ended:?}")
+    let error = run(&plan(&scenario.unwrap(), 1), Arc::new(PanickingPack)).unwrap_err();
+    let RunError::Harness(message) = error else {
+        panic!("{error:?}")
     };
-    assert!(why.contains("panicked: a reply without a value"), "{why}");
+    assert!(
+        message.contains("panicked: a reply without a value"),
+        "{message}"
+    );
 }
 
 #[test]
-fn a_canary_has_no_more_seeds_than_it_says() {
+fn a_canary_runs_at_most_within_seeds() {
     let dir = tempfile::tempdir().unwrap();
     let canary =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios/canary/forget-vote.yaml");
@@ -81,7 +85,7 @@ fn a_canary_has_no_more_seeds_than_it_says() {
         "{out:?}"
     );
     assert!(
-        String::from_utf8_lossy(&out.stderr).contains("a canary that did not fail within 2 seeds"),
+        String::from_utf8_lossy(&out.stderr).contains("the canary did not fail within 2 seeds"),
         "{out:?}"
     );
 }
