@@ -5,7 +5,7 @@ source "$(dirname "$0")/../lib.sh"
 
 build_release
 PATH=$(dirname "$squall"):$PATH
-squall bench world
+squall bench simulator
 squall bench checker
 
 # The comparison scripts, each with its smallest workload.

@@ -7,7 +7,7 @@ build_release
 sweep=("$squall" sweep --reports "$work/reports" --recheck 0% --no-regressions)
 
 "${sweep[@]}" scenarios/canary --count 100
-"${sweep[@]}" scenarios/classics --bites --count 20
+"${sweep[@]}" scenarios/classics --sensitivity --count 20
 
 # Exit code 1 is a violation. A timeout, a crash or a usage error has another code and does not count.
 for bug in forget-vote stale-read txn-not-atomic truncate-one-too-many heartbeat-abandoned minority-leader full-leader-stays; do

@@ -10,6 +10,8 @@ export CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_TARGET_DIR=$root/target/init
 check_harness() {
   cargo build --release --locked --manifest-path harness/Cargo.toml --config harness/.cargo/config.toml
   (cd harness && cargo fmt --check)
+  (cd harness && SQUALL_SEEDS=2 expect_exit 0 cargo test --release --locked)
+  expect_output 'test survives_faults ... ok'
   expect_exit 0 cargo harness run scenarios/faults.yaml
   expect_output 'VALID  faults'
   expect_exit 0 cargo harness sweep scenarios --strict --count 20

@@ -11,7 +11,7 @@ check_installation() (
   expect_exit 0 squall run scenarios/smoke/first.yaml --seed 1
   expect_output 'VALID  first (seed 1, 5 nodes'
   expect_exit 0 squall sweep scenarios/nightly/swarm-kv.yaml --count 2
-  expect_exit 0 squall run scenarios/tutorial/00-broken-store.yaml --keep
+  expect_exit 0 squall run scenarios/tutorial/00-broken-store.yaml --save
   expect_output 'squall replay reports/'
   expect_exit 1 squall replay reports/latest/00-broken-store/0
   expect_output INVALID
@@ -65,5 +65,5 @@ cd "$work"
 from_packages install --locked --debug squall
 check_installation "$work/packages/bin"
 cargo new --quiet --vcs none consumer
-printf 'squall-harness = "0.1"\nsquall-server = "0.1"\n' >>consumer/Cargo.toml
+printf 'squall = { version = "0.1", default-features = false, features = ["tonic"] }\nsquall-server = "0.1"\n' >>consumer/Cargo.toml
 from_packages check --manifest-path consumer/Cargo.toml

@@ -7,5 +7,5 @@ build_debug
 target/debug/squall lint scenarios
 target/debug/squall schema | diff - scenarios/schema.json
 # This test leaves its invalid scenarios in target/tmp, where the validator reads them.
-expect_exit 0 cargo test --workspace --locked --test etcd mistakes::
+expect_exit 0 cargo test --workspace --locked --test etcd diagnostics::
 .ci/schema

@@ -190,15 +190,16 @@ fn the_builder_writes_valid_faults_targets_and_triggers() {
 }
 
 #[test]
-fn a_swarm_runs() {
-    store().test(
-        short("get-put")
-            .nodes(3)
-            .duration(5 * SECOND)
-            .swarm()
-            .build()
-            .seeds(2),
-    );
+fn the_store_survives_network_and_clock_faults() {
+    let scenario = short("get-put").nodes(3).duration(5 * SECOND);
+    store().test(scenario.swarm_of(&["network", "clock"]).build().seeds(2));
+}
+
+/// Only n1 has the data, and a full swarm may destroy the disk of one node in three.
+#[test]
+fn a_full_swarm_finds_that_the_store_is_not_replicated() {
+    let scenario = short("get-put").nodes(3).duration(5 * SECOND).swarm();
+    store().test(scenario.expect_violation("linearizable", 20).build());
 }
 
 #[test]

@@ -67,7 +67,7 @@ fn a_checkout_is_referenced_by_a_relative_path() {
     .unwrap();
     assert!(
         read(dir.path(), "apps/new/harness/Cargo.toml")
-            .contains("path = \"../../../my squall/sim/harness\"")
+            .contains("path = \"../../../my squall/sim/cli\"")
     );
     assert!(!read(dir.path(), "apps/new/harness/Cargo.lock").contains("git+"));
 }

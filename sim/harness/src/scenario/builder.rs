@@ -75,6 +75,13 @@ impl ScenarioBuilder {
         self
     }
 
+    /// Like [`swarm`](Self::swarm), but only with faults of these families, such as `network`,
+    /// `process`, `clock` and `disk`.
+    pub fn swarm_of(mut self, families: &[&str]) -> Self {
+        self.0["swarm"] = json!({ "families": families });
+        self
+    }
+
     /// Enables the planted bug called `name`.
     pub fn bug(self, name: &str) -> Self {
         self.push("bugs", name.into())
