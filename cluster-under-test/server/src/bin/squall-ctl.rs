@@ -88,7 +88,9 @@ enum Command {
     /// Move a shard to another Raft group and wait for the move to finish
     MoveShard {
         /// Any key in the shard to move
-        key: String,
+        // Naming this field `key` would collide with the global `--key` flag.
+        #[arg(value_name = "KEY")]
+        shard_key: String,
         /// Destination Raft group; data groups are numbered from 1
         group: u64,
     },
@@ -445,7 +447,7 @@ async fn run(cli: Cli) -> Result<(), String> {
                 .filter(|shard| all || shard.epoch > 1 || shard.moves_to > 0);
             println!("{}", Table::new(shown.map(shard_row)).with(Style::psql()));
         }
-        Command::MoveShard { key, group } => move_shard(first, &key, group).await?,
+        Command::MoveShard { shard_key, group } => move_shard(first, &shard_key, group).await?,
         Command::Load {
             op,
             clients,
