@@ -45,7 +45,7 @@ pub use wal::LOG_DIR;
 /// The encoded `FileDescriptorSet` for the services and messages in [`pb`].
 pub const DESCRIPTORS: &[u8] = include_bytes!("../proto/generated/descriptors.bin");
 
-/// Protobuf types, generated from `proto/` by `cargo run -p squall-protogen`.
+/// Protobuf types, generated from `proto/` by `cargo xtask protogen`.
 pub mod pb {
     #![allow(missing_docs, clippy::all)]
     /// etcd's key-value pairs.
