@@ -53,8 +53,12 @@ pub fn serve_if_worker(systems: &Systems) -> Option<ExitCode> {
     Some(match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            // Standard error is the only remaining way to report this to the parent.
-            _ = write_unlocked(std::io::stderr(), &format!("{error}\n"));
+            // The parent reads this. In a sweep it is part of the crash's fingerprint.
+            let text = match &error {
+                Error::Scenario(diagnostics) => diagnostics.to_string(),
+                other => format!("error: {other}\n"),
+            };
+            _ = write_unlocked(std::io::stderr(), &text);
             error.code().into()
         }
     })

@@ -233,7 +233,8 @@ impl ForkServer {
         let idle_pid = response.pid.filter(|_| is_idle && is_alive);
         self.idle = idle_pid.map(|pid| IdleProcess { pid, runs });
         if runs > 1 {
-            response.stderr += &format!("(this was run {runs} of that process)");
+            // This text is part of a crash's fingerprint, so it must not change.
+            response.stderr += &format!("(it was run {runs} of that process)");
         }
         // A status without a process id reports the death of the idle process, not of this run.
         let status = response.status.filter(|_| response.pid.is_some());

@@ -150,22 +150,23 @@ impl Launcher<'_> {
         };
         let output = self.send(&request, server)?;
         let (limits, stderr) = (self.settings.limits(), output.stderr.trim());
+        // A crash's fingerprint is derived from its reason, so those texts must not change.
         let (ending, reason) = match output.termination {
             Termination::Cancelled => return Ok(None),
             Termination::Exit(0) => match serde_json::from_str(last_line(&output.stdout)) {
                 Ok(record) => return Ok(Some(record)),
                 Err(e) => (
                     Ending::Crashed,
-                    format!("the run's process printed no valid record: {e}: {stderr}"),
+                    format!("its process printed no valid record: {e}: {stderr}"),
                 ),
             },
             Termination::Exit(code) => (
                 Ending::Crashed,
-                format!("the run's process exited with code {code}: {stderr}"),
+                format!("its process exited with code {code}: {stderr}"),
             ),
             Termination::Signal => (
                 Ending::Crashed,
-                format!("the run's process was killed by a signal: {stderr}"),
+                format!("its process was killed by a signal: {stderr}"),
             ),
             Termination::TimedOut => (
                 Ending::TimedOut,
