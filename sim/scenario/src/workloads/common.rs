@@ -201,7 +201,7 @@ impl<O: Mixed> Value for Mix<O> {
     }
 
     fn form() -> String {
-        format!("weights for {}", O::OPS.join(", "))
+        format!("weights of {}", O::OPS.join(", "))
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
