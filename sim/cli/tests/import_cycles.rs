@@ -275,18 +275,23 @@ fn cycles(graph: &BTreeMap<String, BTreeSet<String>>) -> BTreeSet<BTreeSet<Strin
 #[test]
 fn modules_have_no_import_cycles() {
     let mut unused: BTreeSet<&str> = ALLOWED_CYCLES.iter().map(|(krate, ..)| *krate).collect();
+    let mut unexpected = Vec::new();
     for (krate, src) in source_dirs() {
         for cycle in cycles(&dependencies(&modules(&src))) {
             let is_known = ALLOWED_CYCLES.iter().any(|(allowed_in, files, _)| {
                 *allowed_in == krate && cycle.iter().eq(files.iter())
             });
-            assert!(
-                is_known,
-                "{krate}: these modules import each other in a cycle: {cycle:?}"
-            );
+            if !is_known {
+                unexpected.push(format!("{krate}: {cycle:?}"));
+            }
             unused.remove(krate.as_str());
         }
     }
+    assert!(
+        unexpected.is_empty(),
+        "these modules import each other in a cycle:\n{}",
+        unexpected.join("\n")
+    );
     assert!(
         unused.is_empty(),
         "these crates have no cycle; remove them from ALLOWED_CYCLES: {unused:?}"
