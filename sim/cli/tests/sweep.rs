@@ -339,7 +339,7 @@ fn runs_share_a_process_only_if_the_pack_allows_it_and_leaked_state_is_detected(
     assert!(
         records(&dir.path().join("reports/latest"))[3]
             .to_string()
-            .contains("this was run 4 of that process")
+            .contains("it was run 4 of that process")
     );
     assert_eq!(
         sweep(
