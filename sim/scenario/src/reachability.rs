@@ -197,6 +197,14 @@ pub(crate) fn why_inapplicable(
     }
 }
 
+/// Returns true if [`check_reachability`] accepts every fault of the scenario.
+pub(crate) fn faults_are_reachable(scenario: &Scenario) -> bool {
+    let mut decoder = Decoder::default();
+    let places = vec![Place::START; scenario.faults.len()];
+    check_reachability(&mut decoder, scenario, None, &[], &places);
+    decoder.mistakes.is_empty()
+}
+
 /// Reports events that cannot occur, and faults that cannot match or affect anything.
 ///
 /// `swarm`, `sometimes` and `places` are the source locations of the swarm, the `sometimes` events

@@ -174,8 +174,8 @@ impl fmt::Display for Finding {
             Finding::Reproducibility(tally) if tally.failed + 1 < MIN_RUNS_FOR_CONCLUSION => {
                 write!(
                     f,
-                    "\nIt reproduces with {tally} other timing seeds, too rarely to rank the faults \
-                 reliably."
+                    "\nIt reproduces with {tally} other timing seeds, too rarely to rank the \
+                     faults reliably."
                 )
             }
             Finding::Reproducibility(tally) => {

@@ -26,6 +26,7 @@ use crate::{
     faults,
     model::Scenario,
     plan::Plan,
+    reachability::faults_are_reachable,
     target::{Chosen, Target},
     workloads::Line,
 };
@@ -98,6 +99,15 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
     shrinker.best
 }
 
+/// Converts an edited scenario to a plan. Returns `None` if the parser would reject it because a
+/// fault can no longer fire or match, since such a plan could not be saved and loaded again.
+fn to_candidate(edited: Scenario) -> Option<Plan> {
+    if !faults_are_reachable(&edited) {
+        return None;
+    }
+    Plan::try_from(edited).ok()
+}
+
 struct Shrinker<'o> {
     best: Plan,
     oracle: &'o mut dyn Oracle,
@@ -112,10 +122,7 @@ impl Shrinker<'_> {
     }
 
     fn offer_first(&mut self, candidates: Vec<Scenario>) -> bool {
-        let mut candidates: Vec<Plan> = candidates
-            .into_iter()
-            .filter_map(|c| Plan::try_from(c).ok())
-            .collect();
+        let mut candidates: Vec<Plan> = candidates.into_iter().filter_map(to_candidate).collect();
         match self.oracle.first(&candidates) {
             Some(at) => {
                 self.best = candidates.swap_remove(at);
@@ -138,7 +145,7 @@ impl Shrinker<'_> {
                 break;
             }
             let variations = reliability::variations(&self.best).into_iter();
-            let candidates: Vec<Plan> = variations.filter_map(|c| Plan::try_from(c).ok()).collect();
+            let candidates: Vec<Plan> = variations.filter_map(to_candidate).collect();
             let Some((at, better)) = self.oracle.steadier(&self.best, &candidates) else {
                 break;
             };
@@ -303,10 +310,7 @@ impl Shrinker<'_> {
                     fewer
                 };
                 let build = |start: &usize| {
-                    Some((
-                        *start,
-                        Plan::try_from(build(&self.best, without(*start))).ok()?,
-                    ))
+                    Some((*start, to_candidate(build(&self.best, without(*start)))?))
                 };
                 let (from, mut candidates): (Vec<usize>, Vec<Plan>) =
                     starts.iter().filter_map(build).unzip();
@@ -409,7 +413,7 @@ impl Shrinker<'_> {
         for clients in [2, 1] {
             let mut left: Vec<Plan> = scripts::variations_with_clients(&self.best, clients)
                 .into_iter()
-                .filter_map(|c| Plan::try_from(c).ok())
+                .filter_map(to_candidate)
                 .collect();
             while let Some(found) = self
                 .oracle

@@ -75,9 +75,13 @@ fn client(service: &Service) -> String {
             use squall_rpc::{{Channel, stubs}};
             {docs} #[derive(Clone)] pub struct {name}Client<C>(tonic::client::Grpc<C>);
             impl<E: squall_env::Env> {name}Client<Channel<E>> {{
-                pub fn new(channel: Channel<E>) -> Self {{ Self(tonic::client::Grpc::new(channel)) }}
+                pub fn new(channel: Channel<E>) -> Self {{
+                    Self(tonic::client::Grpc::new(channel))
+                }}
                 /// An answer with a message of more bytes is an error. Without this, 4 MiB.
-                pub fn max_decoding_message_size(self, bytes: usize) -> Self {{ Self(self.0.max_decoding_message_size(bytes)) }}
+                pub fn max_decoding_message_size(self, bytes: usize) -> Self {{
+                    Self(self.0.max_decoding_message_size(bytes))
+                }}
                 {calls}
             }}
         }}"
@@ -103,13 +107,15 @@ fn server(service: &Service) -> String {
         }
         if method.server_streaming {
             trait_items += &format!(
-                "type {proto_name}Stream: futures_util::Stream<Item = Result<{response}, Status>> + Send + 'static;"
+                "type {proto_name}Stream: \
+                 futures_util::Stream<Item = Result<{response}, Status>> + Send + 'static;"
             );
             response = format!("Self::{proto_name}Stream");
         }
         trait_items += &docs(&method.comments);
         trait_items += &format!(
-            "async fn {name}(&self, request: Request<{request}>) -> Result<Response<{response}>, Status>;"
+            "async fn {name}(&self, request: Request<{request}>) \
+             -> Result<Response<{response}>, Status>;"
         );
         registrations += &format!(
             "all.{}({:?}, &service, |s, r| s.{name}(r));",
