@@ -1,6 +1,6 @@
 //! Implements openraft's `AsyncRuntime` on top of an `Env`.
 
-use super::{mpsc::LockedMpsc, mutex::TokioMutex, oneshot::TokioOneshot, watch::OrderedWatch};
+use super::{mpsc::TokioMpsc, mutex::TokioMutex, oneshot::TokioOneshot, watch::OrderedWatch};
 use openraft_rt::{AsyncRuntime, OptionalSend};
 use squall_env::{Elapsed, Env, JoinError, LocalInstant, Timeout, timeout, timeout_at};
 use std::{
@@ -119,7 +119,7 @@ impl<E: Env> AsyncRuntime for RaftRuntime<E> {
     type TimeoutError = Elapsed;
     type Timeout<R, T: Future<Output = R> + OptionalSend> = Timeout<E, T>;
     type ThreadLocalRng = rand_chacha::ChaCha8Rng;
-    type Mpsc = LockedMpsc;
+    type Mpsc = TokioMpsc;
     type Watch = OrderedWatch;
     type Oneshot = TokioOneshot;
     type Mutex<T: OptionalSend + 'static> = TokioMutex<T>;
