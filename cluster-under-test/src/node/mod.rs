@@ -158,25 +158,13 @@ impl<E: Env> Node<E> {
             ..Default::default()
         };
         let serving = async move {
-            let peer_routes = std::pin::pin!(serve::<E>(
-                peer_listener,
-                peer_routes,
-                if client_routes.is_none() {
-                    options.clone()
-                } else {
-                    ServerOptions::default()
-                }
-            ));
             match client_listener.zip(client_routes) {
-                None => peer_routes.await,
-                Some((client_listener, client_routes)) => {
-                    let client_routes =
-                        std::pin::pin!(serve::<E>(client_listener, client_routes, options));
-                    futures_util::future::select(peer_routes, client_routes)
-                        .await
-                        .factor_first()
-                        .0
-                }
+                None => serve::<E>(peer_listener, peer_routes, options).await,
+                Some((client_listener, client_routes)) => tokio::select! {
+                    biased;
+                    result = serve::<E>(peer_listener, peer_routes, Default::default()) => result,
+                    result = serve::<E>(client_listener, client_routes, options) => result,
+                },
             }
         };
         let (raft_stopped, removal) = (

@@ -39,11 +39,9 @@ use squall_env::Env;
 use squall_rpc::Channel;
 use std::{
     collections::{BTreeMap, VecDeque},
-    future::{Future, poll_fn},
+    future::Future,
     net::SocketAddr,
-    pin::pin,
     sync::{Arc, Mutex},
-    task::Poll,
     time::Duration,
 };
 use tonic::Status;
@@ -369,19 +367,15 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
             .0
             .client
             .install_snapshot(with_deadline(stream::iter(chunks), deadline));
-        let (mut sending, mut cancel) = (pin!(sending), pin!(cancel));
-        let reply = poll_fn(|cx| {
-            if let Poll::Ready(closed) = cancel.as_mut().poll(cx) {
-                return Poll::Ready(Err(StreamingError::Closed(closed)));
-            }
-            sending.as_mut().poll(cx).map(|reply| {
-                reply.map_err(|status| match rpc_error::<E>(status) {
-                    RPCError::Unreachable(e) => StreamingError::Unreachable(e),
-                    other => StreamingError::Network(NetworkError::from_string(other.to_string())),
-                })
-            })
-        })
-        .await?;
+        let reply = tokio::select! {
+            biased;
+            closed = cancel => return Err(StreamingError::Closed(closed)),
+            reply = sending => reply,
+        };
+        let reply = reply.map_err(|status| match rpc_error::<E>(status) {
+            RPCError::Unreachable(e) => StreamingError::Unreachable(e),
+            other => StreamingError::Network(NetworkError::from_string(other.to_string())),
+        })?;
         self.0.snapshot_failed = false;
         let vote = reply.get_ref().vote.as_ref();
         let vote = vote.ok_or_else(|| {

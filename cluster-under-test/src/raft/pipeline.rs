@@ -19,13 +19,7 @@ use openraft::{
 };
 use squall_env::{Env, LocalInstant};
 use squall_rpc::Channel;
-use std::{
-    collections::VecDeque,
-    future::{Future, poll_fn},
-    pin::Pin,
-    task::{Context, Poll, ready},
-    time::Duration,
-};
+use std::{collections::VecDeque, future::poll_fn, task::Poll, time::Duration};
 use tokio::sync::mpsc;
 use tonic::Status;
 
@@ -202,61 +196,57 @@ where
 
     /// Waits for a response, a new request if the pipeline is not full, or a deadline.
     async fn step(&mut self) -> Step<E> {
-        poll_fn(|cx| {
-            let stream = self
-                .stream
-                .as_mut()
-                .expect("the stream is opened before `step`");
-            if let Poll::Ready(reply) = stream.replies.poll_next_unpin(cx) {
-                return Poll::Ready(Step::Reply(reply.transpose()));
-            }
-            // openraft records when it created each request, and treats the response to an earlier
-            // request with the same last entry as contact since that time. A deposed leader could
-            // then serve reads (see docs/findings; fixed in openraft 0.10.2). So make openraft
-            // record the send time of the oldest request in flight instead.
-            let outstanding = self
-                .sent_at
-                .front()
-                .copied()
-                .filter(|_| !E::bug(Bug::StaleContact));
-            if self.sent_at.len() < self.depth
-                && let Some(input) = &mut self.input
-                && let Poll::Ready(request) = with_now(outstanding, || input.poll_next_unpin(cx))
-            {
-                return Poll::Ready(Step::Request(request));
-            }
-            let timeout_at = self.sent_at.front().map(|sent| *sent + self.append_timeout);
-            let deferred = self.deferred.as_ref().map(|(_, until)| *until);
-            let Some(first) = timeout_at.into_iter().chain(deferred).min() else {
-                return Poll::Pending;
-            };
-            self.poll_deadline(first, cx).map(|()| {
-                if deferred == Some(first) {
-                    Step::DeferredDue
-                } else {
-                    Step::TimedOut
-                }
-            })
-        })
-        .await
-    }
+        let stream = self
+            .stream
+            .as_mut()
+            .expect("the stream is opened before `step`");
+        let oldest_sent = self.sent_at.front().copied();
 
-    /// Polls until `instant` is reached.
-    ///
-    /// Most deadlines never fire, so an earlier timer is reused, and reset only when it fires too
-    /// early.
-    fn poll_deadline(&mut self, instant: LocalInstant, cx: &mut Context<'_>) -> Poll<()> {
-        loop {
-            let (at, timer) = match &mut self.timer {
-                Some(timer) if timer.0 <= instant => timer,
-                timer => timer.insert((instant, E::sleep_until(instant))),
-            };
-            ready!(Pin::new(timer).poll(cx));
-            let was_early = *at < instant;
-            self.timer = None;
-            if !was_early {
-                return Poll::Ready(());
+        // openraft records when it created each request, and treats the response to an earlier
+        // request with the same last entry as contact since that time. A deposed leader could then
+        // serve reads (see docs/findings; fixed in openraft 0.10.2). So make openraft record the
+        // send time of the oldest request in flight instead.
+        let backdated = oldest_sent.filter(|_| !E::bug(Bug::StaleContact));
+        let next_request = poll_fn(|cx| match &mut self.input {
+            Some(input) => with_now(backdated, || input.poll_next_unpin(cx)),
+            None => Poll::Pending,
+        });
+
+        let timeout_at = oldest_sent.map(|sent| sent + self.append_timeout);
+        let deferred_until = self.deferred.as_ref().map(|(_, until)| *until);
+        let deadline = timeout_at.into_iter().chain(deferred_until).min();
+
+        tokio::select! {
+            biased;
+            reply = stream.replies.next() => Step::Reply(reply.transpose()),
+            request = next_request, if self.sent_at.len() < self.depth => Step::Request(request),
+            () = sleep_until::<E>(&mut self.timer, deadline) => {
+                if deadline == deferred_until { Step::DeferredDue } else { Step::TimedOut }
             }
+        }
+    }
+}
+
+/// Sleeps until `deadline`, or forever if it is `None`.
+///
+/// Most deadlines never fire, so an earlier `timer` is reused, and reset only if it fires too soon.
+async fn sleep_until<E: Env>(
+    timer: &mut Option<(LocalInstant, E::Sleep)>,
+    deadline: Option<LocalInstant>,
+) {
+    let Some(deadline) = deadline else {
+        return std::future::pending().await;
+    };
+    loop {
+        let (fires_at, sleep) = match timer {
+            Some(running) if running.0 <= deadline => running,
+            _ => timer.insert((deadline, E::sleep_until(deadline))),
+        };
+        sleep.await;
+        let was_early = *fires_at < deadline;
+        *timer = None;
+        if !was_early {
+            return;
         }
     }
 }
