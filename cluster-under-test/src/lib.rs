@@ -18,6 +18,7 @@
 
 mod backup;
 mod bug;
+mod compat;
 mod failpoint;
 mod identity;
 mod member;

@@ -170,7 +170,7 @@ impl<Q, A> Drop for WaiterGuard<'_, Q, A> {
 mod tests {
     use super::*;
     use futures_util::{FutureExt, StreamExt};
-    use squall_rpc::{Refusals, outcome::Certainty, outcome::classify};
+    use squall_rpc::{RejectionRules, outcome::Certainty, outcome::classify};
     use std::{cell::RefCell, pin::pin};
 
     #[test]
@@ -203,7 +203,7 @@ mod tests {
         let certainty = |response: Option<Result<_, Status>>| {
             response
                 .and_then(Result::err)
-                .map(|status| classify(&status, &Refusals::NONE))
+                .map(|status| classify(&status, &RejectionRules::NONE))
         };
         assert_eq!(certainty(a.now_or_never()), Some(Certainty::Unknown));
         assert_eq!(certainty(c.now_or_never()), Some(Certainty::Definite));

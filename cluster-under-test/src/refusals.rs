@@ -1,10 +1,10 @@
 //! The gRPC statuses with which this service and etcd reject a request.
 
-use squall_rpc::Refusals;
+use squall_rpc::RejectionRules;
 use tonic::Code;
 
 /// The rules by which a client classifies the error statuses of this service and of etcd.
-pub const REFUSALS: Refusals = Refusals {
+pub const REFUSALS: RejectionRules = RejectionRules {
     before_proposing: BEFORE_PROPOSING,
     for_good: &[(Code::FailedPrecondition, CROSS_SHARD_PREFIX)],
     own: "etcdserver:",

@@ -806,19 +806,19 @@ pub mod kv_client {
         pub fn range(
             &mut self,
             request: impl tonic::IntoRequest<super::RangeRequest>,
-        ) -> stubs::Answer<'_, super::RangeResponse> {
+        ) -> stubs::UnaryFuture<'_, super::RangeResponse> {
             stubs::unary(&mut self.0, "/etcdserverpb.KV/Range", request.into_request())
         }
         pub fn put(
             &mut self,
             request: impl tonic::IntoRequest<super::PutRequest>,
-        ) -> stubs::Answer<'_, super::PutResponse> {
+        ) -> stubs::UnaryFuture<'_, super::PutResponse> {
             stubs::unary(&mut self.0, "/etcdserverpb.KV/Put", request.into_request())
         }
         pub fn delete_range(
             &mut self,
             request: impl tonic::IntoRequest<super::DeleteRangeRequest>,
-        ) -> stubs::Answer<'_, super::DeleteRangeResponse> {
+        ) -> stubs::UnaryFuture<'_, super::DeleteRangeResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.KV/DeleteRange",
@@ -828,13 +828,13 @@ pub mod kv_client {
         pub fn txn(
             &mut self,
             request: impl tonic::IntoRequest<super::TxnRequest>,
-        ) -> stubs::Answer<'_, super::TxnResponse> {
+        ) -> stubs::UnaryFuture<'_, super::TxnResponse> {
             stubs::unary(&mut self.0, "/etcdserverpb.KV/Txn", request.into_request())
         }
         pub fn compact(
             &mut self,
             request: impl tonic::IntoRequest<super::CompactionRequest>,
-        ) -> stubs::Answer<'_, super::CompactionResponse> {
+        ) -> stubs::UnaryFuture<'_, super::CompactionResponse> {
             stubs::unary(&mut self.0, "/etcdserverpb.KV/Compact", request.into_request())
         }
     }
@@ -892,7 +892,7 @@ pub mod lease_client {
         pub fn lease_grant(
             &mut self,
             request: impl tonic::IntoRequest<super::LeaseGrantRequest>,
-        ) -> stubs::Answer<'_, super::LeaseGrantResponse> {
+        ) -> stubs::UnaryFuture<'_, super::LeaseGrantResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Lease/LeaseGrant",
@@ -902,7 +902,7 @@ pub mod lease_client {
         pub fn lease_revoke(
             &mut self,
             request: impl tonic::IntoRequest<super::LeaseRevokeRequest>,
-        ) -> stubs::Answer<'_, super::LeaseRevokeResponse> {
+        ) -> stubs::UnaryFuture<'_, super::LeaseRevokeResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Lease/LeaseRevoke",
@@ -914,7 +914,7 @@ pub mod lease_client {
             request: impl tonic::IntoStreamingRequest<
                 Message = super::LeaseKeepAliveRequest,
             >,
-        ) -> stubs::Calling<'_, tonic::Streaming<super::LeaseKeepAliveResponse>> {
+        ) -> stubs::CallFuture<'_, tonic::Streaming<super::LeaseKeepAliveResponse>> {
             stubs::streaming(
                 &mut self.0,
                 "/etcdserverpb.Lease/LeaseKeepAlive",
@@ -924,7 +924,7 @@ pub mod lease_client {
         pub fn lease_time_to_live(
             &mut self,
             request: impl tonic::IntoRequest<super::LeaseTimeToLiveRequest>,
-        ) -> stubs::Answer<'_, super::LeaseTimeToLiveResponse> {
+        ) -> stubs::UnaryFuture<'_, super::LeaseTimeToLiveResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Lease/LeaseTimeToLive",
@@ -934,7 +934,7 @@ pub mod lease_client {
         pub fn lease_leases(
             &mut self,
             request: impl tonic::IntoRequest<super::LeaseLeasesRequest>,
-        ) -> stubs::Answer<'_, super::LeaseLeasesResponse> {
+        ) -> stubs::UnaryFuture<'_, super::LeaseLeasesResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Lease/LeaseLeases",
@@ -1009,7 +1009,7 @@ pub mod watch_client {
         pub fn watch(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::WatchRequest>,
-        ) -> stubs::Calling<'_, tonic::Streaming<super::WatchResponse>> {
+        ) -> stubs::CallFuture<'_, tonic::Streaming<super::WatchResponse>> {
             stubs::streaming(
                 &mut self.0,
                 "/etcdserverpb.Watch/Watch",
@@ -1056,7 +1056,7 @@ pub mod cluster_client {
         pub fn member_add(
             &mut self,
             request: impl tonic::IntoRequest<super::MemberAddRequest>,
-        ) -> stubs::Answer<'_, super::MemberAddResponse> {
+        ) -> stubs::UnaryFuture<'_, super::MemberAddResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Cluster/MemberAdd",
@@ -1066,7 +1066,7 @@ pub mod cluster_client {
         pub fn member_remove(
             &mut self,
             request: impl tonic::IntoRequest<super::MemberRemoveRequest>,
-        ) -> stubs::Answer<'_, super::MemberRemoveResponse> {
+        ) -> stubs::UnaryFuture<'_, super::MemberRemoveResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Cluster/MemberRemove",
@@ -1076,7 +1076,7 @@ pub mod cluster_client {
         pub fn member_update(
             &mut self,
             request: impl tonic::IntoRequest<super::MemberUpdateRequest>,
-        ) -> stubs::Answer<'_, super::MemberUpdateResponse> {
+        ) -> stubs::UnaryFuture<'_, super::MemberUpdateResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Cluster/MemberUpdate",
@@ -1086,7 +1086,7 @@ pub mod cluster_client {
         pub fn member_list(
             &mut self,
             request: impl tonic::IntoRequest<super::MemberListRequest>,
-        ) -> stubs::Answer<'_, super::MemberListResponse> {
+        ) -> stubs::UnaryFuture<'_, super::MemberListResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Cluster/MemberList",
@@ -1096,7 +1096,7 @@ pub mod cluster_client {
         pub fn member_promote(
             &mut self,
             request: impl tonic::IntoRequest<super::MemberPromoteRequest>,
-        ) -> stubs::Answer<'_, super::MemberPromoteResponse> {
+        ) -> stubs::UnaryFuture<'_, super::MemberPromoteResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Cluster/MemberPromote",
@@ -1170,7 +1170,7 @@ pub mod maintenance_client {
         pub fn alarm(
             &mut self,
             request: impl tonic::IntoRequest<super::AlarmRequest>,
-        ) -> stubs::Answer<'_, super::AlarmResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AlarmResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Maintenance/Alarm",
@@ -1180,7 +1180,7 @@ pub mod maintenance_client {
         pub fn status(
             &mut self,
             request: impl tonic::IntoRequest<super::StatusRequest>,
-        ) -> stubs::Answer<'_, super::StatusResponse> {
+        ) -> stubs::UnaryFuture<'_, super::StatusResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Maintenance/Status",
@@ -1190,7 +1190,7 @@ pub mod maintenance_client {
         pub fn defragment(
             &mut self,
             request: impl tonic::IntoRequest<super::DefragmentRequest>,
-        ) -> stubs::Answer<'_, super::DefragmentResponse> {
+        ) -> stubs::UnaryFuture<'_, super::DefragmentResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Maintenance/Defragment",
@@ -1200,7 +1200,7 @@ pub mod maintenance_client {
         pub fn hash(
             &mut self,
             request: impl tonic::IntoRequest<super::HashRequest>,
-        ) -> stubs::Answer<'_, super::HashResponse> {
+        ) -> stubs::UnaryFuture<'_, super::HashResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Maintenance/Hash",
@@ -1210,7 +1210,7 @@ pub mod maintenance_client {
         pub fn hash_kv(
             &mut self,
             request: impl tonic::IntoRequest<super::HashKvRequest>,
-        ) -> stubs::Answer<'_, super::HashKvResponse> {
+        ) -> stubs::UnaryFuture<'_, super::HashKvResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Maintenance/HashKV",
@@ -1220,7 +1220,7 @@ pub mod maintenance_client {
         pub fn snapshot(
             &mut self,
             request: impl tonic::IntoRequest<super::SnapshotRequest>,
-        ) -> stubs::Calling<'_, tonic::Streaming<super::SnapshotResponse>> {
+        ) -> stubs::CallFuture<'_, tonic::Streaming<super::SnapshotResponse>> {
             stubs::server_streaming(
                 &mut self.0,
                 "/etcdserverpb.Maintenance/Snapshot",
@@ -1230,7 +1230,7 @@ pub mod maintenance_client {
         pub fn move_leader(
             &mut self,
             request: impl tonic::IntoRequest<super::MoveLeaderRequest>,
-        ) -> stubs::Answer<'_, super::MoveLeaderResponse> {
+        ) -> stubs::UnaryFuture<'_, super::MoveLeaderResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Maintenance/MoveLeader",
@@ -1320,7 +1320,7 @@ pub mod auth_client {
         pub fn auth_enable(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/AuthEnable",
@@ -1330,7 +1330,7 @@ pub mod auth_client {
         pub fn auth_disable(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/AuthDisable",
@@ -1340,7 +1340,7 @@ pub mod auth_client {
         pub fn auth_status(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/AuthStatus",
@@ -1350,7 +1350,7 @@ pub mod auth_client {
         pub fn authenticate(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/Authenticate",
@@ -1360,7 +1360,7 @@ pub mod auth_client {
         pub fn user_add(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/UserAdd",
@@ -1370,7 +1370,7 @@ pub mod auth_client {
         pub fn user_get(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/UserGet",
@@ -1380,7 +1380,7 @@ pub mod auth_client {
         pub fn user_list(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/UserList",
@@ -1390,7 +1390,7 @@ pub mod auth_client {
         pub fn user_delete(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/UserDelete",
@@ -1400,7 +1400,7 @@ pub mod auth_client {
         pub fn user_change_password(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/UserChangePassword",
@@ -1410,7 +1410,7 @@ pub mod auth_client {
         pub fn user_grant_role(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/UserGrantRole",
@@ -1420,7 +1420,7 @@ pub mod auth_client {
         pub fn user_revoke_role(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/UserRevokeRole",
@@ -1430,7 +1430,7 @@ pub mod auth_client {
         pub fn role_add(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/RoleAdd",
@@ -1440,7 +1440,7 @@ pub mod auth_client {
         pub fn role_get(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/RoleGet",
@@ -1450,7 +1450,7 @@ pub mod auth_client {
         pub fn role_list(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/RoleList",
@@ -1460,7 +1460,7 @@ pub mod auth_client {
         pub fn role_delete(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/RoleDelete",
@@ -1470,7 +1470,7 @@ pub mod auth_client {
         pub fn role_grant_permission(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/RoleGrantPermission",
@@ -1480,7 +1480,7 @@ pub mod auth_client {
         pub fn role_revoke_permission(
             &mut self,
             request: impl tonic::IntoRequest<super::AuthRequest>,
-        ) -> stubs::Answer<'_, super::AuthResponse> {
+        ) -> stubs::UnaryFuture<'_, super::AuthResponse> {
             stubs::unary(
                 &mut self.0,
                 "/etcdserverpb.Auth/RoleRevokePermission",

@@ -69,7 +69,7 @@ pub mod health_client {
         pub fn check(
             &mut self,
             request: impl tonic::IntoRequest<super::HealthCheckRequest>,
-        ) -> stubs::Answer<'_, super::HealthCheckResponse> {
+        ) -> stubs::UnaryFuture<'_, super::HealthCheckResponse> {
             stubs::unary(
                 &mut self.0,
                 "/grpc.health.v1.Health/Check",
@@ -79,7 +79,7 @@ pub mod health_client {
         pub fn watch(
             &mut self,
             request: impl tonic::IntoRequest<super::HealthCheckRequest>,
-        ) -> stubs::Calling<'_, tonic::Streaming<super::HealthCheckResponse>> {
+        ) -> stubs::CallFuture<'_, tonic::Streaming<super::HealthCheckResponse>> {
             stubs::server_streaming(
                 &mut self.0,
                 "/grpc.health.v1.Health/Watch",

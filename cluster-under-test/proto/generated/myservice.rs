@@ -24,7 +24,7 @@ pub mod my_service_client {
         pub fn my_method(
             &mut self,
             request: impl tonic::IntoRequest<super::Request>,
-        ) -> stubs::Answer<'_, super::Response> {
+        ) -> stubs::UnaryFuture<'_, super::Response> {
             stubs::unary(
                 &mut self.0,
                 "/myservice.MyService/MyMethod",

@@ -154,7 +154,7 @@ pub mod admin_client {
         pub fn describe_raft(
             &mut self,
             request: impl tonic::IntoRequest<super::DescribeRaftRequest>,
-        ) -> stubs::Answer<'_, super::DescribeRaftResponse> {
+        ) -> stubs::UnaryFuture<'_, super::DescribeRaftResponse> {
             stubs::unary(
                 &mut self.0,
                 "/squall.admin.Admin/DescribeRaft",
@@ -165,7 +165,7 @@ pub mod admin_client {
         pub fn move_shard(
             &mut self,
             request: impl tonic::IntoRequest<super::MoveShardRequest>,
-        ) -> stubs::Answer<'_, super::MoveShardResponse> {
+        ) -> stubs::UnaryFuture<'_, super::MoveShardResponse> {
             stubs::unary(
                 &mut self.0,
                 "/squall.admin.Admin/MoveShard",
@@ -176,7 +176,7 @@ pub mod admin_client {
         pub fn shards(
             &mut self,
             request: impl tonic::IntoRequest<super::ShardsRequest>,
-        ) -> stubs::Answer<'_, super::ShardsResponse> {
+        ) -> stubs::UnaryFuture<'_, super::ShardsResponse> {
             stubs::unary(
                 &mut self.0,
                 "/squall.admin.Admin/Shards",

@@ -189,7 +189,7 @@ pub mod peer_client {
         pub fn ask(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::Question>,
-        ) -> stubs::Calling<'_, tonic::Streaming<super::Answer>> {
+        ) -> stubs::CallFuture<'_, tonic::Streaming<super::Answer>> {
             stubs::streaming(
                 &mut self.0,
                 "/squall.peer.Peer/Ask",
@@ -200,7 +200,7 @@ pub mod peer_client {
         pub fn lease_renew(
             &mut self,
             request: impl tonic::IntoRequest<super::LeaseRenewRequest>,
-        ) -> stubs::Answer<'_, super::LeaseRenewReply> {
+        ) -> stubs::UnaryFuture<'_, super::LeaseRenewReply> {
             stubs::unary(
                 &mut self.0,
                 "/squall.peer.Peer/LeaseRenew",
@@ -210,7 +210,7 @@ pub mod peer_client {
         pub fn lease_left(
             &mut self,
             request: impl tonic::IntoRequest<super::LeaseLeftRequest>,
-        ) -> stubs::Answer<'_, super::LeaseLeftReply> {
+        ) -> stubs::UnaryFuture<'_, super::LeaseLeftReply> {
             stubs::unary(
                 &mut self.0,
                 "/squall.peer.Peer/LeaseLeft",
@@ -221,7 +221,7 @@ pub mod peer_client {
         pub fn change_members(
             &mut self,
             request: impl tonic::IntoRequest<super::ChangeMembersRequest>,
-        ) -> stubs::Answer<'_, super::ChangeMembersReply> {
+        ) -> stubs::UnaryFuture<'_, super::ChangeMembersReply> {
             stubs::unary(
                 &mut self.0,
                 "/squall.peer.Peer/ChangeMembers",
@@ -232,7 +232,7 @@ pub mod peer_client {
         pub fn members(
             &mut self,
             request: impl tonic::IntoRequest<super::MembersRequest>,
-        ) -> stubs::Answer<'_, super::MembersReply> {
+        ) -> stubs::UnaryFuture<'_, super::MembersReply> {
             stubs::unary(
                 &mut self.0,
                 "/squall.peer.Peer/Members",

@@ -282,7 +282,7 @@ pub mod raft_client {
         pub fn append(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::AppendRequest>,
-        ) -> stubs::Calling<'_, tonic::Streaming<super::AppendReply>> {
+        ) -> stubs::CallFuture<'_, tonic::Streaming<super::AppendReply>> {
             stubs::streaming(
                 &mut self.0,
                 "/squall.raft.Raft/Append",
@@ -293,7 +293,7 @@ pub mod raft_client {
         pub fn append_once(
             &mut self,
             request: impl tonic::IntoRequest<super::AppendRequest>,
-        ) -> stubs::Answer<'_, super::AppendReply> {
+        ) -> stubs::UnaryFuture<'_, super::AppendReply> {
             stubs::unary(
                 &mut self.0,
                 "/squall.raft.Raft/AppendOnce",
@@ -304,7 +304,7 @@ pub mod raft_client {
         pub fn beat(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::Beats>,
-        ) -> stubs::Calling<'_, tonic::Streaming<super::BeatReplies>> {
+        ) -> stubs::CallFuture<'_, tonic::Streaming<super::BeatReplies>> {
             stubs::streaming(
                 &mut self.0,
                 "/squall.raft.Raft/Beat",
@@ -314,13 +314,13 @@ pub mod raft_client {
         pub fn vote(
             &mut self,
             request: impl tonic::IntoRequest<super::VoteRequest>,
-        ) -> stubs::Answer<'_, super::VoteReply> {
+        ) -> stubs::UnaryFuture<'_, super::VoteReply> {
             stubs::unary(&mut self.0, "/squall.raft.Raft/Vote", request.into_request())
         }
         pub fn pre_vote(
             &mut self,
             request: impl tonic::IntoRequest<super::VoteRequest>,
-        ) -> stubs::Answer<'_, super::VoteReply> {
+        ) -> stubs::UnaryFuture<'_, super::VoteReply> {
             stubs::unary(
                 &mut self.0,
                 "/squall.raft.Raft/PreVote",
@@ -330,7 +330,7 @@ pub mod raft_client {
         pub fn install_snapshot(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::SnapshotChunk>,
-        ) -> stubs::Answer<'_, super::SnapshotReply> {
+        ) -> stubs::UnaryFuture<'_, super::SnapshotReply> {
             stubs::client_streaming(
                 &mut self.0,
                 "/squall.raft.Raft/InstallSnapshot",
@@ -340,7 +340,7 @@ pub mod raft_client {
         pub fn transfer_leader(
             &mut self,
             request: impl tonic::IntoRequest<super::TransferLeaderRequest>,
-        ) -> stubs::Answer<'_, super::TransferLeaderReply> {
+        ) -> stubs::UnaryFuture<'_, super::TransferLeaderReply> {
             stubs::unary(
                 &mut self.0,
                 "/squall.raft.Raft/TransferLeader",

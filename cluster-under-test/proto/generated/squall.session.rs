@@ -21,7 +21,7 @@ pub mod session_client {
         pub fn open(
             &mut self,
             request: impl tonic::IntoRequest<super::OpenRequest>,
-        ) -> stubs::Answer<'_, super::OpenResponse> {
+        ) -> stubs::UnaryFuture<'_, super::OpenResponse> {
             stubs::unary(
                 &mut self.0,
                 "/squall.session.Session/Open",

@@ -75,7 +75,7 @@ pub mod election_client {
         pub fn campaign(
             &mut self,
             request: impl tonic::IntoRequest<super::CampaignRequest>,
-        ) -> stubs::Answer<'_, super::CampaignResponse> {
+        ) -> stubs::UnaryFuture<'_, super::CampaignResponse> {
             stubs::unary(
                 &mut self.0,
                 "/v3electionpb.Election/Campaign",
@@ -85,7 +85,7 @@ pub mod election_client {
         pub fn proclaim(
             &mut self,
             request: impl tonic::IntoRequest<super::ProclaimRequest>,
-        ) -> stubs::Answer<'_, super::ProclaimResponse> {
+        ) -> stubs::UnaryFuture<'_, super::ProclaimResponse> {
             stubs::unary(
                 &mut self.0,
                 "/v3electionpb.Election/Proclaim",
@@ -95,7 +95,7 @@ pub mod election_client {
         pub fn leader(
             &mut self,
             request: impl tonic::IntoRequest<super::LeaderRequest>,
-        ) -> stubs::Answer<'_, super::LeaderResponse> {
+        ) -> stubs::UnaryFuture<'_, super::LeaderResponse> {
             stubs::unary(
                 &mut self.0,
                 "/v3electionpb.Election/Leader",
@@ -105,7 +105,7 @@ pub mod election_client {
         pub fn observe(
             &mut self,
             request: impl tonic::IntoRequest<super::LeaderRequest>,
-        ) -> stubs::Calling<'_, tonic::Streaming<super::LeaderResponse>> {
+        ) -> stubs::CallFuture<'_, tonic::Streaming<super::LeaderResponse>> {
             stubs::server_streaming(
                 &mut self.0,
                 "/v3electionpb.Election/Observe",
@@ -115,7 +115,7 @@ pub mod election_client {
         pub fn resign(
             &mut self,
             request: impl tonic::IntoRequest<super::ResignRequest>,
-        ) -> stubs::Answer<'_, super::ResignResponse> {
+        ) -> stubs::UnaryFuture<'_, super::ResignResponse> {
             stubs::unary(
                 &mut self.0,
                 "/v3electionpb.Election/Resign",

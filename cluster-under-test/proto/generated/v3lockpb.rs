@@ -38,13 +38,13 @@ pub mod lock_client {
         pub fn lock(
             &mut self,
             request: impl tonic::IntoRequest<super::LockRequest>,
-        ) -> stubs::Answer<'_, super::LockResponse> {
+        ) -> stubs::UnaryFuture<'_, super::LockResponse> {
             stubs::unary(&mut self.0, "/v3lockpb.Lock/Lock", request.into_request())
         }
         pub fn unlock(
             &mut self,
             request: impl tonic::IntoRequest<super::UnlockRequest>,
-        ) -> stubs::Answer<'_, super::UnlockResponse> {
+        ) -> stubs::UnaryFuture<'_, super::UnlockResponse> {
             stubs::unary(&mut self.0, "/v3lockpb.Lock/Unlock", request.into_request())
         }
     }

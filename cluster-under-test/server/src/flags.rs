@@ -52,8 +52,8 @@ pub struct Flags {
     #[arg(long)]
     pub initial_cluster: Option<String>,
     /// Whether to create a new cluster or join an existing one
-    #[arg(long, value_enum, default_value_t = State::New)]
-    pub initial_cluster_state: State,
+    #[arg(long, value_enum, default_value_t = InitialClusterState::New)]
+    pub initial_cluster_state: InitialClusterState,
     /// Token that distinguishes clusters with the same members
     #[arg(long, default_value = "squall-cluster")]
     pub initial_cluster_token: String,
@@ -107,7 +107,7 @@ pub struct Flags {
 
 /// The value of `--initial-cluster-state`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum State {
+pub enum InitialClusterState {
     /// Create a new cluster with the other initial members.
     New,
     /// Join a running cluster, after `etcdctl member add`.
@@ -367,16 +367,16 @@ impl Flags {
             .map_err(|e| SetupError::DataDir(dir, e))?;
 
         let (member_id, cluster_id, members) = match (self.initial_cluster_state, identity) {
-            (State::New, identity) => self.founding_ids(
+            (InitialClusterState::New, identity) => self.founding_ids(
                 &cluster,
                 identity.map(|identity| (identity.member_id, identity.cluster_id)),
             )?,
-            (State::Existing, Some(identity)) => (
+            (InitialClusterState::Existing, Some(identity)) => (
                 identity.member_id,
                 identity.cluster_id,
                 [(identity.member_id, urls.clone())].into(),
             ),
-            (State::Existing, None) => {
+            (InitialClusterState::Existing, None) => {
                 let (reply, mine) = self.fetch_own_member_id(&net, &cluster, urls).await?;
                 (mine, reply.cluster_id, [(mine, urls.clone())].into())
             }
@@ -390,7 +390,7 @@ impl Flags {
             name: self.name.clone(),
             cluster_id,
             members,
-            founding: self.initial_cluster_state == State::New,
+            founding: self.initial_cluster_state == InitialClusterState::New,
             listen_peers: self.listen_addr("listen-peer", &self.listen_peer)?,
             listen_clients: self.listen_addr("listen-client", &self.listen_client)?,
             client_urls: client_urls.split(',').map(str::to_string).collect(),

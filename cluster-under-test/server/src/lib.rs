@@ -9,6 +9,7 @@
 //! belongs in `squall-cluster`.
 
 mod authority;
+mod compat;
 mod demux;
 mod disk;
 mod flags;
@@ -21,9 +22,10 @@ mod stream;
 mod tls;
 mod urls;
 
+pub use compat::*;
 pub use disk::{ServerDisk, ServerFile};
-pub use flags::{Flags, LogFormat, Setup, SetupError, State};
-pub use logging::Logged;
-pub use metrics::{Metrics, Watched};
+pub use flags::{Flags, InitialClusterState, LogFormat, Setup, SetupError};
+pub use logging::LoggingObserver;
+pub use metrics::{Metrics, MetricsObserver};
 pub use net::{ServerEnv, ServerNet};
 pub use tls::{Tls, TlsError, TlsFiles};

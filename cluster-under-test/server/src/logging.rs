@@ -5,14 +5,14 @@ use squall_cluster::{LogMark, Observer, RaftRole};
 use std::sync::Arc;
 
 /// An [`Observer`] that logs infrequent Raft events and ignores per-entry ones.
-pub struct Logged {
+pub struct LoggingObserver {
     /// The id of the observed member.
     pub member: u64,
     /// The number of the observed Raft group.
     pub group: u64,
 }
 
-impl Logged {
+impl LoggingObserver {
     fn id(&self) -> String {
         match self.group {
             0 => format!("{:x}", self.member),
@@ -29,9 +29,9 @@ fn format_ids(members: &[u64]) -> String {
         .join(" ")
 }
 
-impl Observer for Logged {
+impl Observer for LoggingObserver {
     fn of_group(&self, group: u64) -> Arc<dyn Observer> {
-        Arc::new(Logged {
+        Arc::new(LoggingObserver {
             member: self.member,
             group,
         })

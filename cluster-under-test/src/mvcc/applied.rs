@@ -71,7 +71,7 @@ impl Applied {
             applied::Result::LeaseRevoke(revoke) => Ok(AppliedResponse::LeaseRevoke(revoke)),
             applied::Result::Member(member) => Ok(AppliedResponse::Member(member)),
             applied::Result::SessionOpen(id) => Ok(AppliedResponse::SessionOpen(id)),
-            applied::Result::Error(text) => Err(RequestError::by_text(&text)?),
+            applied::Result::Error(text) => Err(RequestError::from_message(&text)?),
         };
         Some(Applied {
             result,

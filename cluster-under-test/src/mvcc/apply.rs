@@ -3,7 +3,7 @@
 use super::{
     Store,
     applied::{Applied, AppliedResponse},
-    planted::Bugs,
+    bug_switches::Bugs,
     write_batch::WriteBatch,
 };
 use crate::pb::internal::{LeaseMeant, command};

@@ -99,7 +99,7 @@ impl RequestError {
     ];
 
     /// Returns the error with this message, if there is one.
-    pub fn by_text(text: &str) -> Option<RequestError> {
+    pub fn from_message(text: &str) -> Option<RequestError> {
         Self::ALL
             .into_iter()
             .find(|error| error.to_string() == text)

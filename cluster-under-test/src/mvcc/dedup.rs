@@ -14,7 +14,7 @@ pub fn apply_once<E: Env>(
 ) -> Option<Applied> {
     let request = command.request.as_ref()?;
     if let Some(mark) = &command.slot
-        && !store.has(mark)
+        && !store.serves(mark)
         && !(E::bug(Bug::ShardHandoffLoses) && planted::is_just_frozen(store, mark))
     {
         return Some(Applied {

@@ -13,6 +13,7 @@
 
 mod applied;
 mod apply;
+mod bug_switches;
 mod change_index;
 mod check;
 mod dedup;

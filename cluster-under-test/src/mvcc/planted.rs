@@ -1,10 +1,7 @@
-//! The store's planted bugs: their switches and their faulty code.
-//!
-//! The switches are read once per command, because the store is not generic over an `Env`.
+//! The faulty code of the store's planted bugs.
 
 use super::{RequestError, Store, range, write_batch::WriteBatch};
 use crate::{
-    Bug,
     pb::{
         etcdserverpb::{
             Compare, RangeRequest, RangeResponse, TxnRequest,
@@ -15,60 +12,6 @@ use crate::{
     },
     slot::Slot,
 };
-use squall_env::Env;
-
-/// The planted bugs that affect one command.
-pub(super) struct Bugs {
-    /// Compares see the transaction's own first write.
-    pub(super) not_atomic: bool,
-    /// Each write in a transaction gets its own revision.
-    pub(super) revision_per_op: bool,
-    /// The number of revisions by which compaction overshoots.
-    pub(super) compact_beyond: i64,
-    /// A recreated key keeps its old create revision.
-    pub(super) created_survives: bool,
-    /// Compares against a non-zero create revision always succeed.
-    pub(super) no_fencing: bool,
-    /// A lease's keys are deleted one per revision.
-    pub(super) lease_keys_one_by_one: bool,
-    /// Puts are skipped, because of the current reading of the local clock.
-    pub(super) by_local_clock: bool,
-    /// A range deletion includes `range_end`.
-    pub(super) delete_includes_end: bool,
-    /// Reads of past revisions in a transaction return current data.
-    pub(super) reads_now: bool,
-    /// Overwriting a key with the same lease detaches it.
-    pub(super) overwrite_detaches: bool,
-    /// A lease expiry applies regardless of its term.
-    pub(super) expire_in_any_term: bool,
-    /// Cached session responses do not move with their slot.
-    pub(super) sessions_stay: bool,
-}
-
-impl Bugs {
-    /// Returns the bugs that are enabled in `E`.
-    pub(super) fn enabled<E: Env>() -> Bugs {
-        Bugs {
-            not_atomic: E::bug(Bug::TxnNotAtomic),
-            revision_per_op: E::bug(Bug::TxnRevisionPerOp),
-            compact_beyond: if E::bug(Bug::CompactTooMuch) {
-                8
-            } else {
-                i64::from(E::bug(Bug::CompactOneTooMuch))
-            },
-            created_survives: E::bug(Bug::CreatedSurvivesDelete),
-            no_fencing: E::bug(Bug::NoFencing),
-            lease_keys_one_by_one: E::bug(Bug::LeaseKeysOneByOne),
-            by_local_clock: E::bug(Bug::ApplyByLocalClock)
-                && (E::now().0 / 1_000_000).is_multiple_of(8),
-            delete_includes_end: E::bug(Bug::DeleteRangeTakesEnd),
-            reads_now: E::bug(Bug::TxnReadsNow),
-            overwrite_detaches: E::bug(Bug::OverwriteDetaches),
-            expire_in_any_term: E::bug(Bug::ExpiryOutlivesTerm),
-            sessions_stay: E::bug(Bug::ShardSessionsStay),
-        }
-    }
-}
 
 /// Implements `txn-not-atomic`: applies a transaction's first write before any compare.
 pub(super) fn apply_first_write(
@@ -82,15 +25,6 @@ pub(super) fn apply_first_write(
             Ok(())
         }
         Some(Request::RequestRange(_) | Request::RequestTxn(_)) | None => Ok(()),
-    }
-}
-
-/// Implements `txn-revision-per-op` and `lease-keys-one-by-one`: starts a new revision if the batch
-/// has already written.
-pub(super) fn split_revision(batch: &mut WriteBatch<'_>) {
-    if batch.changed {
-        batch.store.revision = batch.revision;
-        batch.revision += 1;
     }
 }
 
@@ -112,15 +46,8 @@ pub(super) fn is_fencing_compare(compare: &Compare) -> bool {
         && !matches!(compare.target_union, Some(TargetUnion::CreateRevision(0)))
 }
 
-/// Implements `overwrite-detaches`: removes a key from its lease's set of keys.
-pub(super) fn detach(store: &mut Store, lease: i64, key: &[u8]) {
-    if let Some(lease) = store.leases.get_mut(&lease) {
-        lease.keys.remove(key);
-    }
-}
-
 /// Returns whether a slot was frozen at the end of `mark`'s epoch. `shard-handoff-loses` still
 /// accepts writes to such a slot.
 pub(super) fn is_just_frozen(store: &Store, mark: &SlotMark) -> bool {
-    store.holding(Slot(mark.slot as u16)) == (mark.epoch + 1, false)
+    store.slot_state(Slot(mark.slot as u16)) == (mark.epoch + 1, false)
 }

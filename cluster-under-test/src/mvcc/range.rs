@@ -12,7 +12,7 @@ use bytes::Bytes;
 pub fn range(store: &Store, request: &RangeRequest) -> Result<RangeResponse, RequestError> {
     let at = match request.revision {
         requested if requested > store.revision => return Err(RequestError::FutureRevision),
-        requested if requested > 0 && requested < store.floor_at(&request.key) => {
+        requested if requested > 0 && requested < store.compacted_for(&request.key) => {
             return Err(RequestError::Compacted);
         }
         requested if requested > 0 => requested,

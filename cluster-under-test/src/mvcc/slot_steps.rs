@@ -63,18 +63,18 @@ impl Store {
 
     /// Returns the log index of the membership change that last triggered a rebalance. Only group 0
     /// has this.
-    pub fn leveled(&self) -> u64 {
+    pub fn rebalanced_at(&self) -> u64 {
         self.slots.rebalanced_at
     }
 
     /// Returns whether this store serves the slot in the given epoch.
-    pub fn has(&self, mark: &SlotMark) -> bool {
+    pub fn serves(&self, mark: &SlotMark) -> bool {
         self.slots.serves(mark)
     }
 
     /// Returns the epoch in which a slot last arrived or left, and whether it is here. A slot that
     /// has done neither yields `(FIRST_EPOCH, true)`.
-    pub fn holding(&self, slot: Slot) -> (u64, bool) {
+    pub fn slot_state(&self, slot: Slot) -> (u64, bool) {
         self.slots
             .states
             .get(&slot.0)
@@ -82,7 +82,7 @@ impl Store {
     }
 
     /// Sets the epoch of every moved slot to `index`. Used only by a planted bug.
-    pub fn take_for_epochs(&mut self, index: u64) {
+    pub fn overwrite_epochs(&mut self, index: u64) {
         self.slots
             .owners
             .values_mut()
@@ -96,7 +96,7 @@ impl Store {
             .iter()
             .filter(|(_, versions)| versions.last().is_some_and(|v| v.value.is_some()));
         live.map(|(key, _)| slot_of(key))
-            .filter(|slot| self.holding(*slot).1)
+            .filter(|slot| self.slot_state(*slot).1)
             .collect()
     }
 
@@ -116,7 +116,7 @@ impl Store {
 
     /// Returns the compaction revision for this key's slot. It can differ from
     /// [`Store::compacted`], because a moved slot brings its own history.
-    pub fn floor_at(&self, key: &[u8]) -> i64 {
+    pub fn compacted_for(&self, key: &[u8]) -> i64 {
         if self.slots.states.is_empty() {
             self.compacted
         } else {

@@ -121,13 +121,13 @@ impl Store {
     }
 
     /// Returns the other groups in which the lease with this grant number may have keys.
-    pub fn noted(&self, grant: u64) -> impl Iterator<Item = u64> {
+    pub fn key_groups(&self, grant: u64) -> impl Iterator<Item = u64> {
         self.remote_leases.key_groups(grant)
     }
 
     /// Returns the revoked leases that may still have keys in other groups, as (id, grant number,
     /// groups).
-    pub fn ending(&self) -> impl Iterator<Item = (i64, u64, &BTreeSet<u64>)> {
+    pub fn ending_leases(&self) -> impl Iterator<Item = (i64, u64, &BTreeSet<u64>)> {
         self.remote_leases.ending()
     }
 
@@ -193,7 +193,7 @@ impl Store {
 
     /// Returns the running hash of all applied commands and their effects. It is equal on all
     /// replicas at the same log index.
-    pub fn chain(&self) -> u32 {
+    pub fn running_hash(&self) -> u32 {
         self.running_hash
     }
 

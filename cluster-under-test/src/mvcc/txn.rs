@@ -1,6 +1,9 @@
 //! Transactions, evaluated in the same order as in etcd.
 
-use super::{RequestError, Version, planted, range, write_batch::WriteBatch};
+use super::{
+    RequestError, Version, planted, range,
+    write_batch::{self, WriteBatch},
+};
 use crate::pb::etcdserverpb::{
     Compare, DeleteRangeRequest, DeleteRangeResponse, PutResponse, RangeResponse, RequestOp,
     ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
@@ -123,7 +126,7 @@ impl WriteBatch<'_> {
                 Err(RequestError::FutureRevision)
             }
             Request::RequestRange(range)
-                if range.revision > 0 && range.revision < self.store.floor_at(&range.key) =>
+                if range.revision > 0 && range.revision < self.store.compacted_for(&range.key) =>
             {
                 Err(RequestError::Compacted)
             }
@@ -139,7 +142,7 @@ impl WriteBatch<'_> {
         let mut responses = Vec::with_capacity(ops.len());
         for op in ops {
             if self.bugs.revision_per_op && !matches!(op.request, Some(Request::RequestRange(_))) {
-                planted::split_revision(self);
+                write_batch::planted::split_revision(self);
             }
             let response = match &op.request {
                 Some(Request::RequestRange(request)) => {

@@ -1,9 +1,6 @@
 //! Writes to the store: puts, deletions, leases, members, sessions and compaction.
 
-use super::{
-    Lease, RequestError, Store, Version,
-    planted::{self, Bugs},
-};
+use super::{Lease, RequestError, Store, Version, bug_switches::Bugs};
 use crate::pb::{
     KeyValue,
     etcdserverpb::{
@@ -238,5 +235,26 @@ impl WriteBatch<'_> {
         self.store.compacted = revision;
         self.store.fold(&revision.to_le_bytes());
         Ok(CompactionResponse { header: None })
+    }
+}
+
+/// The faulty code of the planted bugs that `WriteBatch` itself triggers.
+pub(super) mod planted {
+    use super::{Store, WriteBatch};
+
+    /// Implements `txn-revision-per-op` and `lease-keys-one-by-one`: starts a new revision if the batch
+    /// has already written.
+    pub(in crate::mvcc) fn split_revision(batch: &mut WriteBatch<'_>) {
+        if batch.changed {
+            batch.store.revision = batch.revision;
+            batch.revision += 1;
+        }
+    }
+
+    /// Implements `overwrite-detaches`: removes a key from its lease's set of keys.
+    pub(super) fn detach(store: &mut Store, lease: i64, key: &[u8]) {
+        if let Some(lease) = store.leases.get_mut(&lease) {
+            lease.keys.remove(key);
+        }
     }
 }

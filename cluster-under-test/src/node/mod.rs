@@ -143,8 +143,8 @@ impl<E: Env> Node<E> {
             // The pieces of a moving slot can exceed the size limit for client messages.
             let peer = peer_server::methods(peer).max_decoding_message_size(usize::MAX);
             routes
-                .add_methods(raft_server::methods(raft).guarded(guard.clone()))
-                .add_methods(peer.guarded(guard))
+                .add_methods(raft_server::methods(raft).with_guard(guard.clone()))
+                .add_methods(peer.with_guard(guard))
         };
         let (peer_routes, client_routes) = match &client_listener {
             None => (private(public), None),

@@ -49,35 +49,35 @@ pub(super) fn public_routes<E: Env>(
     })
     .max_decoding_message_size(MESSAGE_BYTES_MAX);
     Routes::default()
-        .add_methods(kv.guarded(leader_guard()))
-        .add_methods(watch_server::methods(watch).guarded(leader_guard()))
+        .add_methods(kv.with_guard(leader_guard()))
+        .add_methods(watch_server::methods(watch).with_guard(leader_guard()))
         .add_methods(
             lease_server::methods(LeaseService {
                 lessor: lessor.clone(),
             })
-            .guarded(leader_guard()),
+            .with_guard(leader_guard()),
         )
-        .add_methods(cluster_server::methods(Members::of_node(shards)).guarded(leader_guard()))
+        .add_methods(cluster_server::methods(Members::of_node(shards)).with_guard(leader_guard()))
         .add_methods(
             maintenance_server::methods(MaintenanceService {
                 shards: shards.clone(),
                 transfer_timeout,
             })
-            .guarded(leader_guard()),
+            .with_guard(leader_guard()),
         )
         .add_methods(
             election_server::methods(ElectionService {
                 queues: queues.clone(),
             })
-            .guarded(leader_guard()),
+            .with_guard(leader_guard()),
         )
-        .add_methods(lock_server::methods(LockService { queues }).guarded(leader_guard()))
+        .add_methods(lock_server::methods(LockService { queues }).with_guard(leader_guard()))
         .add_methods(
             session_server::methods(SessionService {
                 shards: shards.clone(),
                 max_sessions: sessions_max,
             })
-            .guarded(leader_guard()),
+            .with_guard(leader_guard()),
         )
         .add_methods(auth_server::methods(NoAuth))
         .add_methods(health_server::methods(HealthService {

@@ -70,7 +70,7 @@ impl LargeSnapshot {
     /// Releases the resident pages of the previous snapshot's file.
     fn release_pages(&self) {
         if let Some(previous_file) = &self.previous_file {
-            previous_file.give_back();
+            previous_file.release_pages();
         }
     }
 

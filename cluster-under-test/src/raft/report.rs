@@ -20,6 +20,6 @@ pub(super) fn report_members<E: Env>(
 
 /// Reports a slot's epoch, whether this store serves it, and a hash of its data.
 pub(super) fn report_slot(observer: &dyn Observer, store: &Store, slot: Slot) {
-    let (epoch, here) = store.holding(slot);
+    let (epoch, here) = store.slot_state(slot);
     observer.slot(slot.0, epoch, here, store.hash_slot(slot));
 }

@@ -93,7 +93,7 @@ impl<E: Env> StateMachine<E> {
             let path = format!("{DIR}/{name}");
             let (bytes, mapping) = read_file::<E>(&disk, &path).await?;
             let (meta, store) = load_store::<E>(&bytes).map_err(|e| corrupt_file(&path, &e))?;
-            mapping.iter().for_each(Mapped::give_back);
+            mapping.iter().for_each(Mapped::release_pages);
             mapped = mapping;
             state = AppliedState::new(store, meta.last_log_id, meta.last_membership.clone());
             current = Some(CurrentSnapshot {
@@ -125,7 +125,7 @@ impl<E: Env> StateMachine<E> {
         if let Some(id) = &state.last_applied {
             self.shared
                 .observer
-                .restored(id.index, id.leader_id.term, state.store.chain());
+                .restored(id.index, id.leader_id.term, state.store.running_hash());
             report_members::<E>(&*self.shared.observer, &state.membership);
         }
     }
@@ -404,7 +404,7 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
                     }
                 };
                 first.get_or_insert(entry.log_id.index);
-                chain.push(state.store.chain());
+                chain.push(state.store.running_hash());
                 reply
             };
             if let Some(responder) = responder {
@@ -439,13 +439,13 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
             && let Some(mapped) = self.map_file(meta).await?
         {
             store = load_store::<E>(&mapped.bytes)?.1;
-            mapped.give_back();
+            mapped.release_pages();
             *self.shared.mapped.lock().expect("mutex poisoned") = Some(mapped);
         }
         if E::bug(Bug::ShardEpochFromSnapshot) {
-            store.take_for_epochs(meta.last_log_id.map_or(0, |id| id.index));
+            store.overwrite_epochs(meta.last_log_id.map_or(0, |id| id.index));
         }
-        let chain = store.chain();
+        let chain = store.running_hash();
         {
             let mut state = self.state();
             *state = AppliedState::new(store, meta.last_log_id, meta.last_membership.clone());

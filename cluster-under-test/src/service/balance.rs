@@ -111,7 +111,7 @@ impl<E: Env> Shards<E> {
         let changed_at = {
             let state = self.first().machine.state();
             let changed_at = state.membership.log_id().as_ref().map_or(0, |id| id.index);
-            (changed_at > state.store.leveled()).then_some(changed_at)
+            (changed_at > state.store.rebalanced_at()).then_some(changed_at)
         };
         if let Some(changed_at) = changed_at.filter(|_| members.groups_match()) {
             let last = self.groups().len() as u64 - 1;

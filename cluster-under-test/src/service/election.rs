@@ -228,7 +228,7 @@ impl<E: Env> LeaderObserver<E> {
         let state = self.route.replica.machine.state();
         let store = &state.store;
         let now = store.revision();
-        let floor = store.floor_at(prefix);
+        let floor = store.compacted_for(prefix);
         let at_head = |at: i64| {
             head(store, prefix, end, at.max(floor)).map(|(key, version)| version.to_kv(key, false))
         };

@@ -46,7 +46,7 @@ pub(crate) struct Route<E: Env> {
 impl<E: Env> Route<E> {
     /// Fails if `store` does not serve the slot in this route's epoch.
     pub(crate) fn check(&self, store: &Store) -> Result<(), RequestError> {
-        let has = self.mark.as_ref().is_none_or(|mark| store.has(mark))
+        let has = self.mark.as_ref().is_none_or(|mark| store.serves(mark))
             || E::bug(Bug::ShardOldOwnerServes);
         has.then_some(()).ok_or(RequestError::ShardMoved)
     }
@@ -221,7 +221,7 @@ impl<E: Env> Shards<E> {
                 (
                     lease.ttl,
                     lease.grant,
-                    store.noted(lease.grant).any(|noted| noted == group),
+                    store.key_groups(lease.grant).any(|noted| noted == group),
                 )
             })
         };
@@ -307,7 +307,7 @@ impl<E: Env> Shards<E> {
         let state = self.first().machine.state();
         state
             .store
-            .ending()
+            .ending_leases()
             .map(|(id, grant, groups)| (id, grant, groups.clone()))
             .collect()
     }
@@ -337,7 +337,13 @@ impl<E: Env> Shards<E> {
         id: i64,
         grant: u64,
     ) -> Result<Option<Vec<bytes::Bytes>>, Status> {
-        let noted: Vec<u64> = self.first().machine.state().store.noted(grant).collect();
+        let noted: Vec<u64> = self
+            .first()
+            .machine
+            .state()
+            .store
+            .key_groups(grant)
+            .collect();
         // Two groups briefly have the keys of a moving slot. Use those with the newer epoch.
         let mut found: BTreeMap<bytes::Bytes, (u64, bool)> = BTreeMap::new();
         let mut newest: BTreeMap<Slot, (u64, bool)> = BTreeMap::new();
@@ -353,12 +359,12 @@ impl<E: Env> Shards<E> {
             let store = &state.store;
             for slot in (0..SLOTS).map(Slot).filter(|_| replica.group != 0) {
                 let latest = newest.entry(slot).or_default();
-                *latest = store.holding(slot).max(*latest);
+                *latest = store.slot_state(slot).max(*latest);
             }
             let lease = store.leases().get(&id).filter(|lease| lease.grant == grant);
             for key in lease.into_iter().flat_map(|lease| &lease.keys) {
                 let latest = found.entry(key.clone()).or_default();
-                *latest = store.holding(slot_of(key)).max(*latest);
+                *latest = store.slot_state(slot_of(key)).max(*latest);
             }
         }
         // Some slot has left a group and was not seen in another. The source's keys are valid if
@@ -369,7 +375,9 @@ impl<E: Env> Shards<E> {
             let state = self.first().machine.state();
             let missed = |slot: &Slot, epoch: u64| {
                 let owner = state.store.owner(*slot).filter(|(_, now)| *now >= epoch);
-                owner.is_some_and(|(group, _)| state.store.noted(grant).any(|noted| noted == group))
+                owner.is_some_and(|(group, _)| {
+                    state.store.key_groups(grant).any(|noted| noted == group)
+                })
             };
             if newest
                 .iter()

@@ -8,7 +8,7 @@ mod single;
 mod third_party;
 
 pub use single::{TIME_LIMIT, measure_one};
-pub use squall_etcd_model::checks::generate::Spec;
+pub use squall_etcd_model::checks::generate::HistorySpec;
 
 use crate::Spread;
 use serde_json::{Value, json};
@@ -98,7 +98,7 @@ impl Row {
 }
 
 /// Writes a generated, linearizable history of the etcd model to `file`.
-pub fn write_generated(file: &Path, spec: Spec) -> Result<(), Error> {
+pub fn write_generated(file: &Path, spec: HistorySpec) -> Result<(), Error> {
     let mut out = BufWriter::new(File::create(file).map_err(Error::io(file))?);
     write_jsonl(generate(spec).map(Entry::untyped), &mut out)
         .and_then(|()| out.flush())
@@ -243,7 +243,7 @@ impl Suite<'_> {
         let dir = tempfile::tempdir().map_err(Error::io(&std::env::temp_dir()))?;
         let file = dir.path().join("history.jsonl");
         for (name, ops, clients, unknown_per_mille) in GENERATED {
-            let spec = Spec {
+            let spec = HistorySpec {
                 ops,
                 clients,
                 keys: 100,

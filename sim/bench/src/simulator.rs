@@ -7,7 +7,7 @@ use squall_engine::{
     run::{CheckedRun, run_once},
     scenario,
 };
-use squall_judge::Judgement;
+use squall_judge::VerdictKind;
 use std::{fmt, path::Path};
 
 /// The scenario on which the documented figures are measured.
@@ -72,7 +72,7 @@ pub fn measure(
             warm_mb = rss_mb();
         }
         on_run(&checked)?;
-        if report.verdict() != Judgement::Valid {
+        if report.verdict() != VerdictKind::Valid {
             return Ok(Outcome::NotValid(Box::new(checked)));
         }
     }

@@ -1,7 +1,7 @@
 //! A `squall` binary with custom packs, which are passed to [`squall::main`]. The packs crash,
 //! hang, exhaust memory or are nondeterministic, so that tests can check how a sweep copes.
 
-use squall_history::{Answer, Dialect, Observation, Op, Outcome, Output};
+use squall_history::{Codec, Observation, Op, OpResponse, Outcome, Output};
 use squall_primary_backup::{PrimaryBackup, Ticket};
 use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack};
 use squall_scenario::workloads::WorkloadKind;
@@ -60,7 +60,7 @@ impl Pack for Misbehaving {
         PrimaryBackup.checkers()
     }
 
-    fn dialect(&self) -> Dialect {
+    fn dialect(&self) -> Codec {
         PrimaryBackup.dialect()
     }
 
@@ -141,7 +141,7 @@ impl Pack for Misbehaving {
 impl Client for StubClient {
     fn call<'a>(&'a mut self, _op: &'a Op) -> BoxFuture<'a, Outcome> {
         Box::pin(async {
-            Outcome::Ok(Answer {
+            Outcome::Ok(OpResponse {
                 output: Output::new(Ticket(0)),
                 position: None,
             })

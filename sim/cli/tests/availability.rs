@@ -3,7 +3,7 @@
 
 use crate::support::{parse, scenario};
 use squall_history::{OpEnd, View};
-use squall_judge::judge;
+use squall_judge::check_history;
 use squall_run::{Pack, run};
 use squall_scenario::{Plan, Scenario, plan};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
@@ -16,7 +16,7 @@ fn load_scenario(name: &str) -> Scenario {
 /// check.
 fn violations(plan: &Plan) -> (Vec<&'static str>, bool) {
     let history = run(plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
-    let checked = judge(&history, &[], squall_etcd::Etcd.checkers());
+    let checked = check_history(&history, &[], squall_etcd::Etcd.checkers());
     (
         checked.violated(),
         !checked.not_applicable.contains(&"quorum-writes"),
@@ -123,8 +123,7 @@ fn swarm_conditions_reach_some_seeds_and_leave_replayable_plans() {
                 "lan"
             },
         );
-        let is_late =
-            |start| matches!(start, squall_scenario::Start::At(at) if at >= scenario.duration);
+        let is_late = |start| matches!(start, squall_scenario::PlannedStart::At(at) if at >= scenario.duration);
         let tail: Vec<_> = planned
             .planned_faults()
             .iter()

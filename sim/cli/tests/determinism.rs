@@ -3,7 +3,7 @@
 
 use crate::support::{in_parallel, parse};
 use squall_history::{Entry, EntryKind, SimTime, digest_of};
-use squall_run::{Otherwise, To, run, run_otherwise, run_to, run_traced};
+use squall_run::{Destination, Overrides, run, run_to, run_traced, run_with_overrides};
 use squall_scenario::{Plan, Scenario, plan};
 use std::{path::Path, process::Command, sync::Arc};
 
@@ -120,7 +120,7 @@ fn tracing_keeps_the_digest_and_records_every_write() {
         writes += 1;
     }
     assert!(writes > 50, "the run has only {writes} writes");
-    let replicated = |event: &&squall_run::Told| {
+    let replicated = |event: &&squall_run::TraceEvent| {
         event.about == "Raft/Append" && event.text.contains("entries [{term")
     };
     assert!(
@@ -130,7 +130,7 @@ fn tracing_keeps_the_digest_and_records_every_write() {
     assert!(
         trace
             .iter()
-            .any(|event| event.to == To::Log && event.about == "INFO"),
+            .any(|event| event.to == Destination::Log && event.about == "INFO"),
         "the trace must include log lines"
     );
 }
@@ -175,11 +175,11 @@ fn reseeding_changes_only_later_entries() {
     let whole = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
     let from = SimTime(3_000_000_000);
     let reseeded = |seed| {
-        let overrides = Otherwise {
+        let overrides = Overrides {
             drawn_anew: Some((from, seed)),
             ..Default::default()
         };
-        run_otherwise(&plan, Arc::new(squall_etcd::Etcd), overrides, None)
+        run_with_overrides(&plan, Arc::new(squall_etcd::Etcd), overrides, None)
             .unwrap()
             .history
     };
@@ -205,11 +205,11 @@ fn only_final_reads_are_invoked_after_the_clients_leave() {
     let plan = plan(&scenario(), 2);
     let whole = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
     let at = SimTime(3_000_000_000);
-    let overrides = Otherwise {
+    let overrides = Overrides {
         clients_leave: Some(at),
         ..Default::default()
     };
-    let history = run_otherwise(&plan, Arc::new(squall_etcd::Etcd), overrides, None)
+    let history = run_with_overrides(&plan, Arc::new(squall_etcd::Etcd), overrides, None)
         .unwrap()
         .history;
     let before = whole.iter().take_while(|entry| entry.t < at).count();

@@ -103,7 +103,7 @@ fn check_prefixes(files: impl IntoIterator<Item = PathBuf>, parts: usize, checke
 fn history(dir: &Path, name: &str) -> Vec<Entry> {
     read_jsonl(
         std::io::BufReader::new(std::fs::File::open(dir.join(name)).unwrap()),
-        squall_history::Dialect::UNTYPED,
+        squall_history::Codec::UNTYPED,
     )
     .unwrap()
 }

@@ -22,7 +22,7 @@ fn history(nodes: u32, faults: &str) -> Vec<Entry> {
     let run = run(&plan(&scenario, 4), Arc::new(squall_etcd::Etcd)).unwrap();
     let verdicts = squall_judge::check_all(&squall_history::View::new(&run.history), &[], CHECKERS);
     assert!(
-        verdicts.iter().all(|(_, v)| v.word() == "valid"),
+        verdicts.iter().all(|(_, v)| v.as_str() == "valid"),
         "{verdicts:?}"
     );
     run.history
@@ -120,7 +120,7 @@ fn sticky_clients_do_not_fail_over_before_the_heal() {
         let view = squall_history::View::new(&run.history);
         let verdicts = squall_judge::check_all(&view, &[], CHECKERS);
         assert!(
-            verdicts.iter().all(|(_, v)| v.word() == "valid"),
+            verdicts.iter().all(|(_, v)| v.as_str() == "valid"),
             "{verdicts:?}"
         );
         let dead = SimTime(2_400_000_000)..SimTime(5_900_000_000);
@@ -406,9 +406,9 @@ fn a_rolling_restart_takes_one_node_at_a_time_and_a_crash_loop_the_same_one() {
     let roll = effects(&history, "roll");
     let (mut down, mut order) = (0, Vec::new());
     for (_, effect) in &roll {
-        down += if effect.begins_something() { 1 } else { -1 };
+        down += if effect.is_start() { 1 } else { -1 };
         assert!((0..=1).contains(&down), "{roll:?}");
-        if effect.begins_something() {
+        if effect.is_start() {
             order.push(effect.on[0]);
         }
     }
@@ -432,7 +432,7 @@ fn a_rolling_restart_takes_one_node_at_a_time_and_a_crash_loop_the_same_one() {
     };
     let kills = effects(&history, "loop")
         .into_iter()
-        .filter(|(_, effect)| effect.begins_something() && is_kill(effect));
+        .filter(|(_, effect)| effect.is_start() && is_kill(effect));
     assert_eq!(kills.count(), 3, "at 4.0, 4.4 and 4.8 s");
 }
 
@@ -482,7 +482,7 @@ fn a_replica_that_is_still_booting_is_waited_for_and_a_dead_minority_is_not() {
     );
     let verdicts = squall_judge::check_all(&squall_history::View::new(&run.history), &[], CHECKERS);
     assert!(
-        verdicts.iter().all(|(_, v)| v.word() == "valid"),
+        verdicts.iter().all(|(_, v)| v.as_str() == "valid"),
         "{verdicts:?}"
     );
 }
@@ -585,15 +585,18 @@ fn a_fault_without_a_target_is_reported() {
         "  - { id: too-early, at: 0s, kill: { target: leader, \
          restart_after: 1s } }\n  - { at: 2s, pause: { target: leader, for: 1s } }\n",
     );
-    let context = squall_report::Judging {
+    let context = squall_report::PlanInfo {
         scenario: "x",
         seed: "4",
         nodes: 3,
         sometimes: &[],
         canary: None,
     };
-    let report =
-        squall_report::RunReport::of(&context, squall_judge::judge(&history, &[], CHECKERS), "");
+    let report = squall_report::RunReport::of(
+        &context,
+        squall_judge::check_history(&history, &[], CHECKERS),
+        "",
+    );
     assert_eq!(
         report
             .facts
@@ -625,7 +628,7 @@ fn run_valid(source: &str) -> Vec<Entry> {
     let run = run(&plan(&scenario, 4), Arc::new(squall_etcd::Etcd)).unwrap();
     let verdicts = squall_judge::check_all(&squall_history::View::new(&run.history), &[], CHECKERS);
     assert!(
-        verdicts.iter().all(|(_, v)| v.word() == "valid"),
+        verdicts.iter().all(|(_, v)| v.as_str() == "valid"),
         "{verdicts:?}"
     );
     run.history
@@ -666,15 +669,18 @@ fn only_effective_faults_are_counted_by_kind_and_by_id() {
          \x20 - { id: never, at: 4s, failpoint: { point: during-snapshot-install, target: n2, \
          action: kill, for: 1s } }\n",
     );
-    let context = squall_report::Judging {
+    let context = squall_report::PlanInfo {
         scenario: "x",
         seed: "4",
         nodes: 3,
         sometimes: &[],
         canary: None,
     };
-    let report =
-        squall_report::RunReport::of(&context, squall_judge::judge(&history, &[], CHECKERS), "");
+    let report = squall_report::RunReport::of(
+        &context,
+        squall_judge::check_history(&history, &[], CHECKERS),
+        "",
+    );
     assert_eq!(
         report
             .facts

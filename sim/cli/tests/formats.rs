@@ -1,7 +1,7 @@
 //! Tests of `--format NAME`, which `run`, `replay`, `check` and `sweep` look up in one registry.
 
 use crate::support::{binary, broken_store, expect_exit, quick, squall, text, write_short_first};
-use squall_report::{Kind, REGISTRY};
+use squall_report::{REGISTRY, ReportKind};
 use std::{
     fs,
     path::Path,
@@ -27,21 +27,25 @@ fn prepared() -> tempfile::TempDir {
 }
 
 /// The commands that write a report, each with its kind of report.
-const COMMANDS: [(Kind, &[&str]); 5] = [
-    (Kind::Run, &["run", "quick.yaml"]),
-    (Kind::Runs, &["run", "quick.yaml", "--seeds", "0..3"]),
-    (Kind::Run, &["replay", "plan.yaml"]),
+const COMMANDS: [(ReportKind, &[&str]); 5] = [
+    (ReportKind::Run, &["run", "quick.yaml"]),
+    (ReportKind::Runs, &["run", "quick.yaml", "--seeds", "0..3"]),
+    (ReportKind::Run, &["replay", "plan.yaml"]),
     (
-        Kind::Sweep,
+        ReportKind::Sweep,
         &["sweep", "quick.yaml", "--count", "2", "--recheck", "0%"],
     ),
-    (Kind::Check, &["check", "h.jsonl"]),
+    (ReportKind::Check, &["check", "h.jsonl"]),
 ];
 
 /// Returns the kind whose formats a command lists. `run` offers the formats of a single run even
 /// with `--seeds`.
-fn offered(kind: Kind) -> Kind {
-    if kind == Kind::Runs { Kind::Run } else { kind }
+fn offered(kind: ReportKind) -> ReportKind {
+    if kind == ReportKind::Runs {
+        ReportKind::Run
+    } else {
+        kind
+    }
 }
 
 fn with_format(dir: &Path, args: &[&str], format: &str) -> Output {
@@ -54,7 +58,7 @@ fn every_command_writes_supported_formats_and_rejects_the_others() {
     for (kind, args) in COMMANDS {
         for format in REGISTRY {
             // A deprecated spelling of `--export edn`, which compat.rs tests.
-            if (kind, format.name) == (Kind::Check, "edn") {
+            if (kind, format.name) == (ReportKind::Check, "edn") {
                 continue;
             }
             let out = with_format(dir.path(), args, format.name);
@@ -77,32 +81,34 @@ fn every_command_writes_supported_formats_and_rejects_the_others() {
             }
             let shown = expect_exit(&out, 0);
             let expect: &[&str] = match (format.name, kind) {
-                ("text", Kind::Run) => &["VALID  quick", "digest      "],
-                ("text", Kind::Runs) => &["quick: 3 runs, "],
-                ("text" | "wide", Kind::Sweep) => &["2/2", "records: "],
-                ("text", Kind::Check) => &["VALID  h.jsonl", " linearizable     valid"],
-                ("json", Kind::Runs) => &["\"seed\":\"0\"", "\"seed\":\"2\""],
-                ("json", Kind::Sweep) => &["\"runs\":2"],
+                ("text", ReportKind::Run) => &["VALID  quick", "digest      "],
+                ("text", ReportKind::Runs) => &["quick: 3 runs, "],
+                ("text" | "wide", ReportKind::Sweep) => &["2/2", "records: "],
+                ("text", ReportKind::Check) => &["VALID  h.jsonl", " linearizable     valid"],
+                ("json", ReportKind::Runs) => &["\"seed\":\"0\"", "\"seed\":\"2\""],
+                ("json", ReportKind::Sweep) => &["\"runs\":2"],
                 ("json", _) => &["\"verdict\":\"valid\""],
-                ("junit", Kind::Run) => &["<testsuite name=\"quick\" tests=\"1\"", "</testsuites>"],
-                ("junit", Kind::Runs) => {
+                ("junit", ReportKind::Run) => {
+                    &["<testsuite name=\"quick\" tests=\"1\"", "</testsuites>"]
+                }
+                ("junit", ReportKind::Runs) => {
                     &["<testsuite name=\"quick\" tests=\"3\"", "</testsuites>"]
                 }
-                ("junit", Kind::Sweep) => {
+                ("junit", ReportKind::Sweep) => {
                     &["<testsuite name=\"quick\" tests=\"2\"", "</testsuites>"]
                 }
-                ("junit", Kind::Check) => &[
+                ("junit", ReportKind::Check) => &[
                     "<testsuite name=\"h.jsonl\"",
                     "<testcase name=\"linearizable\"",
                     "</testsuites>",
                 ],
                 // A valid result has no annotations.
                 ("github", _) => &[],
-                ("markdown", Kind::Check) => &["| linearizable | valid |"],
+                ("markdown", ReportKind::Check) => &["| linearizable | valid |"],
                 ("markdown", _) => &["## squall", " 0 failed"],
-                ("verdicts", Kind::Run) => &["\"tickets\": {"],
-                ("timeline", Kind::Run) => &["  n1 ", "  c1 ", "leaders:"],
-                ("nodes", Kind::Run) => &["n1\n", "n3\n", "first boot"],
+                ("verdicts", ReportKind::Run) => &["\"tickets\": {"],
+                ("timeline", ReportKind::Run) => &["  n1 ", "  c1 ", "leaders:"],
+                ("nodes", ReportKind::Run) => &["n1\n", "n3\n", "first boot"],
                 // Other formats have their own tests.
                 _ => &["\n"],
             };
@@ -270,7 +276,7 @@ fn a_violation_is_written_in_every_format_with_hints_on_stderr() {
     assert!(!page.contains("{{"), "{page}");
     let mut count = 0;
     for format in REGISTRY {
-        let Some((file, what)) = format.kept_as() else {
+        let Some((file, what)) = format.saved_file() else {
             continue;
         };
         let written = fs::read_to_string(saved.join(file)).unwrap();

@@ -1,7 +1,7 @@
 //! Errors in the harness are reported as harness failures, never as verdicts on the system.
 
 use crate::support::parse;
-use squall_history::{Dialect, Op, Outcome};
+use squall_history::{Codec, Op, Outcome};
 use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack, RunError, run};
 use squall_scenario::{plan, workloads::WorkloadKind};
 use std::{path::Path, process::Command, sync::Arc};
@@ -28,8 +28,8 @@ impl Pack for PanickingPack {
         &[]
     }
 
-    fn dialect(&self) -> Dialect {
-        Dialect::UNTYPED
+    fn dialect(&self) -> Codec {
+        Codec::UNTYPED
     }
 
     fn boot(&self, _node: NodeContext) -> BoxFuture<'static, Result<(), String>> {

@@ -138,7 +138,7 @@ fn runs_valid(name: &str, text: &str, seed: u64) -> squall_run::Run {
         .unwrap_or_else(|e| panic!("{name}: {e}"));
     for (checker, verdict) in check_all(&View::new(&ran.history), &planned.checkers, CHECKERS) {
         assert_eq!(
-            verdict.word(),
+            verdict.as_str(),
             "valid",
             "{name}: {checker}: {verdict:?}\n{}",
             planned.to_yaml_text()
@@ -184,7 +184,7 @@ fn assert_example_has_an_effect(kind: &faults::FaultKind) {
     );
     let ran = runs_valid(kind.name, &text, 3);
     let is_effect = |entry: &Entry| match &entry.what {
-        EntryKind::Effect(effect) => effect.did_something() && !effect.fault.is_heal(),
+        EntryKind::Effect(effect) => effect.took_effect() && !effect.fault.is_heal(),
         _ => false,
     };
     assert!(

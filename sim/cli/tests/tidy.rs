@@ -628,7 +628,7 @@ fn registry_entries_are_documented_and_their_examples_parse() {
     assert!(
         packs
             .iter()
-            .any(|pack| pack.gives() == squall_run::Gives::EVERYTHING),
+            .any(|pack| pack.gives() == squall_run::Capabilities::EVERYTHING),
         "no pack supports every fault, so none is checked"
     );
     for pack in packs {
@@ -648,7 +648,7 @@ fn registry_entries_are_documented_and_their_examples_parse() {
         // Check the faults only with a pack that supports all of them.
         for kind in faults::REGISTRY
             .iter()
-            .filter(|_| pack.gives() == squall_run::Gives::EVERYTHING)
+            .filter(|_| pack.gives() == squall_run::Capabilities::EVERYTHING)
         {
             assert!(
                 kind.about().ends_with('.') && !kind.arguments().is_empty(),
@@ -672,7 +672,7 @@ fn registry_entries_are_documented_and_their_examples_parse() {
             support::parse("example", &scenario(kind.example, some_fault))
                 .unwrap_or_else(|e| panic!("{e}"));
         }
-        for checker in squall_judge::every(pack.checkers()) {
+        for checker in squall_judge::all_checkers(pack.checkers()) {
             assert!(checker.about.len() > 20, "{}", checker.name);
         }
     }
@@ -704,7 +704,7 @@ fn every_planted_bug_has_a_canary_that_names_its_checker() {
             panic!("{} expects no violation", bug.name)
         };
         assert!(
-            squall_judge::every(etcd.checkers()).any(|c| c.name == checker),
+            squall_judge::all_checkers(etcd.checkers()).any(|c| c.name == checker),
             "{checker} is not a checker"
         );
     }

@@ -3,7 +3,7 @@
 
 use crate::support::parse;
 use squall_history::{EntryKind, History};
-use squall_judge::{Judged, Verdict, judge};
+use squall_judge::{CheckResults, Verdict, check_history};
 use squall_run::run;
 use squall_scenario::plan;
 use std::sync::Arc;
@@ -13,17 +13,17 @@ fn source(body: &str) -> String {
 }
 
 /// Runs a scenario of the etcd system and applies every checker.
-fn simulate(body: &str, seed: u64) -> (History, Judged) {
+fn simulate(body: &str, seed: u64) -> (History, CheckResults) {
     let plan = plan(
         &parse("x", &source(body)).unwrap_or_else(|e| panic!("{e}")),
         seed,
     );
     let history = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
-    let checked = judge(&history, &[], squall_etcd_model::checks::ALL);
+    let checked = check_history(&history, &[], squall_etcd_model::checks::ALL);
     (history, checked)
 }
 
-fn assert_valid(checked: &Judged) {
+fn assert_valid(checked: &CheckResults) {
     assert!(
         checked
             .verdicts
@@ -103,7 +103,7 @@ fn an_outage_is_found_by_clients_that_only_block() {
     assert_outage_is_found("lock: { clients: 2, think: 200ms }");
 }
 
-fn assert_slow_links_work(latency_ms: u64, workload: &str) -> Judged {
+fn assert_slow_links_work(latency_ms: u64, workload: &str) -> CheckResults {
     let cluster = format!(
         "nodes: 3, heartbeat: 1s, election_timeout: 4s..6s, network: {{ latency: {latency_ms}ms }}"
     );

@@ -54,7 +54,7 @@ impl<E: Env> Nodes<E> {
 
     /// Returns the channel to the current node.
     pub fn current(&self) -> Channel<E> {
-        self.channels[self.current].flagging_sends(self.sent.clone())
+        self.channels[self.current].with_sent_flag(self.sent.clone())
     }
 
     /// Starts a new attempt. Requests on channels returned earlier, such as background renewals,

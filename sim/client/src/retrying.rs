@@ -2,16 +2,16 @@
 
 use crate::{
     nodes::Nodes,
-    status::{failure, words},
+    status::{describe_status, status_to_failure},
 };
 use squall_env::{Env, LocalInstant};
-use squall_history::{Answer, Ask, Body, Failure, NodeId, Op, Outcome};
+use squall_history::{Failure, NodeId, Op, OpRequest, OpResponse, Outcome, Payload};
 use squall_rpc::{
-    ChannelOptions, Refusals,
+    ChannelOptions, RejectionRules,
     outcome::{Certainty, NeverSent, classify},
 };
 use squall_run::{
-    BoxFuture, Client, ClientContext, RealContext, SimEnv, Whom,
+    BoxFuture, Client, ClientContext, RealContext, SimEnv, TargetTracker,
     retry::{Attempt, AttemptError, RetryError, RetryPolicy, retry},
 };
 use std::{future::Future, time::Duration};
@@ -20,12 +20,12 @@ use tonic::{Code, Status};
 /// The service-specific part of a client, which sends one request to one node.
 pub trait Stub<E: Env>: Send + 'static {
     /// The type of operations.
-    type Ask: Ask;
+    type Ask: OpRequest;
     /// The type of responses.
-    type Answer: Body;
+    type Answer: Payload;
 
     /// Returns the statuses with which the service rejects a request before it has any effect.
-    fn refusals(&self) -> &Refusals;
+    fn refusals(&self) -> &RejectionRules;
 
     /// Sends the operation to the [current node](Nodes::current). The attempt must end within
     /// `left`.
@@ -34,12 +34,12 @@ pub trait Stub<E: Env>: Send + 'static {
         nodes: &Nodes<E>,
         request: &Self::Ask,
         left: Duration,
-    ) -> impl Future<Output = Result<Answer<Self::Answer>, Status>> + Send;
+    ) -> impl Future<Output = Result<OpResponse<Self::Answer>, Status>> + Send;
 
     /// Converts a rejection to a failure whose code checkers and events can match. The default code
     /// is the name of the gRPC code.
     fn failure(&self, status: &Status) -> Failure {
-        failure(status)
+        status_to_failure(status)
     }
 
     /// Called after the client's last operation.
@@ -53,7 +53,7 @@ pub struct Retrying<E: Env, S> {
     stub: S,
     op_timeout: Duration,
     retries: Option<u32>,
-    tracker: Whom,
+    tracker: TargetTracker,
 }
 
 impl<S: Stub<SimEnv>> Retrying<SimEnv, S> {
@@ -80,7 +80,7 @@ impl<S: Stub<SimEnv>> Retrying<SimEnv, S> {
             context.ordinal,
             &options,
         );
-        let tracker = Whom::new(context.members.keys().copied(), context.sink.clone());
+        let tracker = TargetTracker::new(context.members.keys().copied(), context.sink.clone());
         Box::new(Retrying {
             nodes,
             stub,
@@ -105,7 +105,7 @@ impl<E: Env, S: Stub<E>> Retrying<E, S> {
             context.ordinal,
             options,
         );
-        let tracker = Whom::new(
+        let tracker = TargetTracker::new(
             (1..=context.endpoints.len() as u32).map(NodeId),
             context.sink.clone(),
         );
@@ -118,7 +118,10 @@ impl<E: Env, S: Stub<E>> Retrying<E, S> {
         })
     }
 
-    async fn execute(&mut self, request: &S::Ask) -> Result<Answer<S::Answer>, RetryError<Status>> {
+    async fn execute(
+        &mut self,
+        request: &S::Ask,
+    ) -> Result<OpResponse<S::Answer>, RetryError<Status>> {
         let timeout = self.op_timeout + request.max_duration();
         let policy = RetryPolicy {
             timeout,
@@ -146,7 +149,7 @@ struct Call<'a, E: Env, S: Stub<E>> {
 }
 
 impl<E: Env, S: Stub<E>> Attempt for Call<'_, E, S> {
-    type Output = Answer<S::Answer>;
+    type Output = OpResponse<S::Answer>;
     type Error = Status;
 
     async fn attempt(
@@ -160,7 +163,7 @@ impl<E: Env, S: Stub<E>> Attempt for Call<'_, E, S> {
             ..
         } = &mut *self.client;
         let left = deadline.since(E::now());
-        tracker.at(nodes.position());
+        tracker.set_target(nodes.position());
         nodes.begin_attempt();
         let status = match stub.attempt(nodes, self.request, left).await {
             Ok(response) => return Ok(response),
@@ -171,7 +174,7 @@ impl<E: Env, S: Stub<E>> Attempt for Call<'_, E, S> {
         // of this attempt may have taken effect.
         let partly_sent = nodes.has_sent()
             && std::error::Error::source(&status).is_some_and(|source| source.is::<NeverSent>());
-        if !partly_sent && refusals.is_for_good(&status) {
+        if !partly_sent && refusals.is_permanent(&status) {
             return Err(AttemptError::Permanent(status));
         }
         // A node that had too little time stays current. Otherwise, dead nodes before it could use
@@ -195,7 +198,7 @@ impl<E: Env, S: Stub<E>> Client for Retrying<E, S> {
             match self.execute(request).await {
                 Ok(answer) => Outcome::Ok(answer).untyped(),
                 Err(RetryError::Failed(status)) => Outcome::Fail(self.stub.failure(&status)),
-                Err(RetryError::Unknown(status)) => Outcome::Info(words(&status)),
+                Err(RetryError::Unknown(status)) => Outcome::Info(describe_status(&status)),
             }
         })
     }
@@ -213,7 +216,7 @@ mod tests {
     use squall_run::{StreamSink, retry::RETRY_PAUSE};
     use std::fmt;
 
-    const REFUSALS: Refusals = Refusals {
+    const REFUSALS: RejectionRules = RejectionRules {
         before_proposing: &[
             (Code::FailedPrecondition, "test: not leader"),
             (Code::Unavailable, "test: unhealthy"),
@@ -233,7 +236,7 @@ mod tests {
         }
     }
 
-    impl Ask for TestOp {
+    impl OpRequest for TestOp {
         fn verb(&self) -> &'static str {
             "ask"
         }
@@ -256,7 +259,7 @@ mod tests {
         type Ask = TestOp;
         type Answer = u8;
 
-        fn refusals(&self) -> &Refusals {
+        fn refusals(&self) -> &RejectionRules {
             &REFUSALS
         }
 
@@ -265,7 +268,7 @@ mod tests {
             nodes: &Nodes<TokioEnv>,
             _ask: &TestOp,
             left: Duration,
-        ) -> Result<Answer<u8>, Status> {
+        ) -> Result<OpResponse<u8>, Status> {
             self.contacted.push(nodes.position());
             TokioEnv::sleep(left.mul_f64(self.time_fraction)).await;
             let output = if self.responses.len() > 1 {
@@ -273,7 +276,7 @@ mod tests {
             } else {
                 self.responses[0].clone()
             }?;
-            Ok(Answer {
+            Ok(OpResponse {
                 output,
                 position: None,
             })
@@ -289,7 +292,7 @@ mod tests {
     ) -> Retrying<TokioEnv, ScriptedStub> {
         let nodes = (1..=3).map(|port| ([127, 0, 0, 1], port).into());
         let nodes = Nodes::new(&RealNet, nodes, ordinal, &ChannelOptions::default());
-        let tracker = Whom::new((1..=3).map(NodeId), StreamSink::new(|_| {}));
+        let tracker = TargetTracker::new((1..=3).map(NodeId), StreamSink::new(|_| {}));
         Retrying {
             nodes,
             stub: ScriptedStub {
@@ -405,7 +408,7 @@ mod tests {
         type Ask = TestOp;
         type Answer = u8;
 
-        fn refusals(&self) -> &Refusals {
+        fn refusals(&self) -> &RejectionRules {
             &REFUSALS
         }
 
@@ -414,7 +417,7 @@ mod tests {
             nodes: &Nodes<TokioEnv>,
             _ask: &TestOp,
             _left: Duration,
-        ) -> Result<Answer<u8>, Status> {
+        ) -> Result<OpResponse<u8>, Status> {
             for _ in 0..self.requests {
                 let request = tonic::codegen::http::Request::new(tonic::body::Body::empty());
                 let sent = tonic::codegen::Service::call(&mut nodes.current(), request).await;
@@ -454,7 +457,7 @@ mod tests {
             }));
             let (stub, tracker) = (
                 Resending { requests },
-                Whom::new([NodeId(1)], StreamSink::new(|_| {})),
+                TargetTracker::new([NodeId(1)], StreamSink::new(|_| {})),
             );
             let mut client = Retrying {
                 nodes,

@@ -5,20 +5,20 @@ use std::time::Duration;
 use tonic::{Code, Request, Status};
 
 /// Converts a status to a failure whose code is the name of the gRPC code, such as `not-found`.
-pub fn failure(status: &Status) -> Failure {
+pub fn status_to_failure(status: &Status) -> Failure {
     Failure {
         code: code_name(status.code()),
-        why: words(status),
+        why: describe_status(status),
     }
 }
 
 /// Formats a status as its code and message.
-pub fn words(status: &Status) -> String {
+pub fn describe_status(status: &Status) -> String {
     format!("{:?}: {}", status.code(), status.message())
 }
 
 /// Wraps `message` in a request that times out after `left`.
-pub fn within<T>(left: Duration, message: T) -> Request<T> {
+pub fn request_with_timeout<T>(left: Duration, message: T) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(left);
     request

@@ -63,7 +63,7 @@ impl Configurations {
 
     /// Returns the configurations that are or may become active in any group. If none has been
     /// reported, returns `initial_voters` as the only one.
-    pub fn now(&self, initial_voters: &Voters) -> BTreeSet<Configuration> {
+    pub fn possible(&self, initial_voters: &Voters) -> BTreeSet<Configuration> {
         let all: BTreeSet<Configuration> = self
             .0
             .values()
@@ -199,7 +199,7 @@ impl Budget<'_> {
 
     /// Returns the number of voters that may stay down after the heal, in addition to the damaged
     /// ones, without any set losing its quorum.
-    pub fn may_stay_dead(&self) -> usize {
+    pub fn max_dead_voters(&self) -> usize {
         let spare_voters = |set: &Voters| {
             ((set.len().max(1) - 1) / 2).saturating_sub(set.intersection(self.damaged).count())
         };
@@ -219,7 +219,7 @@ mod tests {
         let mut configurations = Configurations::default();
         all.iter()
             .for_each(|(node, observation)| configurations.observe(NodeId(*node), observation));
-        configurations.now(&set(1..=3))
+        configurations.possible(&set(1..=3))
     }
 
     fn entry(index: u64, sets: &[&[u64]]) -> Observation {
@@ -366,7 +366,7 @@ mod tests {
                 damaged: &damaged,
                 leaving: &set([]),
             }
-            .may_stay_dead()
+            .max_dead_voters()
         };
         assert_eq!(dead(&[vec![set(1..=7)]], &[]), 3);
         assert_eq!(dead(&[vec![set(1..=6), set(1..=7)]], &[]), 2);

@@ -1,6 +1,6 @@
 //! The effects that a run can apply.
 
-use crate::{Armed, ClockChange, Damage, DiskChange, Http2Change, LinkChange, Signal};
+use crate::{ArmedFailpoint, ClockChange, Damage, DiskChange, Http2Change, LinkChange, Signal};
 use squall_history::{ClientId, Link, NodeId, Party, PowerLoss};
 use std::fmt;
 
@@ -166,14 +166,14 @@ pub enum Effect {
         /// The node on which to arm it.
         node: NodeId,
         /// The failpoint and its action.
-        armed: Armed,
+        armed: ArmedFailpoint,
     },
     /// Undoes an [`Arm`](Effect::Arm).
     Disarm {
         /// The node on which to disarm the failpoint.
         node: NodeId,
         /// The failpoint and action that were armed.
-        armed: Armed,
+        armed: ArmedFailpoint,
     },
     /// Multiplies the clients' request rate.
     Load {

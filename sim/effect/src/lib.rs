@@ -5,11 +5,12 @@
 //!
 //! The crate is pure, and depends on neither scenarios nor the machine.
 //!
-//! The `Display` output of [`Admin`], [`Signal`], [`Strike`] and the `*Change` types is recorded
+//! The `Display` output of [`Admin`], [`Signal`], [`FailpointAction`] and the `*Change` types is recorded
 //! in histories, so rewording it changes digests.
 
 pub mod budget;
 mod clock;
+mod compat;
 mod disk;
 mod effect;
 mod http2;
@@ -19,11 +20,12 @@ mod spared;
 mod time;
 
 pub use clock::ClockChange;
+pub use compat::*;
 pub use disk::{Damage, DiskAccess, DiskChange, Errno};
 pub use effect::{Admin, Effect};
 pub use http2::Http2Change;
 pub use link::{LinkChange, Probability};
-pub use process::{Armed, Signal, Strike};
-pub use spared::Spared;
+pub use process::{ArmedFailpoint, FailpointAction, Signal};
+pub use spared::Exemption;
 pub use squall_history::{Link, Party, PowerLoss};
 pub use time::{Span, format_duration, parse_duration};

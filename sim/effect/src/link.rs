@@ -64,7 +64,7 @@ impl Probability {
     }
 
     /// Returns whether the probability is above 90%.
-    pub fn is_nearly_always(self) -> bool {
+    pub fn exceeds_90_percent(self) -> bool {
         u64::from(self.numerator) * 10 > u64::from(self.denominator) * 9
     }
 

@@ -39,7 +39,7 @@ impl fmt::Display for Signal {
 
 /// The failure to inject when a failpoint is hit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Strike {
+pub enum FailpointAction {
     /// Kills the process.
     Kill,
     /// Cuts the host's power.
@@ -52,25 +52,27 @@ pub enum Strike {
     Error(Errno),
 }
 
-impl fmt::Display for Strike {
+impl fmt::Display for FailpointAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Strike::Kill => f.write_str("it is killed there"),
-            Strike::PowerLoss => f.write_str("it loses power there"),
-            Strike::Pause(lasts) => write!(f, "it is paused there for {lasts:?}"),
-            Strike::Delay(by) => write!(f, "it is held up there by {by:?}"),
-            Strike::Error(errno) => write!(f, "what comes next fails with {}", errno.name()),
+            FailpointAction::Kill => f.write_str("it is killed there"),
+            FailpointAction::PowerLoss => f.write_str("it loses power there"),
+            FailpointAction::Pause(lasts) => write!(f, "it is paused there for {lasts:?}"),
+            FailpointAction::Delay(by) => write!(f, "it is held up there by {by:?}"),
+            FailpointAction::Error(errno) => {
+                write!(f, "what comes next fails with {}", errno.name())
+            }
         }
     }
 }
 
 /// A failpoint that is armed on a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Armed {
+pub struct ArmedFailpoint {
     /// The failpoint's name.
     pub point: String,
     /// The failure to inject.
-    pub strike: Strike,
+    pub strike: FailpointAction,
     /// The number of hits to ignore first.
     pub skip: u32,
     /// The number of hits on which to inject the failure.

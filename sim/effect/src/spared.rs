@@ -6,18 +6,18 @@ use std::fmt;
 
 /// A host or link that is exempt from faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Spared {
+pub enum Exemption {
     /// The link between these two hosts, in both directions.
     Link(Party, Party),
     /// The process, clocks and disk of a node or client, but not its links.
     Party(Party),
 }
 
-impl fmt::Display for Spared {
+impl fmt::Display for Exemption {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Spared::Link(one, other) => write!(f, "the link between {one} and {other}"),
-            Spared::Party(party) => party.fmt(f),
+            Exemption::Link(one, other) => write!(f, "the link between {one} and {other}"),
+            Exemption::Party(party) => party.fmt(f),
         }
     }
 }
@@ -59,7 +59,7 @@ impl Effect {
     }
 
     /// Removes the part of the effect that hits `spared`. Returns `None` if nothing remains.
-    pub fn sparing(mut self, spared: Spared) -> Option<Effect> {
+    pub fn sparing(mut self, spared: Exemption) -> Option<Effect> {
         let party = self.party();
         match (&mut self, spared) {
             (
@@ -68,7 +68,7 @@ impl Effect {
                 | Effect::DegradeLink { links, .. }
                 | Effect::RestoreLink { links, .. }
                 | Effect::ResetConnections(links),
-                Spared::Link(one, other),
+                Exemption::Link(one, other),
             ) => {
                 links.retain(|link| *link != (one, other) && *link != (other, one));
                 (!links.is_empty()).then_some(self)
@@ -81,7 +81,7 @@ impl Effect {
                 },
                 _,
             ) => Some(self),
-            (_, Spared::Party(spared)) if party == Some(spared) => None,
+            (_, Exemption::Party(spared)) if party == Some(spared) => None,
             _ => Some(self),
         }
     }
@@ -101,19 +101,19 @@ mod tests {
             (node(1), node(3)),
         ]);
         assert_eq!(
-            cut.clone().sparing(Spared::Link(node(2), node(1))),
+            cut.clone().sparing(Exemption::Link(node(2), node(1))),
             Some(Effect::Cut(vec![(node(1), node(3))]))
         );
-        assert_eq!(cut.clone().sparing(Spared::Party(node(1))), Some(cut));
+        assert_eq!(cut.clone().sparing(Exemption::Party(node(1))), Some(cut));
         assert_eq!(
-            Effect::Cut(vec![(node(1), node(2))]).sparing(Spared::Link(node(1), node(2))),
+            Effect::Cut(vec![(node(1), node(2))]).sparing(Exemption::Link(node(1), node(2))),
             None
         );
         let kill = Effect::Kill {
             node: NodeId(1),
             power_loss: None,
         };
-        assert_eq!(kill.clone().sparing(Spared::Party(node(1))), None);
-        assert_eq!(kill.clone().sparing(Spared::Party(node(2))), Some(kill));
+        assert_eq!(kill.clone().sparing(Exemption::Party(node(1))), None);
+        assert_eq!(kill.clone().sparing(Exemption::Party(node(2))), Some(kill));
     }
 }

@@ -4,7 +4,7 @@ use crate::{Exit, merge::MergeError, night::NightError, sweep::SweepError};
 use serde::{Deserialize, Serialize};
 use squall_history::ReadError;
 use squall_machine::{AbortKind, take_abort};
-use squall_report::{CannotWrite, Ending, Record};
+use squall_report::{Record, RunStatus, UnsupportedReport};
 use squall_run::RunError;
 use squall_scenario::Diagnostics;
 use std::{
@@ -137,7 +137,7 @@ pub enum Error {
     },
     /// The chosen report format cannot render this kind of result.
     #[error("{0}")]
-    Format(CannotWrite),
+    Format(UnsupportedReport),
     /// An operation has to rebuild the program, but its sources are not in the current directory.
     #[error(
         "`{program} {command}` rebuilds {program} and needs its sources, but {} has no \
@@ -259,8 +259,8 @@ impl From<RunError> for Error {
     }
 }
 
-impl From<CannotWrite> for Error {
-    fn from(error: CannotWrite) -> Error {
+impl From<UnsupportedReport> for Error {
+    fn from(error: UnsupportedReport) -> Error {
         Error::Format(error)
     }
 }
@@ -289,13 +289,13 @@ impl Aborted {
     /// Returns the sweep record for this run.
     pub(crate) fn to_record(&self, scenario: &str, seed: &str) -> Record {
         let (ending, fingerprint) = if self.is_stuck {
-            (Ending::TimedOut, Self::NO_PROGRESS)
+            (RunStatus::TimedOut, Self::NO_PROGRESS)
         } else {
-            (Ending::Crashed, Self::UNSUPPORTED)
+            (RunStatus::Crashed, Self::UNSUPPORTED)
         };
         Record {
             fingerprint: Some(fingerprint.to_string()),
-            ..Record::of_no_run(scenario, seed, ending, self.message.clone())
+            ..Record::without_verdict(scenario, seed, ending, self.message.clone())
         }
     }
 

@@ -10,8 +10,10 @@ pub use error::RecordError;
 use crate::{Error, Exit, Systems, interrupt};
 use squall_env::{Env, LocalInstant, real::TokioEnv};
 use squall_history::{Entry, EntryKind, History, SimTime, View};
-use squall_judge::{Verdict, check_all, every};
-use squall_run::{ClientOptions, Connect, Driver, Newcomer, Pack, Pen, RealContext, StreamSink};
+use squall_judge::{Verdict, all_checkers, check_all};
+use squall_run::{
+    ClientOptions, Connect, Driver, HistorySink, NewClient, Pack, RealContext, StreamSink,
+};
 use squall_scenario::{Number, Plan};
 use std::{
     fmt,
@@ -55,7 +57,7 @@ impl Recording {
         let succeeded = view.ops().iter().filter(|op| op.output().is_some()).count();
         let mut verdicts = Vec::new();
         if succeeded > 0 {
-            let client_side: Vec<String> = every(checkers)
+            let client_side: Vec<String> = all_checkers(checkers)
                 .filter(|checker| checker.client_side && (checker.applies)(&view))
                 .map(|checker| checker.name.to_string())
                 .collect();
@@ -86,7 +88,7 @@ impl RecordingReport {
 impl fmt::Display for RecordingReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (name, verdict) in &self.verdicts {
-            writeln!(f, "{name:18} {}", verdict.word())?;
+            writeln!(f, "{name:18} {}", verdict.as_str())?;
             match verdict {
                 Verdict::Valid => {}
                 Verdict::Unknown(reason) => writeln!(f, "  {reason}")?,
@@ -145,7 +147,7 @@ impl RealTimeSink {
     }
 }
 
-impl Pen for RealTimeSink {
+impl HistorySink for RealTimeSink {
     fn now(&self) -> SimTime {
         SimTime(TokioEnv::now().since(self.started).as_nanos() as u64)
     }
@@ -168,19 +170,19 @@ async fn run_clients(
         options.timeout = OP_TIMEOUT;
     }
     let nodes = endpoints.len() as u32;
-    if let Some(node) = options.only(1, nodes).filter(|node| node.0 > nodes) {
+    if let Some(node) = options.sticky_node(1, nodes).filter(|node| node.0 > nodes) {
         let endpoints = nodes;
         return Err(RecordError::NoEndpoint { node, endpoints }.into());
     }
     let context = {
         let (endpoints, options) = (endpoints.to_vec(), options.clone());
         move |ordinal, sink| RealContext {
-            endpoints: match options.only(ordinal, nodes) {
+            endpoints: match options.sticky_node(ordinal, nodes) {
                 Some(node) => vec![endpoints[node.0 as usize - 1]],
                 None => endpoints.clone(),
             },
             op_timeout: options.timeout,
-            retries: options.retries.map(Number::small),
+            retries: options.retries.map(Number::to_u32),
             ordinal,
             sink,
         }
@@ -193,7 +195,7 @@ async fn run_clients(
     suitable.map_err(RecordError::UnsuitableCluster)?;
 
     let final_reads = pack.leftovers();
-    let connect: Connect = Arc::new(move |client: Newcomer| {
+    let connect: Connect = Arc::new(move |client: NewClient| {
         pack.connect(context(client.ordinal, client.sink))
             .expect("the pack created a real client above")
     });
@@ -223,7 +225,7 @@ async fn run_clients(
         nodes: vec![],
     });
     sink.write(EntryKind::FinalReads);
-    driver.read_again(FINAL_READ_TIMEOUT).await;
+    driver.run_final_reads(FINAL_READ_TIMEOUT).await;
     sink.write(EntryKind::End);
     let history = std::mem::take(&mut *sink.lock());
     Ok(history)

@@ -14,7 +14,7 @@ use crate::{
 };
 use squall_history::{Entry, EntryKind, History, Party, SimTime, digest_of};
 use squall_report::{CommandLine, Moment};
-use squall_run::{Inside, Pack, Run, Told, led_to};
+use squall_run::{Pack, Run, RunSnapshot, TraceEvent, causal_chain};
 use squall_scenario::Plan;
 use std::{
     collections::BTreeSet,
@@ -58,7 +58,7 @@ pub struct Replay<'a> {
 pub struct Snapshot {
     at: SimTime,
     history: History,
-    inside: Inside,
+    inside: RunSnapshot,
 }
 
 impl Snapshot {
@@ -219,9 +219,9 @@ impl<'a> Replay<'a> {
         &self,
         host: Party,
         (from, to): (SimTime, SimTime),
-    ) -> Result<Vec<Told>, Error> {
+    ) -> Result<Vec<TraceEvent>, Error> {
         let trace = self.trace((from, to))?.report.told;
-        let chain = led_to(&trace, host, to);
+        let chain = causal_chain(&trace, host, to);
         if chain.is_empty() {
             return Err(ReplayError::NoMessage { host, from, to }.into());
         }

@@ -1,7 +1,7 @@
 //! Finds, loads and plans scenarios.
 
 use crate::{Error, Systems, input};
-use squall_report::Selected;
+use squall_report::SelectedScenario;
 use squall_run::RunError;
 use squall_scenario::{Plan, Scenario};
 use std::{
@@ -76,7 +76,7 @@ pub(crate) fn is_plan(scenario: &Scenario) -> bool {
 
 /// Returns the expectations and coverage targets that a report checks `seeds` runs of the
 /// scenario against.
-pub fn expectations(scenario: &Scenario, path: &Path, seeds: u64) -> Selected {
+pub fn expectations(scenario: &Scenario, path: &Path, seeds: u64) -> SelectedScenario {
     let listed = scenario.faults.iter().map(|entry| {
         let id = entry.id.clone();
         id.unwrap_or_else(|| entry.fault.kind().to_string())
@@ -88,7 +88,7 @@ pub fn expectations(scenario: &Scenario, path: &Path, seeds: u64) -> Selected {
     faults.sort_unstable();
     faults.dedup();
     let sometimes = scenario.sometimes.iter();
-    Selected {
+    SelectedScenario {
         scenario: scenario.name.clone(),
         file: (path.display().to_string(), is_plan(scenario)),
         canary: scenario.expect.checker().map(str::to_string),

@@ -28,7 +28,7 @@ use squall_history::SimTime;
 use squall_report::CommandLine;
 use squall_scenario::{
     Plan, format_duration,
-    shrink::{Oracle, Weight},
+    shrink::{Oracle, PlanSize},
 };
 use std::{
     ffi::OsString,
@@ -79,7 +79,7 @@ pub struct ShrinkReport {
     /// The violation that both plans have.
     pub violation: Violation,
     /// The size of the original plan.
-    pub original_size: Weight,
+    pub original_size: PlanSize,
     /// The shrunk plan, with a timing seed with which it fails.
     pub plan: Plan,
     /// The file to which the shrunk plan was written.
@@ -112,7 +112,7 @@ impl ShrinkReport {
 impl fmt::Display for ShrinkReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let before = describe_size(&self.original_size);
-        let after = describe_size(&Weight::of(&self.plan));
+        let after = describe_size(&PlanSize::of(&self.plan));
         writeln!(f, "{}: {before} -> {after}", self.violation)?;
         let note = match (self.reproductions, self.stopped_early) {
             (None, _) => " (interrupted: this is the smallest plan found so far)",
@@ -221,7 +221,7 @@ pub fn shrink(
     let error = saving.and_then(|()| errors.check(&out.with_extension("error.yaml")));
     Ok(ShrinkReport {
         violation: failure.violation,
-        original_size: Weight::of(&plan),
+        original_size: PlanSize::of(&plan),
         plan: shrunk,
         path: out,
         reproductions,
@@ -239,7 +239,7 @@ fn describe_rate(reproductions: Option<usize>) -> String {
     }
 }
 
-fn describe_size(size: &Weight) -> String {
+fn describe_size(size: &PlanSize) -> String {
     let operations = match size.ops {
         Some(count) => plural(count, "operation"),
         None => "generated operations".to_string(),

@@ -42,7 +42,7 @@ impl Systems {
     pub fn checkers(&self) -> Vec<(&'static str, &'static str)> {
         let pack_checkers = self.0.iter().flat_map(|pack| pack.checkers());
         let mut all: Vec<(&str, &str)> = Vec::new();
-        for checker in pack_checkers.chain(squall_judge::GENERAL) {
+        for checker in pack_checkers.chain(squall_judge::GENERIC_CHECKERS) {
             if !all.iter().any(|(name, _)| *name == checker.name) {
                 all.push((checker.name, checker.about));
             }

@@ -9,9 +9,9 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{History, OpId, Party, SimTime, stream};
-use squall_judge::{Verdict, Witness, unexplained};
+use squall_judge::{Verdict, Witness, without_minimization};
 use squall_report::fingerprint;
-use squall_run::{Otherwise, Spared};
+use squall_run::{Exemption, Overrides};
 use squall_scenario::Plan;
 use std::fmt;
 
@@ -54,15 +54,15 @@ impl Violation {
     pub(crate) fn test_with_overrides(
         &self,
         plan: &Plan,
-        overrides: Otherwise,
+        overrides: Overrides,
         systems: &Systems,
     ) -> Result<Trial, Error> {
         let job = VariantJob {
             violation: self.clone(),
             rerandomize: overrides.drawn_anew,
             spared: overrides.spared.map(|spared| match spared {
-                Spared::Link(a, b) => (a, Some(b)),
-                Spared::Party(host) => (host, None),
+                Exemption::Link(a, b) => (a, Some(b)),
+                Exemption::Party(host) => (host, None),
             }),
             stop_clients_at: overrides.clients_leave,
         };
@@ -210,17 +210,18 @@ impl Job for VariantJob {
     type Output = Trial;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Trial, Error> {
-        let overrides = Otherwise {
+        let overrides = Overrides {
             drawn_anew: self.rerandomize,
             spared: self.spared.map(|spared| match spared {
-                (a, Some(b)) => Spared::Link(a, b),
-                (host, None) => Spared::Party(host),
+                (a, Some(b)) => Exemption::Link(a, b),
+                (host, None) => Exemption::Party(host),
             }),
             clients_leave: self.stop_clients_at,
         };
         let violation = self.violation;
         let stop_at = StopAt::violation(&violation.checker, &violation.kind);
-        let checked = unexplained(|| run_with_overrides(plan, overrides, Some(stop_at), systems))?;
+        let checked =
+            without_minimization(|| run_with_overrides(plan, overrides, Some(stop_at), systems))?;
         let fails = witnesses(&checked).any(|(name, witness)| violation.matches(name, witness));
         let cpu_s = job_cpu_s(checked.report.cpu_s);
         Ok(Trial { fails, cpu_s })

@@ -35,7 +35,7 @@ pub fn serve_if_worker(systems: &Systems) -> Option<ExitCode> {
     isolate::enable_workers();
     let arguments: Vec<OsString> = std::env::args_os().collect();
     let (program, arguments) = arguments.split_first()?;
-    squall_report::was_started_as(&program.to_string_lossy());
+    squall_report::set_program_path(&program.to_string_lossy());
     let (flag, arguments) = arguments.split_first()?;
     if flag != WORKER_FLAG {
         return None;

@@ -8,9 +8,11 @@ use crate::{Disk, Env, File, Listener, Net, OpenMode, timeout};
 use std::{io, net::SocketAddr, time::Duration};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+pub use crate::compat::conformance::*;
+
 /// The network and addresses that a network test case uses.
 #[derive(Clone)]
-pub struct NetBed<N> {
+pub struct NetFixture<N> {
     /// The network of both ends.
     pub net: N,
     /// An address that is free to listen on.
@@ -19,7 +21,7 @@ pub struct NetBed<N> {
     pub closed: SocketAddr,
 }
 
-async fn pair<N: Net>(fixture: &NetBed<N>) -> (N::Stream, N::Stream, N::Listener) {
+async fn pair<N: Net>(fixture: &NetFixture<N>) -> (N::Stream, N::Stream, N::Listener) {
     let mut listener = fixture.net.listen(fixture.addr).await.expect("listen");
     let addr = listener.local_addr();
     let client = fixture.net.connect(addr).await.expect("connect");
@@ -28,7 +30,7 @@ async fn pair<N: Net>(fixture: &NetBed<N>) -> (N::Stream, N::Stream, N::Listener
 }
 
 /// Checks that a connection to a port without a listener is refused promptly.
-pub async fn connect_is_refused_where_nothing_listens<E: Env>(fixture: NetBed<E::Net>) {
+pub async fn connect_is_refused_where_nothing_listens<E: Env>(fixture: NetFixture<E::Net>) {
     let tried = timeout::<E, _>(Duration::from_secs(5), fixture.net.connect(fixture.closed))
         .await
         .expect("the connect must fail before the timeout");
@@ -39,7 +41,7 @@ pub async fn connect_is_refused_where_nothing_listens<E: Env>(fixture: NetBed<E:
 }
 
 /// Checks that a second listener on the same address fails with `AddrInUse`.
-pub async fn an_address_is_listened_on_once<E: Env>(fixture: NetBed<E::Net>) {
+pub async fn an_address_is_listened_on_once<E: Env>(fixture: NetFixture<E::Net>) {
     let first = fixture.net.listen(fixture.addr).await.expect("listen");
     let second = fixture.net.listen(first.local_addr()).await;
     assert_eq!(
@@ -50,7 +52,9 @@ pub async fn an_address_is_listened_on_once<E: Env>(fixture: NetBed<E::Net>) {
 
 /// Checks that bytes arrive intact and in order in both directions, and that a half-close ends only
 /// one direction.
-pub async fn bytes_arrive_in_order_and_a_half_close_ends_one_way<E: Env>(fixture: NetBed<E::Net>) {
+pub async fn bytes_arrive_in_order_and_a_half_close_ends_one_way<E: Env>(
+    fixture: NetFixture<E::Net>,
+) {
     let (mut client, mut server, _listener) = pair(&fixture).await;
     let sent: Vec<u8> = (0..100_000u32).map(|i| (i * 31 % 251) as u8).collect();
     let to_send = sent.clone();
@@ -85,7 +89,7 @@ pub async fn bytes_arrive_in_order_and_a_half_close_ends_one_way<E: Env>(fixture
 
 /// Checks that a peer's orderly close reads as end-of-file, and that writes to that peer eventually
 /// fail.
-pub async fn a_closed_peer_is_seen<E: Env>(fixture: NetBed<E::Net>) {
+pub async fn a_closed_peer_is_seen<E: Env>(fixture: NetFixture<E::Net>) {
     let (mut client, server, _listener) = pair(&fixture).await;
     drop(server);
     let mut buffer = [0; 8];
@@ -100,7 +104,7 @@ pub async fn a_closed_peer_is_seen<E: Env>(fixture: NetBed<E::Net>) {
 }
 
 /// Checks that a peer that closes with unread data resets the connection.
-pub async fn a_peer_gone_with_unread_data_resets<E: Env>(fixture: NetBed<E::Net>) {
+pub async fn a_peer_gone_with_unread_data_resets<E: Env>(fixture: NetFixture<E::Net>) {
     let (mut client, mut server, _listener) = pair(&fixture).await;
     client
         .write_all(b"never read, this one")
@@ -120,7 +124,7 @@ pub async fn a_peer_gone_with_unread_data_resets<E: Env>(fixture: NetBed<E::Net>
 }
 
 /// Checks that a writer blocks while its peer does not read, and continues when the peer reads.
-pub async fn back_pressure_holds_a_writer<E: Env>(fixture: NetBed<E::Net>) {
+pub async fn back_pressure_holds_a_writer<E: Env>(fixture: NetFixture<E::Net>) {
     const TOTAL: usize = 32 << 20;
     let (mut client, mut server, _listener) = pair(&fixture).await;
     let mut writer = E::spawn(async move {
@@ -173,7 +177,7 @@ pub async fn timers_end_in_order_and_never_early<E: Env>() {
 }
 
 /// Checks that a timeout cancels a slow future and does not affect a fast one.
-pub async fn a_timeout_cuts_off<E: Env>() {
+pub async fn timeout_cancels_slow_future<E: Env>() {
     assert!(
         timeout::<E, _>(
             Duration::from_millis(5),
@@ -252,13 +256,13 @@ pub async fn files_read_what_was_written<E: Env>(disk: E::Disk) {
         disk.remove("data").await.expect("remove");
         drop((file, other));
         assert_eq!(mapped.bytes, b"hellO\0\0\0!"[..]);
-        mapped.give_back();
+        mapped.release_pages();
         assert_eq!(mapped.bytes, b"hellO\0\0\0!"[..]);
     }
 }
 
 /// Checks creating and listing directories, renaming over a file, and removing files.
-pub async fn directories_list_what_is_there<E: Env>(disk: E::Disk) {
+pub async fn directory_operations_are_listed<E: Env>(disk: E::Disk) {
     disk.create_dir("sub").await.expect("create_dir");
     disk.create_dir("sub").await.expect("create_dir again");
     for name in ["sub/b", "sub/a", "sub/c"] {

@@ -60,7 +60,7 @@ pub struct Mapped {
 impl Mapped {
     /// Releases the memory of the pages that have been read. They are paged in again if they are
     /// accessed later.
-    pub fn give_back(&self) {
+    pub fn release_pages(&self) {
         (self.release_pages)();
     }
 }

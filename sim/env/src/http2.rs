@@ -47,7 +47,7 @@ impl Entry {
 
 /// The registration of an accepted connection or an outgoing call. Dropping it removes the entry.
 #[derive(Debug)]
-pub struct Listed {
+pub struct Http2Registration {
     http2: Arc<Http2>,
     id: u64,
     is_call: bool,
@@ -83,7 +83,7 @@ impl Http2 {
         self.0.lock().expect("this mutex is never poisoned")
     }
 
-    fn register(self: &Arc<Self>, since: LocalInstant, is_call: bool) -> Listed {
+    fn register(self: &Arc<Self>, since: LocalInstant, is_call: bool) -> Http2Registration {
         let mut state = self.lock();
         state.last_id += 1;
         let (id, limit) = (state.last_id, state.limits.iter().min().copied());
@@ -96,7 +96,7 @@ impl Http2 {
                 waker: None,
             },
         );
-        Listed {
+        Http2Registration {
             http2: self.clone(),
             id,
             is_call,
@@ -104,12 +104,12 @@ impl Http2 {
     }
 
     /// Registers a connection that was accepted at `now`.
-    pub fn accepts(self: &Arc<Self>, now: LocalInstant) -> Listed {
+    pub fn register_connection(self: &Arc<Self>, now: LocalInstant) -> Http2Registration {
         self.register(now, false)
     }
 
     /// Registers a call that was made at `now`.
-    pub fn calls(self: &Arc<Self>, now: LocalInstant) -> Listed {
+    pub fn register_call(self: &Arc<Self>, now: LocalInstant) -> Http2Registration {
         self.register(now, true)
     }
 
@@ -146,7 +146,7 @@ impl Http2 {
     }
 
     /// Reverts one [`Http2::limit`], and drains the connections that were accepted under a limit.
-    pub fn unlimit(&self, streams: u32) {
+    pub fn remove_limit(&self, streams: u32) {
         let mut state = self.lock();
         let Some(at) = state.limits.iter().position(|limit| *limit == streams) else {
             return;
@@ -164,7 +164,7 @@ impl Http2 {
     }
 
     /// Reverts one [`Http2::stop_reading`].
-    pub fn read_on(&self) {
+    pub fn resume_reading(&self) {
         let mut state = self.lock();
         state.read_stops = state.read_stops.saturating_sub(1);
         let wakers = state
@@ -182,19 +182,21 @@ impl Http2 {
             let state = self.lock();
             (state.limits.clone(), state.read_stops)
         };
-        limits.into_iter().for_each(|limit| self.unlimit(limit));
-        (0..unread).for_each(|_| self.read_on());
+        limits
+            .into_iter()
+            .for_each(|limit| self.remove_limit(limit));
+        (0..unread).for_each(|_| self.resume_reading());
     }
 }
 
-impl Listed {
+impl Http2Registration {
     /// Returns the connection's limit on concurrent streams, if a fault has set one.
     pub fn limit(&self) -> Option<u32> {
         self.http2.lock().entries(self.is_call).get(&self.id)?.limit
     }
 
     /// Polls until a fault drains the connection or cancels the call.
-    pub fn poll_over(&self, cx: &mut Context<'_>) -> Poll<()> {
+    pub fn poll_ended(&self, cx: &mut Context<'_>) -> Poll<()> {
         let mut state = self.http2.lock();
         let Some(entry) = state.entries(self.is_call).get_mut(&self.id) else {
             return Poll::Pending;
@@ -213,13 +215,13 @@ impl Listed {
     }
 
     /// Returns whether a fault currently stops the host from reading responses. The waker passed to
-    /// [`Listed::poll_over`] is also woken when reading resumes.
-    pub fn is_left_unread(&self) -> bool {
+    /// [`Http2Registration::poll_ended`] is also woken when reading resumes.
+    pub fn is_reading_stopped(&self) -> bool {
         self.http2.lock().read_stops > 0
     }
 }
 
-impl Drop for Listed {
+impl Drop for Http2Registration {
     fn drop(&mut self) {
         self.http2.lock().entries(self.is_call).remove(&self.id);
     }
@@ -229,17 +231,20 @@ impl Drop for Listed {
 mod tests {
     use super::*;
 
-    fn is_over(registration: &Listed) -> bool {
+    fn is_over(registration: &Http2Registration) -> bool {
         registration
-            .poll_over(&mut Context::from_waker(Waker::noop()))
+            .poll_ended(&mut Context::from_waker(Waker::noop()))
             .is_ready()
     }
 
     #[test]
     fn drains_connections_by_age_and_cancels_calls() {
         let http2 = Arc::new(Http2::default());
-        let (old, call) = (http2.accepts(LocalInstant(0)), http2.calls(LocalInstant(0)));
-        let young = http2.accepts(LocalInstant(900));
+        let (old, call) = (
+            http2.register_connection(LocalInstant(0)),
+            http2.register_call(LocalInstant(0)),
+        );
+        let young = http2.register_connection(LocalInstant(900));
         assert_eq!(
             http2.drain(LocalInstant(1_000), Duration::from_nanos(500)),
             1
@@ -261,22 +266,22 @@ mod tests {
     #[test]
     fn stream_limits_apply_to_new_connections_until_healed() {
         let http2 = Arc::new(Http2::default());
-        let before = http2.accepts(LocalInstant(0));
+        let before = http2.register_connection(LocalInstant(0));
         http2.limit(3);
         http2.limit(2);
-        let under = http2.accepts(LocalInstant(1));
+        let under = http2.register_connection(LocalInstant(1));
         assert_eq!((before.limit(), under.limit()), (None, Some(2)));
         assert_eq!((is_over(&before), is_over(&under)), (true, false));
         http2.stop_reading();
-        assert!(under.is_left_unread());
+        assert!(under.is_reading_stopped());
         http2.heal();
-        let after = http2.accepts(LocalInstant(2));
+        let after = http2.register_connection(LocalInstant(2));
         assert_eq!(
             (
                 after.limit(),
                 is_over(&after),
                 is_over(&under),
-                under.is_left_unread()
+                under.is_reading_stopped()
             ),
             (None, false, true, false)
         );

@@ -37,6 +37,7 @@
 //!
 //! **Architecture Invariant:** this crate depends on neither madsim nor gRPC.
 
+mod compat;
 pub mod conformance;
 mod disk;
 mod http2;
@@ -46,8 +47,9 @@ pub mod real;
 mod task;
 mod time;
 
+pub use compat::*;
 pub use disk::{Disk, File, Mapped, OpenMode};
-pub use http2::{Http2, Listed};
+pub use http2::{Http2, Http2Registration};
 pub use net::{ByteStream, Listener, Net};
 pub use task::{Elapsed, JoinError, Timeout, timeout, timeout_at};
 pub use time::{LocalInstant, WallTime};

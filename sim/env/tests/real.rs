@@ -1,18 +1,18 @@
 //! Runs the conformance suite against kernel sockets and files.
 
 use squall_env::{
-    conformance::{self, NetBed},
+    conformance::{self, NetFixture},
     real::{RealDisk, RealNet, TokioEnv},
 };
 
 /// The returned socket is bound but does not listen. It keeps the closed port from being assigned
 /// to another test.
-fn fixture() -> (NetBed<RealNet>, tokio::net::TcpSocket) {
+fn fixture() -> (NetFixture<RealNet>, tokio::net::TcpSocket) {
     let addr = "127.0.0.1:0".parse().unwrap();
     let reserved = tokio::net::TcpSocket::new_v4().unwrap();
     reserved.bind(addr).unwrap();
     (
-        NetBed {
+        NetFixture {
             net: RealNet,
             addr,
             closed: reserved.local_addr().unwrap(),
@@ -42,7 +42,7 @@ on_sockets!(
 #[tokio::test]
 async fn timers() {
     conformance::timers_end_in_order_and_never_early::<TokioEnv>().await;
-    conformance::a_timeout_cuts_off::<TokioEnv>().await;
+    conformance::timeout_cancels_slow_future::<TokioEnv>().await;
 }
 
 #[tokio::test]
@@ -50,7 +50,7 @@ async fn files_and_directories() {
     let dir = tempfile::tempdir().unwrap();
     let disk = RealDisk::open(dir.path()).unwrap();
     conformance::files_read_what_was_written::<TokioEnv>(disk.clone()).await;
-    conformance::directories_list_what_is_there::<TokioEnv>(disk).await;
+    conformance::directory_operations_are_listed::<TokioEnv>(disk).await;
 }
 
 #[tokio::test]
@@ -85,7 +85,7 @@ async fn a_mapping_is_unaffected_by_other_writers() {
         .unwrap()
         .expect("a mapping");
     std::fs::write(dir.path().join("file"), "short").unwrap();
-    mapped.give_back();
+    mapped.release_pages();
     assert_eq!(mapped.bytes, [7; 10_000][..]);
     assert_eq!(disk.list("").await.unwrap(), ["file", "lock"]);
 }

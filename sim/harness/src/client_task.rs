@@ -8,9 +8,9 @@ use crate::{
 };
 use squall_env::{Env, LocalInstant, timeout_at};
 use squall_history::{Failure, NodeId, Op, Outcome};
-use squall_host::{outside, ports::HostEnv};
+use squall_host::{await_on_machine, ports::HostEnv};
 use squall_run::{
-    BoxFuture, Client as RunClient, SimEnv, StreamSink, Whom,
+    BoxFuture, Client as RunClient, SimEnv, StreamSink, TargetTracker,
     retry::{Attempt, AttemptError, RetryError, RetryPolicy, retry},
 };
 use std::{
@@ -58,7 +58,7 @@ where
     ) -> BoxFuture<'static, ()> {
         let clients = NodeClients {
             current: config.ordinal as usize % config.nodes.len(),
-            tracker: Whom::new(config.nodes.keys().copied(), config.sink),
+            tracker: TargetTracker::new(config.nodes.keys().copied(), config.sink),
             clients: config.nodes.into_values().map(self).collect(),
         };
         if config.uses_env {
@@ -74,7 +74,7 @@ struct NodeClients<C> {
     clients: Vec<C>,
     /// The index of the client that makes the next attempt.
     current: usize,
-    tracker: Whom,
+    tracker: TargetTracker,
 }
 
 async fn serve<E: Env, C: Client>(
@@ -82,7 +82,7 @@ async fn serve<E: Env, C: Client>(
     timeout: Duration,
     mut requests: mpsc::UnboundedReceiver<Request<C::Op, C::Answer>>,
 ) {
-    while let Some((op, reply)) = outside(requests.recv()).await {
+    while let Some((op, reply)) = await_on_machine(requests.recv()).await {
         let policy = RetryPolicy {
             timeout,
             retries: None,
@@ -94,7 +94,7 @@ async fn serve<E: Env, C: Client>(
             env: PhantomData,
         };
         let outcome = match retry::<E, _>(&mut call, policy).await {
-            Ok(response) => Outcome::Ok(squall_history::Answer {
+            Ok(response) => Outcome::Ok(squall_history::OpResponse {
                 output: ResponsePayload(response),
                 position: None,
             }),
@@ -104,7 +104,7 @@ async fn serve<E: Env, C: Client>(
             }),
             Err(RetryError::Unknown(why)) => Outcome::Info(why),
         };
-        outside(async { drop(reply.send(outcome)) }).await;
+        await_on_machine(async { drop(reply.send(outcome)) }).await;
     }
 }
 
@@ -125,7 +125,7 @@ impl<E: Env, C: Client> Attempt for Call<'_, E, C> {
             current,
             tracker,
         } = &mut *self.nodes;
-        tracker.at(*current);
+        tracker.set_target(*current);
         let sends_before = tracker.sends();
         let error = match timeout_at::<E, _>(deadline, clients[*current].call(self.op)).await {
             Ok(Ok(response)) => return Ok(response),

@@ -5,8 +5,8 @@ use crate::{
     operation::{OpPayload, Operation},
     workload::GenerateFn,
 };
-use squall_history::{Ask, Op, stream};
-use squall_run::Leftovers;
+use squall_history::{Op, OpRequest, stream};
+use squall_run::FinalReads;
 use std::collections::BTreeMap;
 
 /// How many operations are drawn from each workload in search of a write probe.
@@ -29,7 +29,7 @@ impl<O> FinalOps<O> {
     }
 }
 
-impl<O: Operation> Leftovers for FinalOps<O> {
+impl<O: Operation> FinalReads for FinalOps<O> {
     fn asked(&mut self, op: &Op) {
         if op.may_write() {
             self.last_write = Some(op.clone());

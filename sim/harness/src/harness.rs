@@ -10,9 +10,9 @@ use crate::{
     workload::Generator,
 };
 use squall_history::{CompletedOp, OpEnd, SeededStream as Rng, View};
-use squall_judge::{Checker, Verdict, by_model_of};
-use squall_linear::{Model, Nature};
-use squall_run::{Named, Schema};
+use squall_judge::{Checker, Verdict, check_linearizable_with};
+use squall_linear::{Model, OpKind};
+use squall_run::{NamedItem, Schema};
 use std::{
     collections::BTreeMap,
     fmt::{Debug, Display},
@@ -80,7 +80,7 @@ pub struct Harness<O: Operation, A: Response> {
     pub(crate) clients: Option<Arc<dyn ClientFactory<O, A>>>,
     pub(crate) workloads: Vec<Generator<O>>,
     pub(crate) checkers: Vec<Checker>,
-    pub(crate) bugs: Vec<Named>,
+    pub(crate) bugs: Vec<NamedItem>,
     pub(crate) probe: Option<O>,
     pub(crate) schema: Option<Schema>,
 }
@@ -140,7 +140,7 @@ impl<O: Operation, A: Response> Harness<O, A> {
     /// Declares a planted bug of a [`use_env`](Self::use_env) service, which tests for it with
     /// `E::bug(Bug(NAME))`. Bugs named by [`bug!`](squall_host::bug) are declared automatically.
     pub fn bug(mut self, name: &str, about: &str) -> Self {
-        self.bugs.push(Named {
+        self.bugs.push(NamedItem {
             name: leak(name),
             about: leak(about),
         });
@@ -234,8 +234,8 @@ impl<O: Operation, A: Response> Harness<O, A> {
                         .get::<ResponsePayload<A>>()
                         .map(|payload| payload.0.clone())
                 };
-                let verdict = by_model_of(&ops, &model, input, response);
-                if verdict.judgement() > worst.judgement() {
+                let verdict = check_linearizable_with(&ops, &model, input, response);
+                if verdict.kind() > worst.kind() {
                     worst = verdict;
                 }
                 if matches!(worst, Verdict::Invalid(_)) {
@@ -328,7 +328,7 @@ impl<O: Operation, A: Response> Harness<O, A> {
             client_side: true,
             prefix,
             applies: &|view| {
-                view.asks()
+                view.requests()
                     .any(|request| request.get::<OpPayload<O>>().is_some())
             },
             check: Box::leak(Box::new(move |view: &View<'_>| {
@@ -365,11 +365,11 @@ where
         (self.step)(state, op, response)
     }
 
-    fn nature(&self, op: &O, _answer: Option<&A>) -> Nature {
+    fn op_kind(&self, op: &O, _answer: Option<&A>) -> OpKind {
         if op.is_read() {
-            Nature::Observes
+            OpKind::Observes
         } else {
-            Nature::Changes
+            OpKind::Changes
         }
     }
 

@@ -65,7 +65,7 @@ impl Node {
         let mut shown = self.0.last_state.lock().expect("the mutex is not poisoned");
         if shown.as_ref() != Some(&state) {
             *shown = Some(state.clone());
-            on_machine(|| self.0.context.reporter.saw(Observation::State { state }));
+            on_machine(|| self.0.context.reporter.report(Observation::State { state }));
         }
     }
 
@@ -82,7 +82,7 @@ impl Node {
 
     fn report_role(&self, term: u64, role: Role) {
         on_machine(|| {
-            self.0.context.reporter.saw(Observation::Role {
+            self.0.context.reporter.report(Observation::Role {
                 term,
                 role,
                 leader: None,
@@ -101,7 +101,7 @@ impl Node {
     pub fn state_probe<S: Serialize>(&self, state: impl Fn() -> (u64, S) + Send + 'static) {
         let read = Arc::new(Mutex::new(state));
         let (state, node) = (read.clone(), self.0.context.id);
-        self.0.context.on_look(move || {
+        self.0.context.on_inspect(move || {
             let (applied, state) = read.lock().expect("the mutex is not poisoned")();
             serde_json::json!({ "applied": applied, "state": to_json(&state).unwrap_or_else(|e| e.to_string().into()) })
         });

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::Value as Json;
-use squall_history::Ask;
+use squall_history::OpRequest;
 use std::{
     collections::BTreeSet,
     fmt::{Debug, Display, Formatter, Result},
@@ -68,7 +68,7 @@ pub(crate) struct ResponsePayload<A>(pub(crate) A);
 fn describe(json: &Json) -> String {
     match json {
         Json::Null => "nothing".to_string(),
-        Json::String(text) => squall_history::brief(text),
+        Json::String(text) => squall_history::abbreviate(text),
         Json::Array(items) => items.iter().map(describe).collect::<Vec<_>>().join(", "),
         Json::Object(fields) => fields
             .iter()
@@ -104,7 +104,7 @@ impl_formatting!(OpPayload, ResponsePayload);
 /// The interned names of operations. An enum has one for each variant.
 static VERBS: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
 
-impl<O: Operation> Ask for OpPayload<O> {
+impl<O: Operation> OpRequest for OpPayload<O> {
     fn verb(&self) -> &'static str {
         let json = to_value(&self.0);
         let verb = match &json {

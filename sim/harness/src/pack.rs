@@ -11,15 +11,15 @@ use crate::{
 };
 use squall_env::Env;
 use squall_history::{
-    ClientId, Dialect, EntryKind, Event, EventKind, NodeId, Observation, Subject, Untyped,
+    ClientId, Codec, EntryKind, Event, EventKind, EventSubject, NodeId, Observation, Untyped,
 };
-use squall_host::named::{Place, PlaceKind, places};
+use squall_host::named::{CodeSite, CodeSiteKind, code_sites};
 use squall_judge::Checker;
 use squall_run::{
-    BoxFuture, Client as RunClient, ClientContext, Gives, Leftovers, NodeContext, Pack,
+    BoxFuture, Capabilities, Client as RunClient, ClientContext, FinalReads, NodeContext, Pack,
     RealContext, Schema, ServiceEvents, SimEnv,
 };
-use squall_scenario::{EventInfo, Failpoint, Named, workloads::WorkloadKind};
+use squall_scenario::{EventInfo, Failpoint, NamedItem, workloads::WorkloadKind};
 use std::{process::ExitCode, sync::Arc};
 
 /// The pack for a custom service.
@@ -34,7 +34,7 @@ pub(crate) struct CustomPack<O, A> {
     /// The workloads' generators, from which write probes are drawn.
     generators: Vec<GenerateFn<O>>,
     checkers: &'static [Checker],
-    bugs: Vec<Named>,
+    bugs: Vec<NamedItem>,
     failpoints: &'static [Failpoint],
     events: &'static [EventInfo],
     schema: Option<Schema>,
@@ -71,25 +71,25 @@ impl<O: Operation, A: Response> CustomPack<O, A> {
             .chain([script])
             .collect();
         let of = |kind| {
-            places()
+            code_sites()
                 .into_iter()
-                .filter(move |place: &Place| place.kind == kind)
+                .filter(move |place: &CodeSite| place.kind == kind)
         };
-        let failpoint = |place: Place| Failpoint {
+        let failpoint = |place: CodeSite| Failpoint {
             name: place.name,
             about: description(place),
             can_fail: true,
             only_late: false,
             only_moves: false,
         };
-        let event = |place: Place| {
+        let event = |place: CodeSite| {
             let kind = EventKind {
                 name: place.name,
-                subject: Some(Subject::Node),
+                subject: Some(EventSubject::Node),
                 about: description(place),
             };
             EventInfo {
-                event: Event::own(Box::leak(Box::new(kind))),
+                event: Event::custom(Box::leak(Box::new(kind))),
                 never: |_| None,
             }
         };
@@ -103,18 +103,18 @@ impl<O: Operation, A: Response> CustomPack<O, A> {
             workloads: workloads.leak(),
             generators,
             checkers: checkers.leak(),
-            bugs: of(PlaceKind::Bug)
-                .map(|place| Named {
+            bugs: of(CodeSiteKind::Bug)
+                .map(|place| NamedItem {
                     name: place.name,
                     about: description(place),
                 })
                 .chain(bugs)
                 .collect(),
-            failpoints: of(PlaceKind::Failpoint)
+            failpoints: of(CodeSiteKind::Failpoint)
                 .map(failpoint)
                 .collect::<Vec<_>>()
                 .leak(),
-            events: of(PlaceKind::Sometimes)
+            events: of(CodeSiteKind::Sometimes)
                 .map(event)
                 .collect::<Vec<_>>()
                 .leak(),
@@ -148,7 +148,7 @@ impl<O: Operation, A: Response> Harness<O, A> {
 }
 
 /// Returns the description of a named place in the code, or its file and line if it has none.
-fn description(place: Place) -> &'static str {
+fn description(place: CodeSite) -> &'static str {
     if place.about.is_empty() {
         leak(&format!("{}:{}", place.file, place.line))
     } else {
@@ -165,11 +165,11 @@ impl<O: Operation, A: Response> Pack for CustomPack<O, A> {
         self.about
     }
 
-    fn gives(&self) -> Gives {
-        Gives {
+    fn gives(&self) -> Capabilities {
+        Capabilities {
             leaders: self.has_leaders,
             durable: true,
-            ..Gives::NOTHING
+            ..Capabilities::NOTHING
         }
     }
 
@@ -181,8 +181,8 @@ impl<O: Operation, A: Response> Pack for CustomPack<O, A> {
         self.checkers
     }
 
-    fn dialect(&self) -> Dialect {
-        Dialect::of::<OpPayload<O>, ResponsePayload<A>, Untyped>(&[])
+    fn dialect(&self) -> Codec {
+        Codec::of::<OpPayload<O>, ResponsePayload<A>, Untyped>(&[])
     }
 
     fn schema(&self) -> Option<Schema> {
@@ -197,7 +197,7 @@ impl<O: Operation, A: Response> Pack for CustomPack<O, A> {
         Box::new(PlaceEvents(self.events))
     }
 
-    fn bugs(&self) -> Vec<Named> {
+    fn bugs(&self) -> Vec<NamedItem> {
         self.bugs.clone()
     }
 
@@ -205,7 +205,7 @@ impl<O: Operation, A: Response> Pack for CustomPack<O, A> {
         self.failpoints
     }
 
-    fn leftovers(&self) -> Box<dyn Leftovers> {
+    fn leftovers(&self) -> Box<dyn FinalReads> {
         Box::new(FinalOps::new(self.generators.clone()))
     }
 

@@ -5,7 +5,7 @@
 //! together with the others, data moved between lifetimes by a path that the simulation does not model.
 
 use squall_history::{ClientId, CompletedOp, EntryKind, NodeId, Observation, OpEnd, OpId, View};
-use squall_judge::{Verdict, unexplained};
+use squall_judge::{Verdict, without_minimization};
 use squall_run::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,9 @@ pub(crate) fn check_isolated(
         .into_iter()
         .filter(|(lifetime, _)| *lifetime != (None, 0))
     {
-        if let Verdict::Invalid(witness) = unexplained(|| check(&ops.iter().collect::<Vec<_>>())) {
+        if let Verdict::Invalid(witness) =
+            without_minimization(|| check(&ops.iter().collect::<Vec<_>>()))
+        {
             let target = group.map_or("the service".to_string(), |node| node.to_string());
             let source = match (group, resets) {
                 (_, 0) => "from another node, although the nodes exchanged no messages",

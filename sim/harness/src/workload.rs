@@ -4,10 +4,10 @@ use crate::{
     leak::leak,
     operation::{OpPayload, Operation},
 };
-use squall_history::{Ask, Op, SeededStream as Rng, stream};
+use squall_history::{Op, OpRequest, SeededStream as Rng, stream};
 use squall_scenario::{
     as_written,
-    workloads::{Lines, OwnLoad, WorkloadKind, drawn},
+    workloads::{CustomWorkload, ScriptSyntax, WorkloadKind, random_source},
 };
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -62,13 +62,14 @@ impl<O: Operation> Generator<O> {
             .map(Op::new)
             .collect();
         let (name, probe, generate) = (leak(&self.name), OpPayload(probe.clone()), self.generate);
-        let source = move |plan: &squall_scenario::workloads::OwnPlanned, client: u32| {
+        let source = move |plan: &squall_scenario::workloads::PlannedCustomArguments,
+                           client: u32| {
             let (generate, pace, clients) = (generate.clone(), plan.pace(), plan.clients());
-            drawn(plan.seed(), client, probe.clone(), move |rng| {
+            random_source(plan.seed(), client, probe.clone(), move |rng| {
                 (pace.pace(rng, clients), OpPayload(generate(rng)))
             })
         };
-        WorkloadKind::own(Box::leak(Box::new(OwnLoad {
+        WorkloadKind::custom(Box::leak(Box::new(CustomWorkload {
             name,
             about: Box::leak(Box::new([leak(&self.about)])),
             example: leak(&format!("{name}: {{ clients: 4, think: 20ms }}")),
@@ -83,7 +84,7 @@ impl<O: Operation> Generator<O> {
 pub(crate) fn script_workload<O: Operation>(probe: &O) -> WorkloadKind {
     let example = serde_json::to_string(probe).unwrap_or_default();
     let probe = OpPayload(probe.clone());
-    WorkloadKind::script(Box::leak(Box::new(Lines {
+    WorkloadKind::script(Box::leak(Box::new(ScriptSyntax {
         example: leak(&format!(
             "script: {{ ops: [ {{ at: 1s, op: {example} }} ] }}"
         )),

@@ -99,7 +99,7 @@ fn verdicts(calls: &[(&str, u32)]) -> Vec<(&'static str, &'static str)> {
     let view = View::new(&history);
     pack.checkers()
         .iter()
-        .map(|checker| (checker.name, (checker.check)(&view).word()))
+        .map(|checker| (checker.name, (checker.check)(&view).as_str()))
         .collect()
 }
 
@@ -219,7 +219,7 @@ fn replicas_at_the_same_index_must_have_the_same_state() {
         assert_eq!(
             verdicts
                 .iter()
-                .map(|(name, verdict)| (*name, verdict.word()))
+                .map(|(name, verdict)| (*name, verdict.as_str()))
                 .collect::<Vec<_>>(),
             [("replicas-equal", expected)]
         );

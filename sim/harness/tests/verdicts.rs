@@ -104,7 +104,7 @@ fn simulate(pack: &Arc<dyn Pack>, body: &str) -> Result<History, RunError> {
 /// The verdict of one checker, and the names of the run's events.
 fn check(harness: Harness<Op, u32>, checker: &str, body: &str) -> (Verdict, Vec<&'static str>) {
     let pack = harness.pack();
-    let mut judged = squall_judge::judge(
+    let mut judged = squall_judge::check_history(
         &simulate(&pack, body).unwrap(),
         &[checker.to_string()],
         pack.checkers(),
@@ -187,7 +187,7 @@ fn holding<S: Serialize + 'static>(state: fn(u64) -> S) -> Harness<Op, u32> {
 fn replicas<S: Serialize + 'static>(state: fn(u64) -> S) -> &'static str {
     check(holding(state), "replicas-equal", TWO_IDLE_NODES)
         .0
-        .word()
+        .as_str()
 }
 
 #[test]
@@ -264,7 +264,7 @@ fn every_object_gets_a_final_read() {
     let history = squall_history::read_jsonl(text.as_bytes(), pack.dialect()).unwrap();
     let mut leftovers = pack.leftovers();
     squall_history::View::new(&history)
-        .asks()
+        .requests()
         .for_each(|op| leftovers.asked(op));
     assert_eq!(leftovers.reads().len(), 500);
 }

@@ -1,6 +1,6 @@
 //! Reads and writes histories as JSON Lines: a header line, then one line per entry.
 
-use crate::{Ask, Body, Entry, EntryKind, History, OpId, Untyped, legacy};
+use crate::{Entry, EntryKind, History, OpId, OpRequest, Payload, Untyped, legacy};
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
 use std::{
@@ -23,7 +23,7 @@ struct Header {
 
 /// A decoder for the requests, responses and stream events in one service's histories.
 #[derive(Clone, Copy, Debug)]
-pub struct Dialect {
+pub struct Codec {
     /// Parses one line into an entry.
     pub(crate) parse_entry: fn(&str) -> serde_json::Result<Entry>,
     /// Pairs of a message substring and a failure code, for histories from before
@@ -41,22 +41,22 @@ impl ReadError {
     }
 }
 
-impl Dialect {
+impl Codec {
     /// A decoder for any service. It keeps service-specific values as raw JSON.
-    pub const UNTYPED: Dialect = Dialect::of::<Untyped, Untyped, Untyped>(&[]);
+    pub const UNTYPED: Codec = Codec::of::<Untyped, Untyped, Untyped>(&[]);
 
     /// Creates a decoder for requests of type `O`, responses of type `A` and stream events of type
     /// `H`.
     ///
     /// `failures` is only used for old histories, whose failures have no code. Each pair is a
     /// substring of a failure message and the code to assign.
-    pub const fn of<O, A, H>(failures: &'static [(&'static str, &'static str)]) -> Dialect
+    pub const fn of<O, A, H>(failures: &'static [(&'static str, &'static str)]) -> Codec
     where
-        O: Ask + for<'de> Deserialize<'de>,
-        A: Body + for<'de> Deserialize<'de>,
-        H: Body + for<'de> Deserialize<'de>,
+        O: OpRequest + for<'de> Deserialize<'de>,
+        A: Payload + for<'de> Deserialize<'de>,
+        H: Payload + for<'de> Deserialize<'de>,
     {
-        Dialect {
+        Codec {
             parse_entry: |line| serde_json::from_str::<Entry<O, A, H>>(line).map(Entry::untyped),
             legacy_codes: failures,
         }
@@ -132,13 +132,13 @@ pub fn write_jsonl(
 /// # Errors
 /// Fails on an I/O error, on a malformed or contradictory line, and if the format is newer than
 /// [`FORMAT`].
-pub fn read_jsonl(mut input: impl BufRead, codec: Dialect) -> Result<History, ReadError> {
+pub fn read_jsonl(mut input: impl BufRead, codec: Codec) -> Result<History, ReadError> {
     read_lines(&mut input, codec)
 }
 
 /// Implements [`read_jsonl`] without generics, so that the code is compiled and optimized in this
 /// crate (ADR 22).
-fn read_lines(input: &mut dyn BufRead, codec: Dialect) -> Result<History, ReadError> {
+fn read_lines(input: &mut dyn BufRead, codec: Codec) -> Result<History, ReadError> {
     let mut history = History::new();
     let mut version = None;
     // Maps each invoked operation to whether it has completed.
@@ -234,7 +234,7 @@ mod tests {
     fn history_round_trips() {
         let mut bytes = Vec::new();
         write_jsonl(sample(), &mut bytes).unwrap();
-        assert_eq!(read_jsonl(&bytes[..], Dialect::UNTYPED).unwrap(), sample());
+        assert_eq!(read_jsonl(&bytes[..], Codec::UNTYPED).unwrap(), sample());
     }
 
     #[test]
@@ -255,8 +255,7 @@ mod tests {
             ),
         ];
         let text = format!("{{\"squall_history\":5}}\n{}\n", lines.join("\n"));
-        let codec =
-            Dialect::of::<Untyped, Untyped, Untyped>(&[("has been compacted", "compacted")]);
+        let codec = Codec::of::<Untyped, Untyped, Untyped>(&[("has been compacted", "compacted")]);
         let history = read_jsonl(text.as_bytes(), codec).unwrap();
         let EntryKind::Fail { code, .. } = &history[0].what else {
             panic!()
@@ -286,7 +285,7 @@ mod tests {
         // An upgraded history round-trips in the current format.
         let mut bytes = Vec::new();
         write_jsonl(&history, &mut bytes).unwrap();
-        assert_eq!(read_jsonl(&bytes[..], Dialect::UNTYPED).unwrap(), history);
+        assert_eq!(read_jsonl(&bytes[..], Codec::UNTYPED).unwrap(), history);
     }
 
     #[test]
@@ -298,7 +297,7 @@ mod tests {
         let info = r#"{"t":3,"what":{"info":{"op":1,"why":""}}}"#;
         let read = |lines: &[&str]| {
             let text = format!("{{\"squall_history\":6}}\n{}\n", lines.join("\n"));
-            read_jsonl(text.as_bytes(), Dialect::UNTYPED).map_err(|e| e.to_string())
+            read_jsonl(text.as_bytes(), Codec::UNTYPED).map_err(|e| e.to_string())
         };
         assert_eq!(read(&[invoke, ok]).unwrap().len(), 2);
         assert_eq!(
@@ -315,17 +314,17 @@ mod tests {
     fn rejects_malformed_newer_and_empty_input() {
         let bad = b"{\"squall_history\":1}\n{\"t\":1,\"what\":\"end\"}\n{\"t\":1}\n";
         assert!(
-            read_jsonl(&bad[..], Dialect::UNTYPED)
+            read_jsonl(&bad[..], Codec::UNTYPED)
                 .unwrap_err()
                 .to_string()
                 .starts_with("line 3 ")
         );
         assert!(matches!(
-            read_jsonl(&b"{\"squall_history\":9}\n"[..], Dialect::UNTYPED),
+            read_jsonl(&b"{\"squall_history\":9}\n"[..], Codec::UNTYPED),
             Err(ReadError::Newer(9))
         ));
         assert!(matches!(
-            read_jsonl(&b""[..], Dialect::UNTYPED),
+            read_jsonl(&b""[..], Codec::UNTYPED),
             Err(ReadError::Empty)
         ));
     }

@@ -302,7 +302,7 @@ impl ser::SerializeMap for &mut DigestSerializer {
 mod tests {
     use super::*;
     use crate::{
-        BootData, ClientId, EntryKind, LogMark, NodeId, Observation, OpId, SimTime, Untyped,
+        BootData, ClientId, EntryKind, LogEntryMeta, NodeId, Observation, OpId, SimTime, Untyped,
         to_line,
     };
     use serde_json::{Value, json};
@@ -332,10 +332,10 @@ mod tests {
             }),
             node(Observation::Append { entries: vec![] }),
             node(Observation::Append {
-                entries: vec![LogMark(1, 2, 3)],
+                entries: vec![LogEntryMeta(1, 2, 3)],
             }),
             node(Observation::Append {
-                entries: vec![LogMark(1, 2, 3), LogMark(1, 2, 3)],
+                entries: vec![LogEntryMeta(1, 2, 3), LogEntryMeta(1, 2, 3)],
             }),
             node(Observation::Truncate { after: None }),
             node(Observation::Truncate { after: Some(0) }),

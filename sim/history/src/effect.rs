@@ -76,7 +76,7 @@ impl FaultRef {
 
     /// Creates a reference from a planner-generated id of the form `KIND-NUMBER`. Old histories
     /// record only this id.
-    pub fn of_planned(id: &str) -> FaultRef {
+    pub fn from_planned_id(id: &str) -> FaultRef {
         FaultRef {
             id: id.to_string(),
             kind: FaultRef::without_number(id).to_string(),
@@ -254,24 +254,24 @@ impl Effect {
     }
 
     /// Returns whether this effect ends an earlier one.
-    pub fn ends_something(&self) -> bool {
+    pub fn is_end(&self) -> bool {
         let stays_down = self.change == Change::Boot && self.result == EffectResult::NoTarget;
         stays_down || matches!(self.result, EffectResult::Stopped | EffectResult::NotHit)
     }
 
     /// Returns whether this effect starts a lasting change or arms a failpoint.
-    pub fn begins_something(&self) -> bool {
+    pub fn is_start(&self) -> bool {
         matches!(self.result, EffectResult::Started | EffectResult::Armed)
     }
 
     /// Returns whether this effect has certainly changed nothing so far.
-    pub fn did_nothing(&self) -> bool {
+    pub fn had_no_effect(&self) -> bool {
         use EffectResult::{Armed, NoTarget, NotHit, Refused, Spared};
         matches!(self.result, Armed | NotHit | NoTarget | Spared | Refused)
     }
 
     /// Returns whether this effect started or applied a change.
-    pub fn did_something(&self) -> bool {
+    pub fn took_effect(&self) -> bool {
         matches!(self.result, EffectResult::Started | EffectResult::Applied)
     }
 }
@@ -464,7 +464,7 @@ impl From<StoredEffect> for Effect {
                     Phase::Once => EffectResult::Applied,
                 };
                 Effect {
-                    fault: FaultRef::of_planned(&fault),
+                    fault: FaultRef::from_planned_id(&fault),
                     on: vec![],
                     change: Change::Said { text },
                     result,

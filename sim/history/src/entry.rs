@@ -1,14 +1,15 @@
 //! The entries of a history.
 
 use crate::{
-    Ask, Body, ClientId, Effect, Event, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent,
+    ClientId, Effect, Event, NodeId, Observation, Op, OpId, OpRequest, Output, Payload, SimTime,
+    StreamEvent,
 };
 use serde::{Deserialize, Serialize};
 
 /// The end of the period in which availability is required.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Until {
+pub enum AvailableUntil {
     /// The period ends at the heal.
     Heal,
     /// The period ends at the final reads.
@@ -97,7 +98,7 @@ pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
         /// The longest allowed gap, in nanoseconds.
         max_gap: u64,
         /// The end of the period that the requirement covers.
-        until: Until,
+        until: AvailableUntil,
     },
     /// All faults have ended, and the system must now recover.
     Healed {
@@ -179,7 +180,7 @@ impl<O, A, H> EntryKind<O, A, H> {
     }
 }
 
-impl<O: Ask, A: Body, H: Body> Entry<O, A, H> {
+impl<O: OpRequest, A: Payload, H: Payload> Entry<O, A, H> {
     /// Erases the service-specific types of this entry.
     pub fn untyped(self) -> Entry {
         let what = self.what.map(
@@ -197,7 +198,7 @@ impl<O: Ask, A: Body, H: Body> Entry<O, A, H> {
 impl Entry {
     /// Recovers the service-specific types of this entry. Returns `None` if it holds a value of
     /// another type.
-    pub fn typed<O: Ask + Clone, A: Body + Clone, H: Body + Clone>(
+    pub fn typed<O: OpRequest + Clone, A: Payload + Clone, H: Payload + Clone>(
         &self,
     ) -> Option<Entry<O, A, H>> {
         let what = self.what.clone().map(

@@ -5,7 +5,7 @@ use std::{cmp::Ordering, collections::BTreeMap, sync::Mutex};
 
 /// The kind of host that an event concerns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Subject {
+pub enum EventSubject {
     /// A node.
     Node,
     /// A client.
@@ -19,7 +19,7 @@ macro_rules! events {
         pub enum Event {
             $(#[doc = $about] $variant,)*
             /// An event that is specific to one service.
-            Own(OwnEvent),
+            Own(CustomEvent),
         }
 
         impl Event {
@@ -33,7 +33,7 @@ macro_rules! events {
 
             /// Returns the kind of host that the event concerns. A triggered fault can target that
             /// host.
-            pub fn subject(self) -> Option<Subject> {
+            pub fn subject(self) -> Option<EventSubject> {
                 match self { $(Event::$variant => $subject,)* Event::Own(own) => own.0.subject }
             }
 
@@ -47,45 +47,45 @@ macro_rules! events {
 
 // Each row is: variant = name, subject, description.
 events! {
-    LeaderChanged = "leader-changed", Some(Subject::Node),
+    LeaderChanged = "leader-changed", Some(EventSubject::Node),
         "a node became the leader, other than the run's first leader";
-    ElectionStarted = "election-started", Some(Subject::Node),
+    ElectionStarted = "election-started", Some(EventSubject::Node),
         "a node became a candidate, after the run had its first leader";
-    NodeRestarted = "node-restarted", Some(Subject::Node),
+    NodeRestarted = "node-restarted", Some(EventSubject::Node),
         "a node's process restarted";
-    SnapshotBuilt = "snapshot-built", Some(Subject::Node),
+    SnapshotBuilt = "snapshot-built", Some(EventSubject::Node),
         "a node wrote a snapshot";
-    SnapshotInstalled = "snapshot-installed", Some(Subject::Node),
+    SnapshotInstalled = "snapshot-installed", Some(EventSubject::Node),
         "a snapshot from a peer replaced a node's state";
-    LogTruncated = "log-truncated", Some(Subject::Node),
+    LogTruncated = "log-truncated", Some(EventSubject::Node),
         "a log suffix that conflicted with the leader's was removed";
-    MembershipProposed = "membership-proposed", Some(Subject::Node),
+    MembershipProposed = "membership-proposed", Some(EventSubject::Node),
         "a leader appended a membership entry that no other node has yet";
-    MembershipTruncated = "membership-truncated", Some(Subject::Node),
+    MembershipTruncated = "membership-truncated", Some(EventSubject::Node),
         "a log truncation removed a membership entry";
-    LogPurged = "log-purged", Some(Subject::Node),
+    LogPurged = "log-purged", Some(EventSubject::Node),
         "a log prefix that a snapshot covers was removed";
-    MemberAdded = "member-added", Some(Subject::Node),
+    MemberAdded = "member-added", Some(EventSubject::Node),
         "a node joined the cluster as a learner, to become a voter later";
-    MemberRemoved = "member-removed", Some(Subject::Node),
+    MemberRemoved = "member-removed", Some(EventSubject::Node),
         "a node was removed from the cluster";
     WriteDuringPartition = "write-during-partition", None,
         "a write was acknowledged during a partition";
-    WriteAcknowledged = "write-acknowledged", Some(Subject::Client),
+    WriteAcknowledged = "write-acknowledged", Some(EventSubject::Client),
         "a write was acknowledged; only the first is recorded";
-    SpaceExceeded = "space-exceeded", Some(Subject::Client),
+    SpaceExceeded = "space-exceeded", Some(EventSubject::Client),
         "a write was rejected because a disk is full";
-    FailpointHit = "failpoint-hit", Some(Subject::Node),
+    FailpointHit = "failpoint-hit", Some(EventSubject::Node),
         "a node reached an armed failpoint";
-    DiskDamaged = "disk-damaged", Some(Subject::Node),
+    DiskDamaged = "disk-damaged", Some(EventSubject::Node),
         "durable data on a node's disk was corrupted or lost";
-    NodeRefused = "node-refused", Some(Subject::Node),
+    NodeRefused = "node-refused", Some(EventSubject::Node),
         "a node exited with a fatal error";
     ShardMoving = "shard-moving", None,
         "a shard left its replica group to move to another";
     ShardMoved = "shard-moved", None,
         "a shard arrived at its new replica group";
-    OutcomeUnknown = "outcome-unknown", Some(Subject::Client),
+    OutcomeUnknown = "outcome-unknown", Some(EventSubject::Client),
         "an operation ended with an unknown outcome";
 }
 
@@ -95,39 +95,39 @@ pub struct EventKind {
     /// The name used in scenarios and histories.
     pub name: &'static str,
     /// The kind of host that the event concerns. A triggered fault can target that host.
-    pub subject: Option<Subject>,
+    pub subject: Option<EventSubject>,
     /// A one-line description.
     pub about: &'static str,
 }
 
 /// A service-specific event. Such events are compared by name.
 #[derive(Clone, Copy, Debug)]
-pub struct OwnEvent(&'static EventKind);
+pub struct CustomEvent(&'static EventKind);
 
-impl PartialEq for OwnEvent {
-    fn eq(&self, other: &OwnEvent) -> bool {
+impl PartialEq for CustomEvent {
+    fn eq(&self, other: &CustomEvent) -> bool {
         self.0.name == other.0.name
     }
 }
 
-impl Eq for OwnEvent {}
+impl Eq for CustomEvent {}
 
-impl PartialOrd for OwnEvent {
-    fn partial_cmp(&self, other: &OwnEvent) -> Option<Ordering> {
+impl PartialOrd for CustomEvent {
+    fn partial_cmp(&self, other: &CustomEvent) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for OwnEvent {
-    fn cmp(&self, other: &OwnEvent) -> Ordering {
+impl Ord for CustomEvent {
+    fn cmp(&self, other: &CustomEvent) -> Ordering {
         self.0.name.cmp(other.0.name)
     }
 }
 
 impl Event {
     /// Creates a service-specific event from its declaration.
-    pub const fn own(kind: &'static EventKind) -> Event {
-        Event::Own(OwnEvent(kind))
+    pub const fn custom(kind: &'static EventKind) -> Event {
+        Event::Own(CustomEvent(kind))
     }
 
     /// Looks up a service-independent event by name.
@@ -157,12 +157,12 @@ impl<'de> Deserialize<'de> for Event {
         }
         let mut events = CUSTOM_EVENTS.lock().expect("this mutex is never poisoned");
         if let Some(kind) = events.get(&name) {
-            return Ok(Event::own(kind));
+            return Ok(Event::custom(kind));
         }
         if events.len() >= CUSTOM_EVENTS_MAX || name.len() > 100 {
             return Err(D::Error::custom(format_args!(
                 "there are too many unknown events: {}",
-                crate::brief(&name)
+                crate::abbreviate(&name)
             )));
         }
         let kind = EventKind {
@@ -170,7 +170,7 @@ impl<'de> Deserialize<'de> for Event {
             subject: None,
             about: "a service-specific event",
         };
-        Ok(Event::own(
+        Ok(Event::custom(
             events.entry(name).or_insert(Box::leak(Box::new(kind))),
         ))
     }

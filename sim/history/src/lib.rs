@@ -6,20 +6,20 @@
 //! * [`read_jsonl`] and [`write_jsonl`] load and store a history.
 //! * [`View`] is the interface through which checkers read a history.
 //! * [`digest_of`] hashes a history. Equal digests mean identical runs.
-//! * [`Facts`] holds a run's statistics.
+//! * [`RunStats`] holds a run's statistics.
 //! * [`stream`] creates a labelled random stream.
 //!
 //! # Example
 //!
 //! ```
-//! use squall_history::{Dialect, View, read_jsonl};
+//! use squall_history::{Codec, View, read_jsonl};
 //!
 //! let file = r#"{"squall_history":6}
 //! {"t":1000,"what":{"invoke":{"client":1,"op":1,"ask":{"get":"k"}}}}
 //! {"t":5000,"what":{"ok":{"op":1,"output":"v"}}}
 //! {"t":9000,"what":"end"}
 //! "#;
-//! let history = read_jsonl(file.as_bytes(), Dialect::UNTYPED)?;
+//! let history = read_jsonl(file.as_bytes(), Codec::UNTYPED)?;
 //!
 //! let view = View::new(&history);
 //! let op = &view.ops()[0];
@@ -29,6 +29,7 @@
 //! ```
 
 mod codec;
+mod compat;
 mod digest;
 mod effect;
 mod entry;
@@ -46,19 +47,20 @@ mod targets;
 mod time;
 mod view;
 
-pub use codec::{Dialect, FORMAT, ReadError, read_jsonl, to_line, write_jsonl};
+pub use codec::{Codec, FORMAT, ReadError, read_jsonl, to_line, write_jsonl};
+pub use compat::*;
 pub use digest::digest_of;
 pub use effect::{Change as EffectChange, Effect, EffectResult, FaultRef, Link, Party, PowerLoss};
-pub use entry::{Entry, EntryKind, History, Until};
-pub use event::{Event, EventKind, OwnEvent, Subject};
+pub use entry::{AvailableUntil, Entry, EntryKind, History};
+pub use event::{CustomEvent, Event, EventKind, EventSubject};
 pub use ids::{ClientId, NodeId, OpId};
-pub use observe::{BootData, DiskHealth, LogMark, Loss, Observation, Role};
-pub use outcome::{Answer, Failure, Outcome};
+pub use observe::{BootData, DiskHealth, FileLoss, LogEntryMeta, Observation, Role};
+pub use outcome::{Failure, OpResponse, Outcome};
 pub use ownership::Ownership;
-pub use payload::{Ask, Body, Op, Output, StreamEvent, Untyped, brief};
-pub use probed_state::Holdings;
+pub use payload::{Op, OpRequest, Output, Payload, StreamEvent, Untyped, abbreviate};
+pub use probed_state::ProbedState;
 pub use rng::{SeededStream, stream};
-pub use stats::{Facts, Latency, OpCounts, Recovery};
-pub use targets::asked_nodes;
-pub use time::{SimTime, in_words};
+pub use stats::{Latency, OpCounts, Recovery, RunStats};
+pub use targets::target_nodes;
+pub use time::{SimTime, format_duration};
 pub use view::{CompletedOp, OpEnd, View};

@@ -44,7 +44,7 @@ pub enum Role {
 
 /// The index, term and payload hash of a log entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LogMark(
+pub struct LogEntryMeta(
     /// The index.
     pub u64,
     /// The term.
@@ -56,7 +56,7 @@ pub struct LogMark(
 /// The damage that a power loss did to one file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Loss {
+pub enum FileLoss {
     /// The path no longer exists, or refers to an earlier file, because the directory was not
     /// synced.
     Gone,
@@ -83,7 +83,7 @@ pub enum Observation {
     /// A power loss discarded unsynced data.
     Lost {
         /// The damage to each affected file, by path.
-        files: BTreeMap<String, Loss>,
+        files: BTreeMap<String, FileLoss>,
     },
     /// The node's service exited with a fatal error.
     Refused {
@@ -117,7 +117,7 @@ pub enum Observation {
     /// The node appended entries to its log. They may not be durable yet.
     Append {
         /// The entries, in order of index.
-        entries: Vec<LogMark>,
+        entries: Vec<LogEntryMeta>,
     },
     /// The node synced its log. This is recorded before the node acknowledges the sync.
     Synced {

@@ -1,10 +1,10 @@
 //! The outcomes of operations.
 
-use crate::{Body, Output};
+use crate::{Output, Payload};
 
 /// The response to a successful operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer<A = Output> {
+pub struct OpResponse<A = Output> {
     /// The returned value.
     pub output: A,
     /// The position in the service's total order of changes, if the service reports one. A write
@@ -19,7 +19,7 @@ pub struct Answer<A = Output> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome<A = Output> {
     /// The operation took effect between its invocation and its response.
-    Ok(Answer<A>),
+    Ok(OpResponse<A>),
     /// The operation did not take effect, and never will.
     Fail(Failure),
     /// The outcome is unknown, for the given reason. The operation may take effect at any time
@@ -42,11 +42,11 @@ impl Failure {
     pub const NO_SPACE: &'static str = "no-space";
 }
 
-impl<A: Body> Outcome<A> {
+impl<A: Payload> Outcome<A> {
     /// Erases the service-specific type of the response.
     pub fn untyped(self) -> Outcome {
         match self {
-            Outcome::Ok(Answer { output, position }) => Outcome::Ok(Answer {
+            Outcome::Ok(OpResponse { output, position }) => Outcome::Ok(OpResponse {
                 output: Output::new(output),
                 position,
             }),

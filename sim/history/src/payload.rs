@@ -20,13 +20,13 @@ use std::{
 /// A service-specific value that can be displayed, compared and serialized.
 ///
 /// This trait is implemented automatically for every type that meets its bounds.
-pub trait Body: Any + Debug + Display + erased_serde::Serialize + Send + Sync {
+pub trait Payload: Any + Debug + Display + erased_serde::Serialize + Send + Sync {
     /// Returns whether `other` has the same type as `self` and is equal to it.
-    fn is(&self, other: &dyn Body) -> bool;
+    fn is(&self, other: &dyn Payload) -> bool;
 }
 
-impl<T: Any + Debug + Display + Serialize + PartialEq + Send + Sync> Body for T {
-    fn is(&self, other: &dyn Body) -> bool {
+impl<T: Any + Debug + Display + Serialize + PartialEq + Send + Sync> Payload for T {
+    fn is(&self, other: &dyn Payload) -> bool {
         (other as &dyn Any)
             .downcast_ref::<T>()
             .is_some_and(|other| self == other)
@@ -34,7 +34,7 @@ impl<T: Any + Debug + Display + Serialize + PartialEq + Send + Sync> Body for T 
 }
 
 /// A request that a client sends to a service.
-pub trait Ask: Body {
+pub trait OpRequest: Payload {
     /// Returns the kind of the operation as one word, such as `put`.
     fn verb(&self) -> &'static str;
 
@@ -114,11 +114,11 @@ macro_rules! bodies {
 
 bodies! {
     /// A type-erased request from a client to the system under test.
-    Op(Ask);
+    Op(OpRequest);
     /// The type-erased response of a successful operation.
-    Output(Body);
+    Output(Payload);
     /// A type-erased message that a client receives during a streaming operation.
-    StreamEvent(Body);
+    StreamEvent(Payload);
 }
 
 impl Op {
@@ -160,7 +160,7 @@ impl Display for Untyped {
     }
 }
 
-impl Ask for Untyped {
+impl OpRequest for Untyped {
     fn verb(&self) -> &'static str {
         "operation"
     }
@@ -184,7 +184,7 @@ impl From<Untyped> for Output {
 
 /// Returns `value` if it has at most 40 characters, or else its first 24 characters and its length
 /// in bytes.
-pub fn brief(value: &str) -> String {
+pub fn abbreviate(value: &str) -> String {
     match value.char_indices().nth(40) {
         None => value.to_string(),
         Some(_) => format!(

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 /// The state of all nodes at one point in a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
-pub struct Holdings {
+pub struct ProbedState {
     /// The state that each running node's service reports.
     pub services: BTreeMap<NodeId, serde_json::Value>,
     /// For each node, the files that a power loss could change now, with the number of unsynced

@@ -29,7 +29,7 @@ pub struct SeededStream {
 
 impl SeededStream {
     /// Returns the number of values drawn so far. Code that leaves it unchanged used no randomness.
-    pub fn drawn(&self) -> u64 {
+    pub fn draw_count(&self) -> u64 {
         self.draw_count
     }
 

@@ -48,7 +48,7 @@ pub struct Recovery {
 
 /// Statistics about a run, derived from its history.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Facts {
+pub struct RunStats {
     /// The outcomes of all operations.
     pub ops: OpCounts,
     /// The outcomes of operations, by verb.
@@ -73,9 +73,9 @@ pub struct Facts {
     pub sim_s: f64,
 }
 
-impl Facts {
+impl RunStats {
     /// Computes the statistics of `history`.
-    pub fn of(history: &[Entry]) -> Facts {
+    pub fn of(history: &[Entry]) -> RunStats {
         let mut builder = StatsBuilder::default();
         history.iter().for_each(|entry| builder.observe(entry));
         builder.finish()
@@ -92,7 +92,7 @@ struct PendingOp {
 
 #[derive(Default)]
 struct StatsBuilder {
-    stats: Facts,
+    stats: RunStats,
     now: SimTime,
     pending: Lookup<OpId, PendingOp>,
     latencies: Vec<Duration>,
@@ -118,10 +118,10 @@ impl StatsBuilder {
         self.now = now;
         match &entry.what {
             EntryKind::Event { event, .. } => *self.stats.events.entry(*event).or_default() += 1,
-            EntryKind::Effect(effect) if effect.did_something() && !effect.fault.is_heal() => {
+            EntryKind::Effect(effect) if effect.took_effect() && !effect.fault.is_heal() => {
                 *self.stats.faults.entry(effect.fault.clone()).or_default() += 1;
             }
-            EntryKind::Effect(effect) if effect.did_nothing() => {
+            EntryKind::Effect(effect) if effect.had_no_effect() => {
                 _ = self.stats.missed.insert(effect.fault.clone())
             }
             EntryKind::Node {
@@ -227,7 +227,7 @@ impl StatsBuilder {
         }
     }
 
-    fn finish(mut self) -> Facts {
+    fn finish(mut self) -> RunStats {
         let (now, facts) = (self.now, &mut self.stats);
         facts
             .recovery
@@ -343,7 +343,7 @@ mod tests {
                 what,
             })
             .collect();
-        let facts = Facts::of(&history);
+        let facts = RunStats::of(&history);
         assert_eq!(
             facts.recovery,
             Recovery {

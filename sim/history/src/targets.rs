@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 /// node sent it.
 ///
 /// Operations of clients that do not report their target node are omitted.
-pub fn asked_nodes(history: &[Entry]) -> BTreeMap<OpId, NodeId> {
+pub fn target_nodes(history: &[Entry]) -> BTreeMap<OpId, NodeId> {
     let mut current_targets: BTreeMap<ClientId, NodeId> = BTreeMap::new();
     let mut open: BTreeMap<ClientId, OpId> = BTreeMap::new();
     let mut targets = BTreeMap::new();
@@ -76,6 +76,6 @@ mod tests {
             })
             .collect();
         let expect = [(1, 2), (3, 2), (4, 3)].map(|(op, node)| (OpId(op), NodeId(node)));
-        assert_eq!(asked_nodes(&history), expect.into());
+        assert_eq!(target_nodes(&history), expect.into());
     }
 }

@@ -61,7 +61,7 @@ impl fmt::Display for SimTime {
 }
 
 /// Formats a duration with up to four significant digits, such as `1.5 s`, `250 ms` or `40 µs`.
-pub fn in_words(duration: Duration) -> String {
+pub fn format_duration(duration: Duration) -> String {
     let nanos = duration.as_nanos() as f64;
     let (unit, name) = [(1e9, "s"), (1e6, "ms"), (1e3, "µs")]
         .into_iter()
@@ -104,7 +104,7 @@ mod tests {
             (20_000_000_000, "20 s"),
             (3_600_000_000_000, "3600 s"),
         ] {
-            assert_eq!(in_words(Duration::from_nanos(nanos)), text);
+            assert_eq!(format_duration(Duration::from_nanos(nanos)), text);
         }
     }
 }

@@ -59,7 +59,7 @@ pub struct View<'h, O = Op, A = Output, H = StreamEvent> {
     entries: &'h [Entry<O, A, H>],
     /// The paired operations, computed on first use.
     ops: OnceCell<Vec<CompletedOp<O, A>>>,
-    /// The pack's cached representation of the history. See [`View::once`].
+    /// The pack's cached representation of the history. See [`View::get_or_init`].
     pack_cache: OnceCell<Box<dyn Any + Send>>,
 }
 
@@ -76,7 +76,7 @@ impl View<'_> {
     ///
     /// # Panics
     /// Panics if an earlier call cached a different type, as when two packs check one view.
-    pub fn once<T: Send + 'static>(&self, make: impl FnOnce() -> T) -> &T {
+    pub fn get_or_init<T: Send + 'static>(&self, make: impl FnOnce() -> T) -> &T {
         self.pack_cache
             .get_or_init(|| Box::new(make()))
             .downcast_ref()
@@ -128,7 +128,7 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
     }
 
     /// Returns the observations that concern one replica group or a whole node, in order.
-    pub fn observations_of(
+    pub fn group_observations(
         &self,
         group: u64,
     ) -> impl Iterator<Item = (SimTime, NodeId, &'h Observation)> + use<'h, O, A, H> {
@@ -139,7 +139,7 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
     }
 
     /// Returns the requests of all operations, in invocation order.
-    pub fn asks(&self) -> impl Iterator<Item = &'h O> + use<'h, O, A, H> {
+    pub fn requests(&self) -> impl Iterator<Item = &'h O> + use<'h, O, A, H> {
         self.entries.iter().filter_map(|e| {
             if let EntryKind::Invoke { ask, .. } = &e.what {
                 Some(ask)
@@ -151,7 +151,9 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
 
     /// Returns the stream events that clients received, in order, as (history index, time,
     /// operation, event).
-    pub fn heard(&self) -> impl Iterator<Item = (usize, SimTime, OpId, &'h H)> + use<'h, O, A, H> {
+    pub fn stream_events(
+        &self,
+    ) -> impl Iterator<Item = (usize, SimTime, OpId, &'h H)> + use<'h, O, A, H> {
         self.entries
             .iter()
             .enumerate()
@@ -179,7 +181,7 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
     }
 
     /// Returns whether the history is complete, meaning that its last entry is [`EntryKind::End`].
-    pub fn ended(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         matches!(
             self.entries.last(),
             Some(Entry {
@@ -196,7 +198,7 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
 
     /// Like [`View::ops`], but builds a new vector that the caller can modify.
     pub fn to_ops(&self) -> Vec<CompletedOp<O, A>> {
-        let mut ops: Vec<CompletedOp<O, A>> = Vec::with_capacity(self.asks().count());
+        let mut ops: Vec<CompletedOp<O, A>> = Vec::with_capacity(self.requests().count());
         let mut open: Lookup<OpId, usize> = Lookup::default();
         for (at, entry) in self.entries.iter().enumerate() {
             let (id, end, position) = match &entry.what {

@@ -4,7 +4,7 @@
 #![allow(unsafe_code, reason = "replaces functions of libc")]
 
 use crate::{
-    context::{ContextGuard, is_inside},
+    context::{ContextGuard, is_inside_node},
     jobs::{self, Wait},
     real::{duration, real},
     turn,
@@ -43,10 +43,10 @@ pub(crate) fn simulated_time(clock: clockid_t) -> Option<Duration> {
         | libc::CLOCK_MONOTONIC_RAW
         | libc::CLOCK_MONOTONIC_COARSE
         | libc::CLOCK_BOOTTIME => false,
-        _ if is_inside() => false,
+        _ if is_inside_node() => false,
         _ => return None,
     };
-    if is_inside() {
+    if is_inside_node() {
         let now = read();
         let _as_machine = ContextGuard::machine();
         let wall = || SimEnv::wall_now().0 + now.since(SimEnv::now()).as_nanos() as i64;
@@ -128,7 +128,7 @@ pub(crate) unsafe extern "C" fn nanosleep(
     requested: *const timespec,
     remaining: *mut timespec,
 ) -> c_int {
-    if is_inside() && !requested.is_null() {
+    if is_inside_node() && !requested.is_null() {
         sleep(duration(unsafe { *requested }));
         return 0;
     }
@@ -146,7 +146,7 @@ pub(crate) unsafe extern "C" fn clock_nanosleep(
     requested: *const timespec,
     remaining: *mut timespec,
 ) -> c_int {
-    if is_inside() && !requested.is_null() {
+    if is_inside_node() && !requested.is_null() {
         let start = if flags & libc::TIMER_ABSTIME == 0 {
             None
         } else {

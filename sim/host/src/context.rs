@@ -16,7 +16,7 @@ thread_local! {
 
 /// Returns whether the calling code belongs to a node: a task of its runtime, or one of its
 /// blocking jobs.
-pub fn is_inside() -> bool {
+pub fn is_inside_node() -> bool {
     INSIDE.try_with(Cell::get).unwrap_or(false)
 }
 

@@ -8,7 +8,7 @@
 #![allow(unsafe_code, reason = "replaces functions of libc")]
 
 use crate::{
-    context::{ContextGuard, end_turn, is_inside},
+    context::{ContextGuard, end_turn, is_inside_node},
     real::real,
 };
 use libc::c_int;
@@ -63,7 +63,7 @@ fn reset_std_exit_guard() {
 #[unsafe(no_mangle)]
 #[inline(never)]
 unsafe extern "C-unwind" fn exit(code: c_int) -> ! {
-    if is_inside() {
+    if is_inside_node() {
         reset_std_exit_guard();
         end_node(|| Process::exit(code));
     }
@@ -75,7 +75,7 @@ unsafe extern "C-unwind" fn exit(code: c_int) -> ! {
 #[unsafe(no_mangle)]
 #[inline(never)]
 unsafe extern "C-unwind" fn abort() -> ! {
-    if is_inside() {
+    if is_inside_node() {
         end_node(|| Process::crash("called process::abort".to_string()));
     }
     let real: unsafe extern "C" fn() -> ! = unsafe { std::mem::transmute(real(c"abort")) };

@@ -7,7 +7,7 @@
 #![allow(unsafe_code, reason = "replaces functions of libc")]
 
 use crate::{
-    context::is_inside,
+    context::is_inside_node,
     environment, jobs,
     real::real,
     reject::{self, Resource},
@@ -26,7 +26,7 @@ fn fail(errno: c_int) -> c_int {
 /// # Safety
 /// `path` must be null or a C string.
 unsafe fn reject_path(call: &str, path: *const c_char) -> Option<c_int> {
-    if is_inside() && !path.is_null() {
+    if is_inside_node() && !path.is_null() {
         reject::path(call, unsafe { CStr::from_ptr(path) }).map(fail)
     } else {
         None
@@ -113,7 +113,7 @@ guard_path_calls! {
 #[unsafe(no_mangle)]
 #[inline(never)]
 unsafe extern "C" fn socket(domain: c_int, kind: c_int, protocol: c_int) -> c_int {
-    if is_inside() {
+    if is_inside_node() {
         return fail(reject::call("socket", Resource::of_socket(domain, kind)));
     }
     let real: unsafe extern "C" fn(c_int, c_int, c_int) -> c_int =
@@ -125,7 +125,7 @@ unsafe extern "C" fn socket(domain: c_int, kind: c_int, protocol: c_int) -> c_in
 #[unsafe(no_mangle)]
 #[inline(never)]
 unsafe extern "C" fn fork() -> pid_t {
-    if is_inside() {
+    if is_inside_node() {
         return fail(reject::call("fork", Resource::Process));
     }
     let real: unsafe extern "C" fn() -> pid_t = unsafe { std::mem::transmute(real(c"fork")) };
@@ -143,7 +143,7 @@ unsafe extern "C" fn posix_spawnp(
     arguments: *const *mut c_char,
     variables: *const *mut c_char,
 ) -> c_int {
-    if is_inside() {
+    if is_inside_node() {
         return reject::call("posix_spawnp", Resource::Process);
     }
     type Spawn = unsafe extern "C" fn(
@@ -174,7 +174,7 @@ unsafe extern "C" fn posix_spawnp(
 #[unsafe(no_mangle)]
 #[inline(never)]
 unsafe extern "C" fn pthread_attr_init(attributes: *mut libc::pthread_attr_t) -> c_int {
-    if is_inside() {
+    if is_inside_node() {
         return reject::call("pthread_create", Resource::Thread);
     }
     if squall_machine::virtual_time().is_some() && !jobs::is_starting_worker() {

@@ -4,7 +4,7 @@
 #![allow(unsafe_code, reason = "replaces functions of libc")]
 
 use crate::{
-    context::is_inside,
+    context::is_inside_node,
     environment,
     real::{raw_syscall, real},
     syscalls,
@@ -15,7 +15,7 @@ use libc::{c_int, c_long};
 #[unsafe(no_mangle)]
 #[inline(never)]
 unsafe extern "C" fn getpid() -> libc::pid_t {
-    if is_inside() {
+    if is_inside_node() {
         syscalls::PID
     } else {
         unsafe { raw_syscall(libc::SYS_getpid, [0; 6]) as libc::pid_t }
@@ -26,7 +26,7 @@ unsafe extern "C" fn getpid() -> libc::pid_t {
 #[unsafe(no_mangle)]
 #[inline(never)]
 unsafe extern "C" fn getenv(name: *const libc::c_char) -> *mut libc::c_char {
-    if is_inside() {
+    if is_inside_node() {
         return std::ptr::null_mut();
     }
     let real: unsafe extern "C" fn(*const libc::c_char) -> *mut libc::c_char =
@@ -56,7 +56,7 @@ unsafe extern "C" fn syscall(
     f: c_long,
 ) -> c_long {
     let args = [a, b, c, d, e, f];
-    let result = if is_inside() {
+    let result = if is_inside_node() {
         unsafe { syscalls::dispatch(number, args) }
     } else {
         unsafe { raw_syscall(number, args) }

@@ -29,6 +29,7 @@
 
 #[cfg(madsim)]
 mod clock;
+mod compat;
 #[cfg(madsim)]
 mod context;
 #[cfg(madsim)]
@@ -86,7 +87,7 @@ pub mod tokio_fs;
 pub mod tcp;
 
 #[cfg(madsim)]
-pub use context::{is_inside, on_machine};
+pub use context::{is_inside_node, on_machine};
 #[cfg(madsim)]
 pub use environment::hide_environment;
 #[cfg(madsim)]
@@ -95,9 +96,10 @@ pub use linkme as __linkme;
 #[cfg(madsim)]
 pub use runtime::{run, spawn};
 #[cfg(madsim)]
-pub use waker::outside;
+pub use waker::await_on_machine;
 
 #[cfg(not(madsim))]
 mod production;
+pub use compat::*;
 #[cfg(not(madsim))]
 pub use production::*;

@@ -4,7 +4,7 @@
 #![allow(unsafe_code, reason = "replaces a function of libc")]
 
 use crate::{
-    context::{ContextGuard, is_inside},
+    context::{ContextGuard, is_inside_node},
     net::lookup_host,
     real::real,
 };
@@ -47,7 +47,7 @@ unsafe extern "C" fn getaddrinfo(
         *mut *mut addrinfo,
     ) -> c_int;
     let real: Lookup = unsafe { std::mem::transmute(real(c"getaddrinfo")) };
-    if !is_inside() {
+    if !is_inside_node() {
         return unsafe { real(name, service, hints, to) };
     }
     let _as_machine = ContextGuard::machine();

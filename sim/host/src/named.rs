@@ -3,17 +3,19 @@
 //! The macros register each site at link time, so a harness can list all of them before any runs.
 
 use crate::{
-    context::{ContextGuard, is_inside},
-    waker::outside,
+    context::{ContextGuard, is_inside_node},
+    waker::await_on_machine,
 };
 use linkme::distributed_slice;
 use squall_env::{Bug, Env, Failpoint};
 use squall_machine::{Process, SimEnv};
 use std::io;
 
+pub use crate::compat::named::*;
+
 /// The macro that declared a site.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum PlaceKind {
+pub enum CodeSiteKind {
     /// A planted bug, from [`bug!`](crate::bug).
     Bug,
     /// A failpoint, from [`failpoint!`](crate::failpoint).
@@ -24,9 +26,9 @@ pub enum PlaceKind {
 
 /// A named site in a service's code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place {
+pub struct CodeSite {
     /// The macro that declared the site.
-    pub kind: PlaceKind,
+    pub kind: CodeSiteKind,
     /// The name by which scenarios refer to the site.
     pub name: &'static str,
     /// A one-line description, or the empty string.
@@ -40,10 +42,10 @@ pub struct Place {
 /// All sites in the program, in unspecified order.
 #[doc(hidden)]
 #[distributed_slice]
-pub static PLACES: [Place];
+pub static PLACES: [CodeSite];
 
 /// Returns the program's sites, sorted by kind and name. Sites that share both are listed once.
-pub fn places() -> Vec<Place> {
+pub fn code_sites() -> Vec<CodeSite> {
     let mut all = PLACES.to_vec();
     all.sort_unstable();
     all.dedup_by_key(|place| (place.kind, place.name));
@@ -53,7 +55,7 @@ pub fn places() -> Vec<Place> {
 /// Implements [`bug!`](crate::bug).
 #[doc(hidden)]
 pub fn is_planted(name: &'static str) -> bool {
-    is_inside() && {
+    is_inside_node() && {
         let _as_machine = ContextGuard::machine();
         SimEnv::bug(Bug(name))
     }
@@ -62,8 +64,8 @@ pub fn is_planted(name: &'static str) -> bool {
 /// Implements [`failpoint!`](crate::failpoint).
 #[doc(hidden)]
 pub async fn passes(name: &'static str) -> io::Result<()> {
-    if is_inside() {
-        outside(SimEnv::failpoint(Failpoint(name))).await
+    if is_inside_node() {
+        await_on_machine(SimEnv::failpoint(Failpoint(name))).await
     } else {
         Ok(())
     }
@@ -72,9 +74,9 @@ pub async fn passes(name: &'static str) -> io::Result<()> {
 /// Implements [`sometimes!`](crate::sometimes).
 #[doc(hidden)]
 pub fn reaches(name: &'static str) {
-    if is_inside() {
+    if is_inside_node() {
         let _as_machine = ContextGuard::machine();
-        Process::reaches(name);
+        Process::mark_reached(name);
     }
 }
 
@@ -85,8 +87,8 @@ macro_rules! __place {
     ($kind:ident, $name:literal, $about:expr) => {
         #[$crate::__linkme::distributed_slice($crate::named::PLACES)]
         #[linkme(crate = $crate::__linkme)]
-        static PLACE: $crate::named::Place = $crate::named::Place {
-            kind: $crate::named::PlaceKind::$kind,
+        static PLACE: $crate::named::CodeSite = $crate::named::CodeSite {
+            kind: $crate::named::CodeSiteKind::$kind,
             name: $name,
             about: $about,
             file: file!(),

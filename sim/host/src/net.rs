@@ -21,7 +21,7 @@
 
 use crate::{
     context::on_machine,
-    waker::{outside, poll_on_machine},
+    waker::{await_on_machine, poll_on_machine},
 };
 use squall_env::{Listener as _, Net as _};
 use squall_machine::{SimListener, SimNet, SimStream};
@@ -147,7 +147,7 @@ impl TcpListener {
             ));
         }
         let addr = resolve(&addr.written())?;
-        outside(SimNet::current().listen(addr))
+        await_on_machine(SimNet::current().listen(addr))
             .await
             .map(TcpListener)
     }
@@ -158,7 +158,7 @@ impl TcpListener {
     /// # Errors
     /// Passes on any error from the simulated network.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
-        outside(self.0.accept_shared())
+        await_on_machine(self.0.accept_shared())
             .await
             .map(|(stream, from)| (TcpStream(StreamKind::Simulated(stream)), from))
     }
@@ -273,7 +273,7 @@ impl TcpStream {
                 .map(|stream| TcpStream(StreamKind::Real(stream)));
         }
         let addr = resolve(&addr.written())?;
-        outside(SimNet::current().connect(addr))
+        await_on_machine(SimNet::current().connect(addr))
             .await
             .map(|stream| TcpStream(StreamKind::Simulated(stream)))
     }

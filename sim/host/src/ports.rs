@@ -4,10 +4,10 @@
 //! tokio code.
 
 use crate::{
-    context::{is_inside, on_machine},
+    context::{is_inside_node, on_machine},
     net::{TcpListener, TcpStream},
     runtime,
-    waker::outside,
+    waker::await_on_machine,
 };
 use rand_chacha::ChaCha8Rng;
 use squall_env::{
@@ -33,7 +33,7 @@ impl Env for HostEnv {
     type Disk = HostDisk;
 
     fn now() -> LocalInstant {
-        if is_inside() {
+        if is_inside_node() {
             runtime::now()
         } else {
             TokioEnv::now()
@@ -58,7 +58,7 @@ impl Env for HostEnv {
     }
 
     fn rng() -> ChaCha8Rng {
-        if is_inside() {
+        if is_inside_node() {
             on_machine(SimEnv::rng)
         } else {
             TokioEnv::rng()
@@ -66,19 +66,19 @@ impl Env for HostEnv {
     }
 
     fn bug(bug: impl Into<Bug>) -> bool {
-        is_inside() && on_machine(|| SimEnv::bug(bug))
+        is_inside_node() && on_machine(|| SimEnv::bug(bug))
     }
 
     async fn failpoint(point: impl Into<Failpoint> + Send) -> io::Result<()> {
-        if is_inside() {
-            outside(SimEnv::failpoint(point)).await
+        if is_inside_node() {
+            await_on_machine(SimEnv::failpoint(point)).await
         } else {
             Ok(())
         }
     }
 
     fn sends_twice(to: SocketAddr) -> bool {
-        is_inside() && on_machine(|| SimEnv::sends_twice(to))
+        is_inside_node() && on_machine(|| SimEnv::sends_twice(to))
     }
 }
 
@@ -136,7 +136,7 @@ pub struct HostFile(SimFile);
 macro_rules! delegate {
     ($($name:ident($($argument:ident: $type:ty),*) -> $result:ty;)*) => {$(
         async fn $name(&self, $($argument: $type),*) -> io::Result<$result> {
-            outside(self.0.$name($($argument),*)).await
+            await_on_machine(self.0.$name($($argument),*)).await
         }
     )*};
 }
@@ -149,7 +149,9 @@ impl Disk for HostDisk {
     }
 
     async fn open(&self, path: &str, mode: OpenMode) -> io::Result<HostFile> {
-        outside(self.0.open(path, mode)).await.map(HostFile)
+        await_on_machine(self.0.open(path, mode))
+            .await
+            .map(HostFile)
     }
 
     delegate! {

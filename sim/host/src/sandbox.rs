@@ -9,7 +9,7 @@
 
 use crate::{
     clock,
-    context::{self, ContextGuard, is_inside, on_machine},
+    context::{self, ContextGuard, is_inside_node, on_machine},
     real::raw_syscall,
     stack, syscalls, vdso,
 };
@@ -233,7 +233,7 @@ unsafe fn emulate_rdtsc(registers: &mut [i64; 23]) -> bool {
     } else {
         return false;
     }
-    let ticks = if is_inside() {
+    let ticks = if is_inside_node() {
         clock::read().0
     } else {
         trap_rdtsc(false);

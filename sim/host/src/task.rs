@@ -1,6 +1,6 @@
 //! `tokio::task`, with blocking functions that work in a node.
 
-use crate::{clock, context::is_inside, jobs, turn};
+use crate::{clock, context::is_inside_node, jobs, turn};
 use std::time::Duration;
 pub use tokio::task::*;
 
@@ -13,7 +13,7 @@ where
     F: FnOnce() -> R + Send + 'static,
     R: Send + 'static,
 {
-    if !is_inside() {
+    if !is_inside_node() {
         return tokio::task::spawn_blocking(work);
     }
     let (sender, receiver) = tokio::sync::oneshot::channel();

@@ -1,7 +1,7 @@
 //! A replacement for `tokio::fs` that uses the node's simulated disk. It behaves like [`fs`],
 //! except that a sync blocks only the calling task.
 
-use crate::{fs, waker::outside};
+use crate::{fs, waker::await_on_machine};
 pub use fs::Metadata;
 use squall_env::File as _;
 use std::{
@@ -68,8 +68,8 @@ impl File {
     /// If a fault makes the sync fail.
     pub async fn sync_data(&self) -> io::Result<()> {
         match self.inner.target() {
-            fs::OpenTarget::File(file) => outside(file.sync_data()).await,
-            fs::OpenTarget::Dir(dir) => outside(dir.sync()).await,
+            fs::OpenTarget::File(file) => await_on_machine(file.sync_data()).await,
+            fs::OpenTarget::Dir(dir) => await_on_machine(dir.sync()).await,
         }
     }
 

@@ -96,7 +96,7 @@ pub(crate) fn poll_on_machine<T>(
 /// [`run`](crate::run).
 ///
 /// Awaiting such a future directly would wake the task, but not the process that hosts its runtime.
-pub async fn outside<F: Future>(future: F) -> F::Output {
+pub async fn await_on_machine<F: Future>(future: F) -> F::Output {
     let mut future = pin!(future);
     poll_fn(|cx| poll_on_machine(cx, |cx| future.as_mut().poll(cx))).await
 }

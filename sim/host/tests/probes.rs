@@ -11,7 +11,7 @@ mod ports;
 mod support;
 
 use squall_effect::{ClockChange, PowerLoss};
-use squall_host::{fs, net, outside, rpc, rpc_0_13, task, tokio_fs};
+use squall_host::{await_on_machine, fs, net, rpc, rpc_0_13, task, tokio_fs};
 use std::{
     io::{Read, Seek, SeekFrom, Write},
     sync::{
@@ -615,7 +615,7 @@ fn a_task_can_await_a_sim_env_future() {
     let slept = on_node(|| async {
         use squall_env::Env;
         let began = Instant::now();
-        outside(squall_machine::SimEnv::sleep(ms(50))).await;
+        await_on_machine(squall_machine::SimEnv::sleep(ms(50))).await;
         began.elapsed()
     });
     assert!((ms(50)..ms(53)).contains(&slept), "{slept:?}");
@@ -793,7 +793,7 @@ fn exit_and_abort_end_only_the_node() {
             _ = fs::write("destructor", "ran");
         }
     }
-    let seen = Arc::new(squall_machine::Seen::default());
+    let seen = Arc::new(squall_machine::ObservationLog::default());
     let body = |machine: Arc<squall_machine::Machine>| async move {
         boot(&machine, 2, std::future::pending::<()>);
         let endings: [fn(); 4] = [
@@ -825,7 +825,7 @@ fn exit_and_abort_end_only_the_node() {
         support::result_of(&machine, 1, || async { fs::exists("destructor").unwrap() }).await
     };
     let (destructor_wrote, _) = squall_machine::Machine::run_watched(
-        squall_machine::MachineConfig::bare(7),
+        squall_machine::MachineConfig::minimal(7),
         seen.clone(),
         body,
     )
@@ -1230,7 +1230,7 @@ fn environment_variables_are_hidden_only_from_nodes() {
 
 #[test]
 fn bug_failpoint_and_sometimes_macros_work() {
-    use squall_host::named::{PlaceKind, places};
+    use squall_host::named::{CodeSiteKind, code_sites};
     async fn count_rounds(counter: Arc<AtomicU32>) {
         loop {
             if squall_host::bug!("probe-bug", "it counts twice") {
@@ -1244,27 +1244,27 @@ fn bug_failpoint_and_sometimes_macros_work() {
             tokio::time::sleep(ms(100)).await;
         }
     }
-    let found: Vec<_> = places()
+    let found: Vec<_> = code_sites()
         .into_iter()
         .map(|place| (place.kind, place.name, place.about))
         .collect();
     let all = [
-        (PlaceKind::Bug, "probe-bug", "it counts twice"),
-        (PlaceKind::Failpoint, "probe-failpoint", ""),
-        (PlaceKind::Sometimes, "probe-place", ""),
+        (CodeSiteKind::Bug, "probe-bug", "it counts twice"),
+        (CodeSiteKind::Failpoint, "probe-failpoint", ""),
+        (CodeSiteKind::Sometimes, "probe-place", ""),
     ];
     assert_eq!(found, all);
     for planted in [false, true] {
-        let seen = Arc::new(squall_machine::Seen::default());
+        let seen = Arc::new(squall_machine::ObservationLog::default());
         let counter = Arc::new(AtomicU32::new(0));
         let count = counter.clone();
-        let mut config = squall_machine::MachineConfig::bare(7);
+        let mut config = squall_machine::MachineConfig::minimal(7);
         config.bugs.extend(planted.then(|| "probe-bug".to_string()));
         let body = |machine: Arc<squall_machine::Machine>| async move {
             support::boot(&machine, 1, move || count_rounds(count));
             sleep(&machine, 450).await;
-            let strike = squall_effect::Strike::Kill;
-            let armed = squall_effect::Armed {
+            let strike = squall_effect::FailpointAction::Kill;
+            let armed = squall_effect::ArmedFailpoint {
                 point: "probe-failpoint".to_string(),
                 skip: 0,
                 times: 1,

@@ -7,7 +7,7 @@
 
 use crate::{Checker, Verdict, leaderless::no_leader_hint};
 use squall_collections::LookupSet;
-use squall_history::{EntryKind, Op, OpEnd, OpId, SimTime, Until, View, in_words};
+use squall_history::{AvailableUntil, EntryKind, Op, OpEnd, OpId, SimTime, View, format_duration};
 use std::time::Duration;
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -19,7 +19,7 @@ pub(crate) const CHECKER: Checker = Checker {
     check: &check,
 };
 
-fn requirement(view: &View<'_>) -> Option<(Duration, Until)> {
+fn requirement(view: &View<'_>) -> Option<(Duration, AvailableUntil)> {
     view.entries().find_map(|(_, e)| match &e.what {
         EntryKind::Available { max_gap, until } => Some((Duration::from_nanos(*max_gap), *until)),
         _ => None,
@@ -38,7 +38,7 @@ fn check(view: &View<'_>) -> Verdict {
     // A node without a quorum can still open a stream, which must not hide an outage of the other
     // operations.
     match check_ops(view, max_gap, until, |op| !is_stream(op)) {
-        Verdict::Valid | Verdict::Unknown(_) if view.asks().any(is_stream) => {
+        Verdict::Valid | Verdict::Unknown(_) if view.requests().any(is_stream) => {
             check_ops(view, max_gap, until, |_| true)
         }
         verdict => verdict,
@@ -73,7 +73,7 @@ impl Outage {
         } else {
             ""
         };
-        let (waited, max_gap) = (in_words(self.waited), in_words(max_gap));
+        let (waited, max_gap) = (format_duration(self.waited), format_duration(max_gap));
         format!(
             "no operation succeeded for {at_least}{waited} (from {start} to {end}{idle}); \
              `available.max_gap` is {max_gap}"
@@ -85,10 +85,10 @@ impl Outage {
 fn check_ops(
     view: &View<'_>,
     max_gap: Duration,
-    until: Until,
+    until: AvailableUntil,
     include: fn(&Op) -> bool,
 ) -> Verdict {
-    let opened: LookupSet<OpId> = view.heard().map(|(_, _, op, _)| op).collect();
+    let opened: LookupSet<OpId> = view.stream_events().map(|(_, _, op, _)| op).collect();
     // `counted` holds the operations whose duration counts as waiting. `unserved` holds those that
     // have not received a first response.
     let (mut counted, mut unserved) = (LookupSet::default(), LookupSet::default());
@@ -132,8 +132,8 @@ fn check_ops(
                 pending = pending.saturating_sub(counted.remove(op).into())
             }
             // An outage that is already too long is followed to its end.
-            (EntryKind::Healed { .. }, Until::Heal)
-            | (EntryKind::FinalReads, Until::FinalReads)
+            (EntryKind::Healed { .. }, AvailableUntil::Heal)
+            | (EntryKind::FinalReads, AvailableUntil::FinalReads)
                 if outage.exceeded.is_none() =>
             {
                 return match served {
@@ -171,7 +171,7 @@ mod tests {
 
     /// Checks operations given as (invocation time, response time). A response time of 0 means no
     /// response.
-    fn verdict(bound: Option<u64>, ops: &[(u64, u64)], until: Until) -> &'static str {
+    fn verdict(bound: Option<u64>, ops: &[(u64, u64)], until: AvailableUntil) -> &'static str {
         let line = |t, what| Entry {
             t: SimTime(t),
             what,
@@ -210,54 +210,58 @@ mod tests {
         ));
         history.push(line(160, EntryKind::FinalReads));
         history.sort_by_key(|e| e.t);
-        check(&View::new(&history)).word()
+        check(&View::new(&history)).as_str()
     }
 
     #[test]
     fn only_long_gaps_with_pending_requests_are_invalid() {
         assert_eq!(
-            verdict(Some(40), &[(10, 30), (30, 60), (60, 90)], Until::Heal),
+            verdict(
+                Some(40),
+                &[(10, 30), (30, 60), (60, 90)],
+                AvailableUntil::Heal
+            ),
             "valid"
         );
         assert_eq!(
-            verdict(Some(40), &[(10, 30), (30, 75)], Until::Heal),
+            verdict(Some(40), &[(10, 30), (30, 75)], AvailableUntil::Heal),
             "invalid"
         );
         assert_eq!(
-            verdict(Some(40), &[(10, 30), (31, 0)], Until::Heal),
+            verdict(Some(40), &[(10, 30), (31, 0)], AvailableUntil::Heal),
             "invalid",
             "the last operation never gets a response"
         );
         assert_eq!(
-            verdict(Some(40), &[(10, 30), (80, 90)], Until::Heal),
+            verdict(Some(40), &[(10, 30), (80, 90)], AvailableUntil::Heal),
             "valid",
             "no request was pending during the gap"
         );
         assert_eq!(
-            verdict(Some(40), &[(10, 30)], Until::FinalReads),
+            verdict(Some(40), &[(10, 30)], AvailableUntil::FinalReads),
             "valid",
             "no request was pending after the last success"
         );
         assert_eq!(
-            verdict(Some(40), &[(10, 30), (95, 0)], Until::FinalReads),
+            verdict(Some(40), &[(10, 30), (95, 0)], AvailableUntil::FinalReads),
             "invalid"
         );
         assert_eq!(
-            verdict(Some(40), &[(10, 90)], Until::Heal),
+            verdict(Some(40), &[(10, 90)], AvailableUntil::Heal),
             "valid",
             "the period starts at the first success"
         );
         assert_eq!(
-            verdict(Some(40), &[(10, 0)], Until::Heal),
+            verdict(Some(40), &[(10, 0)], AvailableUntil::Heal),
             "invalid",
             "no operation ever succeeded"
         );
         assert_eq!(
-            verdict(Some(40), &[], Until::Heal),
+            verdict(Some(40), &[], AvailableUntil::Heal),
             "unknown",
             "there were no operations"
         );
-        assert_eq!(verdict(None, &[(1, 2)], Until::Heal), "unknown");
+        assert_eq!(verdict(None, &[(1, 2)], AvailableUntil::Heal), "unknown");
         assert!(!(CHECKER.applies)(&View::new(&[])));
     }
 
@@ -270,7 +274,7 @@ mod tests {
         }
     }
 
-    impl squall_history::Ask for Request {
+    impl squall_history::OpRequest for Request {
         fn verb(&self) -> &'static str {
             self.0
         }
@@ -296,7 +300,7 @@ mod tests {
             0,
             EntryKind::Available {
                 max_gap: 3_000_000_000,
-                until: Until::Heal,
+                until: AvailableUntil::Heal,
             },
         )];
         for (i, &(verb, invoked, ended, outcome)) in
@@ -376,7 +380,7 @@ mod tests {
                 "invalid",
             ),
         ] {
-            assert_eq!(check_script(ops).word(), expect, "{ops:?}");
+            assert_eq!(check_script(ops).as_str(), expect, "{ops:?}");
         }
     }
 

@@ -4,7 +4,7 @@
 //! a [`Witness`], or `unknown` with a reason. It receives only a [`View`], so it cannot depend on
 //! the plan or on the effects of faults. A checker that cannot decide must return `unknown`.
 //!
-//! [`judge`] runs checkers on a history, and [`by_model`] checks linearizability against a
+//! [`check_history`] runs checkers on a history, and [`check_linearizable`] checks linearizability against a
 //! sequential model.
 //!
 //! # Writing a checker
@@ -38,6 +38,7 @@
 //! ```
 
 mod available;
+mod compat;
 mod disk_errors;
 mod leaderless;
 mod liveness;
@@ -50,19 +51,20 @@ mod replicas_equal;
 mod results;
 mod verdict;
 
-pub use log_index_map::ByIndex;
-pub use model::{by_model, by_model_of, unexplained};
+pub use compat::*;
+pub use log_index_map::LogIndexMap;
+pub use model::{check_linearizable, check_linearizable_with, without_minimization};
 pub use quorum_writes::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
-pub use results::{Judged, judge};
-pub use verdict::{Judgement, Verdict, Witness, merge};
+pub use results::{CheckResults, check_history};
+pub use verdict::{Verdict, VerdictKind, Witness, worst_verdict};
 
 use squall_history::View;
 
 /// A function that returns whether a checker has anything to check in a history.
-pub type Applies = dyn Fn(&View<'_>) -> bool + Sync;
+pub type AppliesFn = dyn Fn(&View<'_>) -> bool + Sync;
 
 /// A function that checks a history.
-pub type Check = dyn Fn(&View<'_>) -> Verdict + Sync;
+pub type CheckFn = dyn Fn(&View<'_>) -> Verdict + Sync;
 
 /// A named check of one property of a history.
 pub struct Checker {
@@ -77,13 +79,13 @@ pub struct Checker {
     /// prefix implies nothing.
     pub prefix: bool,
     /// Returns whether the history has anything for this checker to check.
-    pub applies: &'static Applies,
+    pub applies: &'static AppliesFn,
     /// Checks the history.
-    pub check: &'static Check,
+    pub check: &'static CheckFn,
 }
 
 /// The service-independent checkers, in report order.
-pub static GENERAL: &[Checker] = &[
+pub static GENERIC_CHECKERS: &[Checker] = &[
     replicas_equal::CHECKER,
     liveness::CHECKER,
     available::CHECKER,
@@ -93,8 +95,8 @@ pub static GENERAL: &[Checker] = &[
 ];
 
 /// Returns a pack's checkers followed by the service-independent ones, which is the report order.
-pub fn every(own: &'static [Checker]) -> impl Iterator<Item = &'static Checker> {
-    own.iter().chain(GENERAL)
+pub fn all_checkers(own: &'static [Checker]) -> impl Iterator<Item = &'static Checker> {
+    own.iter().chain(GENERIC_CHECKERS)
 }
 
 /// Returns the violations that an unfinished history already proves.
@@ -118,7 +120,7 @@ pub fn violations_so_far(
             None
         }
     };
-    every(own).filter(wanted).filter_map(found).collect()
+    all_checkers(own).filter(wanted).filter_map(found).collect()
 }
 
 /// Returns the verdict of every applicable checker, or of those named in `only` if it is not empty.
@@ -141,7 +143,7 @@ pub fn check_each<'a>(
     only: &'a [String],
     own: &'static [Checker],
 ) -> impl Iterator<Item = (&'static str, impl FnOnce() -> Verdict + 'a)> + 'a {
-    let ended = view.ended();
+    let ended = view.is_complete();
     let run_check = move |checker: &Checker| match (checker.check)(view) {
         // The checker was requested by name, but having nothing to check proves nothing.
         Verdict::Valid if !(checker.applies)(view) => {
@@ -158,7 +160,7 @@ pub fn check_each<'a>(
         [] => (checker.applies)(view),
         only => only.iter().any(|name| name == checker.name),
     };
-    every(own)
+    all_checkers(own)
         .filter(wanted)
         .map(move |checker| (checker.name, move || run_check(checker)))
 }
@@ -178,18 +180,18 @@ mod tests {
             assert_eq!(
                 check_all(&View::new(&history), &[name.to_string()], &[])[0]
                     .1
-                    .word(),
+                    .as_str(),
                 "unknown",
                 "{name}"
             );
         }
-        let result = judge(&history, &[], &[]);
+        let result = check_history(&history, &[], &[]);
         assert!(result.verdicts.iter().all(|(name, _)| *name != "available"));
         assert!(result.not_applicable.contains(&"available"), "{result:?}");
-        let named = judge(&history, &["available".to_string()], &[]);
+        let named = check_history(&history, &["available".to_string()], &[]);
         assert_eq!(
-            (named.judgement(), named.not_applicable),
-            (Judgement::Unknown, vec![]),
+            (named.verdict(), named.not_applicable),
+            (VerdictKind::Unknown, vec![]),
             "nothing was checked"
         );
         let stopped = Entry {
@@ -206,14 +208,14 @@ mod tests {
                 what: EntryKind::End,
             },
         ];
-        let mixed = judge(
+        let mixed = check_history(
             &history,
             &["available".to_string(), "no-panic".to_string()],
             &[],
         );
         assert_eq!(
-            (mixed.judgement(), mixed.not_applicable),
-            (Judgement::Valid, vec!["available"]),
+            (mixed.verdict(), mixed.not_applicable),
+            (VerdictKind::Valid, vec!["available"]),
             "the applicable checker decides the verdict"
         );
     }
@@ -248,7 +250,7 @@ mod tests {
         let word = |history: &[Entry]| {
             check_all(&View::new(history), &["liveness".to_string()], &[])[0]
                 .1
-                .word()
+                .as_str()
         };
         assert_eq!(
             word(&history),

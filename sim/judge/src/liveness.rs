@@ -5,7 +5,7 @@ use crate::{Checker, Verdict, disk_errors::DiskErrors, leaderless::no_leader_hin
 use squall_collections::{Lookup, LookupSet};
 use squall_history::{
     ClientId, CompletedOp, DiskHealth, EntryKind, NodeId, Observation, OpEnd, OpId, SimTime, View,
-    in_words,
+    format_duration,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -65,7 +65,7 @@ fn check(view: &View<'_>) -> Verdict {
         let cause = no_leader_hint(view);
         let text = format!(
             "{client} was not served within {} of {since} at {last}{cause}",
-            in_words(within)
+            format_duration(within)
         );
         return Verdict::invalid("not-served", deadline, text);
     }
@@ -140,7 +140,7 @@ fn check_replicas(
                 let text = format!(
                     "{node} did not catch up within {}: it ended at applied index {applied}, and \
                      another node at {most}",
-                    in_words(within)
+                    format_duration(within)
                 );
                 return Verdict::invalid("lagging-replica", *at, text);
             }
@@ -220,7 +220,7 @@ fn check_writes(view: &View<'_>, healed: SimTime, last: SimTime, within: Duratio
         let text = format!(
             "reads succeed, but no write did within {} of the heal at {last} ({attempts} \
              tried){cause}",
-            in_words(within)
+            format_duration(within)
         );
         return Verdict::invalid("no-writes", deadline, text);
     }
@@ -261,7 +261,7 @@ fn last_disturbance(view: &View<'_>, healed: SimTime) -> SimTime {
 
 /// Returns each node's final report for one replica group, as (time, applied index).
 fn final_states(view: &View<'_>, group: u64) -> BTreeMap<NodeId, (SimTime, u64)> {
-    let observations = view.observations_of(group);
+    let observations = view.group_observations(group);
     observations
         .filter_map(|(at, node, observation)| {
             if let Observation::Final { applied, .. } = observation {
@@ -320,7 +320,7 @@ mod tests {
                 ));
             }
         }
-        check(&View::new(&history)).word()
+        check(&View::new(&history)).as_str()
     }
 
     #[test]
@@ -384,7 +384,7 @@ mod tests {
                     },
                 )
             }));
-            assert_eq!(check(&View::new(&history)).word(), expect, "{applied:?}");
+            assert_eq!(check(&View::new(&history)).as_str(), expect, "{applied:?}");
         }
     }
 
@@ -447,7 +447,7 @@ mod tests {
                 history.extend([line(invoked, request(2, 3)), line(completed, end)]);
                 history.sort_by_key(|e| e.t);
             }
-            assert_eq!(check(&View::new(&history)).word(), expect, "{second:?}");
+            assert_eq!(check(&View::new(&history)).as_str(), expect, "{second:?}");
         }
     }
 
@@ -513,7 +513,7 @@ mod tests {
                     ),
                 );
             }
-            assert_eq!(check(&View::new(&history)).word(), expect);
+            assert_eq!(check(&View::new(&history)).as_str(), expect);
         }
     }
 
@@ -555,7 +555,7 @@ mod tests {
                 },
             ),
         ];
-        assert_eq!(check(&View::new(&history)).word(), "unknown");
+        assert_eq!(check(&View::new(&history)).as_str(), "unknown");
     }
 
     #[derive(Clone, Debug, PartialEq, serde::Serialize)]
@@ -567,7 +567,7 @@ mod tests {
         }
     }
 
-    impl squall_history::Ask for Get {
+    impl squall_history::OpRequest for Get {
         fn verb(&self) -> &'static str {
             "get"
         }
@@ -658,7 +658,7 @@ mod tests {
             ));
             history.sort_by_key(|entry| entry.t);
             assert_eq!(
-                check(&View::new(&history)).word(),
+                check(&View::new(&history)).as_str(),
                 expect,
                 "{early:?} {late:?}"
             );
@@ -679,6 +679,6 @@ mod tests {
         // If no node reports a final state, only the clients are checked.
         assert_eq!(verdict(50, 20, [None, None]), "valid");
         assert_eq!(verdict(111, 20, [None, None]), "invalid");
-        assert_eq!(check(&View::new(&[])).word(), "unknown");
+        assert_eq!(check(&View::new(&[])).as_str(), "unknown");
     }
 }

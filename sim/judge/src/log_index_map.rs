@@ -7,15 +7,15 @@ use std::collections::VecDeque;
 /// Keys after the last gap are found in constant time, and others by binary search. Insertion is
 /// cheap only near either end.
 #[derive(Clone, Debug)]
-pub struct ByIndex<V>(VecDeque<(u64, V)>);
+pub struct LogIndexMap<V>(VecDeque<(u64, V)>);
 
-impl<V> Default for ByIndex<V> {
+impl<V> Default for LogIndexMap<V> {
     fn default() -> Self {
-        ByIndex(VecDeque::new())
+        LogIndexMap(VecDeque::new())
     }
 }
 
-impl<V> ByIndex<V> {
+impl<V> LogIndexMap<V> {
     /// Returns the position of `index`, or else the position at which to insert it.
     #[inline]
     fn find(&self, index: u64) -> Result<usize, usize> {
@@ -81,7 +81,7 @@ mod tests {
     #[test]
     fn behaves_like_btree_map() {
         let mut rng = squall_history::stream(0, "by index");
-        let (mut map, mut tree) = (ByIndex::default(), BTreeMap::new());
+        let (mut map, mut tree) = (LogIndexMap::default(), BTreeMap::new());
         for value in 0..20_000 {
             // Wrapping covers indexes near both 0 and `u64::MAX`.
             let index = rng.in_range(0..=24).wrapping_sub(2);

@@ -1,8 +1,10 @@
 //! Checks a history for linearizability against a sequential model.
 
 use crate::{Verdict, Witness};
-use squall_history::{Ask, Body, CompletedOp, Op, OpEnd, OpId, Output, SimTime, View};
-use squall_linear::{Call, CallId, CallOf, Case, Decision, Effort, Model, NEVER, Progress};
+use squall_history::{CompletedOp, Op, OpEnd, OpId, OpRequest, Output, Payload, SimTime, View};
+use squall_linear::{
+    Call, CallId, CallOf, Decision, Effort, ErasedHistory, Model, NEVER, Progress,
+};
 use std::cell::Cell;
 
 /// The maximum number of configurations that the search visits. This takes seconds, or minutes if
@@ -17,7 +19,7 @@ thread_local! {
 ///
 /// Minimizing can take much longer than finding the violation, so use this if only the verdict
 /// matters.
-pub fn unexplained<T>(run_check: impl FnOnce() -> T) -> T {
+pub fn without_minimization<T>(run_check: impl FnOnce() -> T) -> T {
     let before = MINIMIZE.replace(false);
     let result = run_check();
     MINIMIZE.set(before);
@@ -32,11 +34,11 @@ pub fn unexplained<T>(run_check: impl FnOnce() -> T) -> T {
 ///
 /// The verdict is `unknown` if a request or response does not have the model's type, or if the
 /// search exceeds its budget.
-pub fn by_model<M>(view: &View<'_>, model: &M) -> Verdict
+pub fn check_linearizable<M>(view: &View<'_>, model: &M) -> Verdict
 where
-    M: Model<State: 'static, Input: Ask + Clone, Output: Body + Clone>,
+    M: Model<State: 'static, Input: OpRequest + Clone, Output: Payload + Clone>,
 {
-    by_model_of(
+    check_linearizable_with(
         &view.ops().iter().collect::<Vec<_>>(),
         model,
         |request| request.get::<M::Input>().cloned(),
@@ -44,11 +46,11 @@ where
     )
 }
 
-/// Like [`by_model`], but checks only `ops`, and converts their requests and responses to the
+/// Like [`check_linearizable`], but checks only `ops`, and converts their requests and responses to the
 /// model's types with the given functions.
 ///
 /// A conversion returns `None` for a value of another service, which makes the verdict `unknown`.
-pub fn by_model_of<M>(
+pub fn check_linearizable_with<M>(
     ops: &[&CompletedOp],
     model: &M,
     input: impl Fn(&Op) -> Option<M::Input>,
@@ -81,10 +83,10 @@ where
     else {
         return Verdict::Unknown("the history contains operations of another service".to_string());
     };
-    search(ops, &Case::new(model, calls), VISITS_MAX)
+    search(ops, &ErasedHistory::new(model, calls), VISITS_MAX)
 }
 
-fn search(ops: &[&CompletedOp], case: &Case<'_>, visits_max: u64) -> Verdict {
+fn search(ops: &[&CompletedOp], case: &ErasedHistory<'_>, visits_max: u64) -> Verdict {
     let mut within_budget = |progress: Progress| progress.visits < visits_max;
     let stuck = match case.decide(false, &mut within_budget) {
         Decision::Linearizable(_) => return Verdict::Valid,
@@ -176,7 +178,7 @@ mod tests {
             .collect()
     }
 
-    fn case(ops: &[CompletedOp]) -> Case<'static> {
+    fn case(ops: &[CompletedOp]) -> ErasedHistory<'static> {
         let number = |text: &str| text.parse().expect("test values are numbers");
         let call = |op: &CompletedOp| Call {
             id: CallId(op.id.0),
@@ -185,7 +187,7 @@ mod tests {
             invoked: op.invoked_at,
             returned: op.ended_at,
         };
-        Case::new(&Log, ops.iter().map(call).collect())
+        ErasedHistory::new(&Log, ops.iter().map(call).collect())
     }
 
     #[test]
@@ -204,7 +206,7 @@ mod tests {
                 VISITS_MAX,
             ))
         };
-        let (explained, unexplained) = (run_check(), unexplained(run_check));
+        let (explained, unexplained) = (run_check(), without_minimization(run_check));
         assert_eq!(explained.0, unexplained.0);
         assert_eq!(
             (explained.1, unexplained.1),
@@ -225,7 +227,7 @@ mod tests {
             .for_each(|op| (op.end, op.ended_at) = (OpEnd::Open, NEVER));
         ops[7].end = OpEnd::Ok(SimTime(15), Untyped(8.into()).into());
         let by =
-            |visits_max| search(&ops.iter().collect::<Vec<_>>(), &case(&ops), visits_max).word();
+            |visits_max| search(&ops.iter().collect::<Vec<_>>(), &case(&ops), visits_max).as_str();
         assert_eq!((by(1), by(VISITS_MAX)), ("unknown", "invalid"));
     }
 }

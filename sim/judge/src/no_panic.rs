@@ -53,7 +53,7 @@ mod tests {
                 },
             })
             .collect();
-        check(&View::new(&history)).word()
+        check(&View::new(&history)).as_str()
     }
 
     #[test]

@@ -11,7 +11,7 @@
 use crate::{Checker, Verdict, Witness};
 use squall_collections::Lookup;
 use squall_history::{
-    ClientId, Entry, EntryKind, NodeId, Observation, OpId, SimTime, View, in_words,
+    ClientId, Entry, EntryKind, NodeId, Observation, OpId, SimTime, View, format_duration,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -159,7 +159,10 @@ fn check(view: &View<'_>) -> Verdict {
             continue;
         };
         if let Some((op, invoked)) = tracker.overdue(entry.t, within) {
-            let (took, within) = (in_words(entry.t.since(invoked)), in_words(within));
+            let (took, within) = (
+                format_duration(entry.t.since(invoked)),
+                format_duration(within),
+            );
             let summary = format!(
                 "{op}, invoked at {invoked} with no fault active, had no response after {took}; \
                  `prompt.within` is {within}"
@@ -195,7 +198,7 @@ fn check(view: &View<'_>) -> Verdict {
 mod tests {
     use super::*;
     use serde::Serialize;
-    use squall_history::{Ask, BootData, Untyped};
+    use squall_history::{BootData, OpRequest, Untyped};
 
     #[derive(Debug, PartialEq, Serialize)]
     struct TestRequest(&'static str);
@@ -206,7 +209,7 @@ mod tests {
         }
     }
 
-    impl Ask for TestRequest {
+    impl OpRequest for TestRequest {
         fn verb(&self) -> &'static str {
             self.0
         }
@@ -286,7 +289,7 @@ mod tests {
                 what,
             });
         }
-        check(&View::new(&history)).word()
+        check(&View::new(&history)).as_str()
     }
 
     #[test]

@@ -11,8 +11,8 @@
 
 use crate::{Checker, Verdict, Witness};
 use squall_history::{
-    ClientId, EntryKind, Event, EventKind, NodeId, Observation, OpId, SimTime, Subject, View,
-    in_words,
+    ClientId, EntryKind, Event, EventKind, EventSubject, NodeId, Observation, OpId, SimTime, View,
+    format_duration,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,21 +20,21 @@ use std::{
 };
 
 /// Recorded for each node of a connected quorum when an undisturbed period begins.
-pub const QUORUM_CONNECTED: Event = Event::own(&EventKind {
+pub const QUORUM_CONNECTED: Event = Event::custom(&EventKind {
     name: "quorum-connected",
-    subject: Some(Subject::Node),
+    subject: Some(EventSubject::Node),
     about: "this node is in a healthy quorum whose members reach each other and the clients",
 });
 
 /// Recorded when the period has lasted for `quorum_writes.within`.
-pub const QUORUM_DUE: Event = Event::own(&EventKind {
+pub const QUORUM_DUE: Event = Event::custom(&EventKind {
     name: "quorum-due",
     subject: None,
     about: "the connected quorum has had enough time to serve writes",
 });
 
 /// Recorded when a fault, a restart or a membership change ends the period.
-pub const QUORUM_DISTURBED: Event = Event::own(&EventKind {
+pub const QUORUM_DISTURBED: Event = Event::custom(&EventKind {
     name: "quorum-disturbed",
     subject: None,
     about: "the connected quorum is no longer undisturbed",
@@ -52,7 +52,7 @@ pub(crate) const CHECKER: Checker = Checker {
             _ => false,
         };
         view.entries().any(|(_, entry)| is_due(&entry.what))
-            && view.asks().any(|op| op.is_plain_write())
+            && view.requests().any(|op| op.is_plain_write())
     },
     check: &check,
 };
@@ -102,9 +102,9 @@ impl Period {
         let summary = format!(
             "No write succeeded for {}, although the quorum {nodes} had been connected and healthy \
              since {}. The limit is {}.",
-            in_words(now.since(since)),
+            format_duration(now.since(since)),
             self.start,
-            in_words(bound)
+            format_duration(bound)
         );
         let details = self
             .failed
@@ -235,7 +235,7 @@ fn check(view: &View<'_>) -> Verdict {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_history::{Ask, BootData, Entry, Op, Untyped};
+    use squall_history::{BootData, Entry, Op, OpRequest, Untyped};
 
     #[derive(Clone, Debug, PartialEq, serde::Serialize)]
     struct Put;
@@ -246,7 +246,7 @@ mod tests {
         }
     }
 
-    impl Ask for Put {
+    impl OpRequest for Put {
         fn verb(&self) -> &'static str {
             "put"
         }
@@ -315,7 +315,7 @@ mod tests {
                 what,
             })
             .collect();
-        check(&View::new(&history)).word()
+        check(&View::new(&history)).as_str()
     }
 
     #[test]

@@ -4,7 +4,7 @@
 //! restarts. At the end it reports a hash of its whole store. The checker cannot detect an error at
 //! an index that only one node applied, or a hash collision.
 
-use crate::{Checker, Verdict, log_index_map::ByIndex};
+use crate::{Checker, Verdict, log_index_map::LogIndexMap};
 use squall_collections::Lookup;
 use squall_history::{NodeId, Observation, SimTime, View};
 
@@ -26,7 +26,7 @@ pub(crate) const CHECKER: Checker = Checker {
 
 #[derive(Default)]
 struct StateHashes {
-    states: ByIndex<(u32, NodeId)>,
+    states: LogIndexMap<(u32, NodeId)>,
 }
 
 impl StateHashes {
@@ -58,7 +58,7 @@ fn check(view: &View<'_>) -> Verdict {
 fn check_group(view: &View<'_>, group: u64) -> Verdict {
     let mut seen = StateHashes::default();
     let mut finals: Lookup<u64, (u64, NodeId)> = Lookup::default();
-    for (at, node, observation) in view.observations_of(group) {
+    for (at, node, observation) in view.group_observations(group) {
         let found = match observation {
             Observation::Apply { first, state } => (0..)
                 .zip(state)
@@ -104,7 +104,7 @@ mod tests {
             },
         };
         let history: Vec<Entry> = observations.iter().map(entry).collect();
-        check(&View::new(&history)).word()
+        check(&View::new(&history)).as_str()
     }
 
     #[test]

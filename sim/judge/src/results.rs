@@ -1,17 +1,17 @@
 //! Runs all checkers on a history and collects their verdicts.
 
-use crate::{Checker, Judgement, Verdict, check_all, every, merge};
-use squall_history::{Entry, Facts, View};
+use crate::{Checker, Verdict, VerdictKind, all_checkers, check_all, worst_verdict};
+use squall_history::{Entry, RunStats, View};
 
 /// The verdicts and statistics of one run.
 #[derive(Clone, Debug)]
-pub struct Judged {
+pub struct CheckResults {
     /// Each checker's name and verdict, in report order.
     pub verdicts: Vec<(&'static str, Verdict)>,
     /// The checkers that had nothing to check in this history.
     pub not_applicable: Vec<&'static str>,
     /// The run's statistics.
-    pub facts: Facts,
+    pub facts: RunStats,
 }
 
 /// Checks a history with every applicable checker, or with those named in `only` if it is not
@@ -21,13 +21,13 @@ pub struct Judged {
 /// named checkers applies, their verdicts are `unknown`, because nothing was verified.
 ///
 /// See the [crate documentation](crate) for an example.
-pub fn judge(history: &[Entry], only: &[String], own: &'static [Checker]) -> Judged {
+pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]) -> CheckResults {
     let view = View::new(history);
     let mut verdicts = check_all(&view, only, own);
     let wanted =
         |checker: &&Checker| only.is_empty() || only.iter().any(|name| name == checker.name);
     let idle = |checker: &&Checker| !(checker.applies)(&view);
-    let mut not_applicable: Vec<&'static str> = every(own)
+    let mut not_applicable: Vec<&'static str> = all_checkers(own)
         .filter(wanted)
         .filter(idle)
         .map(|checker| checker.name)
@@ -44,17 +44,17 @@ pub fn judge(history: &[Entry], only: &[String], own: &'static [Checker]) -> Jud
         true => not_applicable.retain(|name| verdicts.iter().all(|(checked, _)| checked != name)),
         false => verdicts.retain(|(name, _)| !not_applicable.contains(name)),
     }
-    Judged {
+    CheckResults {
         verdicts,
         not_applicable,
-        facts: Facts::of(history),
+        facts: RunStats::of(history),
     }
 }
 
-impl Judged {
+impl CheckResults {
     /// Returns the worst verdict.
-    pub fn judgement(&self) -> Judgement {
-        merge(self.verdicts.iter().map(|(_, verdict)| verdict))
+    pub fn verdict(&self) -> VerdictKind {
+        worst_verdict(self.verdicts.iter().map(|(_, verdict)| verdict))
     }
 
     /// Returns the names of the checkers that found a violation.
@@ -67,7 +67,7 @@ impl Judged {
     }
 
     /// Adds an `unknown` verdict to record that the history was truncated at its size limit.
-    pub fn is_cut_off(&mut self) {
+    pub fn mark_truncated(&mut self) {
         self.verdicts.push((
             "history",
             Verdict::Unknown("the history was truncated because it was too long".into()),
@@ -76,7 +76,7 @@ impl Judged {
 
     /// Replaces the reason of every `unknown` verdict, to record that the run was stopped at its
     /// first violation.
-    pub fn is_stopped(&mut self) {
+    pub fn mark_stopped_early(&mut self) {
         let undecided = self
             .verdicts
             .iter_mut()

@@ -1,7 +1,7 @@
 //! Three-valued verdicts.
 
 use squall_history::{OpId, SimTime};
-use squall_linear::Surviving;
+use squall_linear::PartialLinearization;
 
 /// The evidence that a history violates a property.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub struct Witness {
     /// The operations that demonstrate the violation, if any.
     pub ops: Vec<OpId>,
     /// For a linearizability violation, the orders that explain every response except the last.
-    pub surviving: Vec<Surviving>,
+    pub surviving: Vec<PartialLinearization>,
 }
 
 /// The result of one checker.
@@ -46,23 +46,23 @@ impl Verdict {
     }
 
     /// Returns the verdict without its reason or witness.
-    pub fn judgement(&self) -> Judgement {
+    pub fn kind(&self) -> VerdictKind {
         match self {
-            Verdict::Valid => Judgement::Valid,
-            Verdict::Unknown(_) => Judgement::Unknown,
-            Verdict::Invalid(_) => Judgement::Invalid,
+            Verdict::Valid => VerdictKind::Valid,
+            Verdict::Unknown(_) => VerdictKind::Unknown,
+            Verdict::Invalid(_) => VerdictKind::Invalid,
         }
     }
 
     /// Returns `valid`, `unknown` or `invalid`.
-    pub fn word(&self) -> &'static str {
-        self.judgement().word()
+    pub fn as_str(&self) -> &'static str {
+        self.kind().as_str()
     }
 }
 
 /// A verdict without its reason or witness. Worse verdicts compare as greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Judgement {
+pub enum VerdictKind {
     /// Every checked property holds.
     Valid,
     /// At least one property could not be decided.
@@ -71,37 +71,41 @@ pub enum Judgement {
     Invalid,
 }
 
-impl Judgement {
+impl VerdictKind {
     /// Parses `valid`, `unknown` or `invalid`.
-    pub fn named(word: &str) -> Option<Judgement> {
-        [Judgement::Valid, Judgement::Unknown, Judgement::Invalid]
-            .into_iter()
-            .find(|judgement| judgement.word() == word)
+    pub fn from_name(word: &str) -> Option<VerdictKind> {
+        [
+            VerdictKind::Valid,
+            VerdictKind::Unknown,
+            VerdictKind::Invalid,
+        ]
+        .into_iter()
+        .find(|judgement| judgement.as_str() == word)
     }
 
     /// Returns `valid`, `unknown` or `invalid`.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
-            Judgement::Valid => "valid",
-            Judgement::Unknown => "unknown",
-            Judgement::Invalid => "invalid",
+            VerdictKind::Valid => "valid",
+            VerdictKind::Unknown => "unknown",
+            VerdictKind::Invalid => "invalid",
         }
     }
 }
 
-impl std::fmt::Display for Judgement {
+impl std::fmt::Display for VerdictKind {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(self.word())
+        f.write_str(self.as_str())
     }
 }
 
 /// Returns the worst of `verdicts`, or `Unknown` if there are none.
-pub fn merge<'v>(verdicts: impl IntoIterator<Item = &'v Verdict>) -> Judgement {
+pub fn worst_verdict<'v>(verdicts: impl IntoIterator<Item = &'v Verdict>) -> VerdictKind {
     verdicts
         .into_iter()
-        .map(Verdict::judgement)
+        .map(Verdict::kind)
         .max()
-        .unwrap_or(Judgement::Unknown)
+        .unwrap_or(VerdictKind::Unknown)
 }
 
 #[cfg(test)]
@@ -112,9 +116,12 @@ mod tests {
     fn worst_verdict_wins_and_empty_is_unknown() {
         let (valid, unknown) = (Verdict::Valid, Verdict::Unknown("?".into()));
         let invalid = Verdict::invalid("x", SimTime(0), "y".into());
-        assert_eq!(merge([&valid, &unknown]), Judgement::Unknown);
-        assert_eq!(merge([&valid, &invalid, &unknown]), Judgement::Invalid);
-        assert_eq!(merge([&valid, &valid]), Judgement::Valid);
-        assert_eq!(merge([]), Judgement::Unknown);
+        assert_eq!(worst_verdict([&valid, &unknown]), VerdictKind::Unknown);
+        assert_eq!(
+            worst_verdict([&valid, &invalid, &unknown]),
+            VerdictKind::Invalid
+        );
+        assert_eq!(worst_verdict([&valid, &valid]), VerdictKind::Valid);
+        assert_eq!(worst_verdict([]), VerdictKind::Unknown);
     }
 }

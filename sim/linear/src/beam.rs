@@ -18,7 +18,7 @@ use crate::{
     bits::{Bits, CountsTable},
     call::{CallId, NEVER},
     decision::{Decision, Progress, Watchdog},
-    model::{CallOf, Context, Model, Nature},
+    model::{CallOf, Context, Model, OpKind},
     states::States,
 };
 use rustc_hash::FxHashMap;
@@ -250,7 +250,7 @@ impl<'c, M: Model> Search<'c, M> {
             context
                 .model
                 .op_kind(&context.calls[*call as usize].input, None)
-                != Nature::Observes
+                != OpKind::Observes
         });
         indeterminate.sort_by_key(|call| context.calls[*call as usize].invoked);
         let mut classes: Vec<Vec<u32>> = vec![];
@@ -277,7 +277,7 @@ impl<'c, M: Model> Search<'c, M> {
         let observes = context
             .calls
             .iter()
-            .map(|call| kind(call) == Nature::Observes)
+            .map(|call| kind(call) == OpKind::Observes)
             .collect();
         let (states, known) = (States::default(), FxHashMap::default());
         Search {

@@ -39,7 +39,7 @@ pub(crate) type Pair<I, O> = (Call<I, O>, Call<I, O>);
 
 /// A simplified history, which is linearizable if and only if the original is.
 #[derive(Clone, Debug)]
-pub struct Settled<I, O> {
+pub struct SimplifiedHistory<I, O> {
     /// The remaining calls, possibly with narrower intervals.
     pub(crate) calls: Vec<Call<I, O>>,
     /// Pairs of calls that were removed because they can be linearized back to back, where they

@@ -2,11 +2,11 @@
 //! searches.
 
 pub(crate) use crate::verdict::require_success;
-pub use crate::verdict::{Found, Judged, StreamingVerdict};
+pub use crate::verdict::{CheckResult, HistoryVerdict, StreamingVerdict};
 use crate::{
     brute_force::replay,
-    call::{Call, CallId, NEVER, Settled},
-    conversion::{Initial, Parsed, Reads},
+    call::{Call, CallId, NEVER, SimplifiedHistory},
+    conversion::{InitialState, NilReads, Parsed},
     decision::{Decision, Progress, unlimited},
     erased::{Erased, Opaque, OpaqueCall, OpaqueOutput, erase_output, typed},
     explain::{Counterexample, Effort, explain, explain_from},
@@ -22,9 +22,9 @@ use rustc_hash::FxHashMap;
 /// Options for checking a history. The default sets no limits and has no callbacks.
 pub struct Options<'w> {
     /// The meaning of a read that returned nil.
-    pub reads: Reads,
+    pub reads: NilReads,
     /// The initial state, for the built-in models that support one.
-    pub initial: Initial,
+    pub initial: InitialState,
     /// Whether to return a linearization for a valid history.
     pub order: bool,
     /// The isolation level that the transactional models check.
@@ -38,20 +38,20 @@ pub struct Options<'w> {
     pub may_explain: Box<dyn FnMut(Progress) -> bool + 'w>,
     /// Called with a violation as soon as it is found. Minimization comes afterwards and may take
     /// longer than the search.
-    pub found: Box<dyn FnMut(&Judged) + 'w>,
+    pub found: Box<dyn FnMut(&CheckResult) + 'w>,
 }
 
 impl<'w> Options<'w> {
     /// Creates options with these callbacks. The rest are the defaults, including
-    /// [`Reads::NilIsSeen`] and [`Effort::Bounded`].
-    pub fn with(
+    /// [`NilReads::NilIsSeen`] and [`Effort::Bounded`].
+    pub fn with_callbacks(
         watchdog: impl FnMut(Progress) -> bool + 'w,
         may_explain: impl FnMut(Progress) -> bool + 'w,
-        found: impl FnMut(&Judged) + 'w,
+        found: impl FnMut(&CheckResult) + 'w,
     ) -> Self {
         Options {
-            reads: Reads::NilIsSeen,
-            initial: Initial::Default,
+            reads: NilReads::NilIsSeen,
+            initial: InitialState::Default,
             order: false,
             isolation: Isolation::default(),
             explain: Effort::Bounded,
@@ -64,7 +64,7 @@ impl<'w> Options<'w> {
 
 impl Default for Options<'_> {
     fn default() -> Self {
-        Options::with(unlimited, unlimited, |_| {})
+        Options::with_callbacks(unlimited, unlimited, |_| {})
     }
 }
 
@@ -73,7 +73,7 @@ impl Default for Options<'_> {
 struct KeySearch<'m> {
     key: Option<Value>,
     calls: Vec<OpaqueCall>,
-    simplified: Option<Settled<Opaque, OpaqueOutput>>,
+    simplified: Option<SimplifiedHistory<Opaque, OpaqueOutput>>,
     models: Vec<Erased<'m>>,
     /// Whether the beam search got further than the exact one, and so runs first in the next round.
     beam_first: bool,
@@ -114,7 +114,7 @@ const WIDTH_PER_VISIT: usize = 32;
 /// # Examples
 /// ```
 /// use squall_linear::{
-///     Found, Options, RawCall, RawEnd, Register, RegisterOp, RegisterResponse, Value, bad_input,
+///     HistoryVerdict, Options, RawCall, RawOutcome, Register, RegisterOp, RegisterResponse, Value, bad_input,
 ///     formats, judge,
 /// };
 ///
@@ -127,27 +127,27 @@ const WIDTH_PER_VISIT: usize = 32;
 ///
 /// let models = |_: Option<&Value>, _: &[_]| vec![Register(Value::Nil)];
 /// let parse = |call: &RawCall, _| match (&*call.kind, &call.end) {
-///     (_, RawEnd::Failed(_)) => Ok(None),
+///     (_, RawOutcome::Failed(_)) => Ok(None),
 ///     ("set", _) => {
 ///         Ok(Some((RegisterOp::Write(call.input.clone()), Some(RegisterResponse::Written))))
 ///     }
-///     ("look", RawEnd::Ok(value)) => {
+///     ("look", RawOutcome::Ok(value)) => {
 ///         Ok(Some((RegisterOp::Read, value.clone().map(RegisterResponse::Holds))))
 ///     }
-///     ("look", RawEnd::Unknown) => Ok(None),
+///     ("look", RawOutcome::Unknown) => Ok(None),
 ///     _ => bad_input(call, "set or look"),
 /// };
 /// let result = judge(models, parse, true, &history, &mut Options::default())?;
-/// assert!(matches!(result.verdict, Found::Not(_)));
+/// assert!(matches!(result.verdict, HistoryVerdict::Not(_)));
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
-pub fn judge<M>(
+pub fn check_history<M>(
     models: impl Fn(Option<&Value>, &[CallOf<M>]) -> Vec<M>,
-    parse: impl Fn(&RawCall, Reads) -> Parsed<M::Input, M::Output>,
+    parse: impl Fn(&RawCall, NilReads) -> Parsed<M::Input, M::Output>,
     keyed: bool,
     history: &RawHistory,
     options: &mut Options<'_>,
-) -> Result<Judged, crate::Unreadable>
+) -> Result<CheckResult, crate::UnsupportedCall>
 where
     M: Model<State: 'static, Input: 'static, Output: 'static>,
 {
@@ -157,7 +157,7 @@ where
             .map(Erased::owned)
             .collect()
     };
-    let mut parse = |call: &RawCall, reads: Reads| {
+    let mut parse = |call: &RawCall, reads: NilReads| {
         let erase = |(input, output): (M::Input, Option<M::Output>)| {
             (Opaque::new(input), output.map(erase_output))
         };
@@ -169,36 +169,37 @@ where
 /// A function that returns the models for a key, given the key's calls.
 type ModelsOf<'f, 'm> = &'f (dyn Fn(Option<&Value>, &[OpaqueCall]) -> Vec<Erased<'m>> + 'f);
 
-/// Like [`judge`], for models whose types are erased. It is compiled only once.
+/// Like [`check_history`], for models whose types are erased. It is compiled only once.
 pub(crate) fn check_erased(
     models: ModelsOf<'_, '_>,
-    parse: &mut dyn FnMut(&RawCall, Reads) -> Parsed<Opaque, OpaqueOutput>,
+    parse: &mut dyn FnMut(&RawCall, NilReads) -> Parsed<Opaque, OpaqueOutput>,
     keyed: bool,
     history: &RawHistory,
     options: &mut Options<'_>,
-) -> Result<Judged, crate::Unreadable> {
+) -> Result<CheckResult, crate::UnsupportedCall> {
     let mut result = require_success(history, check_keys(models, parse, keyed, history, options)?);
     let mut successes = history
         .calls
         .iter()
-        .filter(|call| matches!(call.end, crate::RawEnd::Ok(_)));
-    if matches!(result.verdict, Found::Linearizable(_))
-        && options.reads == Reads::NilIsUnknown
+        .filter(|call| matches!(call.end, crate::RawOutcome::Ok(_)));
+    if matches!(result.verdict, HistoryVerdict::Linearizable(_))
+        && options.reads == NilReads::NilIsUnknown
         && successes.all(RawCall::is_read_of_nil)
     {
-        result.verdict =
-            Found::Unknown("only reads of nil succeeded, and those are not checked".to_string());
+        result.verdict = HistoryVerdict::Unknown(
+            "only reads of nil succeeded, and those are not checked".to_string(),
+        );
     }
     Ok(result)
 }
 
 fn check_keys<'m>(
     models: ModelsOf<'_, 'm>,
-    parse: &mut dyn FnMut(&RawCall, Reads) -> Parsed<Opaque, OpaqueOutput>,
+    parse: &mut dyn FnMut(&RawCall, NilReads) -> Parsed<Opaque, OpaqueOutput>,
     keyed: bool,
     history: &RawHistory,
     options: &mut Options<'_>,
-) -> Result<Judged, crate::Unreadable> {
+) -> Result<CheckResult, crate::UnsupportedCall> {
     // The calls of each key in order of the keys' first calls, and each key's index in that list.
     let mut keys: Vec<(Option<&Value>, Vec<OpaqueCall>)> = Vec::new();
     let mut index_of_key: FxHashMap<&Value, usize> = FxHashMap::default();
@@ -207,7 +208,7 @@ fn check_keys<'m>(
         let Some((input, output)) = parse(raw, options.reads)? else {
             continue;
         };
-        nil_reads += u64::from(options.reads == Reads::NilIsUnknown && raw.is_read_of_nil());
+        nil_reads += u64::from(options.reads == NilReads::NilIsUnknown && raw.is_read_of_nil());
         let returned = raw.returned;
         let output = if returned == NEVER { None } else { output };
         let call = Call {
@@ -232,9 +233,10 @@ fn check_keys<'m>(
         keys[index].1.push(call);
     }
     keys.sort_by_key(|(key, _)| *key);
-    let what = "reads of nil were not checked, as in Knossos; with --nil-is-seen they count as \
+    let what =
+        "reads of nil were not checked, as in Knossos; with --nil-means-absent they count as \
                 reads of an empty value"
-        .to_string();
+            .to_string();
     let remarks = if nil_reads > 0 {
         vec![Remark {
             what,
@@ -245,7 +247,7 @@ fn check_keys<'m>(
         vec![]
     };
     let key_count = keys.len().max(1);
-    let result = |verdict| Judged {
+    let result = |verdict| CheckResult {
         calls,
         keys: key_count,
         verdict,
@@ -289,7 +291,7 @@ fn check_keys<'m>(
                 .collect::<Option<Vec<_>>>()
         };
         if let Some([found, ..]) = refutations().as_deref() {
-            return Ok(result(Found::Not(Box::new(
+            return Ok(result(HistoryVerdict::Not(Box::new(
                 Counterexample::from_refutation(key.clone(), calls, found),
             ))));
         }
@@ -401,7 +403,7 @@ fn check_keys<'m>(
                                 !stopped && progress.visits < budget
                             })
                         {
-                            return Ok(result(Found::Not(Box::new(
+                            return Ok(result(HistoryVerdict::Not(Box::new(
                                 Counterexample::from_refutation(key, &calls, &found),
                             ))));
                         }
@@ -444,7 +446,7 @@ fn check_keys<'m>(
                     let stuck = simplified.as_ref().map_or(stuck.clone(), |simplified| {
                         simplified.map_to_original(stuck, &calls)
                     });
-                    let unminimized = Found::Not(Box::new(Counterexample::of(
+                    let unminimized = HistoryVerdict::Not(Box::new(Counterexample::new(
                         model,
                         key.clone(),
                         &calls,
@@ -462,7 +464,7 @@ fn check_keys<'m>(
                         options.explain,
                         &mut *options.may_explain,
                     );
-                    return Ok(result(Found::Not(Box::new(counterexample))));
+                    return Ok(result(HistoryVerdict::Not(Box::new(counterexample))));
                 }
                 Decision::Unknown { at, events } => {
                     if stopped {
@@ -492,8 +494,8 @@ fn check_keys<'m>(
     }
     orders.sort_by(|(a, _), (b, _)| a.cmp(b));
     Ok(result(match unknown {
-        None => Found::Linearizable(orders),
-        Some(so_far) => Found::Unknown(format!(
+        None => HistoryVerdict::Linearizable(orders),
+        Some(so_far) => HistoryVerdict::Unknown(format!(
             "{decided} of {key_count} keys were checked; {so_far}"
         )),
     }))
@@ -506,8 +508,8 @@ fn report_refuted<'m>(
     calls: &[OpaqueCall],
     refuted: Refuted<Erased<'m>>,
     options: &mut Options<'_>,
-    result: &dyn Fn(Found) -> Judged,
-) -> Judged {
+    result: &dyn Fn(HistoryVerdict) -> CheckResult,
+) -> CheckResult {
     let Refuted {
         parts,
         model: restricted_model,
@@ -519,17 +521,17 @@ fn report_refuted<'m>(
         looked_at: parts.clone(),
         ..found
     };
-    let unminimized = with_parts(Counterexample::of(
+    let unminimized = with_parts(Counterexample::new(
         specific,
         key.clone(),
         &restricted_calls,
         &stuck,
     ));
-    (options.found)(&result(Found::Not(Box::new(unminimized))));
+    (options.found)(&result(HistoryVerdict::Not(Box::new(unminimized))));
     if let Some(found) = model.refute_prefix(calls, stuck.call, &mut *options.may_explain) {
-        return result(Found::Not(Box::new(Counterexample::from_refutation(
-            key, calls, &found,
-        ))));
+        return result(HistoryVerdict::Not(Box::new(
+            Counterexample::from_refutation(key, calls, &found),
+        )));
     }
     let mut counterexample = with_parts(explain(
         specific,
@@ -542,7 +544,7 @@ fn report_refuted<'m>(
     if counterexample.about.is_empty() && !counterexample.minimal.is_empty() {
         counterexample.about = parts;
     }
-    result(Found::Not(Box::new(counterexample)))
+    result(HistoryVerdict::Not(Box::new(counterexample)))
 }
 
 /// Searches under each model in turn, and returns a model's index with its decision. That is the

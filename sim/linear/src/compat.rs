@@ -18,12 +18,12 @@ impl Format {
 }
 
 /// Converts a raw call to a model's input and output.
-pub type Parse<M> = fn(&RawCall, Reads) -> Parsed<<M as Model>::Input, <M as Model>::Output>;
+pub type Parse<M> = fn(&RawCall, NilReads) -> Parsed<<M as Model>::Input, <M as Model>::Output>;
 
 /// The former [`crate::Options`].
 pub struct Options<'w> {
     /// How a read of nil is interpreted.
-    pub reads: Reads,
+    pub reads: NilReads,
     /// Return a linearization for valid histories.
     pub order: bool,
     /// Minimize the counterexample of an invalid history.
@@ -56,12 +56,12 @@ pub enum Found {
     Unknown(String),
 }
 
-fn old_verdict(verdict: crate::Found) -> Found {
+fn old_verdict(verdict: crate::HistoryVerdict) -> Found {
     match verdict {
-        crate::Found::Linearizable(orders) => Found::Linearizable(orders),
-        crate::Found::Not(counterexample) => Found::Not(counterexample),
-        crate::Found::Unknown(why) => Found::Unknown(why),
-        crate::Found::Anomalies(_) => {
+        crate::HistoryVerdict::Linearizable(orders) => Found::Linearizable(orders),
+        crate::HistoryVerdict::Not(counterexample) => Found::Not(counterexample),
+        crate::HistoryVerdict::Unknown(why) => Found::Unknown(why),
+        crate::HistoryVerdict::Anomalies(_) => {
             unreachable!("only transaction models report anomalies, and this module has none")
         }
     }
@@ -78,19 +78,19 @@ fn effort(minimize: bool) -> Effort {
 /// Runs a check with the current equivalent of old options.
 fn adapt(
     options: &mut Options<'_>,
-    check: impl FnOnce(&mut crate::Options<'_>) -> Result<crate::Judged, Unreadable>,
-) -> Result<Judged, Unreadable> {
+    check: impl FnOnce(&mut crate::Options<'_>) -> Result<crate::CheckResult, UnsupportedCall>,
+) -> Result<Judged, UnsupportedCall> {
     let (watchdog, found) = (
         std::cell::RefCell::new(&mut *options.watchdog),
         &mut *options.found,
     );
     let poll = |progress| (*watchdog.borrow_mut())(progress);
-    let mut current = crate::Options::with(poll, poll, |judged| {
+    let mut current = crate::Options::with_callbacks(poll, poll, |judged| {
         found(&old_verdict(judged.verdict.clone()))
     });
     (current.reads, current.order, current.explain) =
         (options.reads, options.order, effort(options.explain));
-    let crate::Judged {
+    let crate::CheckResult {
         calls,
         keys,
         verdict,
@@ -113,12 +113,12 @@ pub fn judge<M>(
     keyed: bool,
     history: &RawHistory,
     options: &mut Options<'_>,
-) -> Result<Judged, Unreadable>
+) -> Result<Judged, UnsupportedCall>
 where
     M: Model<State: 'static, Input: 'static, Output: 'static>,
 {
     adapt(options, |options| {
-        crate::judge::<&M>(|_, _| vec![model], parse, keyed, history, options)
+        crate::check_history::<&M>(|_, _| vec![model], parse, keyed, history, options)
     })
 }
 
@@ -127,7 +127,7 @@ pub fn explain<M: Model>(
     model: &M,
     key: Option<Value>,
     calls: &[CallOf<M>],
-    stuck: &Stuck<M::State>,
+    stuck: &NotLinearizable<M::State>,
     small: bool,
     watchdog: Watchdog<'_>,
 ) -> Counterexample {
@@ -136,7 +136,7 @@ pub fn explain<M: Model>(
 
 /// The former [`crate::minimal`], which returns a pair.
 pub fn minimal<M: Model>(model: &M, calls: &[CallOf<M>]) -> (Vec<CallId>, usize) {
-    let (calls, relaxed, _) = crate::minimal(model, calls);
+    let (calls, relaxed, _) = crate::minimal_counterexample(model, calls);
     (calls, relaxed)
 }
 
@@ -147,7 +147,7 @@ pub struct Named {
     /// A one-line description.
     pub about: &'static str,
     /// Checks a history against the model.
-    pub judge: fn(&RawHistory, &mut Options<'_>) -> Result<Judged, Unreadable>,
+    pub judge: fn(&RawHistory, &mut Options<'_>) -> Result<Judged, UnsupportedCall>,
 }
 
 macro_rules! models {
@@ -176,3 +176,147 @@ pub const MODELS: &[Named] = models! {
     "queue": "a FIFO queue: enqueue, dequeue",
     "mutex": "a lock that is not re-entrant: acquire, release",
 };
+
+/// Deprecated names from release 6ceb66f.
+pub(crate) mod renamed {
+    use crate::{
+        CallId, CallOf, CheckResult, Counterexample, ErasedHistory, IncrementalChecker,
+        InitialState, Model, NotLinearizable, Opaque, Options, Progress, Value,
+    };
+
+    #[deprecated(note = "renamed to `CheckResult`")]
+    #[doc(hidden)]
+    pub use crate::CheckResult as Judged;
+    #[deprecated(note = "renamed to `ErasedHistory`")]
+    #[doc(hidden)]
+    pub use crate::ErasedHistory as Case;
+    #[deprecated(note = "renamed to `HistoryVerdict`")]
+    #[doc(hidden)]
+    pub use crate::HistoryVerdict as Found;
+    #[deprecated(note = "renamed to `IncrementalChecker`")]
+    #[doc(hidden)]
+    pub use crate::IncrementalChecker as Stream;
+    #[deprecated(note = "renamed to `InitialState`")]
+    #[doc(hidden)]
+    pub use crate::InitialState as Initial;
+    #[deprecated(note = "renamed to `NamedModel`")]
+    #[doc(hidden)]
+    pub use crate::NamedModel as Named;
+    #[deprecated(note = "renamed to `NilReads`")]
+    #[doc(hidden)]
+    pub use crate::NilReads as Reads;
+    #[deprecated(note = "renamed to `NotLinearizable`")]
+    #[doc(hidden)]
+    pub use crate::NotLinearizable as Stuck;
+    #[deprecated(note = "renamed to `OpKind`")]
+    #[doc(hidden)]
+    pub use crate::OpKind as Nature;
+    #[deprecated(note = "renamed to `PartialLinearization`")]
+    #[doc(hidden)]
+    pub use crate::PartialLinearization as Surviving;
+    #[deprecated(note = "renamed to `RawOutcome`")]
+    #[doc(hidden)]
+    pub use crate::RawOutcome as RawEnd;
+    #[deprecated(note = "renamed to `Refutation`")]
+    #[doc(hidden)]
+    pub use crate::Refutation as Outright;
+    #[deprecated(note = "renamed to `RegisterOp`")]
+    #[doc(hidden)]
+    pub use crate::RegisterOp as RegisterAsk;
+    #[deprecated(note = "renamed to `RegisterResponse`")]
+    #[doc(hidden)]
+    pub use crate::RegisterResponse as RegisterAnswer;
+    #[deprecated(note = "renamed to `SimplifiedHistory`")]
+    #[doc(hidden)]
+    pub use crate::SimplifiedHistory as Settled;
+    #[deprecated(note = "renamed to `SimplifiedOf`")]
+    #[doc(hidden)]
+    pub use crate::SimplifiedOf as SettledOf;
+    #[deprecated(note = "renamed to `UnsupportedCall`")]
+    #[doc(hidden)]
+    pub use crate::UnsupportedCall as Unreadable;
+    #[deprecated(note = "renamed to `bad_output`")]
+    #[doc(hidden)]
+    pub use crate::bad_output as bad_answer;
+    #[deprecated(note = "renamed to `check_history`")]
+    #[doc(hidden)]
+    pub use crate::check_history as judge;
+    #[deprecated(note = "renamed to `describe_dead_ends`")]
+    #[doc(hidden)]
+    pub use crate::describe_dead_ends as why;
+    #[deprecated(note = "renamed to `draw_calls`")]
+    #[doc(hidden)]
+    pub use crate::draw_calls as lanes;
+    #[deprecated(note = "renamed to `find_first_violation`")]
+    #[doc(hidden)]
+    pub use crate::find_first_violation as where_stuck;
+    #[deprecated(note = "renamed to `minimal_counterexample`")]
+    #[doc(hidden)]
+    pub use crate::minimal_counterexample as minimal;
+
+    /// Aliases in `frontier`.
+    pub(crate) mod frontier {
+        #[deprecated(note = "renamed to `NotLinearizable`")]
+        #[doc(hidden)]
+        pub use crate::frontier::NotLinearizable as Stuck;
+        #[deprecated(note = "renamed to `find_first_violation`")]
+        #[doc(hidden)]
+        pub use crate::frontier::find_first_violation as where_stuck;
+    }
+
+    /// Aliases in `fuzz`.
+    pub(crate) mod fuzz {
+        #[deprecated(note = "renamed to `RandomBelow`")]
+        #[doc(hidden)]
+        pub use crate::fuzz::RandomBelow as Draw;
+    }
+
+    impl InitialState {
+        #[deprecated(note = "renamed to `value_of`")]
+        #[doc(hidden)]
+        pub fn of(&self, key: Option<&Value>) -> Option<&Value> {
+            self.value_of(key)
+        }
+    }
+
+    impl<M: Model> IncrementalChecker<M> {
+        #[deprecated(note = "renamed to `mark_unknown`")]
+        #[doc(hidden)]
+        pub fn lost(&mut self, id: CallId) -> Result<(), &NotLinearizable<M::State>> {
+            self.mark_unknown(id)
+        }
+    }
+
+    impl<'w> Options<'w> {
+        #[deprecated(note = "renamed to `with_callbacks`")]
+        #[doc(hidden)]
+        pub fn with(
+            watchdog: impl FnMut(Progress) -> bool + 'w,
+            may_explain: impl FnMut(Progress) -> bool + 'w,
+            found: impl FnMut(&CheckResult) + 'w,
+        ) -> Self {
+            Self::with_callbacks(watchdog, may_explain, found)
+        }
+    }
+
+    impl<'m> ErasedHistory<'m> {
+        #[deprecated(note = "renamed to `counterexample`")]
+        #[doc(hidden)]
+        pub fn ended(&self, stuck: &NotLinearizable<Opaque>) -> Counterexample {
+            self.counterexample(stuck)
+        }
+    }
+
+    impl Counterexample {
+        #[deprecated(note = "renamed to `new`")]
+        #[doc(hidden)]
+        pub fn of<M: Model>(
+            model: &M,
+            key: Option<Value>,
+            calls: &[CallOf<M>],
+            stuck: &NotLinearizable<M::State>,
+        ) -> Counterexample {
+            Self::new::<M>(model, key, calls, stuck)
+        }
+    }
+}

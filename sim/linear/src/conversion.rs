@@ -1,11 +1,11 @@
 //! Options and errors for converting raw calls to a model's inputs and outputs.
 
-use crate::raw::{RawCall, RawEnd, Value};
+use crate::raw::{RawCall, RawOutcome, Value};
 use squall_input::excerpt;
 
 /// The meaning of a read that returned nil.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reads {
+pub enum NilReads {
     /// The read observed that there was no value.
     NilIsSeen,
     /// The result is unknown, so the read is always legal. Knossos's models use this convention.
@@ -14,7 +14,7 @@ pub enum Reads {
 
 /// The initial state of the objects in a history.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Initial {
+pub enum InitialState {
     /// The model's own default, such as nil or an empty collection.
     #[default]
     Default,
@@ -26,14 +26,14 @@ pub enum Initial {
     Unknown,
 }
 
-impl Initial {
+impl InitialState {
     /// Returns the initial value given for `key`, or `None` if it is unknown or the model's
     /// default.
-    pub fn of(&self, key: Option<&Value>) -> Option<&Value> {
+    pub fn value_of(&self, key: Option<&Value>) -> Option<&Value> {
         match self {
-            Initial::Default | Initial::Unknown => None,
-            Initial::Value(value) => Some(value),
-            Initial::Keys(all) => all
+            InitialState::Default | InitialState::Unknown => None,
+            InitialState::Value(value) => Some(value),
+            InitialState::Keys(all) => all
                 .iter()
                 .find(|(name, _)| Some(name) == key)
                 .map(|(_, value)| value),
@@ -43,12 +43,12 @@ impl Initial {
 
 /// The result of converting a raw call: the model's input and, if observed, its output. `Ok(None)`
 /// drops a call that had no effect.
-pub type Parsed<I, O> = Result<Option<(I, Option<O>)>, Unreadable>;
+pub type Parsed<I, O> = Result<Option<(I, Option<O>)>, UnsupportedCall>;
 
 /// The error for a call that a model cannot interpret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`{}` by process {process}: {what}", excerpt(.kind))]
-pub struct Unreadable {
+pub struct UnsupportedCall {
     /// The name of the call's operation.
     pub kind: String,
     /// The process that made the call.
@@ -59,12 +59,12 @@ pub struct Unreadable {
 
 /// Rejects a call whose kind or input the model does not support. `expects` describes what it does
 /// support.
-pub fn bad_input<T>(call: &RawCall, expects: &str) -> Result<T, Unreadable> {
+pub fn bad_input<T>(call: &RawCall, expects: &str) -> Result<T, UnsupportedCall> {
     let what = format!(
         "with `{}`; this model takes {expects}",
         excerpt(&call.input.to_string())
     );
-    Err(Unreadable {
+    Err(UnsupportedCall {
         kind: call.kind.to_string(),
         process: call.process.clone(),
         what,
@@ -73,16 +73,16 @@ pub fn bad_input<T>(call: &RawCall, expects: &str) -> Result<T, Unreadable> {
 
 /// Rejects a call whose result the model does not support. `expects` describes what it does
 /// support.
-pub fn bad_answer<T>(call: &RawCall, expects: &str) -> Result<T, Unreadable> {
+pub fn bad_output<T>(call: &RawCall, expects: &str) -> Result<T, UnsupportedCall> {
     let outcome = match &call.end {
-        RawEnd::Ok(Some(value)) => format!("answered with `{}`", excerpt(&value.to_string())),
-        RawEnd::Ok(None) => "returned no value".to_string(),
-        RawEnd::Failed(Some(why)) => format!("failed with `{}`", excerpt(&why.to_string())),
-        RawEnd::Failed(None) => "failed".to_string(),
-        RawEnd::Unknown => "did not return".to_string(),
+        RawOutcome::Ok(Some(value)) => format!("answered with `{}`", excerpt(&value.to_string())),
+        RawOutcome::Ok(None) => "returned no value".to_string(),
+        RawOutcome::Failed(Some(why)) => format!("failed with `{}`", excerpt(&why.to_string())),
+        RawOutcome::Failed(None) => "failed".to_string(),
+        RawOutcome::Unknown => "did not return".to_string(),
     };
     let what = format!("{outcome}; this model takes {expects}");
-    Err(Unreadable {
+    Err(UnsupportedCall {
         kind: call.kind.to_string(),
         process: call.process.clone(),
         what,

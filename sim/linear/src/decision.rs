@@ -29,7 +29,7 @@ pub enum Decision<S> {
     /// indeterminate calls that did not take effect in it.
     Linearizable(Vec<CallId>),
     /// The history is not linearizable.
-    Stuck(Stuck<S>),
+    Stuck(NotLinearizable<S>),
     /// The watchdog stopped the search. The history is linearizable up to the return of `at`.
     Unknown {
         /// The call that was being processed.
@@ -48,7 +48,7 @@ impl<S> Decision<S> {
 
 /// The point in a history at which the search ran out of possible linearizations.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Stuck<S> {
+pub struct NotLinearizable<S> {
     /// The call whose return could not be linearized.
     pub call: CallId,
     /// The states that were possible just before that return.

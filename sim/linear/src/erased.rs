@@ -8,11 +8,11 @@
 //! cached. That matters little, because the searches mostly compare the IDs of interned states.
 
 use crate::{
-    call::{Call, CallId, Settled},
-    decision::{Decision, Stuck, Watchdog},
+    call::{Call, CallId, SimplifiedHistory},
+    decision::{Decision, NotLinearizable, Watchdog},
     explain::{Counterexample, Effort, explain},
     frontier::decide,
-    model::{CallOf, Model, Nature, Outright, SettledOf, Suspects},
+    model::{CallOf, Model, OpKind, Refutation, SimplifiedOf, Suspects},
     raw::Value,
 };
 use rustc_hash::FxBuildHasher;
@@ -219,7 +219,7 @@ trait DynModel<'m> {
     fn can_prune(&self) -> bool;
     fn init(&self) -> Opaque;
     fn step(&self, state: &Opaque, call: Observed<'_>) -> Option<Opaque>;
-    fn op_kind(&self, call: Observed<'_>) -> Nature;
+    fn op_kind(&self, call: Observed<'_>) -> OpKind;
     fn is_unreachable(&self, state: &Opaque, input: &Opaque, output: &OpaqueOutput) -> bool;
     fn same_output(&self, one: Option<&OpaqueOutput>, other: Option<&OpaqueOutput>) -> bool;
     fn depends_on(&self, call: Observed<'_>, dependency: Observed<'_>) -> bool;
@@ -231,15 +231,15 @@ trait DynModel<'m> {
     ) -> Option<(Opaque, Option<OpaqueOutput>)>;
     fn for_parts(&self, kept: &BTreeSet<Value>) -> Option<Erased<'m>>;
     fn suspects(&self, calls: &[OpaqueCall]) -> Suspects;
-    fn refute(&self, calls: &[OpaqueCall]) -> Option<Outright>;
+    fn refute(&self, calls: &[OpaqueCall]) -> Option<Refutation>;
     fn refute_prefix(
         &self,
         calls: &[OpaqueCall],
         last: CallId,
         watchdog: Watchdog<'_>,
-    ) -> Option<Outright>;
+    ) -> Option<Refutation>;
     fn construct_order(&self, calls: &[OpaqueCall]) -> Option<Vec<CallId>>;
-    fn simplify(&self, calls: &[OpaqueCall]) -> Option<Settled<Opaque, OpaqueOutput>>;
+    fn simplify(&self, calls: &[OpaqueCall]) -> Option<SimplifiedHistory<Opaque, OpaqueOutput>>;
     fn groups(&self, calls: &[OpaqueCall]) -> Option<Vec<usize>>;
     fn show_state(&self, state: &Opaque) -> String;
     fn show_call(&self, call: Observed<'_>) -> String;
@@ -264,7 +264,7 @@ where
             .step(state.get(), input.get(), downcast_output(output))
             .map(Opaque::new)
     }
-    fn op_kind(&self, (input, output): Observed<'_>) -> Nature {
+    fn op_kind(&self, (input, output): Observed<'_>) -> OpKind {
         (**self).op_kind(input.get(), downcast_output(output))
     }
     fn is_unreachable(&self, state: &Opaque, input: &Opaque, output: &OpaqueOutput) -> bool {
@@ -296,7 +296,7 @@ where
     fn suspects(&self, calls: &[OpaqueCall]) -> Suspects {
         (**self).suspects(&self.history(calls))
     }
-    fn refute(&self, calls: &[OpaqueCall]) -> Option<Outright> {
+    fn refute(&self, calls: &[OpaqueCall]) -> Option<Refutation> {
         (**self).refute(&self.history(calls))
     }
     fn refute_prefix(
@@ -304,14 +304,14 @@ where
         calls: &[OpaqueCall],
         last: CallId,
         watchdog: Watchdog<'_>,
-    ) -> Option<Outright> {
+    ) -> Option<Refutation> {
         (**self).refute_prefix(&self.history(calls), last, watchdog)
     }
     fn construct_order(&self, calls: &[OpaqueCall]) -> Option<Vec<CallId>> {
         (**self).construct_order(&self.history(calls))
     }
-    fn simplify(&self, calls: &[OpaqueCall]) -> Option<Settled<Opaque, OpaqueOutput>> {
-        let Settled {
+    fn simplify(&self, calls: &[OpaqueCall]) -> Option<SimplifiedHistory<Opaque, OpaqueOutput>> {
+        let SimplifiedHistory {
             calls,
             pairs,
             scale,
@@ -320,7 +320,7 @@ where
             .into_iter()
             .map(|(insertion, removal)| (erased(insertion), erased(removal)))
             .collect();
-        Some(Settled {
+        Some(SimplifiedHistory {
             calls: calls.into_iter().map(erased).collect(),
             pairs,
             scale,
@@ -356,7 +356,7 @@ impl Model for Erased<'_> {
     ) -> Option<Opaque> {
         self.0.step(state, (input, output))
     }
-    fn op_kind(&self, input: &Opaque, output: Option<&OpaqueOutput>) -> Nature {
+    fn op_kind(&self, input: &Opaque, output: Option<&OpaqueOutput>) -> OpKind {
         self.0.op_kind((input, output))
     }
     fn is_unreachable(&self, state: &Opaque, input: &Opaque, output: &OpaqueOutput) -> bool {
@@ -385,7 +385,7 @@ impl Model for Erased<'_> {
     fn suspects(&self, calls: &[OpaqueCall]) -> Suspects {
         self.0.suspects(calls)
     }
-    fn refute(&self, calls: &[OpaqueCall]) -> Option<Outright> {
+    fn refute(&self, calls: &[OpaqueCall]) -> Option<Refutation> {
         self.0.refute(calls)
     }
     fn refute_prefix(
@@ -393,13 +393,13 @@ impl Model for Erased<'_> {
         calls: &[OpaqueCall],
         last: CallId,
         watchdog: Watchdog<'_>,
-    ) -> Option<Outright> {
+    ) -> Option<Refutation> {
         self.0.refute_prefix(calls, last, watchdog)
     }
     fn construct_order(&self, calls: &[OpaqueCall]) -> Option<Vec<CallId>> {
         self.0.construct_order(calls)
     }
-    fn simplify(&self, calls: &[OpaqueCall]) -> Option<SettledOf<Self>> {
+    fn simplify(&self, calls: &[OpaqueCall]) -> Option<SimplifiedOf<Self>> {
         self.0.simplify(calls)
     }
     fn groups(&self, calls: &[OpaqueCall]) -> Option<Vec<usize>> {
@@ -420,25 +420,25 @@ impl Model for Erased<'_> {
 ///
 /// # Examples
 /// ```
-/// use squall_linear::{Call, CallId, Case, Register, RegisterOp, RegisterResponse, unlimited};
+/// use squall_linear::{Call, CallId, ErasedHistory, Register, RegisterOp, RegisterResponse, unlimited};
 ///
 /// let output = Some(RegisterResponse::Holds(0));
 /// let read = Call { id: CallId(1), input: RegisterOp::Read, output, invoked: 0, returned: 1 };
-/// let case = Case::new(&Register(0), vec![read]);
+/// let case = ErasedHistory::new(&Register(0), vec![read]);
 /// assert!(case.decide(false, &mut unlimited).is_linearizable());
 /// ```
-pub struct Case<'m> {
+pub struct ErasedHistory<'m> {
     model: Erased<'m>,
     calls: Vec<OpaqueCall>,
 }
 
-impl<'m> Case<'m> {
+impl<'m> ErasedHistory<'m> {
     /// Prepares `calls` for checking against `model`.
-    pub fn new<M>(model: &'m M, calls: Vec<CallOf<M>>) -> Case<'m>
+    pub fn new<M>(model: &'m M, calls: Vec<CallOf<M>>) -> ErasedHistory<'m>
     where
         M: Model<State: 'static, Input: 'static, Output: 'static>,
     {
-        Case {
+        ErasedHistory {
             model: Erased::borrowed(model),
             calls: calls.into_iter().map(erased).collect(),
         }
@@ -450,15 +450,15 @@ impl<'m> Case<'m> {
         decide(&self.model, &self.calls, order, watchdog)
     }
 
-    /// Describes a violation without minimizing it, like [`Counterexample::of`].
-    pub fn ended(&self, stuck: &Stuck<Opaque>) -> Counterexample {
-        Counterexample::of(&self.model, None, &self.calls, stuck)
+    /// Describes a violation without minimizing it, like [`Counterexample::new`].
+    pub fn counterexample(&self, stuck: &NotLinearizable<Opaque>) -> Counterexample {
+        Counterexample::new(&self.model, None, &self.calls, stuck)
     }
 
     /// Describes a violation and minimizes it, like [`explain`].
     pub fn explain(
         &self,
-        stuck: &Stuck<Opaque>,
+        stuck: &NotLinearizable<Opaque>,
         effort: Effort,
         watchdog: Watchdog<'_>,
     ) -> Counterexample {

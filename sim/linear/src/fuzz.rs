@@ -5,13 +5,13 @@
 //! reductions that minimize counterexamples must also keep it valid.
 
 use crate::{
-    AppendKv, Bank, Call, CallId, CallOf, Counter, Decision, Model, MultiRegister, Mutex, NEVER,
-    Progress, Queue, Register, RegisterOp, RegisterResponse, Set, Stack, Stream, UnorderedQueue,
-    Value, decide, decide_from,
+    AppendKv, Bank, Call, CallId, CallOf, Counter, Decision, IncrementalChecker, Model,
+    MultiRegister, Mutex, NEVER, Progress, Queue, Register, RegisterOp, RegisterResponse, Set,
+    Stack, UnorderedQueue, Value, decide, decide_from,
     erased::{Erased, OpaqueCall, erased},
     explain::{stays_linearizable, suffix},
     frontier::{Strategy, decide_with, visit_returns},
-    has_no_order, minimal,
+    has_no_order, minimal_counterexample,
     models::{append_kv, bank, counter, multi_register, mutex, queue, set, stack},
     refute::{refute_by_pairs, refute_by_parts},
     replay,
@@ -20,12 +20,15 @@ use crate::{
 };
 use std::sync::Arc;
 
+#[allow(deprecated)]
+pub use crate::compat::renamed::fuzz::*;
+
 /// The visit limit for the approximate searches. The relaxed search need not terminate, for example
 /// if it can repeat an enqueue forever.
 const APPROXIMATE_VISITS_MAX: u64 = 1 << 10;
 
 /// A source of randomness: given `n`, it returns a number below `n`.
-pub type Draw<'d> = &'d mut dyn FnMut(u64) -> u64;
+pub type RandomBelow<'d> = &'d mut dyn FnMut(u64) -> u64;
 
 /// A summary of one fuzzed history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,10 +45,10 @@ pub struct Round {
 ///
 /// # Errors
 /// If [`compare`] fails.
-pub fn round(draw: Draw<'_>) -> Result<Round, String> {
+pub fn round(draw: RandomBelow<'_>) -> Result<Round, String> {
     match draw(10) {
         0 => {
-            let input = |draw: Draw<'_>| match draw(3) {
+            let input = |draw: RandomBelow<'_>| match draw(3) {
                 0 => RegisterOp::Read,
                 1 => RegisterOp::Write(draw(3) + 1),
                 _ => RegisterOp::Cas {
@@ -53,7 +56,7 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
                     to: draw(3) + 1,
                 },
             };
-            let output = |draw: Draw<'_>, input: &RegisterOp<u64>| match input {
+            let output = |draw: RandomBelow<'_>, input: &RegisterOp<u64>| match input {
                 RegisterOp::Read => RegisterResponse::Holds(draw(4)),
                 RegisterOp::Write(_) => RegisterResponse::Written,
                 RegisterOp::Cas { .. } => RegisterResponse::Swapped(draw(2) == 0),
@@ -65,13 +68,14 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
             let model = AppendKv {
                 grows: draw(2) == 0,
             };
-            let text = |draw: Draw<'_>| -> Arc<str> { ["a", "b", "ab"][draw(3) as usize].into() };
-            let input = |draw: Draw<'_>| match draw(5) {
+            let text =
+                |draw: RandomBelow<'_>| -> Arc<str> { ["a", "b", "ab"][draw(3) as usize].into() };
+            let input = |draw: RandomBelow<'_>| match draw(5) {
                 0 | 1 => AppendKvOp::Get,
                 2 if !model.grows => AppendKvOp::Put(text(draw)),
                 _ => AppendKvOp::Append(text(draw)),
             };
-            let output = |draw: Draw<'_>, input: &AppendKvOp| {
+            let output = |draw: RandomBelow<'_>, input: &AppendKvOp| {
                 let shown = || {
                     (0..draw(4))
                         .map(|_| text(draw).to_string())
@@ -84,14 +88,14 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
         }
         2 => {
             use set::{SetOp, SetResponse};
-            let member = |draw: Draw<'_>| Value::Int(draw(3) as i64);
-            let input = |draw: Draw<'_>| match draw(5) {
+            let member = |draw: RandomBelow<'_>| Value::Int(draw(3) as i64);
+            let input = |draw: RandomBelow<'_>| match draw(5) {
                 0 | 1 => SetOp::Add(member(draw)),
                 2 => SetOp::Remove(member(draw)),
                 3 => SetOp::Contains(member(draw)),
                 _ => SetOp::Read,
             };
-            let output = |draw: Draw<'_>, input: &SetOp| match input {
+            let output = |draw: RandomBelow<'_>, input: &SetOp| match input {
                 SetOp::Add(_) | SetOp::Remove(_) => SetResponse::Done,
                 SetOp::Contains(_) => SetResponse::Has(draw(2) == 0),
                 SetOp::Read => {
@@ -108,7 +112,7 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
         }
         3 => {
             use queue::QueueOp;
-            let input = |draw: Draw<'_>| {
+            let input = |draw: RandomBelow<'_>| {
                 if draw(2) == 0 {
                     QueueOp::Dequeue
                 } else {
@@ -122,7 +126,7 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
         }
         4 => {
             use mutex::MutexOp;
-            let input = |draw: Draw<'_>| {
+            let input = |draw: RandomBelow<'_>| {
                 let process = Value::Int(draw(3) as i64);
                 if draw(2) == 0 {
                     MutexOp::Acquire(process)
@@ -134,7 +138,7 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
         }
         5 => {
             use stack::StackOp;
-            let input = |draw: Draw<'_>| {
+            let input = |draw: RandomBelow<'_>| {
                 if draw(2) == 0 {
                     StackOp::Pop
                 } else {
@@ -148,7 +152,7 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
         }
         6 => {
             use queue::QueueOp;
-            let input = |draw: Draw<'_>| {
+            let input = |draw: RandomBelow<'_>| {
                 if draw(2) == 0 {
                     QueueOp::Dequeue
                 } else {
@@ -164,14 +168,14 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
         }
         7 => {
             use counter::CounterOp;
-            let input = |draw: Draw<'_>| {
+            let input = |draw: RandomBelow<'_>| {
                 if draw(2) == 0 {
                     CounterOp::Read
                 } else {
                     CounterOp::Add(draw(4) as i64 - 1)
                 }
             };
-            let output = |draw: Draw<'_>, input: &CounterOp| {
+            let output = |draw: RandomBelow<'_>, input: &CounterOp| {
                 (*input == CounterOp::Read).then(|| draw(8) as i64 - 2)
             };
             compare(&Counter(0), &history(&Counter(0), draw, &input, &output))
@@ -180,7 +184,7 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
             use bank::BankOp;
             let account = |n: u64| Value::Int(n as i64);
             let model = Bank([(account(0), 2), (account(1), 2)].into());
-            let input = |draw: Draw<'_>| match draw(2) {
+            let input = |draw: RandomBelow<'_>| match draw(2) {
                 0 => BankOp::Read,
                 _ => {
                     let from = draw(2);
@@ -191,7 +195,7 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
                     }
                 }
             };
-            let output = |draw: Draw<'_>, input: &BankOp| {
+            let output = |draw: RandomBelow<'_>, input: &BankOp| {
                 let on = draw(6) as i64 - 1;
                 let other = if draw(6) == 0 { draw(6) as i64 } else { 4 - on };
                 (*input == BankOp::Read).then(|| [(account(0), on), (account(1), other)].into())
@@ -200,7 +204,7 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
         }
         _ => {
             use multi_register::Step;
-            let step = |draw: Draw<'_>| {
+            let step = |draw: RandomBelow<'_>| {
                 let (key, value) = (
                     Value::Int(draw(2) as i64),
                     if draw(3) == 0 {
@@ -215,7 +219,8 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
                     Step::Write(key, value)
                 }
             };
-            let input = |draw: Draw<'_>| (0..draw(2) + 1).map(|_| step(draw)).collect::<Vec<_>>();
+            let input =
+                |draw: RandomBelow<'_>| (0..draw(2) + 1).map(|_| step(draw)).collect::<Vec<_>>();
             let model = MultiRegister::default();
             compare(&model, &history(&model, draw, &input, &|_, _| ()))
         }
@@ -223,7 +228,7 @@ pub fn round(draw: Draw<'_>) -> Result<Round, String> {
 }
 
 /// Returns a random result for a dequeue or a pop.
-fn removed_value(draw: Draw<'_>) -> Value {
+fn removed_value(draw: RandomBelow<'_>) -> Value {
     match draw(5) {
         0 => Value::Nil,
         n => Value::Int(n as i64 - 1),
@@ -234,9 +239,9 @@ fn removed_value(draw: Draw<'_>) -> Value {
 /// some may be wrong.
 fn history<M: Model>(
     model: &M,
-    draw: Draw<'_>,
-    input: &dyn Fn(Draw<'_>) -> M::Input,
-    output: &dyn Fn(Draw<'_>, &M::Input) -> M::Output,
+    draw: RandomBelow<'_>,
+    input: &dyn Fn(RandomBelow<'_>) -> M::Input,
+    output: &dyn Fn(RandomBelow<'_>, &M::Input) -> M::Output,
 ) -> Vec<CallOf<M>> {
     let processes = draw(6) + 1;
     let (is_correct, mut state) = (draw(2) > 0, model.init());
@@ -345,7 +350,7 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
             }
         }
         Decision::Stuck(_) => {
-            let (kept, relaxed, whole) = minimal(model, calls);
+            let (kept, relaxed, whole) = minimal_counterexample(model, calls);
             counterexample = kept.len();
             // The counterexample is invalid on its own only if no call was relaxed and it covers
             // the whole state from the start of the history.
@@ -486,7 +491,7 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
             }
         }
     }
-    let mut stream = Stream::new(model.clone());
+    let mut stream = IncrementalChecker::new(model.clone());
     let mut events: Vec<(usize, bool, &OpaqueCall)> =
         calls.iter().map(|c| (c.invoked, false, c)).collect();
     events.extend(

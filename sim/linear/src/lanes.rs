@@ -140,7 +140,7 @@ const CALLS_MAX: usize = 60;
 ///
 /// The timeline shows the order of invocations and returns, not their times. Unknown IDs are
 /// skipped, and only the last 60 calls are drawn.
-pub fn lanes(
+pub fn draw_calls(
     history: &RawHistory,
     ids: &[CallId],
     describe: impl Fn(&RawCall) -> String,
@@ -197,7 +197,7 @@ mod tests {
                     {:process 1, :type :ok, :f :read, :value 1}\n\
                     {:process 0, :type :info, :f :write, :value 1}\n";
         let (_, history) = formats::read(text, Default::default()).unwrap();
-        let shown = lanes(&history, &[CallId(1), CallId(2)], |call| {
+        let shown = draw_calls(&history, &[CallId(1), CallId(2)], |call| {
             call.kind.to_string()
         });
         assert_eq!(
@@ -217,7 +217,7 @@ mod tests {
         let (_, history) =
             formats::read(&(1..=100).map(call).collect::<String>(), Default::default()).unwrap();
         let ids: Vec<CallId> = history.calls.iter().map(|call| call.id).collect();
-        let shown = lanes(&history, &ids, |call| call.kind.to_string());
+        let shown = draw_calls(&history, &ids, |call| call.kind.to_string());
         assert!(
             shown.starts_with("  ... and 40 more before these\n"),
             "{shown}"
@@ -234,7 +234,7 @@ mod tests {
         let text = "{:process 0, :type :invoke, :f :read, :value nil}\n\
                     {:process 0, :type :ok, :f :read, :value 1}\n";
         let (_, history) = formats::read(text, Default::default()).unwrap();
-        let shown = lanes(&history, &[CallId(1)], |_| "é\n".repeat(70_000));
+        let shown = draw_calls(&history, &[CallId(1)], |_| "é\n".repeat(70_000));
         assert!(
             shown.lines().count() == 1
                 && shown.chars().count() < 300

@@ -19,7 +19,7 @@
 //!     call(3, Read, Some(Holds(2)), 3, 4),  // but takes effect,
 //!     call(4, Read, Some(Holds(1)), 5, 6),  // so this read is stale
 //! ];
-//! let Decision::Stuck(violation) = decide(&Register(0), &history, false, &mut unlimited) else {
+//! let Decision::NotLinearizable(violation) = decide(&Register(0), &history, false, &mut unlimited) else {
 //!     panic!("the last read is stale");
 //! };
 //! assert_eq!((violation.call, violation.states), (CallId(4), vec![2]));
@@ -36,10 +36,10 @@
 //! | Specify your own object | [`Model`] |
 //! | Check typed calls on one object | [`decide`] |
 //! | Minimize a counterexample | [`explain()`] |
-//! | Check a history while it is being recorded | [`Stream`] |
+//! | Check a history while it is being recorded | [`IncrementalChecker`] |
 //! | Parse a Jepsen, Knossos, Elle or Porcupine history | [`formats::read`] |
 //! | Check a parsed history with a built-in model | [`MODELS`] |
-//! | Check a parsed history with your own model | [`judge()`] |
+//! | Check a parsed history with your own model | [`check_history()`] |
 //! | Check transactions at an isolation level | [`txn::check`] |
 //! | Draw calls as a text timeline | [`lanes()`] |
 //!
@@ -89,26 +89,26 @@ pub mod txn;
 mod verdict;
 
 pub use brute_force::{replay, some_order_exists};
-pub use call::{Call, CallId, NEVER, Settled};
-pub use check::{Found, Judged, Options, StreamingVerdict, judge};
+pub use call::{Call, CallId, NEVER, SimplifiedHistory};
+pub use check::{CheckResult, HistoryVerdict, Options, StreamingVerdict, check_history};
 #[allow(deprecated)]
 #[doc(hidden)]
-pub use compat::Parse;
-pub use decision::{Decision, Progress, Stuck, unlimited};
-pub use erased::{Case, Opaque};
-pub use explain::{Counterexample, Effort, Surviving, explain, has_no_order, minimal, why};
-pub use frontier::{decide, decide_from, where_stuck};
+pub use compat::{Parse, renamed::*};
+pub use conversion::{InitialState, NilReads, Parsed, UnsupportedCall, bad_input, bad_output};
+pub use decision::{Decision, NotLinearizable, Progress, unlimited};
+pub use erased::{ErasedHistory, Opaque};
+pub use explain::{
+    Counterexample, Effort, PartialLinearization, describe_dead_ends, explain, has_no_order,
+    minimal_counterexample,
+};
+pub use frontier::{decide, decide_from, find_first_violation};
 pub use isolation::{Anomaly, Isolation};
-pub use lanes::{Lanes, lanes};
-pub use model::{CallOf, Model, Nature, Outright, SettledOf, Suspects};
+pub use lanes::{Lanes, draw_calls};
+pub use model::{CallOf, Model, OpKind, Refutation, SimplifiedOf, Suspects};
 pub use models::{
-    AppendKv, Bank, Counter, FencedMutex, MODELS, MultiRegister, Mutex, Named, PriorityQueue,
+    AppendKv, Bank, Counter, FencedMutex, MODELS, MultiRegister, Mutex, NamedModel, PriorityQueue,
     Queue, ReentrantMutex, Register, RegisterOp, RegisterResponse, Semaphore, Set, Stack,
     UnorderedQueue,
 };
-// The names of release 6ceb66f.
-pub use conversion::{Initial, Parsed, Reads, Unreadable, bad_answer, bad_input};
-#[doc(hidden)]
-pub use models::{RegisterOp as RegisterAsk, RegisterResponse as RegisterAnswer};
-pub use raw::{RawCall, RawEnd, RawHistory, Remark, Value};
-pub use stream::Stream;
+pub use raw::{RawCall, RawHistory, RawOutcome, Remark, Value};
+pub use stream::IncrementalChecker;

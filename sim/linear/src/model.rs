@@ -1,7 +1,7 @@
 //! The [`Model`] trait: a sequential specification, with optional hints for the search.
 
 use crate::{
-    call::{Call, CallId, Settled},
+    call::{Call, CallId, SimplifiedHistory},
     decision::Watchdog,
     raw::Value,
 };
@@ -9,7 +9,7 @@ use std::{collections::BTreeSet, hash::Hash};
 
 /// The kind of effect that a call has on the state. See [`Model::op_kind`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Nature {
+pub enum OpKind {
     /// The call is read-only: it changes nothing in *any* state in which it is legal. A write never
     /// qualifies, even if the state already has its value. Marking one gives wrong verdicts.
     Observes,
@@ -26,7 +26,7 @@ pub enum Nature {
 
 /// A violation that a model found by its own reasoning. See [`Model::refute`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Outright {
+pub struct Refutation {
     /// The calls that are not linearizable whether or not the others took effect, in order of
     /// invocation.
     pub calls: Vec<CallId>,
@@ -58,7 +58,7 @@ pub struct Suspects {
 /// for counterexamples.
 ///
 /// ```
-/// use squall_linear::{Call, CallId, Model, Nature, decide, unlimited};
+/// use squall_linear::{Call, CallId, Model, OpKind, decide, unlimited};
 ///
 /// /// A counter. The input `Some(n)` adds `n`, and `None` reads the sum.
 /// struct Counter;
@@ -85,8 +85,8 @@ pub struct Suspects {
 ///     }
 ///
 ///     // An optional hint that speeds up the search.
-///     fn op_kind(&self, input: &Option<i64>, _: Option<&i64>) -> Nature {
-///         if input.is_none() { Nature::Observes } else { Nature::Adds }
+///     fn op_kind(&self, input: &Option<i64>, _: Option<&i64>) -> OpKind {
+///         if input.is_none() { OpKind::Observes } else { OpKind::Adds }
 ///     }
 /// }
 ///
@@ -143,9 +143,9 @@ pub trait Model {
 
     /// Hint: classifies a call by its effect on the state.
     ///
-    /// This is the most useful hint: marking reads as [`Nature::Observes`] removes most of the
-    /// branching from the search. The default, [`Nature::Changes`], is always correct.
-    fn op_kind(&self, input: &Self::Input, output: Option<&Self::Output>) -> Nature {
+    /// This is the most useful hint: marking reads as [`OpKind::Observes`] removes most of the
+    /// branching from the search. The default, [`OpKind::Changes`], is always correct.
+    fn op_kind(&self, input: &Self::Input, output: Option<&Self::Output>) -> OpKind {
         self.nature(input, output)
     }
 
@@ -156,7 +156,7 @@ pub trait Model {
     }
 
     /// Hint: returns whether the read `input` cannot return `output` in `state` or in any later
-    /// state, unless a call [overwrites](Nature::Overwrites) the state first.
+    /// state, unless a call [overwrites](OpKind::Overwrites) the state first.
     ///
     /// The search prunes such states. The default, `false`, is always correct.
     fn is_unreachable(
@@ -180,7 +180,7 @@ pub trait Model {
 
     /// Hint: looks for a violation without searching, for example by checking an invariant. The
     /// default, `None`, proves nothing.
-    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Outright>
+    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Refutation>
     where
         Self: Sized,
     {
@@ -194,7 +194,7 @@ pub trait Model {
         calls: &[CallOf<Self>],
         last: CallId,
         watchdog: Watchdog<'_>,
-    ) -> Option<Outright>
+    ) -> Option<Refutation>
     where
         Self: Sized,
     {
@@ -212,7 +212,7 @@ pub trait Model {
 
     /// Hint: returns an equivalent history that is easier to search, with irrelevant indeterminate
     /// calls removed and intervals narrowed. The default, `None`, leaves the history as it is.
-    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>>
+    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>>
     where
         Self: Sized,
     {
@@ -297,8 +297,8 @@ pub trait Model {
 
     /// The former name of [`Model::op_kind`].
     #[doc(hidden)]
-    fn nature(&self, _input: &Self::Input, _output: Option<&Self::Output>) -> Nature {
-        Nature::Changes
+    fn nature(&self, _input: &Self::Input, _output: Option<&Self::Output>) -> OpKind {
+        OpKind::Changes
     }
 
     /// The former name of [`Model::same_output`].
@@ -321,7 +321,7 @@ pub trait Model {
 
     /// The former name of [`Model::refute`].
     #[doc(hidden)]
-    fn outright(&self, _calls: &[CallOf<Self>]) -> Option<Outright>
+    fn outright(&self, _calls: &[CallOf<Self>]) -> Option<Refutation>
     where
         Self: Sized,
     {
@@ -335,7 +335,7 @@ pub trait Model {
         _calls: &[CallOf<Self>],
         _last: CallId,
         _watchdog: Watchdog<'_>,
-    ) -> Option<Outright>
+    ) -> Option<Refutation>
     where
         Self: Sized,
     {
@@ -353,7 +353,7 @@ pub trait Model {
 
     /// The former name of [`Model::simplify`].
     #[doc(hidden)]
-    fn settled(&self, _calls: &[CallOf<Self>]) -> Option<SettledOf<Self>>
+    fn settled(&self, _calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>>
     where
         Self: Sized,
     {
@@ -404,7 +404,7 @@ impl<M: Model> Model for &M {
     }
 
     // `for_parts` keeps its default, because there is no new model to return a reference to.
-    fn op_kind(&self, input: &M::Input, output: Option<&M::Output>) -> Nature {
+    fn op_kind(&self, input: &M::Input, output: Option<&M::Output>) -> OpKind {
         (**self).op_kind(input, output)
     }
     fn same_output(&self, one: Option<&M::Output>, other: Option<&M::Output>) -> bool {
@@ -416,7 +416,7 @@ impl<M: Model> Model for &M {
     fn can_prune(&self) -> bool {
         (**self).can_prune()
     }
-    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
+    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Refutation> {
         (**self).refute(calls)
     }
     fn refute_prefix(
@@ -424,13 +424,13 @@ impl<M: Model> Model for &M {
         calls: &[CallOf<Self>],
         last: CallId,
         watchdog: Watchdog<'_>,
-    ) -> Option<Outright> {
+    ) -> Option<Refutation> {
         (**self).refute_prefix(calls, last, watchdog)
     }
     fn construct_order(&self, calls: &[CallOf<Self>]) -> Option<Vec<CallId>> {
         (**self).construct_order(calls)
     }
-    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
+    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>> {
         (**self).simplify(calls)
     }
     fn parts(&self, input: &M::Input, output: Option<&M::Output>) -> Option<Vec<Value>> {
@@ -458,7 +458,7 @@ impl<M: Model> Model for &M {
         (**self).groups(calls)
     }
 
-    fn nature(&self, input: &M::Input, output: Option<&M::Output>) -> Nature {
+    fn nature(&self, input: &M::Input, output: Option<&M::Output>) -> OpKind {
         (**self).nature(input, output)
     }
     fn alike(&self, one: Option<&M::Output>, other: Option<&M::Output>) -> bool {
@@ -470,7 +470,7 @@ impl<M: Model> Model for &M {
     fn may_lose_hope(&self) -> bool {
         (**self).may_lose_hope()
     }
-    fn outright(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
+    fn outright(&self, calls: &[CallOf<Self>]) -> Option<Refutation> {
         (**self).outright(calls)
     }
     fn without_order(
@@ -478,13 +478,13 @@ impl<M: Model> Model for &M {
         calls: &[CallOf<Self>],
         last: CallId,
         watchdog: Watchdog<'_>,
-    ) -> Option<Outright> {
+    ) -> Option<Refutation> {
         (**self).without_order(calls, last, watchdog)
     }
     fn built(&self, calls: &[CallOf<Self>]) -> Option<Vec<CallId>> {
         (**self).built(calls)
     }
-    fn settled(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
+    fn settled(&self, calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>> {
         (**self).settled(calls)
     }
     fn goes_with(
@@ -500,7 +500,7 @@ impl<M: Model> Model for &M {
 pub type CallOf<M> = Call<<M as Model>::Input, <M as Model>::Output>;
 
 /// A simplified history with the input and output types of the model `M`.
-pub type SettledOf<M> = Settled<<M as Model>::Input, <M as Model>::Output>;
+pub type SimplifiedOf<M> = SimplifiedHistory<<M as Model>::Input, <M as Model>::Output>;
 
 /// A history and its model, as passed to the steps of a search.
 pub(crate) struct Context<'c, M: Model> {

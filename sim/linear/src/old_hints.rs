@@ -12,7 +12,7 @@ macro_rules! forward_old_hints {
         $(forward_old_hints!(@one $name);)+
     };
     (@one nature) => {
-        fn nature(&self, input: &Self::Input, output: Option<&Self::Output>) -> $crate::Nature {
+        fn nature(&self, input: &Self::Input, output: Option<&Self::Output>) -> $crate::OpKind {
             self.op_kind(input, output)
         }
     };
@@ -37,7 +37,7 @@ macro_rules! forward_old_hints {
         }
     };
     (@one outright) => {
-        fn outright(&self, calls: &[$crate::CallOf<Self>]) -> Option<$crate::Outright> {
+        fn outright(&self, calls: &[$crate::CallOf<Self>]) -> Option<$crate::Refutation> {
             self.refute(calls)
         }
     };
@@ -47,7 +47,7 @@ macro_rules! forward_old_hints {
             calls: &[$crate::CallOf<Self>],
             last: $crate::CallId,
             watchdog: $crate::frontier::Watchdog<'_>,
-        ) -> Option<$crate::Outright> {
+        ) -> Option<$crate::Refutation> {
             self.refute_prefix(calls, last, watchdog)
         }
     };
@@ -57,7 +57,7 @@ macro_rules! forward_old_hints {
         }
     };
     (@one settled) => {
-        fn settled(&self, calls: &[$crate::CallOf<Self>]) -> Option<$crate::SettledOf<Self>> {
+        fn settled(&self, calls: &[$crate::CallOf<Self>]) -> Option<$crate::SimplifiedOf<Self>> {
             self.simplify(calls)
         }
     };
@@ -83,8 +83,8 @@ pub(crate) use forward_old_hints;
 mod tests {
     use crate::{
         AppendKv, Bank, Call, CallId, CallOf, Counter, FencedMutex, Model, MultiRegister, Mutex,
-        Nature, Outright, PriorityQueue, Queue, ReentrantMutex, Register, RegisterOp,
-        RegisterResponse, Semaphore, Set, SettledOf, Stack, UnorderedQueue, Value, decide,
+        OpKind, PriorityQueue, Queue, ReentrantMutex, Refutation, Register, RegisterOp,
+        RegisterResponse, Semaphore, Set, SimplifiedOf, Stack, UnorderedQueue, Value, decide,
         erased::{Erased, erased},
         frontier::Watchdog,
         models::{
@@ -127,7 +127,7 @@ mod tests {
         fn show_call(&self, input: &M::Input, output: Option<&M::Output>) -> String {
             self.0.show_call(input, output)
         }
-        fn nature(&self, input: &M::Input, output: Option<&M::Output>) -> Nature {
+        fn nature(&self, input: &M::Input, output: Option<&M::Output>) -> OpKind {
             self.0.nature(input, output)
         }
         fn alike(&self, one: Option<&M::Output>, other: Option<&M::Output>) -> bool {
@@ -139,7 +139,7 @@ mod tests {
         fn may_lose_hope(&self) -> bool {
             self.0.may_lose_hope()
         }
-        fn outright(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
+        fn outright(&self, calls: &[CallOf<Self>]) -> Option<Refutation> {
             self.0.outright(calls)
         }
         fn without_order(
@@ -147,13 +147,13 @@ mod tests {
             calls: &[CallOf<Self>],
             last: CallId,
             watchdog: Watchdog<'_>,
-        ) -> Option<Outright> {
+        ) -> Option<Refutation> {
             self.0.without_order(calls, last, watchdog)
         }
         fn built(&self, calls: &[CallOf<Self>]) -> Option<Vec<CallId>> {
             self.0.built(calls)
         }
-        fn settled(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
+        fn settled(&self, calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>> {
             self.0.settled(calls)
         }
         fn goes_with(

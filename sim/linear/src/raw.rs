@@ -76,7 +76,7 @@ impl fmt::Display for Value {
 
 /// The outcome of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RawEnd {
+pub enum RawOutcome {
     /// The call succeeded. Holds its result, or `None` if the result was not recorded.
     Ok(Option<Value>),
     /// The call failed, possibly with a reason. Most models take this to mean that it had no
@@ -100,7 +100,7 @@ pub struct RawCall {
     /// The operation's argument.
     pub input: Value,
     /// The outcome.
-    pub end: RawEnd,
+    pub end: RawOutcome,
     /// The position of the invocation among all events of the history.
     pub invoked: usize,
     /// The position of the return, or [`NEVER`](crate::NEVER) if the outcome is unknown.
@@ -113,7 +113,8 @@ pub struct RawCall {
 impl RawCall {
     /// Returns whether this is a read that returned nil.
     pub fn is_read_of_nil(&self) -> bool {
-        matches!(&*self.kind, "read" | "get") && matches!(self.end, RawEnd::Ok(Some(Value::Nil)))
+        matches!(&*self.kind, "read" | "get")
+            && matches!(self.end, RawOutcome::Ok(Some(Value::Nil)))
     }
 }
 

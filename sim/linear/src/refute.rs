@@ -4,7 +4,7 @@
 
 use crate::{
     call::NEVER,
-    decision::{Decision, Progress, Stuck, Watchdog},
+    decision::{Decision, NotLinearizable, Progress, Watchdog},
     frontier::{Strategy, decide_with},
     model::{CallOf, Model, Suspects},
     raw::Value,
@@ -36,7 +36,7 @@ pub(crate) struct Refuted<M: Model> {
     /// The model specialized to these parts, if it provides one.
     pub(crate) model: Option<M>,
     pub(crate) calls: Vec<CallOf<M>>,
-    pub(crate) stuck: Stuck<M::State>,
+    pub(crate) stuck: NotLinearizable<M::State>,
 }
 
 /// Looks for a few parts of the state whose history is not linearizable. Skips short histories.

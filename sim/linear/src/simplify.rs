@@ -2,9 +2,9 @@
 //! about the insertions. The result is linearizable if and only if the original is.
 
 use crate::{
-    call::{Call, CallId, NEVER, Pair, Settled},
-    decision::Stuck,
-    model::{CallOf, Model, SettledOf},
+    call::{Call, CallId, NEVER, Pair, SimplifiedHistory},
+    decision::NotLinearizable,
+    model::{CallOf, Model, SimplifiedOf},
     raw::Value,
 };
 use rustc_hash::FxHashMap;
@@ -61,7 +61,7 @@ pub(crate) fn simplify<'c, M: Model>(
     removal_order: RemovalOrder,
     effect: impl Fn(&'c CallOf<M>) -> CollectionEffect<'c>,
     remove_one_of: impl Fn(&BTreeSet<Value>) -> M::Input,
-) -> Option<SettledOf<M>> {
+) -> Option<SimplifiedOf<M>> {
     let mut all: FxHashMap<&Value, ValueUses> = FxHashMap::default();
     let mut empty_seen = false;
     for (at, call) in calls.iter().enumerate() {
@@ -159,7 +159,7 @@ pub(crate) fn simplify<'c, M: Model>(
         remaining.push(call);
     }
     pairs.sort_by_key(|(_, remover)| remover.invoked);
-    Some(Settled {
+    Some(SimplifiedHistory {
         calls: remaining,
         pairs,
         scale: if any_order { SCALE } else { 1 },
@@ -209,10 +209,14 @@ fn bounds<M: Model>(
     by_removal.iter().map(bound).collect()
 }
 
-impl<I: Clone, O: Clone> Settled<I, O> {
+impl<I: Clone, O: Clone> SimplifiedHistory<I, O> {
     /// Translates a violation in the simplified history to the original `calls`. The simplification
     /// used the whole history, so `ahead` is set to the last call to return.
-    pub(crate) fn map_to_original<S>(&self, stuck: Stuck<S>, calls: &[Call<I, O>]) -> Stuck<S> {
+    pub(crate) fn map_to_original<S>(
+        &self,
+        stuck: NotLinearizable<S>,
+        calls: &[Call<I, O>],
+    ) -> NotLinearizable<S> {
         let position = self
             .calls
             .iter()
@@ -231,7 +235,7 @@ impl<I: Clone, O: Clone> Settled<I, O> {
             .filter(|call| call.returned != NEVER)
             .max_by_key(|call| call.returned)
             .map(|call| call.id);
-        Stuck {
+        NotLinearizable {
             call,
             states: stuck.states,
             open,
@@ -249,7 +253,7 @@ impl RemovalTimes {
     /// Collects the removal times. A value that no call returned is never removed, unless an
     /// indeterminate removal may have taken it; in that case it is omitted.
     pub(crate) fn new<I, O>(
-        simplified: &Settled<I, O>,
+        simplified: &SimplifiedHistory<I, O>,
         effect: impl Fn(&Call<I, O>) -> CollectionEffect<'_>,
     ) -> RemovalTimes {
         let (mut times, mut repeated): (BTreeMap<Value, (usize, usize)>, BTreeSet<Value>) =

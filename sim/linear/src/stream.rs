@@ -2,7 +2,7 @@
 
 use crate::{
     call::{Call, CallId, NEVER},
-    decision::{Progress, Stuck, unlimited},
+    decision::{NotLinearizable, Progress, unlimited},
     frontier::{Engine, Halt},
     model::{CallOf, Context, Model},
 };
@@ -12,14 +12,14 @@ use std::collections::{BTreeMap, VecDeque};
 /// can.
 ///
 /// Whether a call is legal depends on its response, so an event is checked only once every call
-/// invoked before it has returned or been [marked as unknown](Stream::lost). The checker therefore
+/// invoked before it has returned or been [marked as unknown](IncrementalChecker::mark_unknown). The checker therefore
 /// lags by at most the duration of the longest call.
 ///
 /// # Examples
 /// ```
-/// use squall_linear::{CallId, Register, RegisterOp, RegisterResponse, Stream};
+/// use squall_linear::{CallId, Register, RegisterOp, RegisterResponse, IncrementalChecker};
 ///
-/// let mut checker = Stream::new(Register(0));
+/// let mut checker = IncrementalChecker::new(Register(0));
 /// checker.invoke(CallId(1), RegisterOp::Write(1));
 /// assert!(checker.returned(CallId(1), Some(RegisterResponse::Written)).is_ok());
 ///
@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, VecDeque};
 /// let violation = checker.returned(CallId(2), Some(RegisterResponse::Holds(0))).unwrap_err();
 /// assert_eq!(violation.call, CallId(2));
 /// ```
-pub struct Stream<M: Model> {
+pub struct IncrementalChecker<M: Model> {
     model: M,
     engine: Engine<M>,
     calls: Vec<CallOf<M>>,
@@ -36,14 +36,14 @@ pub struct Stream<M: Model> {
     /// The events that have not been checked yet, as `(is_return, call index)`.
     events: VecDeque<(bool, u32)>,
     position: usize,
-    violation: Option<Stuck<M::State>>,
+    violation: Option<NotLinearizable<M::State>>,
 }
 
-impl<M: Model> Stream<M> {
+impl<M: Model> IncrementalChecker<M> {
     /// Creates a checker with an empty history.
-    pub fn new(model: M) -> Stream<M> {
+    pub fn new(model: M) -> IncrementalChecker<M> {
         let engine = Engine::new(&[model.init()], false);
-        Stream {
+        IncrementalChecker {
             model,
             engine,
             calls: vec![],
@@ -86,7 +86,7 @@ impl<M: Model> Stream<M> {
         &mut self,
         id: CallId,
         output: Option<M::Output>,
-    ) -> Result<(), &Stuck<M::State>> {
+    ) -> Result<(), &NotLinearizable<M::State>> {
         let call = self
             .pending
             .remove(&id)
@@ -102,7 +102,7 @@ impl<M: Model> Stream<M> {
     ///
     /// # Errors
     /// If the history so far is not linearizable.
-    pub fn lost(&mut self, id: CallId) -> Result<(), &Stuck<M::State>> {
+    pub fn mark_unknown(&mut self, id: CallId) -> Result<(), &NotLinearizable<M::State>> {
         self.pending.remove(&id);
         self.advance()
     }
@@ -111,7 +111,7 @@ impl<M: Model> Stream<M> {
     ///
     /// # Errors
     /// If the history is not linearizable.
-    pub fn finish(&mut self) -> Result<(), &Stuck<M::State>> {
+    pub fn finish(&mut self) -> Result<(), &NotLinearizable<M::State>> {
         self.pending.clear();
         self.advance()
     }
@@ -121,7 +121,7 @@ impl<M: Model> Stream<M> {
         self.events.len()
     }
 
-    fn advance(&mut self) -> Result<(), &Stuck<M::State>> {
+    fn advance(&mut self) -> Result<(), &NotLinearizable<M::State>> {
         let context = Context {
             model: &self.model,
             calls: &self.calls,

@@ -4,38 +4,40 @@ use crate::{
     call::CallId,
     explain::Counterexample,
     isolation::Anomaly,
-    raw::{RawEnd, RawHistory, Remark, Value},
+    raw::{RawHistory, RawOutcome, Remark, Value},
 };
 
 /// The result of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Judged {
+pub struct CheckResult {
     /// The number of calls that may have taken effect.
     pub calls: usize,
     /// The number of keys; 1 if the history has none.
     pub keys: usize,
     /// The verdict.
-    pub verdict: Found,
+    pub verdict: HistoryVerdict,
     /// Notes on what was skipped or not checked.
     pub remarks: Vec<Remark>,
 }
 
-impl Judged {
+impl CheckResult {
     /// Maps the call IDs in the verdict, keeping only the first occurrence of each new ID.
-    pub(crate) fn map_ids(mut self, name: impl Fn(CallId) -> CallId) -> Judged {
+    pub(crate) fn map_ids(mut self, name: impl Fn(CallId) -> CallId) -> CheckResult {
         let all = |ids: &mut Vec<CallId>| {
             ids.iter_mut().for_each(|id| *id = name(*id));
             let mut seen = std::collections::BTreeSet::new();
             ids.retain(|id| seen.insert(*id));
         };
         match &mut self.verdict {
-            Found::Linearizable(orders) => orders.iter_mut().for_each(|(_, order)| all(order)),
-            Found::Not(counterexample) => {
+            HistoryVerdict::Linearizable(orders) => {
+                orders.iter_mut().for_each(|(_, order)| all(order))
+            }
+            HistoryVerdict::Not(counterexample) => {
                 counterexample.call = name(counterexample.call);
                 all(&mut counterexample.open);
                 all(&mut counterexample.minimal);
             }
-            Found::Anomalies(_) | Found::Unknown(_) => {}
+            HistoryVerdict::Anomalies(_) | HistoryVerdict::Unknown(_) => {}
         }
         self
     }
@@ -43,7 +45,7 @@ impl Judged {
 
 /// The verdict on a history.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Found {
+pub enum HistoryVerdict {
     /// The history is valid. Holds an order of each key's calls, if one was requested.
     Linearizable(Vec<(Option<Value>, Vec<CallId>)>),
     /// The transactions show anomalies that the isolation level forbids.
@@ -54,23 +56,23 @@ pub enum Found {
     Unknown(String),
 }
 
-impl Found {
+impl HistoryVerdict {
     /// Returns the verdict on a history in which no call succeeded. Every system allows such a
     /// history, so it is not evidence of correctness.
-    pub fn nothing_succeeded() -> Found {
-        Found::Unknown("no call succeeded, so there is nothing to check".to_string())
+    pub fn nothing_succeeded() -> HistoryVerdict {
+        HistoryVerdict::Unknown("no call succeeded, so there is nothing to check".to_string())
     }
 }
 
 /// Replaces a valid verdict by an unknown one if no call succeeded.
-pub(crate) fn require_success(history: &RawHistory, mut judged: Judged) -> Judged {
-    if matches!(judged.verdict, Found::Linearizable(_))
+pub(crate) fn require_success(history: &RawHistory, mut judged: CheckResult) -> CheckResult {
+    if matches!(judged.verdict, HistoryVerdict::Linearizable(_))
         && !history
             .calls
             .iter()
-            .any(|call| matches!(call.end, RawEnd::Ok(_)))
+            .any(|call| matches!(call.end, RawOutcome::Ok(_)))
     {
-        judged.verdict = Found::nothing_succeeded();
+        judged.verdict = HistoryVerdict::nothing_succeeded();
     }
     judged
 }

@@ -4,9 +4,11 @@
 mod differential;
 
 use squall_history::stream;
-use squall_linear::{Found, Initial, MODELS, Named, Options, Value, formats, fuzz};
+use squall_linear::{
+    HistoryVerdict, InitialState, MODELS, NamedModel, Options, Value, formats, fuzz,
+};
 
-fn model(name: &str) -> &'static Named {
+fn model(name: &str) -> &'static NamedModel {
     MODELS.iter().find(|m| m.name == name).unwrap()
 }
 
@@ -55,9 +57,9 @@ fn check(name: &str, cases: &[(&str, bool, &[&str])]) {
         let (_, history) = formats::read(&table(rows), Default::default())
             .unwrap_or_else(|e| panic!("{name}, {case}: {e}"));
         let initial = if name == "semaphore" {
-            Initial::Value(Value::Int(2))
+            InitialState::Value(Value::Int(2))
         } else {
-            Initial::Default
+            InitialState::Default
         };
         let mut options = Options {
             order: true,
@@ -67,18 +69,18 @@ fn check(name: &str, cases: &[(&str, bool, &[&str])]) {
         let result = (model(name).judge)(&history, &mut options)
             .unwrap_or_else(|e| panic!("{name}, {case}: {e}"));
         match result.verdict {
-            Found::Linearizable(_) => {
+            HistoryVerdict::Linearizable(_) => {
                 assert!(*legal, "{name}, {case}: an invalid history was accepted")
             }
-            Found::Not(why) => {
+            HistoryVerdict::Not(why) => {
                 assert!(!*legal, "{name}, {case}: {why:#?}");
                 assert!(
                     !why.minimal.is_empty() && !why.why.is_empty(),
                     "{name}, {case}: {why:#?}"
                 );
             }
-            Found::Anomalies(all) => assert!(!legal, "{name}, {case}: {all:?}"),
-            Found::Unknown(why) => panic!("{name}, {case}: {why}"),
+            HistoryVerdict::Anomalies(all) => assert!(!legal, "{name}, {case}: {all:?}"),
+            HistoryVerdict::Unknown(why) => panic!("{name}, {case}: {why}"),
         }
     }
     assert!(
@@ -1022,7 +1024,7 @@ fn set_full_is_unknown_without_a_confirming_read() {
         let (_, history) = formats::read(&table(rows), Default::default()).unwrap();
         let result = (model("set-full").judge)(&history, &mut Options::default()).unwrap();
         assert!(
-            matches!(&result.verdict, Found::Unknown(why) if why.contains("no final read")),
+            matches!(&result.verdict, HistoryVerdict::Unknown(why) if why.contains("no final read")),
             "{rows:?}: {result:?}"
         );
     }
@@ -1094,7 +1096,7 @@ fn a_long_easy_history_is_searched_once() {
         kind: "cas".into(),
         key: None,
         input: Value::list([Value::Int(n % 2), Value::Int(1 - n % 2)]),
-        end: squall_linear::RawEnd::Ok(None),
+        end: squall_linear::RawOutcome::Ok(None),
         invoked: 2 * n as usize,
         returned: 2 * n as usize + 1,
         times: (0, 0),
@@ -1109,14 +1111,17 @@ fn a_long_easy_history_is_searched_once() {
         true
     };
     let mut options = Options {
-        initial: Initial::Value(Value::Int(0)),
-        ..Options::with(watchdog, |_| true, |_| {})
+        initial: InitialState::Value(Value::Int(0)),
+        ..Options::with_callbacks(watchdog, |_| true, |_| {})
     };
     let verdict = (model("register").judge)(&history, &mut options)
         .unwrap()
         .verdict;
     drop(options);
-    assert!(matches!(verdict, Found::Linearizable(_)), "{verdict:?}");
+    assert!(
+        matches!(verdict, HistoryVerdict::Linearizable(_)),
+        "{verdict:?}"
+    );
     assert!(
         events.is_sorted() && events.last() > Some(&66_000),
         "{events:?}"
@@ -1285,18 +1290,18 @@ fn check_few_values(seeds: u64, transactions: usize) {
             polls += 1;
             polls < 4_000
         };
-        let initial = Initial::Value(Value::Int(0));
+        let initial = InitialState::Value(Value::Int(0));
         let result = (model("multi-register").judge)(
             &history,
             &mut Options {
                 initial,
-                ..Options::with(watchdog, |_| true, |_| {})
+                ..Options::with_callbacks(watchdog, |_| true, |_| {})
             },
         )
         .unwrap();
         match result.verdict {
-            Found::Linearizable(_) => true,
-            Found::Not(why) => {
+            HistoryVerdict::Linearizable(_) => true,
+            HistoryVerdict::Not(why) => {
                 assert!(corrupt, "seed {seed} is linearizable: {why:#?}");
                 assert!(why.minimal.len() < 100, "seed {seed}: {why:#?}");
                 false

@@ -6,7 +6,7 @@ use crate::{
     net::SimNet,
     process::{Process, SimJoin},
 };
-use squall_effect::Strike;
+use squall_effect::FailpointAction;
 use squall_env::{Bug, Env, Failpoint, Http2, LocalInstant, WallTime};
 use std::{future::Future, io, net::SocketAddr, sync::Arc, task::Poll, time::Duration};
 
@@ -62,7 +62,7 @@ impl Env for SimEnv {
         match strike {
             // The delay ends early if the failpoint is disarmed. This avoids `select!`, which
             // would add a yield in a hosted tokio task that has used up its cooperative budget.
-            Strike::Delay(by) => {
+            FailpointAction::Delay(by) => {
                 let (mut held, mut disarmed) = (
                     SimEnv::sleep_until(SimEnv::now() + by),
                     std::pin::pin!(disarmed.notified()),
@@ -74,13 +74,13 @@ impl Env for SimEnv {
                 .await;
                 Ok(())
             }
-            Strike::Error(errno) => Err(io::Error::from_raw_os_error(errno.number())),
+            FailpointAction::Error(errno) => Err(io::Error::from_raw_os_error(errno.number())),
             // A paused process continues from here when it is resumed.
-            Strike::Pause(_) => {
+            FailpointAction::Pause(_) => {
                 SimEnv::sleep(Duration::ZERO).await;
                 Ok(())
             }
-            Strike::Kill | Strike::PowerLoss => std::future::pending().await,
+            FailpointAction::Kill | FailpointAction::PowerLoss => std::future::pending().await,
         }
     }
 

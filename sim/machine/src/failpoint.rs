@@ -1,13 +1,13 @@
 //! Arms failpoints, and applies their actions to a process that reaches one.
 
 use crate::{
-    armed_failpoint::{ArmedFailpoint, Hit},
+    failpoint_state::{FailpointHit, FailpointState},
     ids::HostId,
     machine::Machine,
     process::Process,
     queue::TimerEvent,
 };
-use squall_effect::{Armed, PowerLoss, Strike};
+use squall_effect::{ArmedFailpoint, FailpointAction, PowerLoss};
 use squall_env::Failpoint;
 use squall_history::{FaultRef, Observation};
 use std::sync::Arc;
@@ -15,8 +15,8 @@ use tokio::sync::Notify;
 
 impl Machine {
     /// Arms a failpoint on a host.
-    pub fn arm(&self, host: HostId, fault: &FaultRef, armed: Armed) {
-        let failpoint = ArmedFailpoint {
+    pub fn arm(&self, host: HostId, fault: &FaultRef, armed: ArmedFailpoint) {
+        let failpoint = FailpointState {
             fault: fault.clone(),
             armed,
             passes: 0,
@@ -27,7 +27,7 @@ impl Machine {
     }
 
     /// Disarms a failpoint, and returns how many times it was hit.
-    pub fn disarm(&self, host: HostId, fault: &FaultRef, armed: &Armed) -> u32 {
+    pub fn disarm(&self, host: HostId, fault: &FaultRef, armed: &ArmedFailpoint) -> u32 {
         let traps = &mut self.lock().1.hosts[host.0].failpoints;
         let at = traps
             .iter()
@@ -53,7 +53,7 @@ impl Machine {
     }
 
     /// Returns the failpoint hits since the last call.
-    pub fn take_hits(&self) -> Vec<Hit> {
+    pub fn take_hits(&self) -> Vec<FailpointHit> {
         std::mem::take(&mut self.lock().1.hits)
     }
 }
@@ -61,7 +61,7 @@ impl Machine {
 impl Process {
     /// Handles this process reaching `point`. If the failpoint triggers, returns its action and a
     /// `Notify` that fires when it is disarmed.
-    pub(crate) fn hit_failpoint(&self, point: Failpoint) -> Option<(Strike, Arc<Notify>)> {
+    pub(crate) fn hit_failpoint(&self, point: Failpoint) -> Option<(FailpointAction, Arc<Notify>)> {
         if !self.is_alive() {
             return None;
         }
@@ -85,7 +85,7 @@ impl Process {
             failpoint.armed.clone(),
             failpoint.disarmed.clone(),
         );
-        state.hosts[self.host].saw_injected_error |= matches!(strike, Strike::Error(_));
+        state.hosts[self.host].saw_injected_error |= matches!(strike, FailpointAction::Error(_));
         state.observe(
             now,
             self.host,
@@ -93,17 +93,17 @@ impl Process {
                 point: point.0.to_string(),
             },
         );
-        state.hits.push(Hit {
+        state.hits.push(FailpointHit {
             host: HostId(self.host),
             fault,
             armed,
         });
         let power_loss = match strike {
-            Strike::Kill => None,
-            Strike::PowerLoss => Some(PowerLoss::Chance),
-            Strike::Pause(_) | Strike::Delay(_) | Strike::Error(_) => {
+            FailpointAction::Kill => None,
+            FailpointAction::PowerLoss => Some(PowerLoss::Chance),
+            FailpointAction::Pause(_) | FailpointAction::Delay(_) | FailpointAction::Error(_) => {
                 drop(guard);
-                if let Strike::Pause(_) = strike {
+                if let FailpointAction::Pause(_) = strike {
                     machine.pause(HostId(self.host));
                 }
                 return Some((strike, disarmed));

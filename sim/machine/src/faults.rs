@@ -118,9 +118,9 @@ impl Machine {
             Http2Change::Drain { age } => return Some(http2.drain(now, age)),
             Http2Change::Cancel => return Some(http2.cancel()),
             Http2Change::Limit { streams } => http2.limit(streams),
-            Http2Change::Unlimit { streams } => http2.unlimit(streams),
+            Http2Change::Unlimit { streams } => http2.remove_limit(streams),
             Http2Change::StopReading => http2.stop_reading(),
-            Http2Change::ReadOn => http2.read_on(),
+            Http2Change::ReadOn => http2.resume_reading(),
         }
         None
     }
@@ -140,19 +140,19 @@ impl Machine {
 
 impl Machine {
     /// Adds a fault to a host's disk. The effects of several faults are combined.
-    pub fn worsen_disk(&self, host: HostId, change: DiskChange) {
+    pub fn add_disk_fault(&self, host: HostId, change: DiskChange) {
         self.lock().1.hosts[host.0].disk.add_fault(change);
     }
 
     /// Removes one disk fault, along with its effect on the syncs in flight.
-    pub fn mend_disk(&self, host: HostId, change: &DiskChange) {
+    pub fn remove_disk_fault(&self, host: HostId, change: &DiskChange) {
         let (now, mut state) = self.lock();
         let State { hosts, queue, .. } = &mut *state;
         hosts[host.0].disk.remove_fault(queue, host.0, now, change);
     }
 
     /// Removes all faults of a host's disk, along with their effects on the syncs in flight.
-    pub fn mend_disk_entirely(&self, host: HostId) {
+    pub fn clear_disk_faults(&self, host: HostId) {
         let (now, mut state) = self.lock();
         let State { hosts, queue, .. } = &mut *state;
         hosts[host.0].disk.clear_faults(queue, host.0, now);
@@ -160,7 +160,7 @@ impl Machine {
 
     /// Returns the host's files that a power loss could change, each with its number of unsynced
     /// bytes.
-    pub fn not_durable(&self, host: HostId) -> BTreeMap<String, usize> {
+    pub fn unsynced_files(&self, host: HostId) -> BTreeMap<String, usize> {
         self.lock().1.hosts[host.0].disk.unsynced_files()
     }
 

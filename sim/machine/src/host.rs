@@ -1,6 +1,6 @@
 //! A simulated host: its clocks, its disk and its process.
 
-use crate::{armed_failpoint::ArmedFailpoint, boot::Boot, clock::Clock, disk::DiskState};
+use crate::{boot::Boot, clock::Clock, disk::DiskState, failpoint_state::FailpointState};
 use squall_env::Http2;
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ pub(crate) struct Host {
     /// The running process, if any.
     pub(crate) boot: Option<Arc<Boot>>,
     /// The armed failpoints.
-    pub(crate) failpoints: Vec<ArmedFailpoint>,
+    pub(crate) failpoints: Vec<FailpointState>,
     /// True if a fault has returned an error to the current process. A later fatal exit is then
     /// attributed to that fault.
     pub(crate) saw_injected_error: bool,

@@ -16,7 +16,7 @@
 //! use squall_machine::{Machine, MachineConfig, SimDisk};
 //! use tokio::sync::oneshot;
 //!
-//! let data = Machine::run(MachineConfig::bare(1), |machine| async move {
+//! let data = Machine::run(MachineConfig::minimal(1), |machine| async move {
 //!     let host = machine.node(NodeId(1));
 //!
 //!     let (done, synced) = oneshot::channel();
@@ -60,12 +60,13 @@ compile_error!(
 );
 
 mod abort;
-mod armed_failpoint;
 mod boot;
 mod clock;
+mod compat;
 mod disk;
 mod env;
 mod failpoint;
+mod failpoint_state;
 mod faults;
 mod host;
 mod hosting;
@@ -85,10 +86,11 @@ mod watchdog;
 mod watcher;
 
 pub use abort::{Abort, AbortKind, take_abort};
-pub use armed_failpoint::Hit;
 pub use clock::SimSleep;
+pub use compat::*;
 pub use disk::{BlockingSync, DiskProfile, SECTOR, SimDir, SimDisk, SimFile};
 pub use env::SimEnv;
+pub use failpoint_state::FailpointHit;
 pub use hosting::{ThreadWrapper, set_thread_wrapper};
 pub use ids::HostId;
 pub use machine::{Machine, MachineConfig};
@@ -100,4 +102,4 @@ pub use process::{Process, SimJoin, take_panic};
 pub use run::{cpu_clock, virtual_time};
 pub use signal::SignalListener;
 pub use tap::{DeviceEvent, Tap, Wire, WireEvent};
-pub use watcher::{Seen, Watcher};
+pub use watcher::{ObservationLog, Watcher};

@@ -4,9 +4,9 @@
 //! lock is never contended. It is never held while a task is polled or dropped.
 
 use crate::{
-    armed_failpoint::Hit,
     clock::{Clock, Timers},
     disk::{DiskProfile, DiskState},
+    failpoint_state::FailpointHit,
     host::Host,
     ids::HostId,
     net::{LinkProfile, Network, Nic, Traffic},
@@ -52,7 +52,7 @@ pub struct MachineConfig {
 impl MachineConfig {
     /// Returns a configuration with three nodes, one client, link latencies of 1 to 10 ms and 2 ms
     /// syncs.
-    pub fn bare(world_seed: u64) -> MachineConfig {
+    pub fn minimal(world_seed: u64) -> MachineConfig {
         let (latency_min, latency_max, sync) = (
             Duration::from_millis(1),
             Duration::from_millis(10),
@@ -86,7 +86,7 @@ pub(crate) struct State {
     pub(crate) hosts: Vec<Host>,
     pub(crate) net: Network,
     /// The failpoint hits that [`Machine::take_hits`] has not yet returned.
-    pub(crate) hits: Vec<Hit>,
+    pub(crate) hits: Vec<FailpointHit>,
     /// The current timing seed. `pending_reseed` holds its replacement, if any.
     pub(crate) seed: u64,
     pending_reseed: Option<(SimTime, u64)>,

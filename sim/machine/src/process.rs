@@ -102,7 +102,7 @@ impl Process {
 
     /// Records that the current process has reached the named location in its code. Does nothing
     /// outside a simulated process.
-    pub fn reaches(location: &str) {
+    pub fn mark_reached(location: &str) {
         let Some(process) = Process::try_current().filter(|process| process.is_alive()) else {
             return;
         };
@@ -476,7 +476,7 @@ impl Machine {
     }
 
     /// Resumes the process on a host, however many times it was paused.
-    pub fn resume_entirely(&self, host: HostId) {
+    pub fn force_resume(&self, host: HostId) {
         while self.resume(host) {}
     }
 

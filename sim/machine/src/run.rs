@@ -11,7 +11,7 @@ use crate::{
     queue::TimerEvent,
     tap::DeviceEvent,
     watchdog,
-    watcher::{Seen, Watcher},
+    watcher::{ObservationLog, Watcher},
 };
 use squall_history::SimTime;
 use std::{
@@ -65,7 +65,8 @@ impl Machine {
         T: Send + 'static,
         F: Future<Output = T> + 'static,
     {
-        Machine::run_watched(config, Arc::new(Seen::default()), body).map(|(result, _)| result)
+        Machine::run_watched(config, Arc::new(ObservationLog::default()), body)
+            .map(|(result, _)| result)
     }
 
     /// Like [`Machine::run`], but reports observations to `watcher`, and also returns the CPU time

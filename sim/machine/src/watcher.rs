@@ -27,9 +27,9 @@ pub trait Watcher: Send + Sync {
 
 /// A [`Watcher`] that stores all observations.
 #[derive(Default)]
-pub struct Seen(Mutex<Vec<(SimTime, HostId, Observation)>>);
+pub struct ObservationLog(Mutex<Vec<(SimTime, HostId, Observation)>>);
 
-impl Seen {
+impl ObservationLog {
     /// Returns all observations so far.
     ///
     /// # Panics
@@ -39,7 +39,7 @@ impl Seen {
     }
 }
 
-impl Watcher for Seen {
+impl Watcher for ObservationLog {
     fn saw(&self, at: SimTime, host: HostId, observation: Observation, _any_cut: bool) {
         self.0
             .lock()

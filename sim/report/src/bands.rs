@@ -45,7 +45,7 @@ pub(crate) fn bands(
             continue;
         };
         let id = effect.fault.id.as_str();
-        if effect.begins_something() {
+        if effect.is_start() {
             let band = open.entry(id).or_insert(Open {
                 from: entry.t,
                 texts: vec![],
@@ -57,7 +57,7 @@ pub(crate) fn bands(
             if !band.texts.contains(&text) {
                 band.texts.push(text);
             }
-        } else if effect.ends_something() {
+        } else if effect.is_end() {
             let Some(band) = open.get_mut(id) else {
                 continue;
             };

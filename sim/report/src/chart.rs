@@ -12,10 +12,11 @@ use crate::{
 };
 use serde::Serialize;
 use squall_history::{
-    ClientId, CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, SimTime, View, asked_nodes,
+    ClientId, CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, SimTime, View,
+    target_nodes,
 };
 use squall_judge::{Verdict, Witness};
-use squall_wire::{To, Told};
+use squall_wire::{Destination, TraceEvent};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The maximum number of characters in a request, a response or a description.
@@ -86,7 +87,7 @@ pub(crate) fn sorted_violations(report: &RunReport) -> Vec<(&'static str, &Witne
 }
 
 fn rows(history: &[Entry], ops: &[CompletedOp], last: SimTime) -> Vec<OpRow> {
-    let (targets, mut why) = (asked_nodes(history), BTreeMap::new());
+    let (targets, mut why) = (target_nodes(history), BTreeMap::new());
     for entry in history {
         if let EntryKind::Fail { op, why: words, .. } | EntryKind::Info { op, why: words } =
             &entry.what
@@ -154,11 +155,11 @@ fn is_routine(observation: &Observation) -> bool {
     }
 }
 
-fn message_row(event: &Told) -> MessageRow {
+fn message_row(event: &TraceEvent) -> MessageRow {
     let to = match event.to {
-        To::Host(party) => party.to_string(),
-        To::Disk => event.from.to_string(),
-        To::Clock | To::Log => String::new(),
+        Destination::Host(party) => party.to_string(),
+        Destination::Disk => event.from.to_string(),
+        Destination::Clock | Destination::Log => String::new(),
     };
     (
         event.from.to_string(),

@@ -1,7 +1,7 @@
 //! The report model for `squall check`, which checks a recorded history.
 
-use squall_judge::{Judgement, Verdict, merge};
-use squall_linear::{Found, Judged, RawHistory};
+use squall_judge::{Verdict, VerdictKind, worst_verdict};
+use squall_linear::{CheckResult, HistoryVerdict, RawHistory};
 use std::time::Duration;
 
 /// The result of checking a recorded history.
@@ -10,14 +10,14 @@ pub struct CheckReport<'h> {
     /// The path of the history file.
     pub file: String,
     /// The method of checking, and its results.
-    pub by: JudgedBy<'h>,
+    pub by: CheckedBy<'h>,
 }
 
 /// The method by which a recorded history was checked, with its results.
 #[derive(Clone, Debug)]
-pub enum JudgedBy<'h> {
+pub enum CheckedBy<'h> {
     /// The history was checked for linearizability against one model.
-    Model(ByModel<'h>),
+    Model(ModelCheck<'h>),
     /// The history was checked by every applicable checker.
     Checkers {
         /// The verdict of each checker that finished.
@@ -31,13 +31,13 @@ pub enum JudgedBy<'h> {
 
 /// The result of checking a history against one model.
 #[derive(Clone, Debug)]
-pub struct ByModel<'h> {
+pub struct ModelCheck<'h> {
     /// The model's name.
     pub model: &'h str,
     /// The name of the file's format, or an empty string if it has not been detected yet.
     pub format: &'h str,
     /// The result of the check.
-    pub judged: &'h Judged,
+    pub judged: &'h CheckResult,
     /// The parsed history. Without it, reports identify calls only by number.
     pub history: Option<&'h RawHistory>,
     /// Whether to show a linearization for a valid history.
@@ -56,7 +56,7 @@ pub(crate) const TRUNCATED: &str = "the history is truncated";
 /// A summary of the result of one checker or model.
 pub(crate) struct CheckSummary {
     pub(crate) checker: String,
-    pub(crate) verdict: Judgement,
+    pub(crate) verdict: VerdictKind,
     /// The kind of violation, if there is one.
     pub(crate) kind: Option<String>,
     pub(crate) why: String,
@@ -68,12 +68,12 @@ impl CheckSummary {
         format!(
             "{}/{}",
             self.checker,
-            self.kind.as_deref().unwrap_or(self.verdict.word())
+            self.kind.as_deref().unwrap_or(self.verdict.as_str())
         )
     }
 }
 
-impl ByModel<'_> {
+impl ModelCheck<'_> {
     /// Describes the call at which a counterexample fails. Two models also check rules other than
     /// linearizability.
     pub(crate) fn violation(&self) -> &'static str {
@@ -84,17 +84,17 @@ impl ByModel<'_> {
         }
     }
 
-    fn verdict(&self) -> Judgement {
+    fn verdict(&self) -> VerdictKind {
         match &self.judged.verdict {
-            Found::Linearizable(_) if self.whole => Judgement::Valid,
-            Found::Linearizable(_) | Found::Unknown(_) => Judgement::Unknown,
-            Found::Not(_) | Found::Anomalies(_) => Judgement::Invalid,
+            HistoryVerdict::Linearizable(_) if self.whole => VerdictKind::Valid,
+            HistoryVerdict::Linearizable(_) | HistoryVerdict::Unknown(_) => VerdictKind::Unknown,
+            HistoryVerdict::Not(_) | HistoryVerdict::Anomalies(_) => VerdictKind::Invalid,
         }
     }
 
     fn finding(&self) -> CheckSummary {
         let (kind, why) = match &self.judged.verdict {
-            Found::Linearizable(_) => (
+            HistoryVerdict::Linearizable(_) => (
                 None,
                 if self.whole {
                     String::new()
@@ -102,8 +102,8 @@ impl ByModel<'_> {
                     TRUNCATED.to_string()
                 },
             ),
-            Found::Unknown(why) => (None, why.clone()),
-            Found::Not(why) => {
+            HistoryVerdict::Unknown(why) => (None, why.clone()),
+            HistoryVerdict::Not(why) => {
                 let of = why
                     .key
                     .as_ref()
@@ -113,7 +113,7 @@ impl ByModel<'_> {
                     format!("call {}{of} {}", why.call.0, self.violation()),
                 )
             }
-            Found::Anomalies(all) => {
+            HistoryVerdict::Anomalies(all) => {
                 let describe = |found: &squall_linear::Anomaly| {
                     format!("{}: {}", found.kind, found.steps.join("; "))
                 };
@@ -134,14 +134,14 @@ impl ByModel<'_> {
 
 impl CheckReport<'_> {
     /// Returns the worst verdict.
-    pub fn judgement(&self) -> Judgement {
+    pub fn verdict(&self) -> VerdictKind {
         match &self.by {
-            JudgedBy::Model(by) => by.verdict(),
-            JudgedBy::Checkers {
+            CheckedBy::Model(by) => by.verdict(),
+            CheckedBy::Checkers {
                 verdicts, stopped, ..
             } => {
                 let rest = stopped.map(|why| Verdict::Unknown(why.to_string()));
-                merge(verdicts.iter().map(|(_, verdict)| verdict).chain(&rest))
+                worst_verdict(verdicts.iter().map(|(_, verdict)| verdict).chain(&rest))
             }
         }
     }
@@ -149,8 +149,8 @@ impl CheckReport<'_> {
     /// Returns a summary for each checker, or for the model.
     pub(crate) fn findings(&self) -> Vec<CheckSummary> {
         let (verdicts, stopped) = match &self.by {
-            JudgedBy::Model(by) => return vec![by.finding()],
-            JudgedBy::Checkers {
+            CheckedBy::Model(by) => return vec![by.finding()],
+            CheckedBy::Checkers {
                 verdicts, stopped, ..
             } => (verdicts, stopped),
         };
@@ -164,14 +164,14 @@ impl CheckReport<'_> {
             };
             CheckSummary {
                 checker: (*name).to_string(),
-                verdict: verdict.judgement(),
+                verdict: verdict.kind(),
                 kind,
                 why,
             }
         };
         let rest = stopped.map(|why| CheckSummary {
             checker: "the others".to_string(),
-            verdict: Judgement::Unknown,
+            verdict: VerdictKind::Unknown,
             kind: None,
             why: why.to_string(),
         });

@@ -1,7 +1,9 @@
 //! Combines what a sweep knows about one group of failures: its example run, and the shrunk run if
 //! there is one.
 
-use crate::{Group, Record, Sweep, failure::Violation, narrative::seconds, suspects::Suspect};
+use crate::{
+    FailureGroup, Record, Sweep, failure::Violation, narrative::seconds, suspects::Suspect,
+};
 use squall_history::SimTime;
 
 /// The maximum number of faults listed for a shrunk plan.
@@ -21,7 +23,7 @@ pub(crate) struct Diagnosis<'s> {
 }
 
 impl Sweep {
-    pub(crate) fn diagnosis(&self, group: &Group<'_>) -> Diagnosis<'_> {
+    pub(crate) fn diagnosis(&self, group: &FailureGroup<'_>) -> Diagnosis<'_> {
         self.diagnosis_of(group.cheapest, &group.fingerprint)
     }
 

@@ -2,7 +2,7 @@
 
 use crate::FailureSummary;
 use squall_history::SimTime;
-use squall_wire::{To, Told};
+use squall_wire::{Destination, TraceEvent};
 use std::time::Duration;
 
 /// The length of the traced period before the violation.
@@ -25,18 +25,21 @@ impl FailureSummary {
 
 /// Returns the end of a trace. Log lines have their own limit, so that busy connections do not
 /// displace them.
-pub fn trace_excerpt(trace: Vec<Told>) -> Vec<Told> {
-    let logs = trace.iter().filter(|entry| entry.to == To::Log).count();
+pub fn trace_excerpt(trace: Vec<TraceEvent>) -> Vec<TraceEvent> {
+    let logs = trace
+        .iter()
+        .filter(|entry| entry.to == Destination::Log)
+        .count();
     let mut to_skip = [
         (trace.len() - logs).saturating_sub(MESSAGES_MAX),
         logs.saturating_sub(LOGS_MAX),
     ];
-    let (mut kept, mut new_index): (Vec<Told>, Vec<Option<usize>>) = (Vec::new(), Vec::new());
+    let (mut kept, mut new_index): (Vec<TraceEvent>, Vec<Option<usize>>) = (Vec::new(), Vec::new());
     for entry in trace {
-        let skip = &mut to_skip[usize::from(entry.to == To::Log)];
+        let skip = &mut to_skip[usize::from(entry.to == Destination::Log)];
         new_index.push((*skip == 0).then_some(kept.len()));
         if *skip == 0 {
-            kept.push(Told {
+            kept.push(TraceEvent {
                 because: entry.because.and_then(|cause| *new_index.get(cause)?),
                 ..entry
             });
@@ -53,10 +56,14 @@ mod tests {
 
     #[test]
     fn an_early_log_line_survives_many_messages_and_causes_stay_linked() {
-        let entry = |i: usize| Told {
+        let entry = |i: usize| TraceEvent {
             at: SimTime(i as u64),
             from: node(1),
-            to: if i == 0 { To::Log } else { To::Host(node(2)) },
+            to: if i == 0 {
+                Destination::Log
+            } else {
+                Destination::Host(node(2))
+            },
             arrived: None,
             held_up: false,
             about: String::new(),
@@ -66,7 +73,7 @@ mod tests {
         let kept = trace_excerpt((0..=2_000).map(entry).collect());
         assert_eq!(
             (kept.len(), kept[0].to, kept[1].because),
-            (MESSAGES_MAX + 1, To::Log, None)
+            (MESSAGES_MAX + 1, Destination::Log, None)
         );
         assert_eq!(kept[kept[MESSAGES_MAX].because.unwrap()].text, "1999");
     }

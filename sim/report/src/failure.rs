@@ -161,13 +161,13 @@ impl FailureSummary {
 mod tests {
     use super::*;
     use crate::{
-        Judging,
+        PlanInfo,
         testing::{cut, effect, leads, observed, operation},
     };
     use squall_history::{
-        ClientId, EffectChange, EffectResult::*, EntryKind, Facts, Observation, OpId, Party,
+        ClientId, EffectChange, EffectResult::*, EntryKind, Observation, OpId, Party, RunStats,
     };
-    use squall_judge::{Judged, Verdict, Witness};
+    use squall_judge::{CheckResults, Verdict, Witness};
 
     fn summarize(mut history: Vec<Entry>, ms: u64, summary: &str, ops: &[u64]) -> FailureSummary {
         history.sort_by_key(|entry| entry.t);
@@ -183,13 +183,13 @@ mod tests {
             ops,
             surviving: vec![],
         };
-        let results = Judged {
+        let results = CheckResults {
             verdicts: vec![("log", Verdict::Invalid(Box::new(witness)))],
             not_applicable: vec![],
-            facts: Facts::default(),
+            facts: RunStats::default(),
         };
         let report = RunReport::of(
-            &Judging {
+            &PlanInfo {
                 scenario: "s",
                 seed: "1",
                 nodes: 3,

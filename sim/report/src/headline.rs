@@ -1,6 +1,6 @@
 //! States the result of a sweep: its one-line summary, its warnings and its coverage gaps.
 
-use crate::{Group, Sweep, plain::count, sweep::SEEDS_FOR_SOMETIMES, tally::Tally};
+use crate::{FailureGroup, Sweep, plain::count, sweep::SEEDS_FOR_SOMETIMES, tally::Tally};
 
 /// With fewer runs, an upper bound on the failure rate is too high to be useful.
 const RUNS_FOR_BOUND: u64 = 10;
@@ -109,7 +109,7 @@ impl Sweep {
             self.gap_messages()
         };
         for (scenario, checker, runs) in self
-            .unjudged()
+            .checkers_without_verdict()
             .into_iter()
             .filter(|(_, _, runs)| *runs < SEEDS_FOR_SOMETIMES)
         {
@@ -121,7 +121,7 @@ impl Sweep {
                 ),
             ));
         }
-        for (scenario, fault) in self.idle_faults() {
+        for (scenario, fault) in self.ineffective_faults() {
             gaps.push((
                 scenario,
                 format!(
@@ -130,7 +130,7 @@ impl Sweep {
                 ),
             ));
         }
-        let pending = self.not_yet();
+        let pending = self.pending_events();
         for events in pending.chunk_by(|a, b| a.0 == b.0) {
             let (scenario, names) = (
                 events[0].0,
@@ -153,7 +153,7 @@ impl Sweep {
     }
 
     /// Returns the other rules that the runs of `group` violate, each with its number of runs.
-    pub(crate) fn other_violations(&self, group: &Group<'_>) -> Vec<(&str, u64)> {
+    pub(crate) fn other_violations(&self, group: &FailureGroup<'_>) -> Vec<(&str, u64)> {
         let mut counts = std::collections::BTreeMap::new();
         for record in self
             .failures()
@@ -173,7 +173,7 @@ impl Sweep {
 
     /// Returns the fault kind that best separates the runs of `group` from the passing runs of the
     /// same scenario, if one clearly does.
-    pub(crate) fn correlation(&self, group: &Group<'_>) -> Option<Correlation<'_>> {
+    pub(crate) fn correlation(&self, group: &FailureGroup<'_>) -> Option<Correlation<'_>> {
         let tally = self.tally(&group.cheapest.scenario);
         let failing: Vec<_> = tally
             .full_records()

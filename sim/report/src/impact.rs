@@ -139,7 +139,7 @@ pub(crate) fn impacts(history: &[Entry]) -> Vec<Impact<'_>> {
             {
                 close(&|impact| impact.kind == ImpactKind::Down && impact.effect.on == effect.on);
             }
-            EntryKind::Effect(effect) if effect.ends_something() => close(&|impact| {
+            EntryKind::Effect(effect) if effect.is_end() => close(&|impact| {
                 (impact.fault().id == effect.fault.id || effect.fault.is_heal())
                     && (impact.effect.on == effect.on
                         && kind_of(&effect.change) == Some(impact.kind))
@@ -147,7 +147,7 @@ pub(crate) fn impacts(history: &[Entry]) -> Vec<Impact<'_>> {
             }),
             EntryKind::Effect(effect)
                 if !effect.fault.is_heal()
-                    && (effect.did_something() || effect.result == EffectResult::Asked) =>
+                    && (effect.took_effect() || effect.result == EffectResult::Asked) =>
             {
                 let Some(kind) = kind_of(&effect.change) else {
                     continue;
@@ -234,7 +234,7 @@ fn names(parties: &[Party]) -> String {
 /// listing its links.
 pub(crate) fn describe(effect: &Effect) -> String {
     let Some(links) =
-        links_of(&effect.change).filter(|links| !links.is_empty() && effect.did_something())
+        links_of(&effect.change).filter(|links| !links.is_empty() && effect.took_effect())
     else {
         return effect.to_string();
     };

@@ -11,7 +11,7 @@
 //! ```
 //! use squall_history::{Entry, EntryKind, NodeId, Observation, SimTime, digest_of};
 //! use squall_judge::judge;
-//! use squall_report::{Format, Judging, RunReport};
+//! use squall_report::{Format, PlanInfo, RunReport};
 //!
 //! let panic = EntryKind::Node {
 //!     node: NodeId(1),
@@ -20,7 +20,7 @@
 //! let history = [panic, EntryKind::End].map(|what| Entry { t: SimTime(5_000), what });
 //! let results = judge(&history, &[], &[]);
 //!
-//! let plan = Judging { scenario: "demo", seed: "7", nodes: 1, sometimes: &[], canary: None };
+//! let plan = PlanInfo { scenario: "demo", seed: "7", nodes: 1, sometimes: &[], canary: None };
 //! let report = RunReport::of(&plan, results, &digest_of(&history));
 //! let text = Format::TEXT.run(&report, &history).unwrap();
 //! assert!(text.starts_with("INVALID  demo (seed 7"));
@@ -31,6 +31,7 @@ mod bands;
 mod cause;
 mod chart;
 mod check;
+mod compat;
 mod context;
 mod diagnosis;
 mod excerpt;
@@ -59,24 +60,29 @@ mod trace;
 mod traffic;
 mod writers;
 
-pub use check::{ByModel, CheckReport, JudgedBy};
+pub use check::{CheckReport, CheckedBy, ModelCheck};
+pub use compat::*;
 pub use context::SweepContext;
 pub use excerpt::trace_excerpt;
 pub use failure::FailureSummary;
-pub use model::{Judging, RunReport};
+pub use model::{PlanInfo, RunReport};
 pub use moment::Moment;
 pub use nightly::{
-    Finding, Found, Known, Night, NightHistory, NightLine, Ran, Status, findings, sorted,
+    Finding, FindingStatus, KnownIssue, NightlyEntry, NightlyFailure, NightlyHistory, NightlyRun,
+    ScenarioTotals, findings, sort_nightly_entries,
 };
-pub use plain::fit;
+pub use plain::wrap_text;
 pub use problems::Problem;
-pub use program::{CommandLine, command, program, was_started_as};
-pub use record::{Canary, Ending, FORMAT as RECORD_FORMAT, Made, Meaning, Record, fingerprint};
-pub use sweep::{Broken, Group, Selected, Small, Sweep};
-pub use tally::{Added, Promise};
-pub use trace::trace;
-pub use traffic::story;
-pub use writers::nights;
+pub use program::{CommandLine, command, program, set_program_path};
+pub use record::{
+    CanaryResult, FORMAT as RECORD_FORMAT, Provenance, Record, RunStatus, TestResult, fingerprint,
+};
+pub use sweep::{FailureGroup, SelectedScenario, ShrunkRun, Sweep, ViolationCount};
+pub use tally::{AddResult, VerdictCounts};
+pub use trace::format_trace;
+pub use traffic::format_client_traffic;
+pub use writers::nightly_page;
 pub use writers::{
-    CannotWrite, Format, Kind, REGISTRY, Runs, kept_files, kept_files_with, run_page,
+    Format, REGISTRY, ReportKind, RunsWriter, UnsupportedReport, run_page, saved_run_files,
+    saved_run_files_with,
 };

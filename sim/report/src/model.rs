@@ -1,13 +1,13 @@
 //! The report model for a single run.
 
-use squall_history::{Event, Facts, Ownership, View};
-use squall_judge::{Judged, Judgement, Verdict, merge};
+use squall_history::{Event, Ownership, RunStats, View};
+use squall_judge::{CheckResults, Verdict, VerdictKind, worst_verdict};
 use squall_linear::RawHistory;
-use squall_wire::Told;
+use squall_wire::TraceEvent;
 
 /// The details of a plan that its report needs.
 #[derive(Clone, Copy, Debug)]
-pub struct Judging<'p> {
+pub struct PlanInfo<'p> {
     /// The scenario's name.
     pub scenario: &'p str,
     /// The seed that produced the plan, or an empty string for a handwritten plan.
@@ -34,7 +34,7 @@ pub struct RunReport {
     /// The checkers that had nothing to check in this run.
     pub not_applicable: Vec<&'static str>,
     /// The run's statistics.
-    pub facts: Facts,
+    pub facts: RunStats,
     /// The events that the scenario lists under `sometimes`.
     pub sometimes: Vec<Event>,
     /// The run's digest.
@@ -52,7 +52,7 @@ pub struct RunReport {
     /// The width of the terminal, or `None` if the output is not a terminal.
     pub columns: Option<usize>,
     /// The trace events of the traced part of the run. This is empty without tracing.
-    pub told: Vec<Told>,
+    pub told: Vec<TraceEvent>,
     /// The pack's function that derives periods of ownership from a history.
     pub owners: fn(&View<'_>) -> Vec<Ownership>,
     /// The pack's function that converts a history to generic calls, if that is possible.
@@ -70,8 +70,8 @@ impl RunReport {
     }
 
     /// Creates the report of a checked run. The cost, trace and replay fields start out empty.
-    pub fn of(plan: &Judging<'_>, results: Judged, digest: &str) -> RunReport {
-        let Judged {
+    pub fn of(plan: &PlanInfo<'_>, results: CheckResults, digest: &str) -> RunReport {
+        let CheckResults {
             verdicts,
             not_applicable,
             facts,
@@ -98,8 +98,8 @@ impl RunReport {
     }
 
     /// Returns the worst verdict.
-    pub fn verdict(&self) -> Judgement {
-        merge(self.verdicts.iter().map(|(_, v)| v))
+    pub fn verdict(&self) -> VerdictKind {
+        worst_verdict(self.verdicts.iter().map(|(_, v)| v))
     }
 
     /// Returns the names of the checkers that found a violation.

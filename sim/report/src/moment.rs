@@ -8,8 +8,8 @@ use crate::{
     trace::describe_event,
 };
 use serde_json::{Map, Value, json};
-use squall_history::{Entry, EntryKind, Holdings, NodeId, Observation, OpId, Role, SimTime};
-use squall_wire::Told;
+use squall_history::{Entry, EntryKind, NodeId, Observation, OpId, ProbedState, Role, SimTime};
+use squall_wire::TraceEvent;
 use std::{collections::BTreeMap, fmt::Write as _};
 
 #[derive(Default)]
@@ -88,7 +88,7 @@ pub struct Moment<'r> {
     /// The history up to that time.
     pub history: &'r [Entry],
     /// The probed node state and the in-flight messages, or `None` if they were not captured.
-    pub inside: Option<(&'r Holdings, &'r [Told])>,
+    pub inside: Option<(&'r ProbedState, &'r [TraceEvent])>,
 }
 
 /// The maximum number of in-flight messages in the text output.
@@ -180,7 +180,7 @@ impl Moment<'_> {
             open.map(|(op, (client, request, since))| {
 json!({ "op": op.0, "client": client, "ask": request, "since_ns": since.0 })
 }).collect();
-        let message_json = |event: &Told| {
+        let message_json = |event: &TraceEvent| {
             json!({
                 "from": event.from.to_string(),
                 "to": event.to.to_string(),

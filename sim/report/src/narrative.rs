@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
 use squall_history::{
     CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, OpId, Party, Role, SimTime, View,
-    asked_nodes,
+    target_nodes,
 };
 use squall_judge::Witness;
 use std::{cmp::Reverse, collections::BTreeSet};
@@ -252,7 +252,7 @@ pub(crate) fn narrative(
         }
     }
 
-    let nodes = asked_nodes(history);
+    let nodes = target_nodes(history);
     let line = |candidate: Candidate<'_>| {
         let (actor, text, kind) = match candidate.subject {
             Subject::Node(node, observation) => {

@@ -26,16 +26,16 @@ const NOT_CAUGHT: &str = "canary/not-caught";
 /// duplicates do not matter.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum NightLine {
+pub enum NightlyEntry {
     /// The summary of one nightly run.
-    Night(Night),
+    Night(NightlyRun),
     /// The acknowledgement of a finding.
-    Known(Known),
+    Known(KnownIssue),
 }
 
 /// The summary of one nightly sweep.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Night {
+pub struct NightlyRun {
     /// The version of the stored format.
     pub format: u32,
     /// The start of the first run, in milliseconds since the Unix epoch.
@@ -45,9 +45,9 @@ pub struct Night {
     /// The sweep's [`Sweep::records_digest`], which identifies it.
     pub digest: String,
     /// The totals of each scenario, by name.
-    pub scenarios: BTreeMap<String, Ran>,
+    pub scenarios: BTreeMap<String, ScenarioTotals>,
     /// The failures, grouped by scenario and fingerprint.
-    pub found: Vec<Found>,
+    pub found: Vec<NightlyFailure>,
     /// The number of distinct events and fault kinds that occurred.
     pub coverage: usize,
     /// The 90th percentile of the time without a leader, in seconds.
@@ -56,7 +56,7 @@ pub struct Night {
 
 /// The totals of one scenario in a nightly run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Ran {
+pub struct ScenarioTotals {
     /// The number of runs.
     pub runs: u64,
     /// The CPU time in seconds.
@@ -68,7 +68,7 @@ pub struct Ran {
 
 /// The failures with one fingerprint in one scenario of a nightly run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Found {
+pub struct NightlyFailure {
     /// The scenario's name.
     pub scenario: String,
     /// The path of the scenario's file.
@@ -88,7 +88,7 @@ pub struct Found {
 
 /// A temporary acknowledgement of a finding, which marks it as known.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Known {
+pub struct KnownIssue {
     /// The finding's fingerprint, such as `liveness/not-served`.
     pub fingerprint: String,
     /// A link to the issue that tracks the finding.
@@ -99,7 +99,7 @@ pub struct Known {
 
 /// The status of a finding after the latest nightly run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Status {
+pub enum FindingStatus {
     /// The finding occurred for the first time.
     New,
     /// The finding was resolved, but has occurred again.
@@ -112,21 +112,24 @@ pub enum Status {
     Resolved,
 }
 
-impl Status {
+impl FindingStatus {
     /// Returns the status in lowercase, as reports show it.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
-            Status::New => "new",
-            Status::Regressed => "regressed",
-            Status::Ongoing => "ongoing",
-            Status::Quiet => "quiet",
-            Status::Resolved => "resolved",
+            FindingStatus::New => "new",
+            FindingStatus::Regressed => "regressed",
+            FindingStatus::Ongoing => "ongoing",
+            FindingStatus::Quiet => "quiet",
+            FindingStatus::Resolved => "resolved",
         }
     }
 
     /// Returns whether the finding occurred in the latest nightly run of its scenario.
     pub fn is_seen(self) -> bool {
-        matches!(self, Status::New | Status::Regressed | Status::Ongoing)
+        matches!(
+            self,
+            FindingStatus::New | FindingStatus::Regressed | FindingStatus::Ongoing
+        )
     }
 }
 
@@ -134,40 +137,40 @@ impl Status {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Finding<'n> {
     /// The current status.
-    pub status: Status,
+    pub status: FindingStatus,
     /// The latest occurrence.
-    pub last: &'n Found,
+    pub last: &'n NightlyFailure,
     /// The first and the last nightly run in which the finding occurred.
-    pub nights: (&'n Night, &'n Night),
+    pub nights: (&'n NightlyRun, &'n NightlyRun),
     /// The total number of failed runs.
     pub count: u64,
     /// The acknowledgement, if there is one that has not expired.
-    pub known: Option<&'n Known>,
+    pub known: Option<&'n KnownIssue>,
 }
 
-impl Night {
+impl NightlyRun {
     /// Summarizes a sweep. `file` maps a scenario's name to the path of its file.
-    pub fn of(sweep: &Sweep, file: impl Fn(&str) -> String) -> Night {
-        let (at, commit) = sweep.made();
-        let ran = |s: &crate::Selected| {
+    pub fn of(sweep: &Sweep, file: impl Fn(&str) -> String) -> NightlyRun {
+        let (at, commit) = sweep.start_and_commit();
+        let ran = |s: &crate::SelectedScenario| {
             let tally = sweep.tally(&s.scenario);
             let caught = s.canary.is_some().then(|| sweep.is_caught(&s.scenario));
             (
                 s.scenario.clone(),
-                Ran {
+                ScenarioTotals {
                     runs: tally.len() as u64,
                     cpu_s: tally.cpu_s(),
                     caught,
                 },
             )
         };
-        let mut found: BTreeMap<(String, String), Found> = BTreeMap::new();
+        let mut found: BTreeMap<(String, String), NightlyFailure> = BTreeMap::new();
         let mut cheapest: Lookup<(String, String), f64> = Lookup::default();
         for record in sweep.failures() {
             let fingerprint = record
                 .fingerprint
                 .clone()
-                .unwrap_or_else(|| record.verdict.word().to_string());
+                .unwrap_or_else(|| record.verdict.as_str().to_string());
             let key = (record.scenario.clone(), fingerprint.clone());
             let count = found.get(&key).map_or(0, |known| known.count) + 1;
             let best = cheapest.entry(key.clone()).or_insert(f64::MAX);
@@ -181,7 +184,7 @@ impl Night {
                 let file = file(&scenario);
                 found.insert(
                     key.clone(),
-                    Found {
+                    NightlyFailure {
                         scenario,
                         file,
                         fingerprint,
@@ -194,7 +197,7 @@ impl Night {
             }
             found.entry(key).and_modify(|known| known.count = count);
         }
-        let missed = sweep.mute_canaries().into_iter().map(|s| Found {
+        let missed = sweep.missed_canaries().into_iter().map(|s| NightlyFailure {
             scenario: s.scenario.clone(),
             file: file(&s.scenario),
             fingerprint: NOT_CAUGHT.to_string(),
@@ -203,7 +206,7 @@ impl Night {
             why: format!("the planted bug was not found in {} seeds", s.seeds),
             kept: None,
         });
-        Night {
+        NightlyRun {
             format: FORMAT,
             at,
             commit,
@@ -218,8 +221,8 @@ impl Night {
 
 /// The contents of one or more `nights.jsonl` files.
 #[derive(Clone, Debug, Default)]
-pub struct NightHistory {
-    lines: Vec<NightLine>,
+pub struct NightlyHistory {
+    lines: Vec<NightlyEntry>,
     /// The command that reproduces each finding, by its nightly run's start and digest, its
     /// scenario and its fingerprint.
     commands: BTreeMap<(u64, String, String, String), CommandLine>,
@@ -237,12 +240,12 @@ struct StoredCommand {
 /// escaped.
 const LINE_STARTS: [&str; 2] = [r#"{"night":"#, r#"{"known":"#];
 
-impl NightHistory {
+impl NightlyHistory {
     /// Returns the line, without a newline, that stores `night` and the commands that reproduce its
     /// findings in `sweep`.
-    pub fn line(night: &Night, sweep: &Sweep) -> String {
+    pub fn line(night: &NightlyRun, sweep: &Sweep) -> String {
         let failures = sweep.failures();
-        let stored = |found: &Found| {
+        let stored = |found: &NightlyFailure| {
             let arguments = match failures
                 .iter()
                 .find(|record| record.scenario == found.scenario && record.seed == found.seed)
@@ -327,10 +330,10 @@ impl NightHistory {
                  of Squall"
             ));
         }
-        let Ok(line) = NightLine::deserialize(&value) else {
+        let Ok(line) = NightlyEntry::deserialize(&value) else {
             return Ok(false);
         };
-        if let NightLine::Night(night) = &line {
+        if let NightlyEntry::Night(night) = &line {
             for stored in
                 Vec::<StoredCommand>::deserialize(&value["night"]["commands"]).unwrap_or_default()
             {
@@ -350,8 +353,8 @@ impl NightHistory {
     }
 
     /// Returns the nightly runs in order and without duplicates, and the acknowledged findings.
-    pub fn sorted(&self) -> (Vec<Night>, Vec<Known>) {
-        sorted(self.lines.iter().cloned())
+    pub fn sorted(&self) -> (Vec<NightlyRun>, Vec<KnownIssue>) {
+        sort_nightly_entries(self.lines.iter().cloned())
     }
 
     /// Returns the command that reproduces the latest occurrence of a finding.
@@ -377,12 +380,14 @@ impl NightHistory {
 }
 
 /// Splits entries into nightly runs and acknowledgements, each sorted and without duplicates.
-pub fn sorted(lines: impl IntoIterator<Item = NightLine>) -> (Vec<Night>, Vec<Known>) {
+pub fn sort_nightly_entries(
+    lines: impl IntoIterator<Item = NightlyEntry>,
+) -> (Vec<NightlyRun>, Vec<KnownIssue>) {
     let (mut nights, mut known) = (vec![], vec![]);
     for line in lines {
         match line {
-            NightLine::Night(night) => nights.push(night),
-            NightLine::Known(one) => known.push(one),
+            NightlyEntry::Night(night) => nights.push(night),
+            NightlyEntry::Known(one) => known.push(one),
         }
     }
     nights.sort_by(|a, b| (a.at, &a.digest).cmp(&(b.at, &b.digest)));
@@ -403,7 +408,11 @@ pub(crate) fn covers(stored: &str, current: &str) -> bool {
 /// Returns every finding with its current status, new and regressed ones first.
 ///
 /// `nights` must be in chronological order. `now` is in milliseconds since the Unix epoch.
-pub fn findings<'n>(nights: &'n [Night], known: &'n [Known], now: u64) -> Vec<Finding<'n>> {
+pub fn findings<'n>(
+    nights: &'n [NightlyRun],
+    known: &'n [KnownIssue],
+    now: u64,
+) -> Vec<Finding<'n>> {
     let all: BTreeSet<(&str, &str)> = nights
         .iter()
         .flat_map(|night| &night.found)
@@ -412,7 +421,7 @@ pub fn findings<'n>(nights: &'n [Night], known: &'n [Known], now: u64) -> Vec<Fi
     // A fingerprint without a cause is superseded by one with a cause, unless the latest nightly
     // run reported it.
     let is_superseded = |(scenario, short): &(&str, &str)| {
-        let is_current = |night: &Night| {
+        let is_current = |night: &NightlyRun| {
             night
                 .found
                 .iter()
@@ -434,8 +443,8 @@ pub fn findings<'n>(nights: &'n [Night], known: &'n [Known], now: u64) -> Vec<Fi
 }
 
 fn finding<'n>(
-    nights: &'n [Night],
-    known: &'n [Known],
+    nights: &'n [NightlyRun],
+    known: &'n [KnownIssue],
     now: u64,
     (scenario, fingerprint): (&str, &str),
 ) -> Option<Finding<'n>> {
@@ -464,7 +473,7 @@ fn finding<'n>(
                     .iter()
                     .rfind(|known| covers(&known.fingerprint, fingerprint) && known.until >= now);
                 Some(Finding {
-                    status: Status::New,
+                    status: FindingStatus::New,
                     last,
                     nights: (night, night),
                     count: last.count,
@@ -473,10 +482,10 @@ fn finding<'n>(
             }
             (Some(before), Some(last)) => {
                 since = 0;
-                let status = if before.status == Status::Resolved {
-                    Status::Regressed
+                let status = if before.status == FindingStatus::Resolved {
+                    FindingStatus::Regressed
                 } else {
-                    Status::Ongoing
+                    FindingStatus::Ongoing
                 };
                 Some(Finding {
                     status,
@@ -493,13 +502,13 @@ fn finding<'n>(
                 let rate = before.count as f64 / (runs - since).max(1) as f64;
                 let probability = (1.0 - rate.min(1.0)).powf(since as f64);
                 let is_caught_again = fingerprint == NOT_CAUGHT && ran.caught == Some(true);
-                let status = if before.status == Status::Resolved
+                let status = if before.status == FindingStatus::Resolved
                     || is_caught_again
                     || probability < SIGNIFICANCE
                 {
-                    Status::Resolved
+                    FindingStatus::Resolved
                 } else {
-                    Status::Quiet
+                    FindingStatus::Quiet
                 };
                 Some(Finding { status, ..before })
             }
@@ -512,8 +521,8 @@ fn finding<'n>(
 mod tests {
     use super::*;
 
-    fn night(at: u64, runs: u64, failed: u64) -> Night {
-        let found = Found {
+    fn night(at: u64, runs: u64, failed: u64) -> NightlyRun {
+        let found = NightlyFailure {
             scenario: "s".into(),
             file: "s.yaml".into(),
             fingerprint: "raft/log-matching".into(),
@@ -522,14 +531,14 @@ mod tests {
             why: "two entries".into(),
             kept: None,
         };
-        Night {
+        NightlyRun {
             format: FORMAT,
             at,
             commit: format!("c{at}"),
             digest: format!("d{at}"),
             scenarios: [(
                 "s".to_string(),
-                Ran {
+                ScenarioTotals {
                     runs,
                     cpu_s: 1.0,
                     caught: None,
@@ -545,7 +554,7 @@ mod tests {
     #[test]
     fn finding_moves_through_every_status() {
         // The number of failures among 100 runs, for each nightly run.
-        let nights: Vec<Night> = [0, 3, 2, 0, 0, 0, 1, 1]
+        let nights: Vec<NightlyRun> = [0, 3, 2, 0, 0, 0, 1, 1]
             .into_iter()
             .zip(1..)
             .map(|(failed, at)| night(at, 100, failed))
@@ -553,7 +562,7 @@ mod tests {
         let status_after = |until: usize| {
             findings(&nights[..until], &[], 9)
                 .first()
-                .map(|finding| finding.status.word())
+                .map(|finding| finding.status.as_str())
         };
         let all: Vec<_> = (1..=nights.len()).map(status_after).collect();
         let expect = [
@@ -583,26 +592,26 @@ mod tests {
         let mut other = night(20, 100, 0);
         other.scenarios = [(
             "t".to_string(),
-            Ran {
+            ScenarioTotals {
                 runs: 100,
                 cpu_s: 1.0,
                 caught: None,
             },
         )]
         .into();
-        let more: Vec<Night> = nights.iter().cloned().chain([other]).collect();
-        assert_eq!(findings(&more, &[], 9)[0].status, Status::Ongoing);
+        let more: Vec<NightlyRun> = nights.iter().cloned().chain([other]).collect();
+        assert_eq!(findings(&more, &[], 9)[0].status, FindingStatus::Ongoing);
     }
 
     #[test]
     fn damaged_lines_are_skipped_wherever_they_are() {
         let line = |at: u64| {
-            serde_json::to_string(&NightLine::Night(night(at, 10, 1)))
+            serde_json::to_string(&NightlyEntry::Night(night(at, 10, 1)))
                 .unwrap()
                 .replace("two entries", "é")
         };
         let read = |bytes: &[u8]| {
-            let mut history = NightHistory::default();
+            let mut history = NightlyHistory::default();
             history.read(bytes).map(|damaged| {
                 (
                     damaged,
@@ -649,19 +658,22 @@ mod tests {
 
     #[test]
     fn empty_nightly_run_is_ignored_and_caught_canary_resolves() {
-        let status = |nights: &[Night]| findings(nights, &[], 9)[0].status;
-        assert_eq!(status(&[night(1, 10, 1), night(2, 0, 0)]), Status::New);
+        let status = |nights: &[NightlyRun]| findings(nights, &[], 9)[0].status;
+        assert_eq!(
+            status(&[night(1, 10, 1), night(2, 0, 0)]),
+            FindingStatus::New
+        );
         let (mut missed, mut caught) = (night(1, 100, 1), night(2, 1, 0));
         missed.found[0].fingerprint = NOT_CAUGHT.to_string();
         caught.scenarios.get_mut("s").unwrap().caught = Some(true);
-        assert_eq!(status(&[missed, caught]), Status::Resolved);
+        assert_eq!(status(&[missed, caught]), FindingStatus::Resolved);
     }
 
     #[test]
     fn a_fingerprint_that_gained_a_cause_continues_its_finding() {
         let mut nights = [night(1, 10, 1), night(2, 10, 1)];
         nights[1].found[0].fingerprint += "/cause";
-        let known = [Known {
+        let known = [KnownIssue {
             fingerprint: "raft/log-matching".into(),
             link: "TICKET".into(),
             until: 50,
@@ -674,25 +686,28 @@ mod tests {
                 all[0].count,
                 all[0].known.is_some()
             ),
-            (1, Status::Ongoing, 2, true)
+            (1, FindingStatus::Ongoing, 2, true)
         );
     }
 
     #[test]
     fn histories_merge_in_any_order_and_acknowledgements_expire() {
-        let known = Known {
+        let known = KnownIssue {
             fingerprint: "raft/log-matching".into(),
             link: "https://example.org/7".into(),
             until: 50,
         };
         let lines = vec![
-            NightLine::Night(night(2, 10, 1)),
-            NightLine::Known(known.clone()),
-            NightLine::Night(night(1, 10, 0)),
+            NightlyEntry::Night(night(2, 10, 1)),
+            NightlyEntry::Known(known.clone()),
+            NightlyEntry::Night(night(1, 10, 0)),
         ];
-        let twice: Vec<NightLine> = lines.iter().rev().chain(&lines).cloned().collect();
-        assert_eq!(sorted(twice), sorted(lines.clone()));
-        let (nights, all) = sorted(lines);
+        let twice: Vec<NightlyEntry> = lines.iter().rev().chain(&lines).cloned().collect();
+        assert_eq!(
+            sort_nightly_entries(twice),
+            sort_nightly_entries(lines.clone())
+        );
+        let (nights, all) = sort_nightly_entries(lines);
         assert_eq!(
             nights.iter().map(|night| night.at).collect::<Vec<_>>(),
             [1, 2]
@@ -703,10 +718,10 @@ mod tests {
             None,
             "the acknowledgement has expired"
         );
-        let line = serde_json::to_string(&NightLine::Night(night(1, 10, 1))).unwrap();
+        let line = serde_json::to_string(&NightlyEntry::Night(night(1, 10, 1))).unwrap();
         assert_eq!(
-            serde_json::from_str::<NightLine>(&line).unwrap(),
-            NightLine::Night(night(1, 10, 1))
+            serde_json::from_str::<NightlyEntry>(&line).unwrap(),
+            NightlyEntry::Night(night(1, 10, 1))
         );
     }
 }

@@ -1,7 +1,7 @@
 //! The log of one node, derived from its observations and the faults that hit it.
 
 use squall_history::{
-    BootData, DiskHealth, Entry, EntryKind, Loss, NodeId, Observation, Party, Role,
+    BootData, DiskHealth, Entry, EntryKind, FileLoss, NodeId, Observation, Party, Role,
 };
 use std::fmt::Write as _;
 
@@ -55,9 +55,9 @@ pub(crate) fn describe(observation: &Observation) -> String {
         Observation::Stopped => "is down".to_string(),
         Observation::Lost { files } => {
             let losses = files.iter().map(|(file, loss)| match loss {
-                Loss::Gone => format!("{file} is missing"),
-                Loss::Back => format!("deleted {file} is back"),
-                Loss::From(byte) => format!("{file} from byte {byte}"),
+                FileLoss::Gone => format!("{file} is missing"),
+                FileLoss::Back => format!("deleted {file} is back"),
+                FileLoss::From(byte) => format!("{file} from byte {byte}"),
             });
             format!(
                 "loses unsynced data: {}",
@@ -211,9 +211,9 @@ mod tests {
     #[test]
     fn lists_power_loss_damage_by_file() {
         let files = [
-            ("a".to_string(), Loss::Gone),
-            ("b".into(), Loss::Back),
-            ("c".into(), Loss::From(7)),
+            ("a".to_string(), FileLoss::Gone),
+            ("b".into(), FileLoss::Back),
+            ("c".into(), FileLoss::From(7)),
         ]
         .into();
         let lost = Entry {

@@ -13,7 +13,7 @@ use crate::{
     plain::{flat, one_line},
     states::node_lanes,
 };
-use squall_history::{CompletedOp, Entry, OpEnd, SimTime, View, asked_nodes};
+use squall_history::{CompletedOp, Entry, OpEnd, SimTime, View, target_nodes};
 use squall_judge::Witness;
 use squall_linear::Lanes;
 use std::time::Duration;
@@ -132,7 +132,7 @@ fn operations(history: &[Entry], witness: &Witness, widths: Widths) -> Option<St
     };
 
     let mut lanes = lanes(first, last, widths);
-    let targets = asked_nodes(history);
+    let targets = target_nodes(history);
     for op in ops.iter().take(OPS_MAX) {
         let (to, response) = match &op.end {
             OpEnd::Ok(at, output) => (*at, output.to_string()),

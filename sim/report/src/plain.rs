@@ -41,7 +41,7 @@ pub(crate) fn xml(text: &str) -> String {
 
 /// Wraps lines at spaces to fit `columns`, indenting continuation lines. Commands are left
 /// unwrapped so that they can be copied.
-pub fn fit(text: &str, columns: usize) -> String {
+pub fn wrap_text(text: &str, columns: usize) -> String {
     let program = crate::command("");
     let fit = |line: &str| {
         if line.chars().count() <= columns
@@ -94,7 +94,7 @@ pub(crate) fn one_line(text: &str, columns: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::fit;
+    use super::wrap_text;
 
     #[test]
     fn wraps_long_lines_but_not_commands() {
@@ -103,6 +103,6 @@ mod tests {
         let expected = "events      one-two 3,\n            three-four 5\n  at a: no order \
                         allows\n    that\n\
                         replay      squall replay reports/latest\nshort\n";
-        assert_eq!(fit(text, 24), expected);
+        assert_eq!(wrap_text(text, 24), expected);
     }
 }

@@ -33,7 +33,7 @@ impl Sweep {
             command: None,
         };
         let mut all = Vec::new();
-        for canary in self.mute_canaries() {
+        for canary in self.missed_canaries() {
             let checker = canary.canary.as_deref().unwrap_or_default();
             let message = format!(
                 "canary not caught: `{checker}` found no violation in {} seeds",
@@ -81,10 +81,10 @@ impl Sweep {
         all
     }
 
-    /// Describes each gap that makes [`Sweep::says_enough`] false.
+    /// Describes each gap that makes [`Sweep::has_full_coverage`] false.
     pub(crate) fn gap_messages(&self) -> Vec<(&str, String)> {
         let mut gaps = Vec::new();
-        for (scenario, event) in self.vacuous() {
+        for (scenario, event) in self.missing_events() {
             gaps.push((
                 scenario,
                 format!("`{event}` is listed under `sometimes` but never happened"),
@@ -93,14 +93,14 @@ impl Sweep {
         for (scenario, fault) in self.unfired_faults() {
             gaps.push((scenario, format!("the fault `{fault}` never fired")));
         }
-        for (scenario, verb, count) in self.unanswered() {
+        for (scenario, verb, count) in self.verbs_without_success() {
             gaps.push((
                 scenario,
                 format!("none of {count} `{verb}` operations succeeded"),
             ));
         }
         for (scenario, checker, runs) in self
-            .unjudged()
+            .checkers_without_verdict()
             .into_iter()
             .filter(|(_, _, runs)| *runs >= SEEDS_FOR_SOMETIMES)
         {

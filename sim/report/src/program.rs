@@ -23,7 +23,7 @@ pub fn program() -> &'static str {
 
 /// Records the path that this program was started with, such as `target/release/harness`. Only the
 /// first call has an effect.
-pub fn was_started_as(path: &str) {
+pub fn set_program_path(path: &str) {
     if !file_name(path).is_empty() {
         _ = STARTED_AS.set(path.to_string());
     }

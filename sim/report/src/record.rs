@@ -4,7 +4,7 @@ use crate::{RunReport, cause};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use squall_history::{Latency, OpCounts, Recovery};
-use squall_judge::{Judgement, Verdict};
+use squall_judge::{Verdict, VerdictKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The version of the record format. In version 1, `met` was false for every canary run that found
@@ -14,7 +14,7 @@ pub const FORMAT: u32 = 2;
 /// The final status of a run: its verdict, or the reason why it has none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Ending {
+pub enum RunStatus {
     /// Every checker returned `valid`.
     Valid,
     /// At least one checker could not decide, and none found a violation.
@@ -31,33 +31,33 @@ pub enum Ending {
     NonDeterministic,
 }
 
-impl Ending {
+impl RunStatus {
     /// Returns the status of a run that has a verdict.
-    pub fn of(r: &RunReport) -> Ending {
+    pub fn of(r: &RunReport) -> RunStatus {
         match r.verdict() {
-            Judgement::Valid => Ending::Valid,
-            Judgement::Invalid => Ending::Invalid,
-            Judgement::Unknown => Ending::Unknown,
+            VerdictKind::Valid => RunStatus::Valid,
+            VerdictKind::Invalid => RunStatus::Invalid,
+            VerdictKind::Unknown => RunStatus::Unknown,
         }
     }
 
     /// Returns the status as records and reports spell it, such as `timed-out`.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
-            Ending::Valid => "valid",
-            Ending::Unknown => "unknown",
-            Ending::Invalid => "invalid",
-            Ending::Crashed => "crashed",
-            Ending::TimedOut => "timed-out",
-            Ending::OutOfMemory => "out-of-memory",
-            Ending::NonDeterministic => "non-deterministic",
+            RunStatus::Valid => "valid",
+            RunStatus::Unknown => "unknown",
+            RunStatus::Invalid => "invalid",
+            RunStatus::Crashed => "crashed",
+            RunStatus::TimedOut => "timed-out",
+            RunStatus::OutOfMemory => "out-of-memory",
+            RunStatus::NonDeterministic => "non-deterministic",
         }
     }
 }
 
 /// The result of a run as a test, given what its scenario expects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Meaning {
+pub enum TestResult {
     /// The run passed. For a canary, this seed did not expose the planted bug, but another one may.
     Met,
     /// The canary's checker found the expected violation.
@@ -66,20 +66,27 @@ pub enum Meaning {
     Failed,
 }
 
-impl Meaning {
+impl TestResult {
     /// Classifies a run. `canary` is `None` for an ordinary scenario, and otherwise holds whether
     /// the expected checker found a violation.
-    pub fn of(ending: Ending, canary: Option<bool>) -> Meaning {
+    pub fn of(ending: RunStatus, canary: Option<bool>) -> TestResult {
         match (ending, canary) {
             // A run without a verdict always fails, even for a canary.
             (
-                Ending::Crashed | Ending::TimedOut | Ending::OutOfMemory | Ending::NonDeterministic,
+                RunStatus::Crashed
+                | RunStatus::TimedOut
+                | RunStatus::OutOfMemory
+                | RunStatus::NonDeterministic,
                 _,
-            ) => Meaning::Failed,
-            (Ending::Valid | Ending::Unknown | Ending::Invalid, Some(true)) => Meaning::Caught,
-            (Ending::Valid | Ending::Unknown | Ending::Invalid, Some(false)) => Meaning::Met,
-            (Ending::Valid, None) => Meaning::Met,
-            (Ending::Unknown | Ending::Invalid, None) => Meaning::Failed,
+            ) => TestResult::Failed,
+            (RunStatus::Valid | RunStatus::Unknown | RunStatus::Invalid, Some(true)) => {
+                TestResult::Caught
+            }
+            (RunStatus::Valid | RunStatus::Unknown | RunStatus::Invalid, Some(false)) => {
+                TestResult::Met
+            }
+            (RunStatus::Valid, None) => TestResult::Met,
+            (RunStatus::Unknown | RunStatus::Invalid, None) => TestResult::Failed,
         }
     }
 }
@@ -94,13 +101,13 @@ pub struct Record {
     /// The seed that produced the plan.
     pub seed: String,
     /// The final status.
-    pub verdict: Ending,
+    pub verdict: RunStatus,
     /// Whether the run did not fail. A canary run that finds nothing does not fail, because only
     /// one seed needs to find the bug.
     pub met: bool,
     /// The expected checker and its result, if the scenario is a canary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub canary: Option<Canary>,
+    pub canary: Option<CanaryResult>,
     /// Each checker's verdict: `valid`, `invalid` or `unknown`.
     pub checkers: BTreeMap<String, String>,
     /// The reason for each verdict other than `valid`, by checker.
@@ -158,7 +165,7 @@ pub struct Record {
     pub recovery: Recovery,
     /// The time, machine and commit of the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub made: Option<Made>,
+    pub made: Option<Provenance>,
     /// The directory in which the plan, history and verdict were saved, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept: Option<String>,
@@ -166,7 +173,7 @@ pub struct Record {
 
 /// The time, machine and commit of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Made {
+pub struct Provenance {
     /// The start time, in milliseconds since the Unix epoch.
     pub at: u64,
     /// The wall-clock duration in seconds, including any rerun.
@@ -182,7 +189,7 @@ pub struct Made {
 
 /// The result of one run of a canary.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Canary {
+pub struct CanaryResult {
     /// The checker that is expected to find a violation.
     pub checker: String,
     /// Whether that checker found one.
@@ -256,8 +263,8 @@ impl Record {
                 *named.entry(fault.name().to_string()).or_default() += 1;
             }
         }
-        let verdict = Ending::of(r);
-        let canary = canary.map(|checker| Canary {
+        let verdict = RunStatus::of(r);
+        let canary = canary.map(|checker| CanaryResult {
             checker: checker.to_string(),
             caught: r.violated().contains(&checker),
         });
@@ -266,12 +273,12 @@ impl Record {
             scenario: r.scenario.clone(),
             seed: r.seed.clone(),
             verdict,
-            met: Meaning::of(verdict, canary.as_ref().map(|c| c.caught)) != Meaning::Failed,
+            met: TestResult::of(verdict, canary.as_ref().map(|c| c.caught)) != TestResult::Failed,
             canary,
             checkers: r
                 .verdicts
                 .iter()
-                .map(|(name, v)| ((*name).to_string(), v.word().to_string()))
+                .map(|(name, v)| ((*name).to_string(), v.as_str().to_string()))
                 .collect(),
             reasons: r
                 .verdicts
@@ -335,7 +342,7 @@ impl Record {
     }
 
     /// Returns whether a fault with this scenario id or kind took effect.
-    pub fn did(&self, name: &str) -> bool {
+    pub fn fault_took_effect(&self, name: &str) -> bool {
         self.faults.contains_key(name) || self.named.contains_key(name)
     }
 
@@ -346,7 +353,7 @@ impl Record {
     ///
     /// # Errors
     /// Fails if the line is not a record.
-    pub fn to_count(line: &[u8]) -> Result<Record, serde_json::Error> {
+    pub fn from_line(line: &[u8]) -> Result<Record, serde_json::Error> {
         serde_json::from_slice(line).or_else(|error| Record::from_partial_line(line).ok_or(error))
     }
 
@@ -360,12 +367,13 @@ impl Record {
         fields.insert("rss_mb".into(), json!(0.0));
         fields.entry("checkers").or_insert(json!({}));
         let record: Record = serde_json::from_value(fields.into()).ok()?;
-        (record.met && record.canary.is_none() && record.verdict == Ending::Valid).then_some(record)
+        (record.met && record.canary.is_none() && record.verdict == RunStatus::Valid)
+            .then_some(record)
     }
 
     /// Creates the record of a run that ended without a verdict, for the reason `why`.
-    pub fn of_no_run(scenario: &str, seed: &str, verdict: Ending, why: String) -> Record {
-        let cause = if verdict == Ending::Crashed {
+    pub fn without_verdict(scenario: &str, seed: &str, verdict: RunStatus, why: String) -> Record {
+        let cause = if verdict == RunStatus::Crashed {
             format!("/{}", cause::of_crash(&why))
         } else {
             String::new()
@@ -379,7 +387,7 @@ impl Record {
             canary: None,
             checkers: BTreeMap::new(),
             reasons: BTreeMap::from([("harness".to_string(), why)]),
-            fingerprint: Some(format!("harness/{}{cause}", verdict.word())),
+            fingerprint: Some(format!("harness/{}{cause}", verdict.as_str())),
             broken: BTreeMap::new(),
             sometimes: BTreeMap::new(),
             events: BTreeMap::new(),
@@ -404,12 +412,12 @@ impl Record {
 
     /// Returns the fingerprint, or the verdict for an older record that has none.
     pub(crate) fn group(&self) -> &str {
-        self.fingerprint.as_deref().unwrap_or(self.verdict.word())
+        self.fingerprint.as_deref().unwrap_or(self.verdict.as_str())
     }
 
     /// Returns whether the run passed, failed or caught a canary.
-    pub fn meaning(&self) -> Meaning {
-        Meaning::of(self.verdict, self.canary.as_ref().map(|c| c.caught))
+    pub fn test_result(&self) -> TestResult {
+        TestResult::of(self.verdict, self.canary.as_ref().map(|c| c.caught))
     }
 
     /// Returns the reason from the checker that the fingerprint names, or else the first reason.

@@ -1,6 +1,6 @@
 //! Chooses the commands that reproduce a failure of a sweep.
 
-use crate::{CommandLine, Ending, Record, Selected, Sweep};
+use crate::{CommandLine, Record, RunStatus, SelectedScenario, Sweep};
 
 impl Sweep {
     /// Returns the command that replays the saved run of `record`, or `None` if there is none or a
@@ -10,7 +10,7 @@ impl Sweep {
         record
             .kept
             .as_ref()
-            .filter(|_| record.verdict != Ending::NonDeterministic)
+            .filter(|_| record.verdict != RunStatus::NonDeterministic)
             .map(CommandLine::replay)
     }
 
@@ -43,14 +43,14 @@ impl Sweep {
             })
         };
         let command = match record.verdict {
-            Ending::Valid | Ending::Unknown | Ending::Invalid => seed
+            RunStatus::Valid | RunStatus::Unknown | RunStatus::Invalid => seed
                 .into_iter()
                 .fold(CommandLine::new("run").path(file), |command, seed| {
                     command.option("--seed", seed)
                 }),
-            Ending::Crashed => sweep(),
-            Ending::NonDeterministic => sweep().option("--recheck", "100%"),
-            Ending::TimedOut | Ending::OutOfMemory => self.with_limits(sweep()),
+            RunStatus::Crashed => sweep(),
+            RunStatus::NonDeterministic => sweep().option("--recheck", "100%"),
+            RunStatus::TimedOut | RunStatus::OutOfMemory => self.with_limits(sweep()),
         };
         Some(self.with_bugs(command))
     }
@@ -64,7 +64,7 @@ impl Sweep {
     }
 
     /// Returns the command that runs all seeds of a canary again, or `None` if its file is unknown.
-    pub fn canary_command(&self, canary: &Selected) -> Option<CommandLine> {
+    pub fn canary_command(&self, canary: &SelectedScenario) -> Option<CommandLine> {
         let (file, is_plan) = &canary.file;
         let first = self.context.first_seed;
         let command = CommandLine::new("sweep").path(file).arg("--no-regressions");

@@ -6,7 +6,7 @@ use crate::{
     plain::one_line,
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{EffectChange, Entry, NodeId, OpEnd, Party, SimTime, View, asked_nodes};
+use squall_history::{EffectChange, Entry, NodeId, OpEnd, Party, SimTime, View, target_nodes};
 use squall_judge::Witness;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,7 +42,7 @@ pub(crate) fn involved_nodes(history: &[Entry], witness: &Witness) -> BTreeSet<N
     nodes.extend(
         completed
             .max_by_key(|op| op.ended_at)
-            .and_then(|last| asked_nodes(history).get(&last.id).copied()),
+            .and_then(|last| target_nodes(history).get(&last.id).copied()),
     );
     nodes
 }

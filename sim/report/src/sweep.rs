@@ -1,13 +1,16 @@
 //! The report model for a sweep, which counts runs and groups failures by fingerprint.
 
-use crate::{Added, Ending, FailureSummary, Meaning, Promise, Record, RunReport, tally::Tally};
+use crate::{
+    AddResult, FailureSummary, Record, RunReport, RunStatus, TestResult, VerdictCounts,
+    tally::Tally,
+};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A scenario that was selected for a sweep, with its expectations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Selected {
+pub struct SelectedScenario {
     /// The scenario's name.
     pub scenario: String,
     /// The path of the file, and whether the file is a plan, which takes no seeds.
@@ -30,7 +33,7 @@ pub struct Selected {
 #[derive(Clone, Debug, Default)]
 pub struct Sweep {
     /// The selected scenarios, in order.
-    pub selected: Vec<Selected>,
+    pub selected: Vec<SelectedScenario>,
     /// The aggregated runs, by scenario name.
     tallies: BTreeMap<String, Tally>,
     /// The reason why the sweep stopped early, if it did.
@@ -43,7 +46,7 @@ pub struct Sweep {
     /// The number of runs that were repeated to check determinism.
     pub rechecked: u64,
     /// The shrunk runs, by the directory of the original saved failure.
-    pub small: BTreeMap<String, Small>,
+    pub small: BTreeMap<String, ShrunkRun>,
     /// The width of the terminal, or `None` if the output is not a terminal.
     pub columns: Option<usize>,
     /// The options and circumstances that the records do not contain.
@@ -52,16 +55,16 @@ pub struct Sweep {
 
 /// The result of shrinking a failure: the smallest plan found that fails in the same way.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Small {
+pub struct ShrunkRun {
     /// The shrunk plan, in YAML.
     pub plan: String,
-    /// The events of the shrunk run, as formatted by [`story`](crate::story).
+    /// The events of the shrunk run, as formatted by [`format_client_traffic`](crate::format_client_traffic).
     pub story: String,
 }
 
 /// The failures that share a fingerprint, and are probably one bug.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Group<'s> {
+pub struct FailureGroup<'s> {
     /// The fingerprint, such as `liveness/not-served`.
     pub fingerprint: String,
     /// The scenarios in which the failure occurred.
@@ -74,7 +77,7 @@ pub struct Group<'s> {
 
 /// The frequency of one kind of violation in a sweep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Broken<'s> {
+pub struct ViolationCount<'s> {
     /// The checker and the kind of witness, such as `liveness/not-served`.
     pub kind: &'s str,
     /// The number of runs with this violation.
@@ -92,7 +95,7 @@ const UNSUCCESSFUL_OPS_MIN: u64 = 20;
 
 impl Sweep {
     /// Creates a sweep from records in any order.
-    pub fn of(selected: Vec<Selected>, records: impl IntoIterator<Item = Record>) -> Sweep {
+    pub fn of(selected: Vec<SelectedScenario>, records: impl IntoIterator<Item = Record>) -> Sweep {
         let mut sweep = Sweep {
             selected,
             ..Sweep::default()
@@ -102,7 +105,7 @@ impl Sweep {
     }
 
     /// Adds a run. If its seed is already present, the result shows whether the two runs agree.
-    pub fn add(&mut self, record: Record) -> Added {
+    pub fn add(&mut self, record: Record) -> AddResult {
         match self.tallies.get_mut(&record.scenario) {
             Some(tally) => tally.add(record),
             None => self
@@ -125,7 +128,7 @@ impl Sweep {
             report.canary.clone(),
             Default::default(),
         );
-        let selected = Selected {
+        let selected = SelectedScenario {
             scenario,
             file,
             canary,
@@ -167,7 +170,7 @@ impl Sweep {
 
     /// Returns the start of the first run in milliseconds since the Unix epoch, and the commit of
     /// its program.
-    pub fn made(&self) -> (u64, String) {
+    pub fn start_and_commit(&self) -> (u64, String) {
         self.tallies()
             .filter_map(|tally| tally.start_and_commit.clone())
             .min()
@@ -203,25 +206,25 @@ impl Sweep {
         all.sort_by_key(|(name, _)| rank(name));
         all.into_iter()
             .flat_map(|(_, tally)| tally.full_records())
-            .filter(|r| r.meaning() == Meaning::Failed)
+            .filter(|r| r.test_result() == TestResult::Failed)
             .collect()
     }
 
     /// Returns the canaries that ran all their seeds without being caught.
-    pub fn mute_canaries(&self) -> Vec<&Selected> {
+    pub fn missed_canaries(&self) -> Vec<&SelectedScenario> {
         self.uncaught_canaries()
             .filter(|s| self.runs_of(&s.scenario) as u64 >= s.seeds)
             .collect()
     }
 
     /// Returns the canaries that have not been caught, but still have seeds to run.
-    pub fn undecided_canaries(&self) -> Vec<&Selected> {
+    pub fn undecided_canaries(&self) -> Vec<&SelectedScenario> {
         self.uncaught_canaries()
             .filter(|s| (self.runs_of(&s.scenario) as u64) < s.seeds)
             .collect()
     }
 
-    pub(crate) fn uncaught_canaries(&self) -> impl Iterator<Item = &Selected> {
+    pub(crate) fn uncaught_canaries(&self) -> impl Iterator<Item = &SelectedScenario> {
         self.selected
             .iter()
             .filter(|s| s.canary.is_some() && !self.is_caught(&s.scenario))
@@ -232,7 +235,7 @@ impl Sweep {
         let first = |scenario: &str| {
             self.tally(scenario)
                 .full_records()
-                .find(|record| record.meaning() == Meaning::Caught)
+                .find(|record| record.test_result() == TestResult::Caught)
         };
         self.selected
             .iter()
@@ -244,17 +247,17 @@ impl Sweep {
     pub fn is_caught(&self, scenario: &str) -> bool {
         self.tally(scenario)
             .full_records()
-            .any(|r| r.meaning() == Meaning::Caught)
+            .any(|r| r.test_result() == TestResult::Caught)
     }
 
     /// Returns the `sometimes` events that never occurred despite enough runs, as (scenario,
     /// event).
-    pub fn vacuous(&self) -> Vec<(&str, &str)> {
+    pub fn missing_events(&self) -> Vec<(&str, &str)> {
         self.never_happened(|runs| runs >= SEEDS_FOR_SOMETIMES)
     }
 
-    /// Like [`Sweep::vacuous`], but for scenarios with too few runs to draw a conclusion.
-    pub fn not_yet(&self) -> Vec<(&str, &str)> {
+    /// Like [`Sweep::missing_events`], but for scenarios with too few runs to draw a conclusion.
+    pub fn pending_events(&self) -> Vec<(&str, &str)> {
         self.never_happened(|runs| runs > 0 && runs < SEEDS_FOR_SOMETIMES)
     }
 
@@ -262,7 +265,7 @@ impl Sweep {
         let mut never = Vec::new();
         for s in &self.selected {
             let tally = self.tally(&s.scenario);
-            if counts(tally.count(Ending::Valid) + tally.count(Ending::Invalid)) {
+            if counts(tally.count(RunStatus::Valid) + tally.count(RunStatus::Invalid)) {
                 never.extend(
                     s.sometimes
                         .iter()
@@ -276,7 +279,7 @@ impl Sweep {
 
     /// Returns the verbs that were invoked often but never succeeded, and so were not tested, as
     /// (scenario, verb, number of operations).
-    pub fn unanswered(&self) -> Vec<(&str, &str, u64)> {
+    pub fn verbs_without_success(&self) -> Vec<(&str, &str, u64)> {
         let mut all = Vec::new();
         for s in self.selected.iter().filter(|s| s.canary.is_none()) {
             let unanswered = self
@@ -293,7 +296,7 @@ impl Sweep {
     }
 
     /// Returns the faults that fired but never had an effect, as (scenario, fault).
-    pub fn idle_faults(&self) -> BTreeSet<(&str, &str)> {
+    pub fn ineffective_faults(&self) -> BTreeSet<(&str, &str)> {
         let of = |(scenario, tally)| {
             let tally: &Tally = tally;
             let scenario: &String = scenario;
@@ -308,13 +311,14 @@ impl Sweep {
 
     /// Returns the faults that never fired despite enough runs, as (scenario, fault).
     pub fn unfired_faults(&self) -> Vec<(&str, &str)> {
-        let enough =
-            |s: &&Selected| s.canary.is_none() && self.runs_of(&s.scenario) >= SEEDS_FOR_SOMETIMES;
+        let enough = |s: &&SelectedScenario| {
+            s.canary.is_none() && self.runs_of(&s.scenario) >= SEEDS_FOR_SOMETIMES
+        };
         let fired = |tally: &Tally, fault: &str| {
             tally.fault_took_effect(fault) || tally.missed.contains(fault)
         };
         let of = |s| -> Vec<(&str, &str)> {
-            let s: &Selected = s;
+            let s: &SelectedScenario = s;
             let tally = self.tally(&s.scenario);
             s.faults
                 .iter()
@@ -327,9 +331,9 @@ impl Sweep {
 
     /// Returns the checkers that a scenario names but that never reached `valid` or `invalid`, as
     /// (scenario, checker, number of runs).
-    pub fn unjudged(&self) -> Vec<(&str, &str, usize)> {
+    pub fn checkers_without_verdict(&self) -> Vec<(&str, &str, usize)> {
         let named = |s| -> Vec<(&str, &str, usize)> {
-            let s: &Selected = s;
+            let s: &SelectedScenario = s;
             let tally = self.tally(&s.scenario);
             let has_verdict = |name: &String| {
                 tally
@@ -353,8 +357,8 @@ impl Sweep {
     }
 
     /// Returns each checker's verdict counts over all runs, excluding canaries.
-    pub fn promises(&self) -> BTreeMap<&str, Promise> {
-        let mut all: BTreeMap<&str, Promise> = BTreeMap::new();
+    pub fn verdict_counts(&self) -> BTreeMap<&str, VerdictCounts> {
+        let mut all: BTreeMap<&str, VerdictCounts> = BTreeMap::new();
         for s in self.selected.iter().filter(|s| s.canary.is_none()) {
             s.checkers
                 .iter()
@@ -373,14 +377,14 @@ impl Sweep {
 
     /// Returns whether the sweep has no coverage gap: no missing event, unfired fault, verb without
     /// a success or checker without a verdict.
-    pub fn says_enough(&self) -> bool {
+    pub fn has_full_coverage(&self) -> bool {
         let unjudged = self
-            .unjudged()
+            .checkers_without_verdict()
             .into_iter()
             .any(|(_, _, runs)| runs >= SEEDS_FOR_SOMETIMES);
-        self.vacuous().is_empty()
+        self.missing_events().is_empty()
             && self.unfired_faults().is_empty()
-            && self.unanswered().is_empty()
+            && self.verbs_without_success().is_empty()
             && !unjudged
     }
 
@@ -403,7 +407,7 @@ impl Sweep {
     }
 
     /// Returns the failures grouped by fingerprint, the most frequent first.
-    pub fn groups(&self) -> Vec<Group<'_>> {
+    pub fn groups(&self) -> Vec<FailureGroup<'_>> {
         let mut groups: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
         for record in self.failures() {
             groups
@@ -411,9 +415,9 @@ impl Sweep {
                 .or_default()
                 .push(record);
         }
-        let mut groups: Vec<Group<'_>> = groups
+        let mut groups: Vec<FailureGroup<'_>> = groups
             .into_iter()
-            .map(|(fingerprint, records)| Group {
+            .map(|(fingerprint, records)| FailureGroup {
                 fingerprint,
                 scenarios: records.iter().map(|r| r.scenario.as_str()).collect(),
                 count: records.len() as u64,
@@ -434,7 +438,7 @@ impl Sweep {
     /// Returns the frequency of each kind of violation, the most frequent first.
     ///
     /// A violation that nearly always follows another one is probably its consequence.
-    pub fn broken(&self) -> Vec<Broken<'_>> {
+    pub fn violation_counts(&self) -> Vec<ViolationCount<'_>> {
         let failures = self.failures();
         let mut kinds: BTreeMap<&str, (usize, BTreeMap<&str, usize>)> = BTreeMap::new();
         for record in &failures {
@@ -451,7 +455,7 @@ impl Sweep {
         let after = |before: BTreeMap<_, usize>| before.into_iter().max_by_key(|(_, runs)| *runs);
         let mut all: Vec<_> = kinds
             .into_iter()
-            .map(|(kind, (runs, before))| Broken {
+            .map(|(kind, (runs, before))| ViolationCount {
                 kind,
                 runs,
                 after: after(before),
@@ -463,9 +467,9 @@ impl Sweep {
 
     /// Returns the worst status among the failures, or `None` if nothing failed. A missed canary
     /// counts as invalid, and an undecided one as unknown.
-    pub fn worst(&self) -> Option<Ending> {
-        let missed = (!self.mute_canaries().is_empty()).then_some(Ending::Invalid);
-        let undecided = (!self.undecided_canaries().is_empty()).then_some(Ending::Unknown);
+    pub fn worst(&self) -> Option<RunStatus> {
+        let missed = (!self.missed_canaries().is_empty()).then_some(RunStatus::Invalid);
+        let undecided = (!self.undecided_canaries().is_empty()).then_some(RunStatus::Unknown);
         self.failures()
             .iter()
             .map(|r| r.verdict)

@@ -1,7 +1,7 @@
 //! Tests for sweep reports: tables, grouping of failures, coverage and escaping.
 
 use super::*;
-use crate::{Canary, Format};
+use crate::{CanaryResult, Format};
 use serde_json::Value;
 use squall_history::OpCounts;
 
@@ -14,13 +14,13 @@ fn json(sweep: &Sweep) -> Value {
     serde_json::from_str(&render("json", sweep)).unwrap()
 }
 
-fn record(scenario: &str, seed: &str, verdict: Ending, why: &str) -> Record {
-    let mut record = Record::of_no_run(scenario, seed, verdict, why.to_string());
-    record.met = record.meaning() != Meaning::Failed;
-    if verdict == Ending::Invalid {
+fn record(scenario: &str, seed: &str, verdict: RunStatus, why: &str) -> Record {
+    let mut record = Record::without_verdict(scenario, seed, verdict, why.to_string());
+    record.met = record.test_result() != TestResult::Failed;
+    if verdict == RunStatus::Invalid {
         record.fingerprint = Some("raft/election-safety".to_string());
     }
-    if verdict == Ending::Valid {
+    if verdict == RunStatus::Valid {
         (record.fingerprint, record.reasons) = (None, BTreeMap::new());
     }
     record
@@ -29,7 +29,7 @@ fn record(scenario: &str, seed: &str, verdict: Ending, why: &str) -> Record {
 fn sweep(records: Vec<Record>) -> Sweep {
     let names: BTreeSet<String> = records.iter().map(|r| r.scenario.clone()).collect();
     let file = |name: &str| (format!("scenarios/{name}.yaml"), false);
-    let selected = |scenario: String| Selected {
+    let selected = |scenario: String| SelectedScenario {
         file: file(&scenario),
         scenario,
         canary: None,
@@ -44,13 +44,18 @@ fn sweep(records: Vec<Record>) -> Sweep {
 #[test]
 fn failures_are_grouped_and_the_cheapest_is_shown() {
     let mut records: Vec<Record> = (0..3)
-        .map(|i| record("s", &i.to_string(), Ending::Invalid, "two leaders"))
+        .map(|i| record("s", &i.to_string(), RunStatus::Invalid, "two leaders"))
         .collect();
     for (record, cpu) in records.iter_mut().zip([3.0, 1.0, 2.0]) {
         (record.cpu_s, record.kept) = (cpu, Some(format!("reports/s/{}", record.seed)));
     }
-    records.push(record("s", "9", Ending::TimedOut, "it took longer than 5s"));
-    records.push(record("s", "8", Ending::Valid, ""));
+    records.push(record(
+        "s",
+        "9",
+        RunStatus::TimedOut,
+        "it took longer than 5s",
+    ));
+    records.push(record("s", "8", RunStatus::Valid, ""));
     let sweep = sweep(records);
     let text = render("text", &sweep);
     assert!(
@@ -65,7 +70,7 @@ fn failures_are_grouped_and_the_cheapest_is_shown() {
         text.ends_with("\nFAIL  1 passed, 4 failed (6.0 CPU-s).\n"),
         "{text}"
     );
-    assert_eq!(sweep.worst(), Some(Ending::TimedOut));
+    assert_eq!(sweep.worst(), Some(RunStatus::TimedOut));
     assert_eq!(json(&sweep)["failures"].as_array().unwrap().len(), 4);
     assert!(text.lines().all(|l| l.chars().count() <= 100), "{text}");
     let table: Vec<&str> = text.lines().take(2).collect();
@@ -91,7 +96,7 @@ fn passing_sweep_reports_rate_bound_and_missing_events() {
     let of = |runs: u32| {
         let mut quiet = sweep(
             (0..runs)
-                .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
+                .map(|i| record("s", &i.to_string(), RunStatus::Valid, ""))
                 .collect(),
         );
         if runs > 0 {
@@ -113,7 +118,7 @@ fn passing_sweep_reports_rate_bound_and_missing_events() {
     );
     assert_eq!(quiet.worst(), None);
     let quiet = of(19);
-    assert!(quiet.vacuous().is_empty(), "19 runs are too few");
+    assert!(quiet.missing_events().is_empty(), "19 runs are too few");
     assert!(
         render("text", &quiet).contains(
             "s: `leader-changed` did not happen in 19 runs (`sometimes` is checked from 20 runs on)"
@@ -132,17 +137,17 @@ fn passing_sweep_reports_rate_bound_and_missing_events() {
 #[test]
 fn counts_verdicts_and_reports_checkers_without_any() {
     let mut records: Vec<Record> = (0..20)
-        .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
+        .map(|i| record("s", &i.to_string(), RunStatus::Valid, ""))
         .collect();
     for (i, record) in records.iter_mut().enumerate() {
         let word = ["invalid", "unknown", "valid"][i.min(2)];
         record.checkers = BTreeMap::from([("raft".to_string(), word.to_string())]);
     }
     let mut all = sweep(records);
-    assert!(all.says_enough());
+    assert!(all.has_full_coverage());
     all.selected[0].checkers = vec!["raft".into(), "lease".into()];
     assert_eq!(
-        (all.unjudged(), all.says_enough()),
+        (all.checkers_without_verdict(), all.has_full_coverage()),
         (vec![("s", "lease", 20)], false)
     );
     assert!(
@@ -164,14 +169,14 @@ fn counts_verdicts_and_reports_checkers_without_any() {
 #[test]
 fn reports_faults_that_never_had_an_effect() {
     let mut records: Vec<Record> = (0..3)
-        .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
+        .map(|i| record("s", &i.to_string(), RunStatus::Valid, ""))
         .collect();
     records[0].missed = vec!["cut-off".into(), "kill".into()];
-    assert_eq!(sweep(records.clone()).idle_faults().len(), 2);
+    assert_eq!(sweep(records.clone()).ineffective_faults().len(), 2);
     records[2].faults = BTreeMap::from([("kill".to_string(), 1)]);
     let one = sweep(records.clone());
     assert_eq!(
-        one.idle_faults(),
+        one.ineffective_faults(),
         BTreeSet::from([("s", "cut-off")]),
         "`kill` took effect in another run"
     );
@@ -183,7 +188,7 @@ fn reports_faults_that_never_had_an_effect() {
     records[1].scenario = "other".into();
     records[1].missed = vec!["kill".into()];
     assert_eq!(
-        sweep(records).idle_faults(),
+        sweep(records).ineffective_faults(),
         BTreeSet::from([("s", "cut-off"), ("other", "kill")]),
         "scenarios are counted separately"
     );
@@ -192,14 +197,14 @@ fn reports_faults_that_never_had_an_effect() {
 #[test]
 fn a_canary_must_fail_by_its_checker() {
     let caught = |caught| {
-        Some(Canary {
+        Some(CanaryResult {
             checker: "raft".into(),
             caught,
         })
     };
     let mut records = vec![
-        record("c", "0", Ending::Valid, ""),
-        record("c", "1", Ending::Invalid, "x"),
+        record("c", "0", RunStatus::Valid, ""),
+        record("c", "1", RunStatus::Invalid, "x"),
     ];
     records.iter_mut().for_each(|r| r.canary = caught(false));
     let of = |records: &[Record], seeds: u64| {
@@ -209,8 +214,8 @@ fn a_canary_must_fail_by_its_checker() {
     };
     let canary = of(&records, 10);
     assert_eq!(
-        (canary.mute_canaries().len(), canary.worst()),
-        (0, Some(Ending::Unknown)),
+        (canary.missed_canaries().len(), canary.worst()),
+        (0, Some(RunStatus::Unknown)),
         "the canary has not run all its seeds"
     );
     assert!(render("text", &canary).contains("only 2 of its 10 seeds ran"));
@@ -218,15 +223,15 @@ fn a_canary_must_fail_by_its_checker() {
     assert_eq!(
         (
             canary.failures().len(),
-            canary.mute_canaries().len(),
+            canary.missed_canaries().len(),
             canary.worst()
         ),
-        (0, 1, Some(Ending::Invalid))
+        (0, 1, Some(RunStatus::Invalid))
     );
     assert!(render("text", &canary).contains("FAIL  c: canary not caught: `raft`"));
     records[1].canary = caught(true);
     let canary = of(&records, 2);
-    assert_eq!((canary.mute_canaries().len(), canary.worst()), (0, None));
+    assert_eq!((canary.missed_canaries().len(), canary.worst()), (0, None));
     assert!(
         canary.summary().ends_with("0 failed (0.0 CPU-s)."),
         "canary runs must not yield a failure rate: {}",
@@ -235,15 +240,15 @@ fn a_canary_must_fail_by_its_checker() {
     assert!(render("text", &canary).contains("1 of 1 canaries caught"));
     records.push(Record {
         canary: caught(false),
-        ..record("c", "2", Ending::Crashed, "boom")
+        ..record("c", "2", RunStatus::Crashed, "boom")
     });
     let canary = of(&records, 2);
     assert_eq!(
         (canary.failures().len(), canary.worst()),
-        (1, Some(Ending::Crashed)),
+        (1, Some(RunStatus::Crashed)),
         "a crash of a canary is a failure"
     );
-    records[2] = record("s", "0", Ending::Valid, "");
+    records[2] = record("s", "0", RunStatus::Valid, "");
     let canary = of(&records, 2);
     assert!(!canary.summary().contains('%'), "{}", canary.summary());
 }
@@ -255,7 +260,7 @@ fn reports_which_violation_came_first() {
             .iter()
             .map(|(kind, at)| ((*kind).to_string(), *at))
             .collect(),
-        ..record("s", &seed.to_string(), Ending::Invalid, "x")
+        ..record("s", &seed.to_string(), RunStatus::Invalid, "x")
     };
     let (log, read) = ("raft/log-matching", "linearizable/stale-read");
     let sweep = sweep(vec![
@@ -264,13 +269,13 @@ fn reports_which_violation_came_first() {
         run(3, &[(read, 1.0)]),
         run(4, &[(log, 1.0)]),
     ]);
-    let expected = |kind, after| Broken {
+    let expected = |kind, after| ViolationCount {
         kind,
         runs: 3,
         after,
     };
     assert_eq!(
-        sweep.broken(),
+        sweep.violation_counts(),
         [expected(read, Some((log, 2))), expected(log, None)]
     );
     let text = render("text", &sweep);
@@ -291,7 +296,7 @@ fn reports_which_violation_came_first() {
 
 #[test]
 fn parsed_record_gives_the_same_report() {
-    let mut good = record("s", "1", Ending::Valid, "");
+    let mut good = record("s", "1", RunStatus::Valid, "");
     good.events = [("leader-changed".to_string(), 2)].into();
     (good.faults, good.missed) = ([("kill".to_string(), 1)].into(), vec!["wipe".into()]);
     good.kinds = [(
@@ -311,7 +316,7 @@ fn parsed_record_gives_the_same_report() {
         good.leaderless_s,
     ) = (vec![1.5], 3.5, 1.5);
     let canary = Record {
-        canary: Some(Canary {
+        canary: Some(CanaryResult {
             checker: "raft".into(),
             caught: false,
         }),
@@ -320,9 +325,9 @@ fn parsed_record_gives_the_same_report() {
     for whole in [
         good,
         canary,
-        record("s", "2", Ending::Invalid, "two leaders"),
+        record("s", "2", RunStatus::Invalid, "two leaders"),
     ] {
-        let counted = Record::to_count(whole.to_line().as_bytes()).unwrap();
+        let counted = Record::from_line(whole.to_line().as_bytes()).unwrap();
         let [whole, counted] = [whole, counted].map(|record| sweep(vec![record]));
         assert_eq!(
             (json(&whole), render("wide", &whole)),
@@ -333,12 +338,12 @@ fn parsed_record_gives_the_same_report() {
 
 #[test]
 fn only_a_passing_record_may_omit_unaggregated_fields() {
-    for (verdict, is_accepted) in [(Ending::Valid, true), (Ending::Invalid, false)] {
+    for (verdict, is_accepted) in [(RunStatus::Valid, true), (RunStatus::Invalid, false)] {
         for field in ["checkers", "sometimes", "rss_mb"] {
             let full = record("s", "1", verdict, "why");
             let mut line = serde_json::to_value(&full).unwrap();
             line.as_object_mut().unwrap().remove(field);
-            let parsed = Record::to_count(line.to_string().as_bytes()).ok();
+            let parsed = Record::from_line(line.to_string().as_bytes()).ok();
             assert_eq!(parsed, is_accepted.then_some(full), "{field}");
         }
     }
@@ -348,11 +353,11 @@ fn only_a_passing_record_may_omit_unaggregated_fields() {
 fn repeated_seed_counts_once() {
     let run = |seed: &str, digest: &str| Record {
         digest: digest.into(),
-        ..record("s", seed, Ending::Valid, "")
+        ..record("s", seed, RunStatus::Valid, "")
     };
     let mut all = sweep(vec![run("1", "a"), run("10", "b"), run("9", "c")]);
     let digest = all.records_digest();
-    assert_eq!(all.add(run("9", "c")), Added::Again);
+    assert_eq!(all.add(run("9", "c")), AddResult::Again);
     assert_eq!((all.runs(), all.records_digest()), (3, digest.clone()));
     assert_eq!(
         sweep(vec![run("9", "c"), run("10", "b"), run("1", "a")]).records_digest(),
@@ -360,7 +365,7 @@ fn repeated_seed_counts_once() {
         "the order of runs does not matter"
     );
     // A run with a verdict replaces one without, but never the reverse.
-    let died = record("s", "11", Ending::Crashed, "killed");
+    let died = record("s", "11", RunStatus::Crashed, "killed");
     let (mut first, last) = (
         sweep(vec![died.clone(), run("11", "d")]),
         sweep(vec![run("11", "d"), died]),
@@ -372,9 +377,9 @@ fn repeated_seed_counts_once() {
     // A different digest for the same seed is a determinism failure.
     assert_eq!(
         (first.add(run("11", "e")), last.worst()),
-        (Added::Differs, None)
+        (AddResult::Differs, None)
     );
-    assert_eq!(first.worst(), Some(Ending::NonDeterministic));
+    assert_eq!(first.worst(), Some(RunStatus::NonDeterministic));
     assert!(
         first.failures()[0]
             .main_reason()
@@ -384,17 +389,17 @@ fn repeated_seed_counts_once() {
 
 #[test]
 fn classifies_every_status_with_and_without_canary() {
-    use Meaning::{Caught, Failed, Met};
+    use TestResult::{Caught, Failed, Met};
     for (ending, alone, uncaught, caught) in [
-        (Ending::Valid, Met, Met, Caught),
-        (Ending::Unknown, Failed, Met, Caught),
-        (Ending::Invalid, Failed, Met, Caught),
-        (Ending::Crashed, Failed, Failed, Failed),
-        (Ending::TimedOut, Failed, Failed, Failed),
-        (Ending::OutOfMemory, Failed, Failed, Failed),
-        (Ending::NonDeterministic, Failed, Failed, Failed),
+        (RunStatus::Valid, Met, Met, Caught),
+        (RunStatus::Unknown, Failed, Met, Caught),
+        (RunStatus::Invalid, Failed, Met, Caught),
+        (RunStatus::Crashed, Failed, Failed, Failed),
+        (RunStatus::TimedOut, Failed, Failed, Failed),
+        (RunStatus::OutOfMemory, Failed, Failed, Failed),
+        (RunStatus::NonDeterministic, Failed, Failed, Failed),
     ] {
-        let got = [None, Some(false), Some(true)].map(|canary| Meaning::of(ending, canary));
+        let got = [None, Some(false), Some(true)].map(|canary| TestResult::of(ending, canary));
         assert_eq!(got, [alone, uncaught, caught], "{ending:?}");
     }
 }
@@ -404,7 +409,7 @@ const HOSTILE: &str = "</script><b>|`x` ]]> <!-- & \"q\" 'a'\n::error::owned\r\n
 
 #[test]
 fn hostile_strings_stay_text_in_every_form() {
-    let mut bad = record(HOSTILE, HOSTILE, Ending::Invalid, HOSTILE);
+    let mut bad = record(HOSTILE, HOSTILE, RunStatus::Invalid, HOSTILE);
     (bad.fingerprint, bad.kept) = (Some(HOSTILE.to_string()), Some(HOSTILE.to_string()));
     let sweep = sweep(vec![bad]);
 
@@ -465,7 +470,7 @@ fn hostile_strings_stay_text_in_every_form() {
 #[test]
 fn a_summary_is_bounded() {
     let many = (0..4_000).map(|i| {
-        let mut r = record("s", &i.to_string(), Ending::Invalid, &"why ".repeat(200));
+        let mut r = record("s", &i.to_string(), RunStatus::Invalid, &"why ".repeat(200));
         r.fingerprint = Some(format!("raft/kind-{i}"));
         r
     });
@@ -480,7 +485,7 @@ fn a_summary_is_bounded() {
 #[test]
 fn counts_fired_faults_and_reports_unfired_ones() {
     let mut records: Vec<Record> = (0..40)
-        .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
+        .map(|i| record("s", &i.to_string(), RunStatus::Valid, ""))
         .collect();
     for (i, record) in records.iter_mut().enumerate() {
         record.faults = if i % 2 == 0 {
@@ -534,7 +539,7 @@ fn counts_fired_faults_and_reports_unfired_ones() {
 #[test]
 fn reports_frequent_verbs_that_never_succeeded() {
     let mut records: Vec<Record> = (0..4)
-        .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
+        .map(|i| record("s", &i.to_string(), RunStatus::Valid, ""))
         .collect();
     let ops = |ok, fail, info| OpCounts { ok, fail, info };
     for record in &mut records {
@@ -547,7 +552,7 @@ fn reports_frequent_verbs_that_never_succeeded() {
     }
     let one = sweep(records.clone());
     assert_eq!(
-        (one.unanswered(), one.says_enough()),
+        (one.verbs_without_success(), one.has_full_coverage()),
         (vec![("s", "work", 24)], false)
     );
     let text = render("text", &one);
@@ -560,11 +565,11 @@ fn reports_frequent_verbs_that_never_succeeded() {
     // Canaries are exempt.
     let mut canary = sweep(records.clone());
     canary.selected[0].canary = Some("raft".into());
-    assert!(canary.unanswered().is_empty());
+    assert!(canary.verbs_without_success().is_empty());
     // One success in any run is enough.
     records[3].kinds.insert("work".into(), ops(1, 0, 0));
     let one = sweep(records);
-    assert!(one.unanswered().is_empty() && one.says_enough());
+    assert!(one.verbs_without_success().is_empty() && one.has_full_coverage());
 }
 
 #[test]
@@ -573,7 +578,7 @@ fn a_failure_has_its_full_reason_and_an_unbroken_command() {
     let kept = format!("my reports/{}s/1", "deep/".repeat(30));
     let sweep = sweep(vec![Record {
         kept: Some(kept.clone()),
-        ..record("s", "1", Ending::Invalid, &reason)
+        ..record("s", "1", RunStatus::Invalid, &reason)
     }]);
     for format in ["text", "markdown", "github", "html"] {
         let text = render(format, &sweep);
@@ -584,7 +589,8 @@ fn a_failure_has_its_full_reason_and_an_unbroken_command() {
         assert!(!text.contains("1 runs"), "{format}: {text}");
     }
     assert!(
-        crate::fit(&render("text", &sweep), 60).contains(&format!("\n  squall replay '{kept}'\n"))
+        crate::wrap_text(&render("text", &sweep), 60)
+            .contains(&format!("\n  squall replay '{kept}'\n"))
     );
 }
 
@@ -593,7 +599,7 @@ fn the_failure_rate_is_rounded_up_and_needs_enough_runs() {
     let summary = |runs: u32| {
         sweep(
             (0..runs)
-                .map(|i| record("s", &i.to_string(), Ending::Valid, ""))
+                .map(|i| record("s", &i.to_string(), RunStatus::Valid, ""))
                 .collect(),
         )
         .summary()
@@ -615,9 +621,9 @@ fn a_fault_that_only_failing_runs_have_is_named() {
             "s",
             &seed.to_string(),
             if seed < 4 {
-                Ending::Invalid
+                RunStatus::Invalid
             } else {
-                Ending::Valid
+                RunStatus::Valid
             },
             "x",
         );
@@ -639,7 +645,7 @@ fn a_fault_that_only_failing_runs_have_is_named() {
 fn a_warning_is_shown_although_the_sweep_passes() {
     let mut sweep = sweep(vec![Record {
         events: [("no-peer-messages".to_string(), 1)].into(),
-        ..record("s", "1", Ending::Valid, "")
+        ..record("s", "1", RunStatus::Valid, "")
     }]);
     sweep.context.strict = true;
     for format in ["text", "markdown", "github", "html"] {

@@ -1,9 +1,9 @@
 //! Aggregates the runs of one scenario. To scale to large sweeps, only failures and caught canaries
 //! keep their full records.
 
-use crate::{Ending, Meaning, Record, recovery::RecoveryTimes};
+use crate::{Record, RunStatus, TestResult, recovery::RecoveryTimes};
 use squall_history::OpCounts;
-use squall_judge::Judgement;
+use squall_judge::VerdictKind;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A seed as a sort key: either a number, or else the original text.
@@ -29,8 +29,8 @@ impl std::fmt::Display for Seed {
 /// The part of a record that is retained for every run.
 #[derive(Clone, Debug)]
 pub(crate) struct RunSummary {
-    pub(crate) verdict: Ending,
-    pub(crate) test_result: Meaning,
+    pub(crate) verdict: RunStatus,
+    pub(crate) test_result: TestResult,
     pub(crate) cpu_ms: u32,
     digest: Box<str>,
     pub(crate) saved_dir: Option<Box<str>>,
@@ -48,7 +48,7 @@ pub(crate) struct Frequency {
 
 /// The number of runs in which a checker returned each verdict.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
-pub struct Promise {
+pub struct VerdictCounts {
     /// The number of `valid` verdicts.
     pub held: u64,
     /// The number of `invalid` verdicts.
@@ -59,7 +59,7 @@ pub struct Promise {
 
 /// The result of adding a run to a sweep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Added {
+pub enum AddResult {
     /// The seed is new.
     New,
     /// The seed was already present, and the run adds no information.
@@ -91,7 +91,7 @@ pub(crate) struct Tally {
     pub(crate) missed: BTreeSet<String>,
     pub(crate) kinds: BTreeMap<String, OpCounts>,
     /// The verdict counts, by checker.
-    pub(crate) verdict_counts: BTreeMap<String, Promise>,
+    pub(crate) verdict_counts: BTreeMap<String, VerdictCounts>,
     pub(crate) times: RecoveryTimes,
     /// The start time of the first run, and the commit of its program.
     pub(crate) start_and_commit: Option<(u64, String)>,
@@ -102,8 +102,11 @@ fn thousandths(x: f64) -> u64 {
 }
 
 /// Returns whether a run with this status was checked, and so has a digest.
-fn has_verdict(verdict: Ending) -> bool {
-    matches!(verdict, Ending::Valid | Ending::Invalid | Ending::Unknown)
+fn has_verdict(verdict: RunStatus) -> bool {
+    matches!(
+        verdict,
+        RunStatus::Valid | RunStatus::Invalid | RunStatus::Unknown
+    )
 }
 
 fn count(into: &mut BTreeMap<String, Frequency>, from: &BTreeMap<String, u64>, is_decided: bool) {
@@ -122,15 +125,15 @@ fn count(into: &mut BTreeMap<String, Frequency>, from: &BTreeMap<String, u64>, i
 }
 
 impl Tally {
-    pub(crate) fn add(&mut self, record: Record) -> Added {
+    pub(crate) fn add(&mut self, record: Record) -> AddResult {
         let seed = Seed::of(&record.seed);
         if let Some(known) = self.runs.get(&seed) {
             if !has_verdict(record.verdict) {
-                return Added::Again;
+                return AddResult::Again;
             }
             if has_verdict(known.verdict) {
                 return if *known.digest == *record.digest {
-                    Added::Again
+                    AddResult::Again
                 } else {
                     self.mark_nondeterministic(seed, &record)
                 };
@@ -139,31 +142,36 @@ impl Tally {
             self.non_canary_runs -= u64::from(record.canary.is_none());
             self.full_records.remove(&seed);
             self.insert(seed, record);
-            return Added::Instead;
+            return AddResult::Instead;
         }
         self.insert(seed, record);
-        Added::New
+        AddResult::New
     }
 
-    fn mark_nondeterministic(&mut self, seed: Seed, other: &Record) -> Added {
+    fn mark_nondeterministic(&mut self, seed: Seed, other: &Record) -> AddResult {
         let why = format!(
             "the same seed produced two different runs, {} and {}",
             self.runs[&seed].digest, other.digest
         );
         let record = Record {
             canary: other.canary.clone(),
-            ..Record::of_no_run(&other.scenario, &other.seed, Ending::NonDeterministic, why)
+            ..Record::without_verdict(
+                &other.scenario,
+                &other.seed,
+                RunStatus::NonDeterministic,
+                why,
+            )
         };
         if let Some(summary) = self.runs.get_mut(&seed) {
-            (summary.verdict, summary.test_result) = (record.verdict, record.meaning());
+            (summary.verdict, summary.test_result) = (record.verdict, record.test_result());
         }
         self.full_records.insert(seed, record);
-        Added::Differs
+        AddResult::Differs
     }
 
     fn insert(&mut self, seed: Seed, record: Record) {
-        let (verdict, test_result) = (record.verdict, record.meaning());
-        let is_decided = matches!(verdict, Ending::Valid | Ending::Invalid);
+        let (verdict, test_result) = (record.verdict, record.test_result());
+        let is_decided = matches!(verdict, RunStatus::Valid | RunStatus::Invalid);
         self.non_canary_runs += u64::from(record.canary.is_none());
         self.ok += record.ops.ok;
         self.sim_ms += thousandths(record.sim_s);
@@ -185,10 +193,10 @@ impl Tally {
                 Some(counts) => counts,
                 None => self.verdict_counts.entry(checker.clone()).or_default(),
             };
-            let count = match Judgement::named(word) {
-                Some(Judgement::Valid) => &mut counts.held,
-                Some(Judgement::Invalid) => &mut counts.broken,
-                Some(Judgement::Unknown) | None => &mut counts.undecided,
+            let count = match VerdictKind::from_name(word) {
+                Some(VerdictKind::Valid) => &mut counts.held,
+                Some(VerdictKind::Invalid) => &mut counts.broken,
+                Some(VerdictKind::Unknown) | None => &mut counts.undecided,
             };
             *count += 1;
         }
@@ -226,7 +234,7 @@ impl Tally {
         {
             self.missed.insert(name);
         }
-        if test_result != Meaning::Met {
+        if test_result != TestResult::Met {
             self.full_records.insert(seed, record);
         }
     }
@@ -258,7 +266,7 @@ impl Tally {
         self.full_records.get(&Seed::of(seed))
     }
 
-    pub(crate) fn count(&self, ending: Ending) -> usize {
+    pub(crate) fn count(&self, ending: RunStatus) -> usize {
         self.runs
             .values()
             .filter(|run| run.verdict == ending)
@@ -290,7 +298,7 @@ impl Tally {
         self.runs.iter().map(move |(seed, run)| {
             format!(
                 "{scenario:?} {seed} {} {}\n",
-                run.verdict.word(),
+                run.verdict.as_str(),
                 run.digest
             )
         })

@@ -58,7 +58,7 @@ pub(crate) fn effect(
     entry(
         ms,
         EntryKind::Effect(Box::new(Effect {
-            fault: FaultRef::of_planned(id),
+            fault: FaultRef::from_planned_id(id),
             on,
             change,
             result,

@@ -1,22 +1,22 @@
 //! Formats trace events as text, one per line, so that traces can be searched and compared.
 
 use crate::plain::flat;
-use squall_wire::{To, Told};
+use squall_wire::{Destination, TraceEvent};
 use std::fmt::Write as _;
 
 /// Formats the source of an event and, for a message or a sync, its destination.
-fn endpoints(event: &Told) -> String {
+fn endpoints(event: &TraceEvent) -> String {
     match event.to {
-        To::Log | To::Clock => event.from.to_string(),
-        To::Host(_) | To::Disk => format!("{} > {}", event.from, event.to),
+        Destination::Log | Destination::Clock => event.from.to_string(),
+        Destination::Host(_) | Destination::Disk => format!("{} > {}", event.from, event.to),
     }
 }
 
 /// Formats an event without its time.
-pub(crate) fn describe_event(event: &Told) -> String {
+pub(crate) fn describe_event(event: &TraceEvent) -> String {
     let lost = match event.to {
-        To::Host(_) if event.arrived.is_none() => "never arrives: ",
-        To::Disk if event.arrived.is_none() => "never completes: ",
+        Destination::Host(_) if event.arrived.is_none() => "never arrives: ",
+        Destination::Disk if event.arrived.is_none() => "never completes: ",
         _ => "",
     };
     flat(format!("{} {lost}{} {}", endpoints(event), event.about, event.text).trim_end())
@@ -30,13 +30,13 @@ pub(crate) fn describe_event(event: &Told) -> String {
 ///   2.108101s n2 > disk     1.9 ms sync           wal/3
 ///   2.300000s n3             log   INFO           starts an election
 /// ```
-pub fn trace<'t>(all: impl IntoIterator<Item = &'t Told>) -> String {
+pub fn format_trace<'t>(all: impl IntoIterator<Item = &'t TraceEvent>) -> String {
     lines(&Vec::from_iter(all))
 }
 
-/// Implements [`trace`] without generics, so that the code is compiled and optimized in this crate
+/// Implements [`format_trace`] without generics, so that the code is compiled and optimized in this crate
 /// (ADR 22).
-fn lines(all: &[&Told]) -> String {
+fn lines(all: &[&TraceEvent]) -> String {
     let width = all
         .iter()
         .map(|event| event.about.chars().count())
@@ -45,7 +45,7 @@ fn lines(all: &[&Told]) -> String {
     let mut out = String::new();
     for event in all {
         let took = match (event.to, event.arrived) {
-            (To::Log | To::Clock, _) => event.to.to_string(),
+            (Destination::Log | Destination::Clock, _) => event.to.to_string(),
             (_, None) => "never".to_string(),
             (_, Some(arrived)) => format!("{:.1} ms", arrived.since(event.at).as_secs_f64() * 1e3),
         };
@@ -72,43 +72,43 @@ mod tests {
     #[test]
     fn each_message_has_a_line() {
         let (client, node) = (Party::Client(ClientId(1)), Party::Node(NodeId(2)));
-        let request = Told {
+        let request = TraceEvent {
             at: SimTime(2_104_213_000),
             from: client,
-            to: To::Host(node),
+            to: Destination::Host(node),
             arrived: Some(SimTime(2_106_513_000)),
             held_up: false,
             about: "KV/Put".to_string(),
             text: "key \"a\nb\"".to_string(),
             because: None,
         };
-        let lost = Told {
+        let lost = TraceEvent {
             arrived: None,
             held_up: true,
             from: node,
-            to: To::Host(client),
+            to: Destination::Host(client),
             text: "= late".to_string(),
             ..request.clone()
         };
-        let log = Told {
-            to: To::Log,
+        let log = TraceEvent {
+            to: Destination::Log,
             about: "WARN".to_string(),
             text: "slow".to_string(),
             ..lost.clone()
         };
-        let sync = Told {
-            to: To::Disk,
+        let sync = TraceEvent {
+            to: Destination::Disk,
             about: "sync".to_string(),
             text: "wal/3".to_string(),
             ..request.clone()
         };
-        let text = trace(&[
+        let text = format_trace(&[
             request,
-            Told {
+            TraceEvent {
                 held_up: true,
                 ..lost
             },
-            Told {
+            TraceEvent {
                 held_up: false,
                 ..log
             },

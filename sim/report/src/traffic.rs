@@ -1,9 +1,9 @@
 //! Lists the client traffic of a small run, and what happened to the nodes meanwhile.
 
-use crate::{plain::one_line, trace};
+use crate::{format_trace, plain::one_line};
 use squall_collections::Lookup;
 use squall_history::{EffectChange, Entry, EntryKind, Observation, OpId, Party, SimTime};
-use squall_wire::{To, Told};
+use squall_wire::{Destination, TraceEvent};
 
 /// The maximum number of characters in a description.
 const TEXT_MAX: usize = 90;
@@ -45,7 +45,7 @@ fn line(entry: &Entry, clients: &mut Lookup<OpId, String>) -> Option<(String, St
 
 /// Lists all client operations and messages, faults and restarts.
 /// [`FailureSummary::story`](crate::FailureSummary::story) is much shorter.
-pub fn story(history: &[Entry], events: &[Told]) -> String {
+pub fn format_client_traffic(history: &[Entry], events: &[TraceEvent]) -> String {
     let mut clients = Lookup::default();
     let mut lines: Vec<(SimTime, String)> = vec![];
     for entry in history {
@@ -61,15 +61,15 @@ pub fn story(history: &[Entry], events: &[Told]) -> String {
         }
     }
     let is_client = |party: &Party| matches!(party, Party::Client(_));
-    let with_client = |event: &&Told| match &event.to {
-        To::Host(to) => is_client(&event.from) || is_client(to),
-        To::Disk | To::Clock | To::Log => false,
+    let with_client = |event: &&TraceEvent| match &event.to {
+        Destination::Host(to) => is_client(&event.from) || is_client(to),
+        Destination::Disk | Destination::Clock | Destination::Log => false,
     };
     lines.extend(
         events
             .iter()
             .filter(with_client)
-            .map(|event| (event.at, trace([event]))),
+            .map(|event| (event.at, format_trace([event]))),
     );
     // The sort is stable, so an invocation precedes the message that it sends at the same time.
     lines.sort_by_key(|(at, _)| *at);
@@ -113,7 +113,7 @@ mod tests {
                 },
             ),
         ];
-        let sent = |at, from, to: To| Told {
+        let sent = |at, from, to: Destination| TraceEvent {
             at: SimTime(at),
             from,
             to,
@@ -125,11 +125,11 @@ mod tests {
         };
         let (client, node) = (Party::Client(client), Party::Node(node));
         let events = [
-            sent(1, client, To::Host(node)),
-            sent(2, node, To::Disk),
-            sent(5, client, To::Host(node)),
+            sent(1, client, Destination::Host(node)),
+            sent(2, node, Destination::Disk),
+            sent(5, client, Destination::Host(node)),
         ];
-        let text = story(&history, &events);
+        let text = format_client_traffic(&history, &events);
         let words: Vec<&str> = text
             .lines()
             .map(|line| line.split_whitespace().nth(2).unwrap())

@@ -15,7 +15,7 @@ use crate::{
     reply::{Reply, dropped},
 };
 use http::uri::Authority;
-use squall_env::{Env, Http2, Listed, LocalInstant, Net, timeout_at};
+use squall_env::{Env, Http2, Http2Registration, LocalInstant, Net, timeout_at};
 use std::{
     future::{Future, poll_fn},
     net::SocketAddr,
@@ -102,7 +102,7 @@ impl<E: Env> Channel<E> {
 
     /// Returns a handle on the same connection that sets `sent` whenever it passes a request to the
     /// connection.
-    pub fn flagging_sends(&self, sent: Arc<AtomicBool>) -> Self {
+    pub fn with_sent_flag(&self, sent: Arc<AtomicBool>) -> Self {
         Channel {
             sent: Some(sent),
             ..self.clone()
@@ -232,7 +232,10 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
             if let Some(sent) = &channel.sent {
                 sent.store(true, Ordering::Relaxed);
             }
-            let call = channel.http2.as_ref().map(|http2| http2.calls(E::now()));
+            let call = channel
+                .http2
+                .as_ref()
+                .map(|http2| http2.register_call(E::now()));
             let response = match &call {
                 None => within::<E, _>(deadline, requests.send::<E>(request)).await,
                 Some(call) => Box::pin(within::<E, _>(
@@ -263,10 +266,13 @@ async fn within<E: Env, F: Future>(deadline: Option<LocalInstant>, future: F) ->
 }
 
 /// Runs `future`, or returns an error if a fault cancels the call first.
-async fn unless_dropped<F: Future>(call: &Listed, future: F) -> Result<F::Output, Status> {
+async fn unless_dropped<F: Future>(
+    call: &Http2Registration,
+    future: F,
+) -> Result<F::Output, Status> {
     tokio::select! {
         biased;
-        () = poll_fn(|cx| call.poll_over(cx)) => Err(dropped()),
+        () = poll_fn(|cx| call.poll_ended(cx)) => Err(dropped()),
         output = future => Ok(output),
     }
 }

@@ -10,6 +10,7 @@
 mod body;
 mod calls;
 mod channel;
+mod compat;
 mod connection;
 mod deadline;
 mod keepalive;
@@ -24,9 +25,10 @@ pub mod stubs;
 
 pub use calls::{CallObserver, Calls};
 pub use channel::Channel;
+pub use compat::*;
 pub use deadline::{GRPC_TIMEOUT, format_timeout, parse_timeout};
 pub use options::{ChannelOptions, ServerOptions};
-pub use outcome::{NeverSent, Refusals};
+pub use outcome::{NeverSent, RejectionRules};
 pub use reply::Reply;
 pub use routes::{Routes, TonicService};
 pub use server::serve;

@@ -8,6 +8,8 @@
 use std::fmt;
 use tonic::{Code, Status};
 
+pub use crate::compat::outcome::*;
+
 /// The error source of a [`Status`] whose request never left this host. Error sources are not sent
 /// over the network, so a server cannot forge it.
 #[derive(Debug)]
@@ -40,7 +42,7 @@ pub enum Certainty {
 
 /// The statuses with which a particular service rejects requests.
 #[derive(Clone, Copy, Debug)]
-pub struct Refusals {
+pub struct RejectionRules {
     /// The codes and exact messages that mean that the service did not propose the request for
     /// replication.
     pub before_proposing: &'static [(Code, &'static str)],
@@ -54,9 +56,9 @@ pub struct Refusals {
     pub everywhere: fn(&Status) -> bool,
 }
 
-impl Refusals {
+impl RejectionRules {
     /// The rules for a service that has no rejection messages of its own.
-    pub const NONE: Refusals = Refusals {
+    pub const NONE: RejectionRules = RejectionRules {
         before_proposing: &[],
         for_good: &[],
         own: "\0",
@@ -64,7 +66,7 @@ impl Refusals {
     };
 
     /// Returns whether `status` is a permanent rejection, so that retrying is pointless.
-    pub fn is_for_good(&self, status: &Status) -> bool {
+    pub fn is_permanent(&self, status: &Status) -> bool {
         let by_code = matches!(
             status.code(),
             Code::OutOfRange | Code::InvalidArgument | Code::NotFound | Code::Unimplemented
@@ -80,7 +82,7 @@ impl Refusals {
 }
 
 /// Decides whether a request that failed with `status` can have taken effect.
-pub fn classify(status: &Status, rules: &Refusals) -> Certainty {
+pub fn classify(status: &Status, rules: &RejectionRules) -> Certainty {
     let source = std::error::Error::source(status);
     if source.is_some_and(|s| s.is::<NeverSent>()) {
         return Certainty::Definite;
@@ -123,7 +125,7 @@ pub fn classify(status: &Status, rules: &Refusals) -> Certainty {
 mod tests {
     use super::*;
 
-    const RULES: Refusals = Refusals {
+    const RULES: RejectionRules = RejectionRules {
         before_proposing: &[
             (Code::FailedPrecondition, "svc: not leader"),
             (Code::Unavailable, "svc: no leader"),
@@ -201,7 +203,7 @@ mod tests {
             ),
             (Status::unavailable("svc: no leader"), false),
         ] {
-            assert_eq!(RULES.is_for_good(&status), expect, "{status:?}");
+            assert_eq!(RULES.is_permanent(&status), expect, "{status:?}");
         }
     }
 }

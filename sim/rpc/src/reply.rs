@@ -3,7 +3,7 @@
 use crate::connection::ResponseBody;
 use bytes::Bytes;
 use http_body::{Body, Frame};
-use squall_env::{Env, Listed, LocalInstant};
+use squall_env::{Env, Http2Registration, LocalInstant};
 use std::{
     future::Future,
     pin::Pin,
@@ -21,7 +21,7 @@ pub struct Reply<E: Env> {
     deadline: Option<LocalInstant>,
     /// The deadline's timer, which starts when the body first has to wait.
     timer: Option<E::Sleep>,
-    call: Option<Listed>,
+    call: Option<Http2Registration>,
 }
 
 /// Returns the status of a call that a fault cancelled on the client.
@@ -33,7 +33,7 @@ impl<E: Env> Reply<E> {
     pub(crate) fn new(
         body: ResponseBody,
         deadline: Option<LocalInstant>,
-        call: Option<Listed>,
+        call: Option<Http2Registration>,
     ) -> Self {
         Reply {
             body: Some(body),
@@ -56,10 +56,10 @@ impl<E: Env> Body for Reply<E> {
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<FrameResult>> {
         let mut is_read = true;
         if let Some(call) = &self.call {
-            if self.body.is_some() && call.poll_over(cx).is_ready() {
+            if self.body.is_some() && call.poll_ended(cx).is_ready() {
                 return self.abort(dropped());
             }
-            is_read = !call.is_left_unread();
+            is_read = !call.is_reading_stopped();
         }
         let Some(body) = &mut self.body else {
             return Poll::Ready(None);

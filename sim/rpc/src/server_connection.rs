@@ -18,7 +18,7 @@ use h2::{
     server::{self, SendResponse},
 };
 use http_body::Body as _;
-use squall_env::{ByteStream, Env, Listed, LocalInstant, timeout};
+use squall_env::{ByteStream, Env, Http2Registration, LocalInstant, timeout};
 use std::{
     future::{Future, poll_fn},
     pin::{Pin, pin},
@@ -42,10 +42,10 @@ pub(crate) async fn connection<E: Env>(
     routes: Routes,
     options: ServerOptions,
 ) {
-    let registration = E::http2().map(|http2| http2.accepts(E::now()));
+    let registration = E::http2().map(|http2| http2.register_connection(E::now()));
     let streams_max = registration
         .as_ref()
-        .and_then(Listed::limit)
+        .and_then(Http2Registration::limit)
         .map_or(options.streams_max, |limit| limit.min(options.streams_max));
     let (stream, last_received) = ActivityStream::<E, _>::new(stream);
     let handshake = server::Builder::new()
@@ -99,13 +99,13 @@ pub(crate) async fn connection<E: Env>(
 
 /// Completes when the connection must stop taking calls, because the server is shutting down or a
 /// fault drains the connection.
-async fn shutdown_requested(options: &ServerOptions, registration: Option<&Listed>) {
+async fn shutdown_requested(options: &ServerOptions, registration: Option<&Http2Registration>) {
     let Some(registration) = registration else {
         return options.stopping.requested().await;
     };
     tokio::select! {
         biased;
-        () = poll_fn(|cx| registration.poll_over(cx)) => {}
+        () = poll_fn(|cx| registration.poll_ended(cx)) => {}
         () = options.stopping.requested() => {}
     }
 }

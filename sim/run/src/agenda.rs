@@ -3,7 +3,7 @@
 use crate::holds::{Firing, started_party};
 use squall_effect::{Effect, Party, Span};
 use squall_history::{Event, FaultRef, SimTime};
-use squall_scenario::{PlannedFault, Start, Wait};
+use squall_scenario::{PlannedFault, PlannedStart, PlannedTrigger};
 use std::{collections::BTreeMap, time::Duration};
 
 /// A scheduled action.
@@ -17,7 +17,7 @@ pub(crate) enum Action {
 /// A fault that waits for an event.
 struct Waiting {
     fault: PlannedFault,
-    wait: Wait,
+    wait: PlannedTrigger,
     /// The number of matching events since the last firing.
     seen: u32,
     /// The number of remaining firings.
@@ -40,8 +40,8 @@ impl Agenda {
         let mut agenda = Agenda::default();
         for fault in faults.iter().cloned() {
             match fault.start {
-                Start::At(at) => agenda.schedule(SimTime(0) + at, Action::Fire(fault, None)),
-                Start::On(wait) => {
+                PlannedStart::At(at) => agenda.schedule(SimTime(0) + at, Action::Fire(fault, None)),
+                PlannedStart::On(wait) => {
                     agenda.waiting.push(Waiting {
                         fault,
                         wait,

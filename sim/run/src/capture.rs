@@ -3,14 +3,14 @@
 use crate::trace::party;
 use squall_history::SimTime;
 use squall_machine::{DeviceEvent, HostId, Tap, Wire, WireEvent};
-use squall_wire::{End, Packets};
+use squall_wire::{ConnectionEnd, PacketCapture};
 use std::sync::Mutex;
 
 /// A tap that records all network traffic as packets.
 pub(crate) struct Capture {
     /// The number of node hosts. The other hosts are clients.
     nodes: u32,
-    packets: Mutex<Packets>,
+    packets: Mutex<PacketCapture>,
 }
 
 impl Capture {
@@ -22,7 +22,7 @@ impl Capture {
     }
 
     /// Takes the packets recorded so far.
-    pub(crate) fn take(&self) -> Packets {
+    pub(crate) fn take(&self) -> PacketCapture {
         std::mem::take(&mut *self.packets.lock().expect("this mutex is never poisoned"))
     }
 }
@@ -40,10 +40,14 @@ impl Tap for Capture {
         }: Wire<'_>,
     ) {
         let mut packets = self.packets.lock().expect("this mutex is never poisoned");
-        let by = if end == 0 { End::Client } else { End::Server };
+        let by = if end == 0 {
+            ConnectionEnd::Client
+        } else {
+            ConnectionEnd::Server
+        };
         match what {
             WireEvent::Connects => {
-                packets.connects(at, conn, party(from, self.nodes), party(to, self.nodes))
+                packets.connecting(at, conn, party(from, self.nodes), party(to, self.nodes))
             }
             WireEvent::Connected => packets.connected(at, conn),
             WireEvent::Sent(bytes) => packets.sent(at, conn, by, bytes),

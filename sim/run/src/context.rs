@@ -1,7 +1,7 @@
 //! The context that all parts of a run share.
 
-use crate::{history_sink::Pen, recorder::Recorder};
-use squall_effect::{Party, Spared};
+use crate::{history_sink::HistorySink, recorder::Recorder};
+use squall_effect::{Exemption, Party};
 use squall_history::{ClientId, Effect, EffectChange, EffectResult, EntryKind, FaultRef, SimTime};
 use squall_machine::{HostId, Machine};
 use squall_scenario::Plan;
@@ -13,7 +13,7 @@ pub(crate) struct RunContext {
     pub(crate) recorder: Arc<Recorder>,
     pub(crate) plan: Plan,
     /// The target that faults must not affect.
-    pub(crate) spared: Option<Spared>,
+    pub(crate) spared: Option<Exemption>,
 }
 
 impl RunContext {
@@ -55,7 +55,7 @@ impl RunContext {
     }
 }
 
-impl Pen for RunContext {
+impl HistorySink for RunContext {
     fn now(&self) -> SimTime {
         self.machine.now()
     }

@@ -110,7 +110,7 @@ impl Damage {
     /// Returns how many members may stay down after the heal. Members with damaged disks count
     /// against the limit, because they may fail to start.
     pub(crate) fn may_stay_dead(&self) -> usize {
-        self.with_budget(|budget| budget.may_stay_dead())
+        self.with_budget(|budget| budget.max_dead_voters())
     }
 
     fn with_budget<T>(&self, f: impl FnOnce(&Budget<'_>) -> T) -> T {

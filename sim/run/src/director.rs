@@ -14,10 +14,10 @@ use crate::{
     faults::Faults,
     heal::{Healer, with_background},
     interpreter::Interpreter,
-    load_factor::Tempo,
+    load_factor::LoadFactor,
     membership::{Membership, reserve_nodes},
-    overrides::Otherwise,
-    pack::{ClientContext, Connect, Newcomer, Pack},
+    overrides::Overrides,
+    pack::{ClientContext, Connect, NewClient, Pack},
     quorum::QuorumMonitor,
     recorder::{ContinueFn, MonitorSchedule, Recorder},
     service_events::FinalReadPlan,
@@ -26,12 +26,12 @@ use crate::{
     trace::Trace,
 };
 use squall_effect::Party;
-use squall_history::{ClientId, EntryKind, History, Holdings, SimTime, digest_of};
+use squall_history::{ClientId, EntryKind, History, ProbedState, SimTime, digest_of};
 use squall_machine::{
     DiskProfile, LinkProfile, Machine, MachineConfig, SimEnv, SimNet, Tap, cpu_clock,
 };
 use squall_scenario::{ClientOptions, Number, Plan, faults::Family, yaml::suggest};
-use squall_wire::{Packets, Told};
+use squall_wire::{PacketCapture, TraceEvent};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::Notify;
 
@@ -143,17 +143,17 @@ pub fn run_while(
     pack: Arc<dyn Pack>,
     should_continue: Option<ContinueFn>,
 ) -> Result<Run, RunError> {
-    run_otherwise(plan, pack, Otherwise::default(), should_continue)
+    run_with_overrides(plan, pack, Overrides::default(), should_continue)
 }
 
 /// Like [`run_while`], with overrides applied to the plan.
 ///
 /// # Errors
 /// Fails in the same cases as [`run`].
-pub fn run_otherwise(
+pub fn run_with_overrides(
     plan: &Plan,
     pack: Arc<dyn Pack>,
-    overrides: Otherwise,
+    overrides: Overrides,
     should_continue: Option<ContinueFn>,
 ) -> Result<Run, RunError> {
     let config = MachineConfig {
@@ -191,7 +191,7 @@ pub fn run_by_phases(
         config(plan, &*pack)?,
         plan,
         pack,
-        Otherwise::default(),
+        Overrides::default(),
         observer,
     )
     .map(|(run, _)| run)
@@ -207,7 +207,7 @@ pub fn run_traced(
     pack: Arc<dyn Pack>,
     from: SimTime,
     to: SimTime,
-) -> Result<(Run, Vec<Told>), RunError> {
+) -> Result<(Run, Vec<TraceEvent>), RunError> {
     traced(plan, pack, (from, to), None)
 }
 
@@ -217,7 +217,7 @@ pub fn run_traced_until(
     pack: Arc<dyn Pack>,
     from: SimTime,
     to: SimTime,
-) -> Result<(Run, Vec<Told>), RunError> {
+) -> Result<(Run, Vec<TraceEvent>), RunError> {
     traced(plan, pack, (from, to), Some(to))
 }
 
@@ -226,14 +226,14 @@ fn traced(
     pack: Arc<dyn Pack>,
     (from, to): (SimTime, SimTime),
     until: Option<SimTime>,
-) -> Result<(Run, Vec<Told>), RunError> {
+) -> Result<(Run, Vec<TraceEvent>), RunError> {
     let config = config(plan, &*pack)?;
     let (trace, schema) = (Arc::new(Trace::new(from, to, config.nodes)), pack.schema());
     let (run, _) = run_observed(
         config,
         plan,
         pack,
-        Otherwise::default(),
+        Overrides::default(),
         RunObserver {
             tap: Some(trace.clone()),
             until,
@@ -247,14 +247,14 @@ fn traced(
 ///
 /// # Errors
 /// Fails in the same cases as [`run`].
-pub fn run_captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, Packets), RunError> {
+pub fn run_captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, PacketCapture), RunError> {
     let config = config(plan, &*pack)?;
     let capture = Arc::new(Capture::new(config.nodes));
     let (run, _) = run_observed(
         config,
         plan,
         pack,
-        Otherwise::default(),
+        Overrides::default(),
         RunObserver {
             tap: Some(capture.clone()),
             ..Default::default()
@@ -264,7 +264,7 @@ pub fn run_captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, Packets), 
 }
 
 /// The state of the nodes at one point in a run, and the messages in flight at that point.
-pub type Inside = (Holdings, Vec<Told>);
+pub type RunSnapshot = (ProbedState, Vec<TraceEvent>);
 
 /// Like [`run`], but stops at `at` and also returns a snapshot of the cluster. The snapshot is
 /// `None` if the run ended earlier.
@@ -275,7 +275,7 @@ pub fn run_to(
     plan: &Plan,
     pack: Arc<dyn Pack>,
     at: SimTime,
-) -> Result<(Run, Option<Inside>), RunError> {
+) -> Result<(Run, Option<RunSnapshot>), RunError> {
     let config = config(plan, &*pack)?;
     let trace = Arc::new(Trace::new(SimTime(0), at, config.nodes));
     let schema = pack.schema();
@@ -284,7 +284,7 @@ pub fn run_to(
         until: Some(at),
         ..Default::default()
     };
-    let (run, holdings) = run_observed(config, plan, pack, Otherwise::default(), observer)?;
+    let (run, holdings) = run_observed(config, plan, pack, Overrides::default(), observer)?;
     Ok((
         run,
         holdings.map(|holdings| (holdings, trace.on_the_wire(schema.as_ref()))),
@@ -305,14 +305,14 @@ fn run_observed(
     config: MachineConfig,
     plan: &Plan,
     pack: Arc<dyn Pack>,
-    overrides: Otherwise,
+    overrides: Overrides,
     RunObserver {
         should_continue,
         schedule,
         tap,
         until,
     }: RunObserver,
-) -> Result<(Run, Option<Holdings>), RunError> {
+) -> Result<(Run, Option<ProbedState>), RunError> {
     let recorder = Arc::new(Recorder::new(
         config.nodes,
         pack.service_events(),
@@ -381,7 +381,7 @@ impl Director {
             membership,
             damage,
             clients,
-            load_factor: Arc::new(Tempo::default()),
+            load_factor: Arc::new(LoadFactor::default()),
             quorum: QuorumMonitor::default(),
         };
         Director {
@@ -492,17 +492,17 @@ impl Director {
         );
         let ([options, healed], nodes) = (self.client_options(), self.context.plan.nodes());
         Arc::new(
-            move |Newcomer {
+            move |NewClient {
                       ordinal,
                       sink,
                       is_healed,
                   }| {
                 let options = if is_healed { &healed } else { &options };
                 let mut members = hosts.clone();
-                if let Some(node) = options.only(ordinal, nodes) {
+                if let Some(node) = options.sticky_node(ordinal, nodes) {
                     members.retain(|id, _| *id == node);
                 }
-                let retries = options.retries.map(Number::small);
+                let retries = options.retries.map(Number::to_u32);
                 pack.client(ClientContext {
                     members,
                     net: SimNet::current(),

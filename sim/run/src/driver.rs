@@ -1,18 +1,18 @@
 //! Runs clients and records their operations, in simulated or real time.
 
 use crate::{
-    history_sink::Pen,
-    load_factor::Tempo,
+    history_sink::HistorySink,
+    load_factor::LoadFactor,
     op_queue::{OpQueue, SharedOpQueue},
     pack::Connect,
     progress::{Progress, Shared},
-    service_events::{FinalReadPlan, Leftovers},
+    service_events::{FinalReadPlan, FinalReads},
     session::Session,
     write_recovery::WriteRecovery,
 };
 use squall_env::Env;
 use squall_history::{ClientId, EntryKind, SimTime};
-use squall_scenario::{ClientOptions, workloads::PlannedLoad};
+use squall_scenario::{ClientOptions, workloads::PlannedWorkload};
 use std::{
     collections::BTreeMap,
     future::Future,
@@ -48,11 +48,11 @@ impl<E: Env> Driver<E> {
     /// each client. The two [`ClientOptions`] apply before and after the heal. `final_reads` tracks
     /// what to read at the end.
     pub fn new(
-        history: Arc<dyn Pen>,
-        load_factor: Arc<Tempo>,
+        history: Arc<dyn HistorySink>,
+        load_factor: Arc<LoadFactor>,
         connect: Connect,
         [options, healed]: [ClientOptions; 2],
-        final_reads: Box<dyn Leftovers>,
+        final_reads: Box<dyn FinalReads>,
     ) -> Driver<E> {
         let progress = Progress {
             stop: false,
@@ -87,7 +87,7 @@ impl<E: Env> Driver<E> {
     /// and must spawn that future.
     pub fn start(
         &self,
-        workloads: &[Box<dyn PlannedLoad>],
+        workloads: &[Box<dyn PlannedWorkload>],
         mut start: impl FnMut(u32, ClientFuture),
     ) {
         let mut ordinal = 0;
@@ -249,7 +249,7 @@ impl<E: Env> Driver<E> {
     }
 
     /// Performs the final reads for all operations so far, retrying failed reads for `within`.
-    pub fn read_again(&self, within: Duration) -> impl Future<Output = ()> + Send + use<E> {
+    pub fn run_final_reads(&self, within: Duration) -> impl Future<Output = ()> + Send + use<E> {
         let deadline = self.shared.history.now() + within;
         self.final_reads(self.final_read_plan(), deadline, 1)
     }

@@ -4,7 +4,7 @@ use crate::service_events::ServiceEvents;
 use squall_collections::{Lookup, LookupSet};
 use squall_effect::{Party, budget::Configurations};
 use squall_history::{
-    ClientId, DiskHealth, EntryKind, Event, Failure, NodeId, Observation, OpId, Role, Subject,
+    ClientId, DiskHealth, EntryKind, Event, EventSubject, Failure, NodeId, Observation, OpId, Role,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -173,8 +173,8 @@ impl EventDeriver {
                 None
             });
             let subject = match event.subject() {
-                Some(Subject::Node) => node.map(Party::Node),
-                Some(Subject::Client) => client.map(Party::Client),
+                Some(EventSubject::Node) => node.map(Party::Node),
+                Some(EventSubject::Client) => client.map(Party::Client),
                 None => None,
             };
             all.push(DerivedEvent::recorded(event, subject));

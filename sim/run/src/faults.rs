@@ -5,7 +5,7 @@ use crate::{
     holds::{FaultHolds, Firing, stopped_party},
     interpreter::Interpreter,
 };
-use squall_effect::{Effect, Party, Strike};
+use squall_effect::{Effect, FailpointAction, Party};
 use squall_history::{ClientId, EffectChange as Change, EffectResult, Event, FaultRef, SimTime};
 use squall_scenario::{ClusterView, PlannedFault};
 use std::{
@@ -119,14 +119,14 @@ impl<'r> Faults<'r> {
                 EffectResult::Applied,
             );
             let (later, effect) = match hit.armed.strike {
-                Strike::Pause(lasts) => (
+                FailpointAction::Pause(lasts) => (
                     Some(lasts),
                     Effect::Resume {
                         party: Party::Node(node),
                     },
                 ),
-                Strike::Delay(_) => continue,
-                Strike::Kill | Strike::PowerLoss | Strike::Error(_) => (
+                FailpointAction::Delay(_) => continue,
+                FailpointAction::Kill | FailpointAction::PowerLoss | FailpointAction::Error(_) => (
                     hit.armed
                         .restart_after
                         .map(|after| after.max(Duration::from_millis(1))),

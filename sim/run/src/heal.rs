@@ -50,9 +50,9 @@ impl<'r> Healer<'r> {
             .for_each(|id| machine.change_clock(machine.client_host(id), ClockChange::Reset));
         for node in membership.started() {
             machine.change_clock(machine.node(node), ClockChange::Reset);
-            machine.mend_disk_entirely(machine.node(node));
+            machine.clear_disk_faults(machine.node(node));
         }
-        clients.for_each(|id| machine.resume_entirely(machine.client_host(id)));
+        clients.for_each(|id| machine.force_resume(machine.client_host(id)));
         client_processes.start_all();
         // Learners are not part of any quorum, so they are always restarted.
         let voters = membership.voters();
@@ -70,7 +70,7 @@ impl<'r> Healer<'r> {
             machine.power_on(machine.node(id));
         }
         for id in membership.started() {
-            machine.resume_entirely(machine.node(id));
+            machine.force_resume(machine.node(id));
         }
         // Kill the nodes that are still shutting down. If they exited after the heal, they would
         // stay down.

@@ -3,7 +3,7 @@
 use squall_history::{ClientId, EntryKind, SimTime};
 
 /// A destination for the history entries of clients.
-pub trait Pen: Send + Sync {
+pub trait HistorySink: Send + Sync {
     /// Returns the current time on the history's clock.
     fn now(&self) -> SimTime;
 

@@ -1,10 +1,12 @@
 //! Applies effects to the machine and records their results. No other code applies effects.
 
 use crate::{
-    clients::Clients, context::RunContext, damage::Damage, load_factor::Tempo,
+    clients::Clients, context::RunContext, damage::Damage, load_factor::LoadFactor,
     membership::Membership, quorum::QuorumMonitor,
 };
-use squall_effect::{ClockChange, DiskChange, Effect, Http2Change, Party, PowerLoss, Strike};
+use squall_effect::{
+    ClockChange, DiskChange, Effect, FailpointAction, Http2Change, Party, PowerLoss,
+};
 use squall_history::{
     EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
 };
@@ -15,7 +17,7 @@ pub(crate) struct Interpreter {
     pub(crate) membership: Arc<Membership>,
     pub(crate) damage: Arc<Damage>,
     pub(crate) clients: Clients,
-    pub(crate) load_factor: Arc<Tempo>,
+    pub(crate) load_factor: Arc<LoadFactor>,
     pub(crate) quorum: QuorumMonitor,
 }
 
@@ -223,7 +225,7 @@ impl Interpreter {
                     how: armed.strike.to_string(),
                     hits: 0,
                 };
-                if matches!(armed.strike, Strike::Error(_)) {
+                if matches!(armed.strike, FailpointAction::Error(_)) {
                     self.damage.add_error_fault(node);
                 }
                 machine.arm(machine.node(node), fault, armed);
@@ -231,7 +233,7 @@ impl Interpreter {
             }
             Effect::Disarm { node, armed } => {
                 let hits = machine.disarm(machine.node(node), fault, &armed);
-                if matches!(armed.strike, Strike::Error(_)) {
+                if matches!(armed.strike, FailpointAction::Error(_)) {
                     self.damage.remove_error_fault(node);
                 }
                 let how = armed.strike.to_string();
@@ -278,11 +280,11 @@ impl Interpreter {
                     DiskChange::Misdirect { .. } => damage.mark_possibly_damaged(node),
                     DiskChange::Slow(_) | DiskChange::Full { .. } => {}
                 }
-                machine.worsen_disk(machine.node(node), change);
+                machine.add_disk_fault(machine.node(node), change);
                 (on(node), Change::Disk { how }, Started)
             }
             Effect::RestoreDisk { node, change } => {
-                machine.mend_disk(machine.node(node), &change);
+                machine.remove_disk_fault(machine.node(node), &change);
                 if matches!(change, DiskChange::Errors { .. }) {
                     damage.remove_error_fault(node);
                 }

@@ -5,7 +5,7 @@
 //! results can only be explained by it.
 
 use squall_history::{
-    ClientId, EntryKind, Event, EventKind, NodeId, Observation, SimTime, Subject,
+    ClientId, EntryKind, Event, EventKind, EventSubject, NodeId, Observation, SimTime,
 };
 use squall_machine::{DeviceEvent, HostId, Tap, Wire, WireEvent};
 use std::{
@@ -17,7 +17,7 @@ use std::{
 /// afterwards.
 pub static RESTART_WITHOUT_DISK_READ: EventKind = EventKind {
     name: "restart-without-disk-read",
-    subject: Some(Subject::Node),
+    subject: Some(EventSubject::Node),
     about: "a restarted node never read its disk",
 };
 
@@ -103,7 +103,7 @@ impl IoTracker {
     pub(crate) fn findings(&self) -> Vec<EntryKind> {
         let seen = self.seen();
         let event = |kind: &'static EventKind, node| EntryKind::Event {
-            event: Event::own(kind),
+            event: Event::custom(kind),
             node,
         };
         let unread = seen.restarted.difference(&seen.read_after_restart);

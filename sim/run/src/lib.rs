@@ -14,7 +14,7 @@
 //! use squall_env::Env;
 //! use squall_history::{Answer, Dialect, Op, Outcome};
 //! use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack, SimEnv};
-//! use squall_scenario::{Gives, Vocabulary, workloads::WorkloadKind};
+//! use squall_scenario::{Capabilities, Vocabulary, workloads::WorkloadKind};
 //! use std::{sync::Arc, time::Duration};
 //! # use squall_scenario::testing::Notes;
 //!
@@ -29,8 +29,8 @@
 //!         "a service that acknowledges everything"
 //!     }
 //!
-//!     fn gives(&self) -> Gives {
-//!         Gives::NOTHING
+//!     fn gives(&self) -> Capabilities {
+//!         Capabilities::NOTHING
 //!     }
 //!
 //!     fn workloads(&self) -> &'static [WorkloadKind] {
@@ -89,6 +89,7 @@ mod agenda;
 mod audit;
 mod capture;
 mod clients;
+mod compat;
 mod context;
 mod damage;
 mod director;
@@ -119,27 +120,28 @@ mod trace;
 mod write_recovery;
 
 pub use director::{
-    Inside, Run, RunError, run, run_by_phases, run_captured, run_otherwise, run_to, run_traced,
-    run_traced_until, run_while,
+    Run, RunError, RunSnapshot, run, run_by_phases, run_captured, run_to, run_traced,
+    run_traced_until, run_while, run_with_overrides,
 };
 pub use driver::Driver;
-pub use history_sink::Pen;
+pub use history_sink::HistorySink;
 pub use io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ};
-pub use load_factor::Tempo;
-pub use overrides::Otherwise;
+pub use load_factor::LoadFactor;
+pub use overrides::Overrides;
 pub use pack::{
-    AtOnce, BoxFuture, Client, ClientContext, Connect, Newcomer, NodeContext, OwnModel, Pack,
-    RealContext, Reporter, StreamSink, service,
+    BoxFuture, Client, ClientContext, Connect, NewClient, NodeContext, Pack, PackModel,
+    RealContext, Reporter, StreamSink, StreamingCheck, service,
 };
 pub use recorder::{ContinueFn, HISTORY_MAX};
-pub use service_events::{Leftovers, ServiceEvents};
-pub use target_tracker::Whom;
+pub use service_events::{FinalReads, ServiceEvents};
+pub use target_tracker::TargetTracker;
 
-pub use squall_effect::Spared;
+pub use compat::*;
+pub use squall_effect::Exemption;
 pub use squall_judge::Checker;
 pub use squall_linear::StreamingVerdict;
 pub use squall_machine::{SimDisk, SimEnv, SimNet, cpu_clock};
 pub use squall_scenario::{
-    Admin, ClientOptions, Cluster, EventInfo, Failpoint, Gives, Holder, Named,
+    Admin, Capabilities, ClientOptions, Cluster, EventInfo, Failpoint, HolderTarget, NamedItem,
 };
-pub use squall_wire::{Schema, To, Told, led_to};
+pub use squall_wire::{Destination, Schema, TraceEvent, causal_chain};

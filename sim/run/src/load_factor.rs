@@ -6,12 +6,12 @@ use tokio::sync::Notify;
 /// A multiplier for the request rate of all workloads. The default is 1, and the factors of
 /// overlapping faults are multiplied.
 #[derive(Default)]
-pub struct Tempo {
+pub struct LoadFactor {
     times: Mutex<Vec<u32>>,
     changes: Arc<Notify>,
 }
 
-impl Tempo {
+impl LoadFactor {
     fn lock(&self) -> MutexGuard<'_, Vec<u32>> {
         self.times.lock().expect("this mutex is never poisoned")
     }

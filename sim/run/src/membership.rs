@@ -7,11 +7,11 @@ use crate::{
 };
 use squall_effect::{Admin, Party, budget::Voters};
 use squall_history::{
-    Effect, EffectChange as Change, EffectResult, EntryKind, FaultRef, Holdings, NodeId,
-    Observation,
+    Effect, EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
+    ProbedState,
 };
 use squall_machine::{SimDisk, SimNet};
-use squall_scenario::{Plan, PlannedFault, Start};
+use squall_scenario::{Plan, PlannedFault, PlannedStart};
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::SocketAddr,
@@ -30,7 +30,7 @@ const RESERVE_NODES_MAX: u32 = 12;
 /// Returns the number of hosts to reserve for nodes that join.
 pub(crate) fn reserve_nodes(plan: &Plan) -> u32 {
     let times = |fault: &PlannedFault| {
-        if let Start::On(wait) = fault.start {
+        if let PlannedStart::On(wait) = fault.start {
             wait.repeat
         } else {
             1
@@ -274,18 +274,18 @@ impl Membership {
 
     /// Returns the current state of every running node, and the unsynced files of every started
     /// one.
-    pub(crate) fn holdings(&self) -> Holdings {
+    pub(crate) fn holdings(&self) -> ProbedState {
         let machine = &self.context.machine;
         let started = self.started().into_iter();
         let running = started
             .clone()
             .filter(|id| machine.is_running(machine.node(*id)));
-        Holdings {
+        ProbedState {
             services: running
                 .filter_map(|id| Some((id, self.hooks(id).inspector.as_ref()?())))
                 .collect(),
             not_durable: started
-                .map(|id| (id, machine.not_durable(machine.node(id))))
+                .map(|id| (id, machine.unsynced_files(machine.node(id))))
                 .filter(|(_, files)| !files.is_empty())
                 .collect(),
         }

@@ -3,7 +3,7 @@
 
 use squall_env::LocalInstant;
 use squall_history::Op;
-use squall_scenario::workloads::{OpSource, Pace};
+use squall_scenario::workloads::{OpSource, OpTiming};
 use std::sync::{Arc, Mutex};
 
 /// The remaining operations of one client.
@@ -12,7 +12,7 @@ pub(crate) struct OpQueue {
     /// The time at which the client first started, on its own clock.
     pub(crate) begun: Option<LocalInstant>,
     /// The next operation. It stays here until it is invoked, in case the process is killed first.
-    peek: Option<(Pace, Op)>,
+    peek: Option<(OpTiming, Op)>,
 }
 
 pub(crate) type SharedOpQueue = Arc<Mutex<OpQueue>>;
@@ -27,7 +27,7 @@ impl OpQueue {
     }
 
     /// Returns the next operation and its pace, without removing it.
-    pub(crate) fn peek(&mut self) -> Option<(Pace, Op)> {
+    pub(crate) fn peek(&mut self) -> Option<(OpTiming, Op)> {
         if self.peek.is_none() {
             self.peek = self.source.next();
         }

@@ -1,15 +1,15 @@
 //! Overrides that vary a run, to find out what its failure depends on.
 
-use squall_effect::Spared;
+use squall_effect::Exemption;
 use squall_history::SimTime;
 
 /// Changes to apply to a run of a plan. The run is identical until the first override takes effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Otherwise {
+pub struct Overrides {
     /// A time, and a timing seed to use from that time on.
     pub drawn_anew: Option<(SimTime, u64)>,
     /// The target that faults must not affect.
-    pub spared: Option<Spared>,
+    pub spared: Option<Exemption>,
     /// The time at which all clients are killed permanently. Their operations in flight end as
     /// unknown.
     pub clients_leave: Option<SimTime>,

@@ -3,19 +3,20 @@
 
 use crate::{
     context::RunContext,
-    history_sink::Pen,
-    service_events::{Leftovers, NoOp, ServiceEvents},
+    history_sink::HistorySink,
+    service_events::{FinalReads, NoOp, ServiceEvents},
 };
 use squall_effect::Signal;
 use squall_history::{
-    ClientId, Dialect, EntryKind, NodeId, Observation, Op, OpId, Outcome, Ownership, StreamEvent,
+    ClientId, Codec, EntryKind, NodeId, Observation, Op, OpId, Outcome, Ownership, StreamEvent,
     View,
 };
 use squall_judge::Checker;
-use squall_linear::{Judged, Options, Progress, RawHistory, StreamingVerdict};
+use squall_linear::{CheckResult, Options, Progress, RawHistory, StreamingVerdict};
 use squall_machine::{SignalListener, SimDisk, SimNet};
 use squall_scenario::{
-    Admin, Cluster, EventInfo, Failpoint, Gives, Holder, Named, Service, workloads::WorkloadKind,
+    Admin, Capabilities, Cluster, EventInfo, Failpoint, HolderTarget, NamedItem, Service,
+    workloads::WorkloadKind,
 };
 use squall_wire::Schema;
 use std::{
@@ -77,8 +78,8 @@ pub trait Pack: Send + Sync {
 
     /// Returns the optional features that the system supports. A scenario that needs any other
     /// feature is rejected before it runs. The default claims all of them.
-    fn gives(&self) -> Gives {
-        Gives::EVERYTHING
+    fn gives(&self) -> Capabilities {
+        Capabilities::EVERYTHING
     }
 
     /// Returns the kinds of workload that scenarios can use with this system.
@@ -89,7 +90,7 @@ pub trait Pack: Send + Sync {
 
     /// Returns the codec that decodes the system's operations, results and stream events from a
     /// saved history.
-    fn dialect(&self) -> Dialect;
+    fn dialect(&self) -> Codec;
 
     /// Returns the system's own events, which scenarios can use in `when` and `sometimes` in
     /// addition to the general ones. [`Pack::service_events`] must detect them.
@@ -100,7 +101,7 @@ pub trait Pack: Send + Sync {
     /// Describes the fault target for the client that holds an exclusive resource, such as a lock.
     /// Returns `None` if the system has no such resource. [`ServiceEvents::holder`] identifies that
     /// client during a run.
-    fn holder(&self) -> Option<&'static Holder> {
+    fn holder(&self) -> Option<&'static HolderTarget> {
         None
     }
 
@@ -112,7 +113,7 @@ pub trait Pack: Send + Sync {
 
     /// Returns the planted bugs that scenarios can enable. The system checks for them with
     /// [`Env::bug`](squall_env::Env::bug).
-    fn bugs(&self) -> Vec<Named> {
+    fn bugs(&self) -> Vec<NamedItem> {
         vec![]
     }
 
@@ -124,7 +125,7 @@ pub trait Pack: Send + Sync {
 
     /// Creates the tracker that chooses the final reads, which verify the system's data after the
     /// load has stopped. It is called once per run. The default performs no reads.
-    fn leftovers(&self) -> Box<dyn Leftovers> {
+    fn leftovers(&self) -> Box<dyn FinalReads> {
         Box::new(NoOp)
     }
 
@@ -155,7 +156,7 @@ pub trait Pack: Send + Sync {
     }
 
     /// Returns the system's own model of all its operations, for `squall check --model`.
-    fn model(&self) -> Option<&'static OwnModel> {
+    fn model(&self) -> Option<&'static PackModel> {
         None
     }
 
@@ -214,16 +215,16 @@ pub trait Pack: Send + Sync {
 
 /// A pack's own linearizability model, for `squall check --model`.
 #[derive(Debug)]
-pub struct OwnModel {
+pub struct PackModel {
     /// The name to pass to `--model`.
     pub name: &'static str,
     /// A one-sentence description.
     pub about: &'static str,
     /// Checks a history against the model.
-    pub judge: fn(&View<'_>, &mut Options<'_>) -> Judged,
+    pub judge: fn(&View<'_>, &mut Options<'_>) -> CheckResult,
     /// An optional faster check for long histories, which reads the file directly instead of
     /// loading every entry.
-    pub at_once: Option<AtOnce>,
+    pub at_once: Option<StreamingCheck>,
 }
 
 /// A function that reads a history file and checks it.
@@ -231,7 +232,7 @@ pub struct OwnModel {
 /// It calls its second argument once the file has been read. It calls its third argument
 /// periodically with its progress, and stops if that returns false. It returns `None` to fall back
 /// to the general checker.
-pub type AtOnce = fn(
+pub type StreamingCheck = fn(
     File,
     &mut dyn FnMut(),
     &mut dyn FnMut(Progress) -> bool,
@@ -248,7 +249,7 @@ pub fn service(pack: &dyn Pack) -> Service {
         holder: pack.holder(),
         bugs: pack.bugs(),
         failpoints: pack.failpoints(),
-        checkers: squall_judge::every(pack.checkers())
+        checkers: squall_judge::all_checkers(pack.checkers())
             .map(|checker| checker.name)
             .collect(),
     }
@@ -316,8 +317,8 @@ impl NodeContext {
 
     /// Registers a function that returns the node's current state, for `replay --until`. It may be
     /// called at any time, and must only read memory.
-    pub fn on_look(&self, poll_op: impl Fn() -> serde_json::Value + Send + 'static) {
-        self.hooks().inspector = Some(Box::new(poll_op));
+    pub fn on_inspect(&self, inspect: impl Fn() -> serde_json::Value + Send + 'static) {
+        self.hooks().inspector = Some(Box::new(inspect));
     }
 
     /// Registers a function that returns the node's final state, with one observation per replica
@@ -331,7 +332,7 @@ impl NodeContext {
     /// then shut down by returning from its main future.
     ///
     /// Call this while the node boots. Until then, either signal kills the process at once.
-    pub fn asked_to_end(&self) -> impl Future<Output = ()> + Send + Unpin + 'static {
+    pub fn shutdown_signal(&self) -> impl Future<Output = ()> + Send + Unpin + 'static {
         let mut signals = [Signal::Terminate, Signal::Interrupt]
             .map(|signal| SignalListener::new(signal.number()));
         poll_fn(move |cx| {
@@ -369,7 +370,7 @@ pub struct Reporter {
 
 impl Reporter {
     /// Records an observation at the current time. It is ignored if the process has been killed.
-    pub fn saw(&self, observation: Observation) {
+    pub fn report(&self, observation: Observation) {
         let machine = &self.context.machine;
         if machine.incarnation(machine.node(self.node)) == Some(self.incarnation) {
             self.context.record(EntryKind::Node {
@@ -414,7 +415,7 @@ pub struct RealContext {
 }
 
 /// The arguments with which a [`Connect`] function creates a client.
-pub struct Newcomer {
+pub struct NewClient {
     /// The client's number, counted from 1.
     pub ordinal: u32,
     /// The sink for the client's stream events and changes of target node.
@@ -424,7 +425,7 @@ pub struct Newcomer {
 }
 
 /// A function that creates a client.
-pub type Connect = Arc<dyn Fn(Newcomer) -> Box<dyn Client> + Send + Sync>;
+pub type Connect = Arc<dyn Fn(NewClient) -> Box<dyn Client> + Send + Sync>;
 
 /// A handle with which a client records its stream events and the node that it sends requests to.
 #[derive(Clone)]
@@ -446,12 +447,12 @@ impl StreamSink {
 
     /// Records a stream event, such as a watch notification, for the operation in flight. In a run,
     /// events between operations are dropped.
-    pub fn hears(&self, event: StreamEvent) {
+    pub fn record_event(&self, event: StreamEvent) {
         (self.record_event)(event);
     }
 
     /// Records that the client sends its requests to `node` from now on.
-    pub fn asks(&self, node: NodeId) {
+    pub fn record_target(&self, node: NodeId) {
         (self.record_target)(node);
     }
 
@@ -473,7 +474,7 @@ impl CurrentOp {
 
     /// Returns a sink that records the stream events of `client` in `history`, under the current
     /// operation.
-    pub(crate) fn sink(&self, history: &Arc<dyn Pen>, client: ClientId) -> StreamSink {
+    pub(crate) fn sink(&self, history: &Arc<dyn HistorySink>, client: ClientId) -> StreamSink {
         let (target_history, counter) = (history.clone(), history.clone());
         let on_target =
             Arc::new(move |node| target_history.write(EntryKind::Asks { client, node }));

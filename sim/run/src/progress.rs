@@ -1,8 +1,8 @@
 //! The state that the clients of a run share.
 
 use crate::{
-    history_sink::Pen, load_factor::Tempo, op_queue::SharedOpQueue, pack::Connect,
-    service_events::Leftovers, write_recovery::WriteRecovery,
+    history_sink::HistorySink, load_factor::LoadFactor, op_queue::SharedOpQueue, pack::Connect,
+    service_events::FinalReads, write_recovery::WriteRecovery,
 };
 use squall_history::{ClientId, Op, OpId, SimTime};
 use squall_scenario::ClientOptions;
@@ -23,7 +23,7 @@ pub(crate) struct Progress {
     pub(crate) healed: Option<SimTime>,
     pub(crate) clients: u32,
     pub(crate) running: u32,
-    pub(crate) final_reads: Box<dyn Leftovers>,
+    pub(crate) final_reads: Box<dyn FinalReads>,
     pub(crate) next_op: u64,
     /// For each client, when its last successful operation was invoked.
     pub(crate) served: BTreeMap<ClientId, SimTime>,
@@ -52,8 +52,8 @@ impl Progress {
 }
 
 pub(crate) struct Shared {
-    pub(crate) history: Arc<dyn Pen>,
-    pub(crate) load_factor: Arc<Tempo>,
+    pub(crate) history: Arc<dyn HistorySink>,
+    pub(crate) load_factor: Arc<LoadFactor>,
     pub(crate) connect: Connect,
     pub(crate) options: ClientOptions,
     /// The client options that apply after the heal.

@@ -265,7 +265,7 @@ impl Recorder {
     /// Returns the configurations that are in force or may come into force. Before the first
     /// report, that is `founders`.
     pub(crate) fn configurations(&self, founders: &Voters) -> BTreeSet<Configuration> {
-        self.lock().events.configurations().now(founders)
+        self.lock().events.configurations().possible(founders)
     }
 
     /// Installs a callback that may stop the run early.

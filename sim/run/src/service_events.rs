@@ -1,7 +1,7 @@
 //! The traits with which a pack follows a run: one detects its events, and one chooses its final
 //! reads.
 
-use squall_history::{Answer, ClientId, EntryKind, Event, Op};
+use squall_history::{ClientId, EntryKind, Event, Op, OpResponse};
 use std::time::Duration;
 
 /// A detector of a service's own events, which sees history entries as they are recorded.
@@ -22,12 +22,12 @@ pub trait ServiceEvents: Send {
 
 /// A tracker that chooses the final reads, which verify the system's data after the load has
 /// stopped.
-pub trait Leftovers: Send {
+pub trait FinalReads: Send {
     /// Notes that an operation was invoked.
     fn asked(&mut self, _op: &Op) {}
 
     /// Notes that an operation succeeded.
-    fn answered(&mut self, _op: &Op, _answer: &Answer) {}
+    fn answered(&mut self, _op: &Op, _answer: &OpResponse) {}
 
     /// Returns the final reads, in order. Each is retried until it succeeds or the deadline passes.
     fn reads(&self) -> Vec<Op>;
@@ -52,7 +52,7 @@ pub trait Leftovers: Send {
 }
 
 /// A fixed list of final reads, independent of the earlier operations.
-impl Leftovers for Vec<Op> {
+impl FinalReads for Vec<Op> {
     fn reads(&self) -> Vec<Op> {
         self.clone()
     }
@@ -67,10 +67,10 @@ impl ServiceEvents for NoOp {
     }
 }
 
-impl Leftovers for NoOp {
+impl FinalReads for NoOp {
     fn asked(&mut self, _op: &Op) {}
 
-    fn answered(&mut self, _op: &Op, _answer: &Answer) {}
+    fn answered(&mut self, _op: &Op, _answer: &OpResponse) {}
 
     fn reads(&self) -> Vec<Op> {
         vec![]
@@ -87,7 +87,7 @@ pub(crate) struct FinalReadPlan {
 
 impl FinalReadPlan {
     /// Captures the current state of the tracker.
-    pub(crate) fn new(final_reads: &dyn Leftovers) -> FinalReadPlan {
+    pub(crate) fn new(final_reads: &dyn FinalReads) -> FinalReadPlan {
         FinalReadPlan {
             reads: final_reads.reads(),
             polls: final_reads.looks(),

@@ -3,12 +3,12 @@
 use crate::{
     op_queue::SharedOpQueue,
     pace::{due, faster},
-    pack::{Client, CurrentOp, Newcomer},
+    pack::{Client, CurrentOp, NewClient},
     progress::Shared,
 };
 use squall_env::{Env, LocalInstant};
-use squall_history::{Answer, ClientId, EntryKind, Failure, Op, OpId, Outcome, SimTime};
-use squall_scenario::workloads::Pace;
+use squall_history::{ClientId, EntryKind, Failure, Op, OpId, OpResponse, Outcome, SimTime};
+use squall_scenario::workloads::OpTiming;
 use std::{marker::PhantomData, pin::pin, sync::Arc, time::Duration};
 use tokio::sync::Notify;
 
@@ -35,7 +35,7 @@ impl<E: Env> Session<E> {
 
     pub(crate) fn connect(&self) -> Box<dyn Client> {
         let is_healed = self.is_healed();
-        (self.shared.connect)(Newcomer {
+        (self.shared.connect)(NewClient {
             ordinal: self.id.0,
             sink: self.current.sink(&self.shared.history, self.id),
             is_healed,
@@ -68,14 +68,14 @@ impl<E: Env> Session<E> {
                     if self.is_waited_for() && (last_failed || !op.max_duration().is_zero()) =>
                 {
                     lock().advance();
-                    (Pace::AfterLast(PROBE_INTERVAL), lock().source.probe())
+                    (OpTiming::AfterLast(PROBE_INTERVAL), lock().source.probe())
                 }
                 Some(next) => next,
                 None => {
                     self.shared.lock().writes.finished(self.id);
                     self.shared.changed.notify_one();
                     self.until_healed().await;
-                    (Pace::AfterLast(PROBE_INTERVAL), lock().source.probe())
+                    (OpTiming::AfterLast(PROBE_INTERVAL), lock().source.probe())
                 }
             };
             let (times, load_changed) = self.shared.load_factor.current();
@@ -191,7 +191,7 @@ impl<E: Env> Session<E> {
 
     /// Performs an operation, and records its invocation and outcome. Returns the response if it
     /// succeeded.
-    pub(crate) async fn perform(&self, client: &mut dyn Client, op: &Op) -> Option<Answer> {
+    pub(crate) async fn perform(&self, client: &mut dyn Client, op: &Op) -> Option<OpResponse> {
         let id = {
             let mut progress = self.shared.lock();
             progress.next_op += 1;

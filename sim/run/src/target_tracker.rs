@@ -4,16 +4,16 @@ use crate::StreamSink;
 use squall_history::NodeId;
 
 /// A tracker of a client's target node, which records each change in the history.
-pub struct Whom {
+pub struct TargetTracker {
     nodes: Vec<NodeId>,
     sink: StreamSink,
     current: Option<usize>,
 }
 
-impl Whom {
+impl TargetTracker {
     /// Creates a tracker for a client that may contact `nodes`.
-    pub fn new(nodes: impl IntoIterator<Item = NodeId>, sink: StreamSink) -> Whom {
-        Whom {
+    pub fn new(nodes: impl IntoIterator<Item = NodeId>, sink: StreamSink) -> TargetTracker {
+        TargetTracker {
             nodes: nodes.into_iter().collect(),
             sink,
             current: None,
@@ -29,10 +29,10 @@ impl Whom {
     ///
     /// # Panics
     /// If `index` is out of range.
-    pub fn at(&mut self, index: usize) {
+    pub fn set_target(&mut self, index: usize) {
         if self.current != Some(index) {
             self.current = Some(index);
-            self.sink.asks(self.nodes[index]);
+            self.sink.record_target(self.nodes[index]);
         }
     }
 }

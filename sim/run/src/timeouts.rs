@@ -26,7 +26,7 @@ fn slowest_operation(plan: &Plan) -> Duration {
 /// Returns the client options for after the heal. A long `clients.timeout` is kept as far as it
 /// leaves time to retry within `liveness.within`.
 pub(crate) fn healed_clients(plan: &Plan) -> ClientOptions {
-    let options = ClientOptions::once_healed(&plan.cluster.network, plan.prompt.as_ref());
+    let options = ClientOptions::after_heal(&plan.cluster.network, plan.prompt.as_ref());
     let requested = plan.client_options.timeout.min(plan.liveness.within / 3);
     ClientOptions {
         timeout: options.timeout.max(requested).max(slowest_operation(plan)),

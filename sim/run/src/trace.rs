@@ -3,7 +3,9 @@
 use squall_effect::Party;
 use squall_history::{ClientId, SimTime};
 use squall_machine::{DeviceEvent, HostId, Tap, Wire, WireEvent};
-use squall_wire::{Dialogue, End, Schema, To, Told, What, linked};
+use squall_wire::{
+    ConnectionDecoder, ConnectionEnd, Destination, MessageKind, Schema, TraceEvent, link_causes,
+};
 use std::{collections::BTreeMap, sync::Mutex};
 
 /// Returns the node or client on `host`, given the number of `nodes` in the machine.
@@ -24,9 +26,9 @@ pub struct Trace {
 #[derive(Default)]
 struct TraceState {
     /// For each connection, its connecting and accepting parties and their messages.
-    dialogues: BTreeMap<u64, ([Party; 2], Dialogue)>,
+    dialogues: BTreeMap<u64, ([Party; 2], ConnectionDecoder)>,
     /// Syncs, timers and logs.
-    others: Vec<Told>,
+    others: Vec<TraceEvent>,
     /// The index in `others` of each sync in flight, by host and ticket.
     syncs: BTreeMap<(HostId, u64), usize>,
 }
@@ -46,28 +48,28 @@ impl Trace {
     }
 
     /// Takes the messages that are in flight on open connections, in order of sending.
-    pub(crate) fn on_the_wire(&self, schema: Option<&Schema>) -> Vec<Told> {
+    pub(crate) fn on_the_wire(&self, schema: Option<&Schema>) -> Vec<TraceEvent> {
         let state = std::mem::take(&mut *self.state.lock().expect("this mutex is never poisoned"));
-        let is_open = |dialogue: &Dialogue| {
+        let is_open = |dialogue: &ConnectionDecoder| {
             !dialogue
                 .messages()
                 .iter()
-                .any(|message| matches!(message.what, What::Closed(_)))
+                .any(|message| matches!(message.what, MessageKind::Closed(_)))
         };
         let open = state
             .dialogues
             .values()
             .filter(|(_, dialogue)| is_open(dialogue));
-        let travels = |(ends, dialogue): &([Party; 2], Dialogue)| {
+        let travels = |(ends, dialogue): &([Party; 2], ConnectionDecoder)| {
             let messages = dialogue
                 .messages()
                 .iter()
                 .filter(|message| message.arrived.is_none());
             messages
-                .map(|message| Told::message(message, *ends, schema))
+                .map(|message| TraceEvent::from_message(message, *ends, schema))
                 .collect::<Vec<_>>()
         };
-        let mut all: Vec<Told> = open.flat_map(travels).collect();
+        let mut all: Vec<TraceEvent> = open.flat_map(travels).collect();
         all.sort_by_key(|event| event.at);
         all
     }
@@ -78,7 +80,7 @@ impl Trace {
     }
 
     /// Takes all events in the window, in order.
-    pub(crate) fn take(&self, schema: Option<&Schema>) -> Vec<Told> {
+    pub(crate) fn take(&self, schema: Option<&Schema>) -> Vec<TraceEvent> {
         let state = std::mem::take(&mut *self.state.lock().expect("this mutex is never poisoned"));
         let mut all = state.others;
         all.retain(|event| self.is_within(event.at, event.arrived));
@@ -87,15 +89,21 @@ impl Trace {
                 .messages()
                 .iter()
                 .filter(|message| self.is_within(message.sent, message.arrived));
-            all.extend(messages.map(|message| Told::message(message, *ends, schema)));
+            all.extend(messages.map(|message| TraceEvent::from_message(message, *ends, schema)));
         }
-        linked(all)
+        link_causes(all)
     }
 }
 
 /// Returns a trace event that has no arrival time yet.
-fn pending_event(at: SimTime, from: Party, to: To, about: &str, text: String) -> Told {
-    Told {
+fn pending_event(
+    at: SimTime,
+    from: Party,
+    to: Destination,
+    about: &str,
+    text: String,
+) -> TraceEvent {
+    TraceEvent {
         at,
         from,
         to,
@@ -121,20 +129,24 @@ impl Tap for Trace {
     ) {
         let mut state = self.state.lock().expect("this mutex is never poisoned");
         let (from, to) = (self.party(from), self.party(to));
-        let by = if end == 0 { End::Client } else { End::Server };
+        let by = if end == 0 {
+            ConnectionEnd::Client
+        } else {
+            ConnectionEnd::Server
+        };
         let ends = if end == 0 { [from, to] } else { [to, from] };
         let (_, dialogue) = state
             .dialogues
             .entry(conn)
-            .or_insert_with(|| (ends, Dialogue::default()));
+            .or_insert_with(|| (ends, ConnectionDecoder::default()));
         match what {
             // After the window, record only the arrival of messages that are already in flight.
             WireEvent::Connects | WireEvent::Sent(_) | WireEvent::Closed(_) if at > self.to => {}
-            WireEvent::Connects => dialogue.connects(at),
+            WireEvent::Connects => dialogue.connecting(at),
             WireEvent::Connected => dialogue.connected(at),
             WireEvent::Sent(bytes) => dialogue.sent(at, by, bytes),
             WireEvent::Arrived(bytes) => dialogue.arrived(at, by, bytes),
-            WireEvent::HeldUp => dialogue.held_up(by),
+            WireEvent::HeldUp => dialogue.mark_retransmitted(by),
             WireEvent::Closed(reason) => {
                 dialogue.closed(at, by, reason.map(|reason| reason.to_string()))
             }
@@ -148,9 +160,13 @@ impl Tap for Trace {
             DeviceEvent::Syncs { ticket, what } if at <= self.to => {
                 let index = state.others.len();
                 state.syncs.insert((host, ticket), index);
-                state
-                    .others
-                    .push(pending_event(at, from, To::Disk, "sync", what.to_string()));
+                state.others.push(pending_event(
+                    at,
+                    from,
+                    Destination::Disk,
+                    "sync",
+                    what.to_string(),
+                ));
             }
             DeviceEvent::Synced { ticket, failed } => {
                 let Some(index) = state.syncs.remove(&(host, ticket)) else {
@@ -162,9 +178,9 @@ impl Tap for Trace {
             }
             DeviceEvent::Rings(set) if self.is_within(at, None) => {
                 let text = format!("set {:.1} ms before", at.since(set).as_secs_f64() * 1e3);
-                state.others.push(Told {
+                state.others.push(TraceEvent {
                     arrived: Some(at),
-                    ..pending_event(at, from, To::Clock, "timer", text)
+                    ..pending_event(at, from, Destination::Clock, "timer", text)
                 });
             }
             DeviceEvent::Syncs { .. } | DeviceEvent::Rings(_) => {}
@@ -177,7 +193,13 @@ impl Tap for Trace {
                 .lock()
                 .expect("this mutex is never poisoned")
                 .others
-                .push(pending_event(at, self.party(host), To::Log, level, text));
+                .push(pending_event(
+                    at,
+                    self.party(host),
+                    Destination::Log,
+                    level,
+                    text,
+                ));
         }
     }
 }

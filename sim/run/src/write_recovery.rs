@@ -3,7 +3,7 @@
 //! Reads can work while writes are stuck, so a run whose clients write does not end until one write
 //! has succeeded. If the workloads do not offer a write in time, the pack's write probe is used.
 
-use crate::service_events::Leftovers;
+use crate::service_events::FinalReads;
 use squall_history::{ClientId, Op, OpId, SimTime};
 use std::collections::BTreeMap;
 
@@ -54,7 +54,7 @@ impl WriteRecovery {
     }
 
     /// Returns the next write probe, or `None` if another one is in flight or the pack has none.
-    pub(crate) fn begin_probe(&mut self, pack: &dyn Leftovers) -> Option<Op> {
+    pub(crate) fn begin_probe(&mut self, pack: &dyn FinalReads) -> Option<Op> {
         if self.probe_in_flight || self.pack_has_no_probe {
             return None;
         }

@@ -7,7 +7,7 @@
 use crate::{
     faults::{self, Fault},
     model::{Condition, DURATION_MAX, Scenario},
-    values::{Each, Span},
+    values::{SampledSpan, Span},
 };
 use squall_history::{SeededStream, stream};
 use std::time::Duration;
@@ -37,11 +37,11 @@ pub(crate) fn draw_wan(plan: &mut Scenario, seed: u64) {
         Span::millis(50, 80),
         Span::millis(100, 150),
     ]);
-    plan.cluster.network.latency = Each(latency);
+    plan.cluster.network.latency = SampledSpan(latency);
     if plan.service.gives.tuning && plan.cluster.election_timeout.0.min <= Duration::from_secs(1) {
         // The defaults of `squall-node`.
         plan.cluster.heartbeat = Duration::from_millis(100);
-        plan.cluster.election_timeout = Each(Span::millis(1_000, 2_000));
+        plan.cluster.election_timeout = SampledSpan(Span::millis(1_000, 2_000));
         plan.cluster.prompt_elections = true;
     }
     let timeout = (12 * latency.max).min(plan.liveness.within / 2);

@@ -1,8 +1,8 @@
 //! The state of the run that faults compile against, and the effects that they compile to.
 
 pub use squall_effect::{
-    Admin, Armed, ClockChange, Damage, DiskAccess, DiskChange, Effect, Errno, Link, LinkChange,
-    Party, PowerLoss, Signal, Strike,
+    Admin, ArmedFailpoint, ClockChange, Damage, DiskAccess, DiskChange, Effect, Errno,
+    FailpointAction, Link, LinkChange, Party, PowerLoss, Signal,
 };
 use squall_history::{ClientId, NodeId};
 use std::collections::BTreeMap;
@@ -27,7 +27,7 @@ pub struct ClusterView {
 
 /// The size of a run, from which random targets are drawn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Size {
+pub struct RunSize {
     /// The number of nodes.
     pub nodes: u32,
     /// The number of clients.

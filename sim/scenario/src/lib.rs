@@ -12,6 +12,7 @@
 //! The crate is pure and synchronous. It reads no clock, and all its randomness comes from
 //! labelled streams.
 
+mod compat;
 mod conditions;
 mod effect;
 pub mod faults;
@@ -29,19 +30,22 @@ mod vocabulary;
 pub mod workloads;
 pub mod yaml;
 
+pub use compat::*;
 pub use effect::{
-    Admin, Armed, ClockChange, ClusterView, Damage, DiskAccess, DiskChange, Effect, Errno, Link,
-    LinkChange, Party, PowerLoss, Size, Strike,
+    Admin, ArmedFailpoint, ClockChange, ClusterView, Damage, DiskAccess, DiskChange, Effect, Errno,
+    FailpointAction, Link, LinkChange, Party, PowerLoss, RunSize,
 };
 pub use model::{
-    Available, Bites, ClientOptions, Cluster, Disk, Expect, Heal, Liveness, Network, Nodes, Pick,
-    PlannedFault, Prompt, QuorumWrites, Scenario, ScheduledFault, Start, Sticky, Swarm, Trigger,
-    Vary, Wait, When, Zones,
+    Available, ClientOptions, Cluster, Disk, Expect, Heal, KindCount, LatencyBound, Liveness,
+    Network, Nodes, PlannedFault, PlannedStart, PlannedTrigger, QuorumWrites, Scenario,
+    ScheduledFault, Sensitivity, Sticky, Swarm, Trigger, Vary, When, Zones,
 };
-pub use plan::{LeftToChance, Plan, plan};
-pub use target::{Chosen, TARGET_WORDS, Target};
-pub use values::{Each, Number, Probability, Span, format_duration, parse_duration};
-pub use vocabulary::{Decoder, EventInfo, Failpoint, Gives, Holder, Named, Service, Vocabulary};
+pub use plan::{NotAPlan, Plan, plan};
+pub use target::{PlannedTarget, TARGET_WORDS, Target};
+pub use values::{Number, Probability, SampledSpan, Span, format_duration, parse_duration};
+pub use vocabulary::{
+    Capabilities, Decoder, EventInfo, Failpoint, HolderTarget, NamedItem, Service, Vocabulary,
+};
 pub use yaml::{Diagnostic, Diagnostics, as_written};
 
 /// The version of the scenario and plan format that this build reads and writes.
@@ -68,7 +72,7 @@ pub fn decode(name: &str, bytes: Vec<u8>) -> Result<String, Diagnostics> {
             .position()
             .and_then(|_| squall_input::decode_lossy(bytes, yaml::SOURCE_MAX as u64).ok());
         let error = Diagnostic::new(
-            yaml::Place {
+            yaml::SourceLocation {
                 line,
                 column,
                 length: 1,

@@ -6,16 +6,16 @@
 
 use crate::{
     conditions,
-    effect::Size,
+    effect::RunSize,
     faults::{FaultKind, PlannedAction},
-    language::{Draws, canonical},
+    language::{PlanRng, canonical},
     model::{
-        FAULTS_MAX, Growth, Nodes, PlannedFault, Scenario, ScheduledFault, Start, Swarm, Wait,
-        When, prune_zones,
+        FAULTS_MAX, Growth, Nodes, PlannedFault, PlannedStart, PlannedTrigger, Scenario,
+        ScheduledFault, Swarm, When, prune_zones,
     },
     reachability::{is_sharded, why_inapplicable},
     values::Span,
-    workloads::PlannedLoad,
+    workloads::PlannedWorkload,
 };
 use squall_effect::{
     Party,
@@ -34,7 +34,7 @@ pub struct Plan {
     written: Scenario,
     nodes: u32,
     world_seed: u64,
-    workloads: Vec<Box<dyn PlannedLoad>>,
+    workloads: Vec<Box<dyn PlannedWorkload>>,
     faults: Vec<PlannedFault>,
 }
 
@@ -63,7 +63,7 @@ impl Plan {
     }
 
     /// Returns the plan's workloads.
-    pub fn planned_workloads(&self) -> &[Box<dyn PlannedLoad>] {
+    pub fn planned_workloads(&self) -> &[Box<dyn PlannedWorkload>] {
         &self.workloads
     }
 
@@ -87,12 +87,12 @@ impl Plan {
 
 /// The error for a scenario that is not a plan. It lists the parts that still depend on a seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LeftToChance(Vec<String>);
+pub struct NotAPlan(Vec<String>);
 
 /// The maximum number of parts that the error message lists.
 const LISTED_MAX: usize = 4;
 
-impl std::fmt::Display for LeftToChance {
+impl std::fmt::Display for NotAPlan {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let more = self.0.len().saturating_sub(LISTED_MAX);
         let more = if more > 0 {
@@ -108,12 +108,12 @@ impl std::fmt::Display for LeftToChance {
     }
 }
 
-impl std::error::Error for LeftToChance {}
+impl std::error::Error for NotAPlan {}
 
 impl TryFrom<Scenario> for Plan {
-    type Error = LeftToChance;
+    type Error = NotAPlan;
 
-    fn try_from(written: Scenario) -> Result<Plan, LeftToChance> {
+    fn try_from(written: Scenario) -> Result<Plan, NotAPlan> {
         let mut unresolved = Vec::new();
         let nodes = if let [one] = written.cluster.nodes.0[..] {
             Some(one)
@@ -165,7 +165,7 @@ impl TryFrom<Scenario> for Plan {
                 workloads,
                 faults,
             }),
-            _ => Err(LeftToChance(unresolved)),
+            _ => Err(NotAPlan(unresolved)),
         }
     }
 }
@@ -202,15 +202,15 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
         conditions::draw_wan(&mut plan, seed);
     }
     plan.cluster.nodes = Nodes(vec![nodes]);
-    let size = Size {
+    let size = RunSize {
         nodes,
         clients: plan.clients(),
         sharded: crate::reachability::is_sharded(&plan),
     };
     let loads = plan.workloads.iter().enumerate();
-    let workloads: Vec<Box<dyn PlannedLoad>> = loads
+    let workloads: Vec<Box<dyn PlannedWorkload>> = loads
         .map(|(i, load)| {
-            load.plan(&Draws::new(
+            load.plan(&PlanRng::new(
                 seed,
                 format!("workload {} {}", load.kind(), i + 1),
                 size,
@@ -240,7 +240,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
         // Random targets are drawn from the initial nodes, unless the fault needs more than there
         // may be.
         let needs_more = fault.fault.least_nodes() > scenario.cluster.smallest();
-        let size = Size {
+        let size = RunSize {
             nodes: nodes
                 + if needs_more {
                     growth.added(fault.when.latest())
@@ -258,7 +258,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     plan.conditions.clear();
     // Sort by start time, with event-triggered faults first.
     drawn.sort_by_key(|fault| {
-        if let Start::At(at) = fault.start {
+        if let PlannedStart::At(at) = fault.start {
             at
         } else {
             Duration::ZERO
@@ -281,7 +281,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
 struct Occurrence {
     id: Option<String>,
     bind: Option<String>,
-    start: Start,
+    start: PlannedStart,
     fault: Box<dyn PlannedAction>,
 }
 
@@ -371,10 +371,10 @@ fn schedule(
     fault: &ScheduledFault,
     label: &str,
     seed: u64,
-    size: Size,
+    size: RunSize,
     duration: Duration,
 ) {
-    let arguments = Draws::new(seed, format!("fault {label}"), size);
+    let arguments = PlanRng::new(seed, format!("fault {label}"), size);
     let mut rng = arguments.at("at").stream();
     let mut once = |start| {
         into.push(Occurrence {
@@ -385,15 +385,15 @@ fn schedule(
         });
     };
     match fault.when {
-        When::At(at) => once(Start::At(at)),
+        When::At(at) => once(PlannedStart::At(at)),
         When::Between(span) => {
             let at = before_end(span, span.draw(&mut rng), duration);
-            once(Start::At(at));
+            once(PlannedStart::At(at));
         }
         When::On(trigger) => {
             let after = trigger.after.draw(&mut rng);
             let after = before_end(trigger.after, after, duration);
-            once(Start::On(Wait {
+            once(PlannedStart::On(PlannedTrigger {
                 event: trigger.event,
                 count: trigger.count,
                 after,
@@ -410,9 +410,11 @@ fn schedule(
                 within.map_or((Duration::ZERO, duration), |w| (w.min, w.max.min(duration)));
             let times = stream(seed, &format!("times of {label}"));
             let make = |ordinal: u32| {
-                fault
-                    .fault
-                    .plan(&Draws::new(seed, format!("fault {label} #{ordinal}"), size))
+                fault.fault.plan(&PlanRng::new(
+                    seed,
+                    format!("fault {label} #{ordinal}"),
+                    size,
+                ))
             };
             schedule_repeatedly(
                 into,
@@ -452,7 +454,7 @@ fn schedule_repeatedly(
         into.push(Occurrence {
             id: id.map(|id| format!("{id}-{ordinal}")),
             bind: bind.map(str::to_string),
-            start: Start::At(at),
+            start: PlannedStart::At(at),
             fault,
         });
         at = next;
@@ -466,7 +468,7 @@ fn draw_swarm(
     swarm: &Swarm,
     scenario: &Scenario,
     seed: u64,
-    size: Size,
+    size: RunSize,
 ) {
     let (service, duration) = (&scenario.service, scenario.duration);
     let pick = |label: &str, mut kinds: Vec<&'static FaultKind>, (least, most): (u32, u32)| {
@@ -487,7 +489,7 @@ fn draw_swarm(
             max: mean * 5 / 3,
         };
         let make = |ordinal: u32| {
-            let arguments = Draws::new(seed, format!("swarm {} #{ordinal}", kind.name), size);
+            let arguments = PlanRng::new(seed, format!("swarm {} #{ordinal}", kind.name), size);
             let mut rng = arguments.stream();
             // Redraw arguments that need a larger cluster.
             let drawn = (0..100)
@@ -515,9 +517,9 @@ fn draw_swarm(
 }
 
 /// Appends the idle period and the long fault that the swarm's conditions add to this seed.
-fn draw_tail(into: &mut Vec<Occurrence>, plan: &mut Scenario, seed: u64, size: Size) {
+fn draw_tail(into: &mut Vec<Occurrence>, plan: &mut Scenario, seed: u64, size: RunSize) {
     let ends = into.iter().filter_map(|it| {
-        if let Start::At(at) = it.start {
+        if let PlannedStart::At(at) = it.start {
             Some(at + it.fault.max_duration())
         } else {
             None
@@ -525,7 +527,7 @@ fn draw_tail(into: &mut Vec<Occurrence>, plan: &mut Scenario, seed: u64, size: S
     });
     let tail = conditions::draw_tail(plan, seed, size.nodes, ends.max().unwrap_or_default());
     for (at, fault) in tail.into_iter().take(FAULTS_MAX.saturating_sub(into.len())) {
-        let fault = fault.plan(&Draws::new(
+        let fault = fault.plan(&PlanRng::new(
             seed,
             format!("swarm tail {}", fault.kind()),
             size,
@@ -533,7 +535,7 @@ fn draw_tail(into: &mut Vec<Occurrence>, plan: &mut Scenario, seed: u64, size: S
         into.push(Occurrence {
             id: None,
             bind: None,
-            start: Start::At(at),
+            start: PlannedStart::At(at),
             fault,
         });
     }
@@ -608,7 +610,7 @@ faults:
     kill: { target: { as: slept } }
 ";
 
-    fn read(text: &str) -> Result<Plan, LeftToChance> {
+    fn read(text: &str) -> Result<Plan, NotAPlan> {
         Plan::try_from(parse("plan", text).unwrap_or_else(|e| panic!("{}", e.all[0].message)))
     }
 
@@ -709,7 +711,7 @@ faults:
             .collect();
         assert!(partitions.len() > 5);
         let at = |f: &PlannedFault| {
-            if let Start::At(at) = f.start {
+            if let PlannedStart::At(at) = f.start {
                 at
             } else {
                 panic!("{f:?}")

@@ -5,8 +5,8 @@ use crate::{
     Decoder, Service,
     faults::{self, Family, REGISTRY},
     model::{Scenario, Vary, When},
-    target::{Chosen, Target},
-    yaml::{Diagnostic, Place},
+    target::{PlannedTarget, Target},
+    yaml::{Diagnostic, SourceLocation},
 };
 use squall_history::{Event, Op};
 use std::{collections::BTreeSet, sync::Arc};
@@ -143,12 +143,10 @@ impl Reachability {
     fn why_unmatched(&self, target: &Target) -> Option<&'static str> {
         match target {
             Target::OneFollower
-            | Target::Chosen(Chosen::Leader | Chosen::Followers | Chosen::Follower(_))
-                if !self.service.gives.leaders =>
-            {
-                Some("this system does not report leaders")
-            }
-            Target::Chosen(Chosen::Holder(_)) => match self.service.holder {
+            | Target::Chosen(
+                PlannedTarget::Leader | PlannedTarget::Followers | PlannedTarget::Follower(_),
+            ) if !self.service.gives.leaders => Some("this system does not report leaders"),
+            Target::Chosen(PlannedTarget::Holder(_)) => match self.service.holder {
                 Some(holder) => self.why_impossible(holder.comes),
                 None => Some("this system has no exclusive resource that a client can hold"),
             },
@@ -200,7 +198,7 @@ pub(crate) fn why_inapplicable(
 /// Returns true if [`check_reachability`] accepts every fault of the scenario.
 pub(crate) fn faults_are_reachable(scenario: &Scenario) -> bool {
     let mut decoder = Decoder::default();
-    let places = vec![Place::START; scenario.faults.len()];
+    let places = vec![SourceLocation::START; scenario.faults.len()];
     check_reachability(&mut decoder, scenario, None, &[], &places);
     decoder.mistakes.is_empty()
 }
@@ -212,12 +210,12 @@ pub(crate) fn faults_are_reachable(scenario: &Scenario) -> bool {
 pub(crate) fn check_reachability(
     d: &mut Decoder,
     scenario: &Scenario,
-    swarm: Option<Place>,
-    sometimes: &[Place],
-    places: &[Place],
+    swarm: Option<SourceLocation>,
+    sometimes: &[SourceLocation],
+    places: &[SourceLocation],
 ) {
     let possible = Reachability::of(scenario);
-    let mut report = |place: &Place, what: String, reason: &str| {
+    let mut report = |place: &SourceLocation, what: String, reason: &str| {
         d.mistakes.push(
             Diagnostic::new(*place, format!("{what}: {reason}"))
                 .help("remove it, or add what it needs"),
@@ -312,18 +310,18 @@ pub(crate) fn check_reachability(
 mod tests {
     use super::*;
     use crate::{
-        Gives,
+        Capabilities,
         testing::{parse, service},
     };
 
     /// Summarizes a scenario for the stub system, with these capabilities.
-    fn possible(workloads: &str, faults: &str, gives: Gives) -> Reachability {
+    fn possible(workloads: &str, faults: &str, gives: Capabilities) -> Reachability {
         let text = format!(
             "format: 1\nname: x\nduration: 5s\ncluster: {{ nodes: 3, shards: 2 }}\n\
              workloads: [{workloads}]\nfaults: [{faults}]\n"
         );
         let mut scenario = parse("x.yaml", &text).unwrap_or_else(|reason| panic!("{reason}"));
-        let failpoints = if gives == Gives::NOTHING {
+        let failpoints = if gives == Capabilities::NOTHING {
             &[]
         } else {
             service().failpoints
@@ -336,7 +334,7 @@ mod tests {
         Reachability::of(&scenario)
     }
 
-    fn never(workloads: &str, faults: &str, gives: Gives) -> Vec<&'static str> {
+    fn never(workloads: &str, faults: &str, gives: Capabilities) -> Vec<&'static str> {
         let possible = possible(workloads, faults, gives);
         let all = Event::ALL
             .iter()
@@ -350,7 +348,7 @@ mod tests {
     #[test]
     fn events_are_possible_only_with_a_cause() {
         let reads = "notes: { clients: 1, write: false }";
-        let bare = never(reads, "", Gives::EVERYTHING);
+        let bare = never(reads, "", Capabilities::EVERYTHING);
         let expect = "node-restarted membership-proposed membership-truncated member-added \
              member-removed write-during-partition write-acknowledged space-exceeded \
              failpoint-hit disk-damaged \
@@ -361,17 +359,20 @@ mod tests {
              target: one, for: 1s } } }, { at: 1s, grow: {} }, { at: 1s, move-shard: {} }, \
                       { at: 2s, failpoint: { target: one, point: before-sync, action: kill, \
                       for: 1s } }";
-        assert_eq!(never(all, faults, Gives::EVERYTHING), Vec::<&str>::new());
+        assert_eq!(
+            never(all, faults, Capabilities::EVERYTHING),
+            Vec::<&str>::new()
+        );
         let expect = "leader-changed election-started snapshot-built snapshot-installed \
              log-truncated membership-proposed membership-truncated log-purged member-added \
              member-removed \
                       space-exceeded failpoint-hit disk-damaged shard-moving shard-moved";
-        assert_eq!(never(all, faults, Gives::NOTHING).join(" "), expect);
+        assert_eq!(never(all, faults, Capabilities::NOTHING).join(" "), expect);
         assert!(
             never(
                 reads,
                 "{ at: 1s, pause: { target: one, for: 1s } }",
-                Gives::EVERYTHING
+                Capabilities::EVERYTHING
             )
             .contains(&"node-restarted")
         );
@@ -384,7 +385,7 @@ mod tests {
             (reads, "{ at: 1s, wipe: { target: one } }", "disk-damaged"),
         ] {
             assert!(
-                !never(workloads, faults, Gives::EVERYTHING).contains(&event),
+                !never(workloads, faults, Capabilities::EVERYTHING).contains(&event),
                 "{workloads} {faults} {event}"
             );
         }
@@ -394,10 +395,10 @@ mod tests {
     fn targets_and_families_need_capabilities() {
         let reads = "notes: { clients: 1, write: false }";
         let (all, none) = (
-            possible(reads, "", Gives::EVERYTHING),
-            possible(reads, "", Gives::NOTHING),
+            possible(reads, "", Capabilities::EVERYTHING),
+            possible(reads, "", Capabilities::NOTHING),
         );
-        let keeper = Target::Chosen(Chosen::Holder("keeper"));
+        let keeper = Target::Chosen(PlannedTarget::Holder("keeper"));
         for (target, here, there) in [
             (Target::LEADER, true, false),
             (Target::One, true, true),
@@ -434,7 +435,7 @@ mod tests {
 
     #[test]
     fn rejects_unsupported_settings() {
-        let parse_error = |cluster: &str, more: &str, gives: Gives| {
+        let parse_error = |cluster: &str, more: &str, gives: Capabilities| {
             let text = format!(
                 "format: 1\nname: x\nduration: 5s\ncluster: {{ {cluster} }}\n\
                  workloads: [{{ notes: {{}} }}]\n{more}"
@@ -462,35 +463,35 @@ mod tests {
             ("snapshot_every: 7", "snapshot_every"),
             ("disk: { sync: 9ms }", "disk"),
         ] {
-            let message = parse_error(cluster, "", Gives::NOTHING)
+            let message = parse_error(cluster, "", Capabilities::NOTHING)
                 .unwrap_or_else(|| panic!("{cluster} was accepted"));
             assert!(
                 message.contains(&format!("this system does not support `{key}`")),
                 "{message}"
             );
-            assert_eq!(parse_error(cluster, "", Gives::EVERYTHING), None);
+            assert_eq!(parse_error(cluster, "", Capabilities::EVERYTHING), None);
         }
         // A setting with its default value is always accepted.
         assert_eq!(
             parse_error(
                 "nodes: 3, heartbeat: 100ms, pre_vote: true",
                 "",
-                Gives::NOTHING
+                Capabilities::NOTHING
             ),
             None
         );
         let swarm = "swarm: { families: [network], vary: [timeouts] }\n";
         assert!(
-            parse_error("nodes: 3", swarm, Gives::NOTHING)
+            parse_error("nodes: 3", swarm, Capabilities::NOTHING)
                 .is_some_and(|reason| reason.contains("varies nothing here"))
         );
         assert_eq!(
             parse_error(
                 "nodes: 3",
                 swarm,
-                Gives {
+                Capabilities {
                     durable: true,
-                    ..Gives::NOTHING
+                    ..Capabilities::NOTHING
                 }
             ),
             None
@@ -499,7 +500,7 @@ mod tests {
 
     #[test]
     fn snapshot_events_need_the_log_capability() {
-        let parse_error = |gives: Gives| {
+        let parse_error = |gives: Capabilities| {
             let text = "format: 1\nname: x\nduration: 5s\nworkloads: [{ notes: {} }]\n\
                  sometimes: [snapshot-built]\n";
             let service = Service { gives, ..service() };
@@ -514,13 +515,13 @@ mod tests {
             .map(|reason| reason.to_string())
         };
         assert!(
-            parse_error(Gives {
+            parse_error(Capabilities {
                 log: false,
-                ..Gives::EVERYTHING
+                ..Capabilities::EVERYTHING
             })
             .is_some_and(|reason| reason.contains("no log and no snapshots"))
         );
-        assert_eq!(parse_error(Gives::EVERYTHING), None);
+        assert_eq!(parse_error(Capabilities::EVERYTHING), None);
     }
 
     #[test]
@@ -541,7 +542,7 @@ mod tests {
             .map(|reason| reason.to_string())
         };
         let minimal_system = || Service {
-            gives: Gives::NOTHING,
+            gives: Capabilities::NOTHING,
             failpoints: &[],
             ..service()
         };

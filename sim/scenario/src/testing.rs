@@ -2,15 +2,17 @@
 //! notes.
 
 use crate::{
-    Decoder, Diagnostics, EventInfo, Failpoint, Gives, Holder, Named, Scenario, Service,
-    Vocabulary,
+    Capabilities, Decoder, Diagnostics, EventInfo, Failpoint, HolderTarget, NamedItem, Scenario,
+    Service, Vocabulary,
     language::arguments,
     values::{Number, Seed},
-    workloads::{Asks, Clients, Keys, Kind, Lines, Loop, OpSource, Pace, WorkloadKind},
+    workloads::{
+        Clients, Keys, Kind, OpSource, OpTiming, Pacing, PlannedKind, ScriptSyntax, WorkloadKind,
+    },
     yaml::Node,
 };
 use serde_json::{Map, Value as Json, json};
-use squall_history::{Answer, Ask, Event, EventKind, Op, Subject, stream};
+use squall_history::{Event, EventKind, EventSubject, Op, OpRequest, OpResponse, stream};
 use std::{fmt, sync::Arc};
 
 /// An operation on a note.
@@ -32,7 +34,7 @@ impl fmt::Display for Note {
     }
 }
 
-impl Ask for Note {
+impl OpRequest for Note {
     fn verb(&self) -> &'static str {
         if self.may_write() { "put" } else { "get" }
     }
@@ -52,7 +54,7 @@ arguments! {
         /// whether clients write as well as read
         write: bool = true,
         /// the clients' pacing
-        @flat pace: Loop,
+        @flat pace: Pacing,
         /// the seed that generates the operations; planning fills it in
         seed: Seed,
     }
@@ -63,7 +65,7 @@ impl Kind for Notes {
     const EXAMPLE: &'static str = "notes: { clients: 5 }";
 
     fn clients(&self) -> u32 {
-        self.clients.small()
+        self.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<Op> {
@@ -75,7 +77,7 @@ impl Kind for Notes {
     }
 }
 
-impl Asks for Noting {
+impl PlannedKind for Noting {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
         Box::new(Source {
             workload: self.clone(),
@@ -92,7 +94,7 @@ struct Source {
 }
 
 impl OpSource for Source {
-    fn next(&mut self) -> Option<(Pace, Op)> {
+    fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
         let mut rng = stream(
             self.workload.seed,
@@ -114,14 +116,14 @@ impl OpSource for Source {
         Op::new(Note::Get("k1".to_string()))
     }
 
-    fn answered(&mut self, _op: &Op, _answer: &Answer) {}
+    fn answered(&mut self, _op: &Op, _answer: &OpResponse) {}
 }
 
 fn note(op: &Op) -> &Note {
     op.get().expect("an operation of this system")
 }
 
-static LINES: Lines = Lines {
+static LINES: ScriptSyntax = ScriptSyntax {
     example: "script: { ops: [ { at: 1s, put: k1 }, { client: 2, at: 1200ms, get: k1 } ] }",
     about: "get: NOTE; put: NOTE",
     keys: &["get", "put"],
@@ -155,9 +157,9 @@ static LINES: Lines = Lines {
 };
 
 /// A custom event that makes a client the holder.
-const KEPT: Event = Event::own(&EventKind {
+const KEPT: Event = Event::custom(&EventKind {
     name: "note-kept",
-    subject: Some(Subject::Client),
+    subject: Some(EventSubject::Client),
     about: "a client keeps a note",
 });
 
@@ -186,15 +188,15 @@ pub fn service() -> Service {
     ];
     Service {
         name: "notes",
-        gives: Gives::EVERYTHING,
+        gives: Capabilities::EVERYTHING,
         workloads: WORKLOADS,
         events: EVENTS,
-        holder: Some(&Holder {
+        holder: Some(&HolderTarget {
             name: "keeper",
             about: "the client that keeps a note",
             comes: KEPT,
         }),
-        bugs: vec![Named {
+        bugs: vec![NamedItem {
             name: "forgets",
             about: "it forgets",
         }],

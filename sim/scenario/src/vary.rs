@@ -2,7 +2,7 @@
 
 use crate::{
     model::{Heal, Scenario, Vary},
-    values::{Each, Number, Span},
+    values::{Number, SampledSpan, Span},
     workloads,
 };
 use squall_history::SeededStream;
@@ -25,11 +25,11 @@ impl Vary {
                 ]);
                 if gives.tuning {
                     cluster.heartbeat = Duration::from_millis(heartbeat);
-                    cluster.election_timeout = Each(Span::millis(low, 2 * low));
+                    cluster.election_timeout = SampledSpan(Span::millis(low, 2 * low));
                     cluster.snapshot_every = Number(snapshot_every);
                 }
                 if gives.durable {
-                    cluster.disk.sync = Each(sync);
+                    cluster.disk.sync = SampledSpan(sync);
                 }
             }
             Vary::Latency => {
@@ -39,7 +39,7 @@ impl Vary {
                 };
                 // A round trip must fit into an election timeout several times.
                 let far = cluster.election_timeout.0.min / 10;
-                cluster.network.latency = Each(*rng.pick(&[
+                cluster.network.latency = SampledSpan(*rng.pick(&[
                     near,
                     Span::millis(1, 10),
                     Span {

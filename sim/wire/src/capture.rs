@@ -3,7 +3,7 @@
 //! The simulated network carries byte streams, so the TCP segments and their headers are
 //! synthesized. The payloads are real.
 
-use crate::message::End;
+use crate::message::ConnectionEnd;
 use etherparse::PacketBuilder;
 use pcap_file::{
     DataLink,
@@ -53,7 +53,7 @@ struct Connection {
 
 /// A packet capture that is built up from connection events.
 #[derive(Default)]
-pub struct Packets {
+pub struct PacketCapture {
     connections: Lookup<u64, Connection>,
     hosts: BTreeSet<Party>,
     packets: Vec<(SimTime, Vec<u8>)>,
@@ -67,9 +67,9 @@ fn addr(party: Party) -> Ipv4Addr {
     Ipv4Addr::new(10, net, (number >> 8) as u8, number as u8)
 }
 
-impl Packets {
+impl PacketCapture {
     /// Records that `client` started to open the connection `conn` to `server`.
-    pub fn connects(&mut self, at: SimTime, conn: u64, client: Party, server: Party) {
+    pub fn connecting(&mut self, at: SimTime, conn: u64, client: Party, server: Party) {
         self.hosts.extend([client, server]);
         let port = (CLIENT_PORTS.start + conn % (CLIENT_PORTS.end - CLIENT_PORTS.start)) as u16;
         self.connections.insert(
@@ -81,26 +81,26 @@ impl Packets {
                 arrived: [0; 2],
             },
         );
-        self.segment(at, conn, End::Client, SegmentKind::Syn, &[]);
+        self.segment(at, conn, ConnectionEnd::Client, SegmentKind::Syn, &[]);
     }
 
     /// Records that the handshake of the connection `conn` completed.
     pub fn connected(&mut self, at: SimTime, conn: u64) {
-        self.arrived(conn, End::Client, 1);
-        self.segment(at, conn, End::Server, SegmentKind::SynAck, &[]);
-        self.arrived(conn, End::Server, 1);
-        self.segment(at, conn, End::Client, SegmentKind::Data, &[]);
+        self.arrived(conn, ConnectionEnd::Client, 1);
+        self.segment(at, conn, ConnectionEnd::Server, SegmentKind::SynAck, &[]);
+        self.arrived(conn, ConnectionEnd::Server, 1);
+        self.segment(at, conn, ConnectionEnd::Client, SegmentKind::Data, &[]);
     }
 
     /// Records that the end `by` wrote `bytes`.
-    pub fn sent(&mut self, at: SimTime, conn: u64, by: End, bytes: &[u8]) {
+    pub fn sent(&mut self, at: SimTime, conn: u64, by: ConnectionEnd, bytes: &[u8]) {
         bytes
             .chunks(SEGMENT_MAX)
             .for_each(|part| self.segment(at, conn, by, SegmentKind::Data, part));
     }
 
     /// Records that a further `bytes` bytes written by the end `by` have reached its peer.
-    pub fn arrived(&mut self, conn: u64, by: End, bytes: usize) {
+    pub fn arrived(&mut self, conn: u64, by: ConnectionEnd, bytes: usize) {
         if let Some(connection) = self.connections.get_mut(&conn) {
             connection.arrived[by as usize] =
                 connection.arrived[by as usize].wrapping_add(bytes as u32);
@@ -109,7 +109,7 @@ impl Packets {
 
     /// Records that the end `by` closed the connection, with a FIN if `in_order` is true and
     /// otherwise with a reset.
-    pub fn closed(&mut self, at: SimTime, conn: u64, by: End, in_order: bool) {
+    pub fn closed(&mut self, at: SimTime, conn: u64, by: ConnectionEnd, in_order: bool) {
         self.segment(
             at,
             conn,
@@ -123,7 +123,14 @@ impl Packets {
         );
     }
 
-    fn segment(&mut self, at: SimTime, conn: u64, by: End, kind: SegmentKind, bytes: &[u8]) {
+    fn segment(
+        &mut self,
+        at: SimTime,
+        conn: u64,
+        by: ConnectionEnd,
+        kind: SegmentKind,
+        bytes: &[u8],
+    ) {
         let Some(Connection {
             ends,
             port,
@@ -134,7 +141,7 @@ impl Packets {
             return;
         };
         let (mine, theirs) = (by as usize, by.other() as usize);
-        let ports = if by == End::Client {
+        let ports = if by == ConnectionEnd::Client {
             (*port, SERVER_PORT)
         } else {
             (SERVER_PORT, *port)
@@ -214,16 +221,16 @@ mod tests {
     fn capture_preserves_streams_hosts_and_times() {
         let (client, server) = (Party::Client(ClientId(300)), Party::Node(NodeId(2)));
         let long: Vec<u8> = (0..150_000u32).map(|i| (i % 251) as u8).collect();
-        let mut packets = Packets::default();
-        packets.connects(SimTime(1), 7, client, server);
+        let mut packets = PacketCapture::default();
+        packets.connecting(SimTime(1), 7, client, server);
         packets.connected(SimTime(1_000), 7);
-        packets.sent(SimTime(2_000), 7, End::Client, &long);
-        packets.arrived(7, End::Client, 100_000);
-        packets.sent(SimTime(3_000), 7, End::Server, b"well");
-        packets.closed(SimTime(4_000), 7, End::Client, true);
-        packets.closed(SimTime(5_000), 7, End::Server, false);
+        packets.sent(SimTime(2_000), 7, ConnectionEnd::Client, &long);
+        packets.arrived(7, ConnectionEnd::Client, 100_000);
+        packets.sent(SimTime(3_000), 7, ConnectionEnd::Server, b"well");
+        packets.closed(SimTime(4_000), 7, ConnectionEnd::Client, true);
+        packets.closed(SimTime(5_000), 7, ConnectionEnd::Server, false);
         // Traffic on an unknown connection is ignored.
-        packets.sent(SimTime(6_000), 8, End::Client, b"?");
+        packets.sent(SimTime(6_000), 8, ConnectionEnd::Client, b"?");
         let file = packets.write(Vec::new()).unwrap();
 
         let mut reader = PcapNgReader::new(&file[..]).unwrap();

@@ -3,7 +3,7 @@
 //! A simulated host is idle between inputs. Each of its outputs is therefore attributed to its
 //! latest input: a message, a completed sync or a timer.
 
-use crate::{To, Told};
+use crate::{Destination, TraceEvent};
 use squall_history::{Party, SimTime};
 use std::{collections::BTreeMap, time::Duration};
 
@@ -11,19 +11,19 @@ use std::{collections::BTreeMap, time::Duration};
 /// cause, such as a boot or the end of a pause.
 const CAUSE_DELAY_MAX: Duration = Duration::from_millis(1);
 
-impl Told {
+impl TraceEvent {
     /// Returns the host for which this event is an input.
     fn receiver(&self) -> Option<Party> {
         match self.to {
-            To::Host(party) => Some(party),
-            To::Disk | To::Clock => Some(self.from),
-            To::Log => None,
+            Destination::Host(party) => Some(party),
+            Destination::Disk | Destination::Clock => Some(self.from),
+            Destination::Log => None,
         }
     }
 }
 
 /// Sorts trace events by time and links each to its cause. Timers that caused nothing are removed.
-pub fn linked(mut all: Vec<Told>) -> Vec<Told> {
+pub fn link_causes(mut all: Vec<TraceEvent>) -> Vec<TraceEvent> {
     all.sort_by_key(|event| event.at);
     let mut reached: BTreeMap<Party, Vec<(SimTime, usize)>> = BTreeMap::new();
     for (i, event) in all.iter().enumerate() {
@@ -32,7 +32,7 @@ pub fn linked(mut all: Vec<Told>) -> Vec<Told> {
         }
     }
     reached.values_mut().for_each(|list| list.sort());
-    let cause = |(i, event): (usize, &Told)| {
+    let cause = |(i, event): (usize, &TraceEvent)| {
         let list = reached.get(&event.from)?;
         let before = &list[..list.partition_point(|(at, _)| *at <= event.at)];
         let mut earlier = before
@@ -46,7 +46,7 @@ pub fn linked(mut all: Vec<Told>) -> Vec<Told> {
         }
         // If several inputs arrived together, prefer the request that this event responds to.
         let is_request = |other: &&(SimTime, usize)| {
-            all[other.1].about == event.about && event.to == To::Host(all[other.1].from)
+            all[other.1].about == event.about && event.to == Destination::Host(all[other.1].from)
         };
         Some(
             earlier
@@ -59,9 +59,12 @@ pub fn linked(mut all: Vec<Told>) -> Vec<Told> {
     let causes: Vec<Option<usize>> = all
         .iter()
         .enumerate()
-        .map(|(i, event)| (event.to != To::Clock).then(|| cause((i, event)))?)
+        .map(|(i, event)| (event.to != Destination::Clock).then(|| cause((i, event)))?)
         .collect();
-    let mut kept: Vec<bool> = all.iter().map(|event| event.to != To::Clock).collect();
+    let mut kept: Vec<bool> = all
+        .iter()
+        .map(|event| event.to != Destination::Clock)
+        .collect();
     causes
         .iter()
         .flatten()
@@ -78,7 +81,7 @@ pub fn linked(mut all: Vec<Told>) -> Vec<Told> {
         .zip(kept)
         .filter(|(_, kept)| *kept);
     event
-        .map(|((event, cause), _)| Told {
+        .map(|((event, cause), _)| TraceEvent {
             because: cause.map(|cause| new_indexes[cause]),
             ..event
         })
@@ -88,12 +91,12 @@ pub fn linked(mut all: Vec<Told>) -> Vec<Told> {
 /// Returns the causal chain of the last message that reached `host` by the given time, as indexes
 /// into `all` with the root cause first.
 ///
-/// `all` must be the result of [`linked`].
-pub fn led_to(all: &[Told], host: Party, by: SimTime) -> Vec<usize> {
-    let arrived = |event: &Told| {
+/// `all` must be the result of [`link_causes`].
+pub fn causal_chain(all: &[TraceEvent], host: Party, by: SimTime) -> Vec<usize> {
+    let arrived = |event: &TraceEvent| {
         event
             .arrived
-            .filter(|at| *at <= by && event.to == To::Host(host))
+            .filter(|at| *at <= by && event.to == Destination::Host(host))
     };
     // If several arrived together, take the first, because a response is more informative than the
     // status that follows it.
@@ -112,9 +115,15 @@ mod tests {
     use super::*;
     use squall_history::{ClientId, NodeId};
 
-    fn trace_event(from: Party, to: To, at: u64, arrived: Option<u64>, about: &str) -> Told {
+    fn trace_event(
+        from: Party,
+        to: Destination,
+        at: u64,
+        arrived: Option<u64>,
+        about: &str,
+    ) -> TraceEvent {
         let [at, arrived] = [Some(at), arrived].map(|ms| ms.map(|ms| SimTime(ms * 1_000_000)));
-        Told {
+        TraceEvent {
             at: at.unwrap(),
             from,
             to,
@@ -133,19 +142,19 @@ mod tests {
             Party::Node(NodeId(1)),
             Party::Node(NodeId(2)),
         );
-        let all = linked(vec![
-            trace_event(client, To::Host(leader), 10, Some(12), "Put"),
+        let all = link_causes(vec![
+            trace_event(client, Destination::Host(leader), 10, Some(12), "Put"),
             // This timer fires twice, but causes a heartbeat only once.
-            trace_event(leader, To::Clock, 10, Some(10), "timer"),
-            trace_event(leader, To::Clock, 15, Some(15), "timer"),
-            trace_event(leader, To::Host(follower), 15, Some(17), "Beat"),
-            trace_event(leader, To::Disk, 12, Some(14), "sync"),
-            trace_event(leader, To::Host(follower), 12, Some(16), "Append"),
-            trace_event(follower, To::Disk, 16, Some(20), "sync"),
-            trace_event(follower, To::Log, 19, None, "INFO"),
-            trace_event(follower, To::Host(leader), 20, Some(22), "Append"),
-            trace_event(leader, To::Host(client), 22, Some(25), "Put"),
-            trace_event(leader, To::Host(client), 22, Some(25), "ends"),
+            trace_event(leader, Destination::Clock, 10, Some(10), "timer"),
+            trace_event(leader, Destination::Clock, 15, Some(15), "timer"),
+            trace_event(leader, Destination::Host(follower), 15, Some(17), "Beat"),
+            trace_event(leader, Destination::Disk, 12, Some(14), "sync"),
+            trace_event(leader, Destination::Host(follower), 12, Some(16), "Append"),
+            trace_event(follower, Destination::Disk, 16, Some(20), "sync"),
+            trace_event(follower, Destination::Log, 19, None, "INFO"),
+            trace_event(follower, Destination::Host(leader), 20, Some(22), "Append"),
+            trace_event(leader, Destination::Host(client), 22, Some(25), "Put"),
+            trace_event(leader, Destination::Host(client), 22, Some(25), "ends"),
         ]);
         let about = |chain: Vec<usize>| {
             chain
@@ -160,21 +169,29 @@ mod tests {
             (follower, "Append"),
             (leader, "Put"),
         ];
-        assert_eq!(about(led_to(&all, client, SimTime(30_000_000))), expected);
         assert_eq!(
-            about(led_to(&all, follower, SimTime(17_500_000))),
+            about(causal_chain(&all, client, SimTime(30_000_000))),
+            expected
+        );
+        assert_eq!(
+            about(causal_chain(&all, follower, SimTime(17_500_000))),
             [(leader, "timer"), (leader, "Beat")]
         );
         assert!(
-            led_to(&all, client, SimTime(24_000_000)).is_empty(),
+            causal_chain(&all, client, SimTime(24_000_000)).is_empty(),
             "the client had received nothing yet"
         );
         assert_eq!(
-            all.iter().filter(|event| event.to == To::Clock).count(),
+            all.iter()
+                .filter(|event| event.to == Destination::Clock)
+                .count(),
             1,
             "timers that caused nothing are removed"
         );
-        let log = all.iter().find(|event| event.to == To::Log).unwrap();
+        let log = all
+            .iter()
+            .find(|event| event.to == Destination::Log)
+            .unwrap();
         assert_eq!(
             log.because, None,
             "the log line came too long after the last input"

@@ -2,7 +2,7 @@
 
 use crate::{
     http2::{Calls, Decoded, FrameDecoder},
-    message::{End, Message, What},
+    message::{ConnectionEnd, Message, MessageKind},
 };
 use squall_history::SimTime;
 use std::collections::VecDeque;
@@ -16,7 +16,7 @@ struct Direction {
     in_flight: VecDeque<(u64, usize)>,
 }
 
-fn message(sent: SimTime, by: End, Decoded { call, path, what }: Decoded) -> Message {
+fn message(sent: SimTime, by: ConnectionEnd, Decoded { call, path, what }: Decoded) -> Message {
     Message {
         by,
         sent,
@@ -29,19 +29,19 @@ fn message(sent: SimTime, by: End, Decoded { call, path, what }: Decoded) -> Mes
 }
 
 /// A decoder that turns the traffic of one connection into [`Message`]s.
-pub struct Dialogue {
+pub struct ConnectionDecoder {
     decoders: [FrameDecoder; 2],
     directions: [Direction; 2],
     calls: Calls,
     messages: Vec<Message>,
 }
 
-impl Default for Dialogue {
+impl Default for ConnectionDecoder {
     fn default() -> Self {
-        Dialogue {
+        ConnectionDecoder {
             decoders: [
-                FrameDecoder::new(End::Client),
-                FrameDecoder::new(End::Server),
+                FrameDecoder::new(ConnectionEnd::Client),
+                FrameDecoder::new(ConnectionEnd::Server),
             ],
             directions: Default::default(),
             calls: Calls::default(),
@@ -50,9 +50,9 @@ impl Default for Dialogue {
     }
 }
 
-impl Dialogue {
+impl ConnectionDecoder {
     /// Records that the end `by` wrote `bytes`, and decodes any messages that they complete.
-    pub fn sent(&mut self, at: SimTime, by: End, bytes: &[u8]) {
+    pub fn sent(&mut self, at: SimTime, by: ConnectionEnd, bytes: &[u8]) {
         let side = by as usize;
         self.directions[side].written += bytes.len() as u64;
         let mut decoded = match self.is_other_protocol() {
@@ -63,7 +63,7 @@ impl Dialogue {
             decoded.push(Decoded {
                 call: 0,
                 path: "".into(),
-                what: What::Bytes(bytes.to_vec()),
+                what: MessageKind::Bytes(bytes.to_vec()),
             });
         }
         for decoded in decoded {
@@ -78,7 +78,7 @@ impl Dialogue {
             .any(|decoder| decoder.is_other_protocol)
     }
 
-    fn push_message(&mut self, at: SimTime, by: End, decoded: Decoded) {
+    fn push_message(&mut self, at: SimTime, by: ConnectionEnd, decoded: Decoded) {
         let direction = &mut self.directions[by as usize];
         direction
             .in_flight
@@ -87,7 +87,7 @@ impl Dialogue {
     }
 
     /// Records that a further `bytes` bytes written by the end `by` have reached its peer.
-    pub fn arrived(&mut self, at: SimTime, by: End, bytes: usize) {
+    pub fn arrived(&mut self, at: SimTime, by: ConnectionEnd, bytes: usize) {
         let direction = &mut self.directions[by as usize];
         direction.arrived += bytes as u64;
         while let Some((_, message)) = direction
@@ -99,32 +99,32 @@ impl Dialogue {
     }
 
     /// Marks all in-flight messages from the end `by` as needing retransmission.
-    pub fn held_up(&mut self, by: End) {
+    pub fn mark_retransmitted(&mut self, by: ConnectionEnd) {
         for (_, message) in &self.directions[by as usize].in_flight {
             self.messages[*message].held_up = true;
         }
     }
 
     /// Records that the client started to connect.
-    pub fn connects(&mut self, at: SimTime) {
+    pub fn connecting(&mut self, at: SimTime) {
         self.push_message(
             at,
-            End::Client,
+            ConnectionEnd::Client,
             Decoded {
                 call: 0,
                 path: "".into(),
-                what: What::Connects,
+                what: MessageKind::Connects,
             },
         );
     }
 
     /// Records that the connection was established.
     pub fn connected(&mut self, at: SimTime) {
-        self.arrived(at, End::Client, 0);
+        self.arrived(at, ConnectionEnd::Client, 0);
     }
 
     /// Records that the end `by` closed the connection, or aborted it for the reason `why`.
-    pub fn closed(&mut self, at: SimTime, by: End, why: Option<String>) {
+    pub fn closed(&mut self, at: SimTime, by: ConnectionEnd, why: Option<String>) {
         // A close is a local event, so it counts as delivered at once.
         self.messages.push(Message {
             arrived: Some(at),
@@ -134,7 +134,7 @@ impl Dialogue {
                 Decoded {
                     call: 0,
                     path: "".into(),
-                    what: What::Closed(why),
+                    what: MessageKind::Closed(why),
                 },
             )
         });
@@ -227,7 +227,7 @@ mod tests {
         (client.concat(), server.concat())
     }
 
-    fn decoded_messages(connection: &Dialogue) -> Vec<(End, u32, What)> {
+    fn decoded_messages(connection: &ConnectionDecoder) -> Vec<(ConnectionEnd, u32, MessageKind)> {
         connection
             .messages()
             .iter()
@@ -239,18 +239,30 @@ mod tests {
     fn decodes_calls_for_any_chunk_size() {
         let (client, server) = call();
         for size in [1, 7, 4096] {
-            let mut connection = Dialogue::default();
+            let mut connection = ConnectionDecoder::default();
             client
                 .chunks(size)
-                .for_each(|part| connection.sent(SimTime(1), End::Client, part));
+                .for_each(|part| connection.sent(SimTime(1), ConnectionEnd::Client, part));
             server
                 .chunks(size)
-                .for_each(|part| connection.sent(SimTime(2), End::Server, part));
+                .for_each(|part| connection.sent(SimTime(2), ConnectionEnd::Server, part));
             let expected = vec![
-                (End::Client, 1, What::Message(b"hello".into())),
-                (End::Client, 3, What::Message(vec![])),
-                (End::Server, 1, What::Message(b"well".into())),
-                (End::Server, 3, What::Status(14, "no leader".to_string())),
+                (
+                    ConnectionEnd::Client,
+                    1,
+                    MessageKind::Message(b"hello".into()),
+                ),
+                (ConnectionEnd::Client, 3, MessageKind::Message(vec![])),
+                (
+                    ConnectionEnd::Server,
+                    1,
+                    MessageKind::Message(b"well".into()),
+                ),
+                (
+                    ConnectionEnd::Server,
+                    3,
+                    MessageKind::Status(14, "no leader".to_string()),
+                ),
             ];
             assert_eq!(
                 decoded_messages(&connection),
@@ -269,12 +281,12 @@ mod tests {
     #[test]
     fn a_message_arrives_with_its_last_byte() {
         let (client, _) = call();
-        let mut connection = Dialogue::default();
-        connection.sent(SimTime(10), End::Client, &client);
-        connection.arrived(SimTime(20), End::Client, client.len() - 1);
+        let mut connection = ConnectionDecoder::default();
+        connection.sent(SimTime(10), ConnectionEnd::Client, &client);
+        connection.arrived(SimTime(20), ConnectionEnd::Client, client.len() - 1);
         assert!(connection.messages()[1].arrived.is_none());
-        connection.held_up(End::Client);
-        connection.arrived(SimTime(30), End::Client, 1);
+        connection.mark_retransmitted(ConnectionEnd::Client);
+        connection.arrived(SimTime(30), ConnectionEnd::Client, 1);
         assert_eq!(
             (
                 connection.messages()[1].arrived,
@@ -286,14 +298,22 @@ mod tests {
 
     #[test]
     fn reports_other_protocols_as_raw_bytes() {
-        let mut connection = Dialogue::default();
-        connection.sent(SimTime(1), End::Client, b"PING\r\n");
-        connection.sent(SimTime(2), End::Server, b"+PONG\r\n");
-        connection.closed(SimTime(3), End::Client, None);
+        let mut connection = ConnectionDecoder::default();
+        connection.sent(SimTime(1), ConnectionEnd::Client, b"PING\r\n");
+        connection.sent(SimTime(2), ConnectionEnd::Server, b"+PONG\r\n");
+        connection.closed(SimTime(3), ConnectionEnd::Client, None);
         let expected = vec![
-            (End::Client, 0, What::Bytes(b"PING\r\n".into())),
-            (End::Server, 0, What::Bytes(b"+PONG\r\n".into())),
-            (End::Client, 0, What::Closed(None)),
+            (
+                ConnectionEnd::Client,
+                0,
+                MessageKind::Bytes(b"PING\r\n".into()),
+            ),
+            (
+                ConnectionEnd::Server,
+                0,
+                MessageKind::Bytes(b"+PONG\r\n".into()),
+            ),
+            (ConnectionEnd::Client, 0, MessageKind::Closed(None)),
         ];
         assert_eq!(decoded_messages(&connection), expected);
     }
@@ -323,10 +343,10 @@ mod tests {
         let mut with_messages = 0;
         for _ in 0..3_000 {
             let sides = [
-                (End::Client, mutated(&client, &mut rng)),
-                (End::Server, mutated(&server, &mut rng)),
+                (ConnectionEnd::Client, mutated(&client, &mut rng)),
+                (ConnectionEnd::Server, mutated(&server, &mut rng)),
             ];
-            let (mut connection, size) = (Dialogue::default(), *rng.pick(&[3, 17, 4096]));
+            let (mut connection, size) = (ConnectionDecoder::default(), *rng.pick(&[3, 17, 4096]));
             for (by, bytes) in &sides {
                 bytes
                     .chunks(size)
@@ -344,7 +364,7 @@ mod tests {
                 connection
                     .messages()
                     .iter()
-                    .any(|message| matches!(message.what, What::Message(_))),
+                    .any(|message| matches!(message.what, MessageKind::Message(_))),
             );
         }
         assert!(
@@ -374,8 +394,9 @@ mod tests {
                     .get(":authority")
                     .is_some(),
             );
-            messages +=
-                usize::from(crate::protobuf::protobuf(&mutated(&message, &mut rng)).is_some());
+            messages += usize::from(
+                crate::protobuf::format_protobuf(&mutated(&message, &mut rng)).is_some(),
+            );
         }
         assert!(
             (100..2_900).contains(&lists) && (100..2_900).contains(&messages),

@@ -3,7 +3,7 @@
 
 use crate::{
     hpack::{HeaderDecoder, Headers},
-    message::{End, What},
+    message::{ConnectionEnd, MessageKind},
 };
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -32,12 +32,12 @@ pub(crate) struct Calls(BTreeMap<u32, Call>);
 pub(crate) struct Decoded {
     pub(crate) call: u32,
     pub(crate) path: Arc<str>,
-    pub(crate) what: What,
+    pub(crate) what: MessageKind,
 }
 
 /// A decoder for the bytes that one end of a connection sends.
 pub(crate) struct FrameDecoder {
-    by: End,
+    by: ConnectionEnd,
     buffer: Vec<u8>,
     headers: HeaderDecoder,
     /// A header block that continues in the next frame, as (stream id, flags, bytes so far).
@@ -55,7 +55,7 @@ struct Frame {
 }
 
 impl FrameDecoder {
-    pub(crate) fn new(by: End) -> FrameDecoder {
+    pub(crate) fn new(by: ConnectionEnd) -> FrameDecoder {
         FrameDecoder {
             by,
             buffer: vec![],
@@ -82,7 +82,7 @@ impl FrameDecoder {
     /// Checks the connection preface, and returns whether it is complete and valid.
     fn read_preface(&mut self) -> bool {
         match self.by {
-            End::Client => {
+            ConnectionEnd::Client => {
                 let state = self.buffer.len().min(PREFACE.len());
                 self.is_other_protocol = self.buffer[..state] != PREFACE[..state];
                 self.has_preface = !self.is_other_protocol && state == PREFACE.len();
@@ -91,12 +91,12 @@ impl FrameDecoder {
                 }
             }
             // A server starts with a SETTINGS frame (type 4) on stream 0.
-            End::Server if self.buffer.len() >= FRAME_HEADER_LEN => {
+            ConnectionEnd::Server if self.buffer.len() >= FRAME_HEADER_LEN => {
                 self.is_other_protocol =
                     self.buffer[3] != 4 || self.buffer[5..FRAME_HEADER_LEN] != [0; 4];
                 self.has_preface = !self.is_other_protocol;
             }
-            End::Server => {}
+            ConnectionEnd::Server => {}
         }
         self.has_preface
     }
@@ -137,10 +137,10 @@ impl FrameDecoder {
                 let Some(state) = calls.0.get_mut(&call) else {
                     return;
                 };
-                let side = usize::from(self.by == End::Server);
+                let side = usize::from(self.by == ConnectionEnd::Server);
                 state.bodies[side].extend_from_slice(unpadded(flags, &body));
                 while let Some(what) = state.take_message(side) {
-                    state.has_response |= self.by == End::Server;
+                    state.has_response |= self.by == ConnectionEnd::Server;
                     emit(state.path.clone(), what);
                 }
             }
@@ -162,7 +162,7 @@ impl FrameDecoder {
                 let why = body.first_chunk().map_or(0, |why| u32::from_be_bytes(*why));
                 // A reset with NO_ERROR only closes a finished call, so it is not reported.
                 if let Some(state) = calls.0.remove(&call).filter(|_| why != 0) {
-                    emit(state.path, What::GivenUp(why));
+                    emit(state.path, MessageKind::GivenUp(why));
                 }
             }
             _ => {}
@@ -181,9 +181,14 @@ impl FrameDecoder {
 
 impl Calls {
     /// Handles a header block, which starts a request, starts a response or ends a response.
-    fn on_headers(&mut self, by: End, number: u32, headers: &Headers) -> Option<(Arc<str>, What)> {
+    fn on_headers(
+        &mut self,
+        by: ConnectionEnd,
+        number: u32,
+        headers: &Headers,
+    ) -> Option<(Arc<str>, MessageKind)> {
         let header = |name: &str| headers.get(name).map(String::as_str);
-        if by == End::Client {
+        if by == ConnectionEnd::Client {
             let path: Arc<str> = header(":path").unwrap_or_default().into();
             let is_grpc =
                 header("content-type").is_some_and(|kind| kind.starts_with("application/grpc"));
@@ -198,7 +203,7 @@ impl Calls {
             return (!is_grpc).then(|| {
                 (
                     path,
-                    What::Http(header(":method").unwrap_or_default().to_string()),
+                    MessageKind::Http(header(":method").unwrap_or_default().to_string()),
                 )
             });
         }
@@ -211,10 +216,10 @@ impl Calls {
                 self.0.remove(&number);
                 // Report an OK status only if the call had no response message.
                 let text = percent_decoded(header("grpc-message").unwrap_or_default());
-                (status != 0 || !has_response).then_some(What::Status(status, text))
+                (status != 0 || !has_response).then_some(MessageKind::Status(status, text))
             }
             None if call.is_grpc => None,
-            None => header(":status").map(|status| What::Http(status.to_string())),
+            None => header(":status").map(|status| MessageKind::Http(status.to_string())),
         };
         decoded.map(|what| (path, what))
     }
@@ -222,10 +227,10 @@ impl Calls {
 
 impl Call {
     /// Removes and returns the next complete message of one side.
-    fn take_message(&mut self, side: usize) -> Option<What> {
+    fn take_message(&mut self, side: usize) -> Option<MessageKind> {
         let body = &mut self.bodies[side];
         if !self.is_grpc {
-            return (!body.is_empty()).then(|| What::Message(std::mem::take(body)));
+            return (!body.is_empty()).then(|| MessageKind::Message(std::mem::take(body)));
         }
         let (compressed, length) = (
             *body.first()?,
@@ -234,9 +239,9 @@ impl Call {
         let message = body.get(5..5 + length)?.to_vec();
         body.drain(..5 + length);
         Some(if compressed == 0 {
-            What::Message(message)
+            MessageKind::Message(message)
         } else {
-            What::Compressed(length)
+            MessageKind::Compressed(length)
         })
     }
 }

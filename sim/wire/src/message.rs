@@ -5,26 +5,26 @@ use std::sync::Arc;
 
 /// An end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum End {
+pub enum ConnectionEnd {
     /// The end that opened the connection and sends requests.
     Client,
     /// The end that accepted the connection and sends responses.
     Server,
 }
 
-impl End {
+impl ConnectionEnd {
     /// Returns the opposite end.
-    pub fn other(self) -> End {
+    pub fn other(self) -> ConnectionEnd {
         match self {
-            End::Client => End::Server,
-            End::Server => End::Client,
+            ConnectionEnd::Client => ConnectionEnd::Server,
+            ConnectionEnd::Server => ConnectionEnd::Client,
         }
     }
 }
 
 /// The content of a [`Message`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum What {
+pub enum MessageKind {
     /// The payload of a request or response, without gRPC's length prefix.
     Message(Vec<u8>),
     /// A compressed gRPC message of this many bytes.
@@ -47,7 +47,7 @@ pub enum What {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
     /// The end that sent the message.
-    pub by: End,
+    pub by: ConnectionEnd,
     /// The time at which the message was written to the network.
     pub sent: SimTime,
     /// The time at which the last byte reached the peer, or `None` if it never did.
@@ -59,5 +59,5 @@ pub struct Message {
     /// The path of the call, such as `/package.Service/Method`.
     pub path: Arc<str>,
     /// The content.
-    pub what: What,
+    pub what: MessageKind,
 }

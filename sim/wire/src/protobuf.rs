@@ -10,7 +10,7 @@ const DEPTH_MAX: usize = 8;
 ///
 /// Without a schema, strings and nested messages are ambiguous. Any printable field is shown as a
 /// string.
-pub fn protobuf(bytes: &[u8]) -> Option<String> {
+pub fn format_protobuf(bytes: &[u8]) -> Option<String> {
     fields(bytes, DEPTH_MAX)
 }
 
@@ -87,11 +87,11 @@ mod tests {
         ]
         .concat();
         assert_eq!(
-            protobuf(&message).as_deref(),
+            format_protobuf(&message).as_deref(),
             Some(r#"1:150 2:"hi" 3:{1:1 2:2} 4:1 5:<2 bytes>"#)
         );
-        assert_eq!(protobuf(b"").as_deref(), Some(""));
-        assert_eq!(protobuf(b"GET / HTTP/1.1"), None);
+        assert_eq!(format_protobuf(b"").as_deref(), Some(""));
+        assert_eq!(format_protobuf(b"GET / HTTP/1.1"), None);
     }
 
     #[test]
@@ -104,7 +104,7 @@ mod tests {
             .collect();
         let hidden = message.len() - 4 * (DEPTH_MAX + 1);
         assert_eq!(
-            protobuf(&message),
+            format_protobuf(&message),
             Some(format!(
                 "{}1:<{hidden} bytes>{}",
                 "1:{".repeat(DEPTH_MAX),

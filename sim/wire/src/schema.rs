@@ -1,6 +1,6 @@
 //! Formats gRPC messages with their field names, using the service's descriptors.
 
-use crate::message::End;
+use crate::message::ConnectionEnd;
 use prost_reflect::{
     DescriptorPool, DynamicMessage, FieldDescriptor, Kind, MapKey, MessageDescriptor, Value,
 };
@@ -65,14 +65,14 @@ impl Schema {
     /// `/package.Service/Method`.
     ///
     /// Returns `None` if the method is unknown or the bytes do not decode as its message type.
-    pub fn text(&self, path: &str, by: End, message: &[u8]) -> Option<String> {
+    pub fn format_message(&self, path: &str, by: ConnectionEnd, message: &[u8]) -> Option<String> {
         let (service, method) = path.strip_prefix('/')?.split_once('/')?;
         let method = self
             .pool
             .get_service_by_name(service)?
             .methods()
             .find(|known| known.name() == method)?;
-        let kind = if by == End::Client {
+        let kind = if by == ConnectionEnd::Client {
             method.input()
         } else {
             method.output()

@@ -1,12 +1,12 @@
 //! Trace events: messages, disk syncs, timers and log lines in readable form.
 
-use crate::{End, Message, Schema, What, http1, protobuf};
+use crate::{ConnectionEnd, Message, MessageKind, Schema, format_protobuf, http1};
 use squall_history::{Party, SimTime};
 use std::fmt;
 
 /// The destination of a trace event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum To {
+pub enum Destination {
     /// The event is a message to this host.
     Host(Party),
     /// The event is a sync of the host's own disk.
@@ -17,26 +17,26 @@ pub enum To {
     Log,
 }
 
-impl fmt::Display for To {
+impl fmt::Display for Destination {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            To::Host(party) => party.fmt(f),
-            To::Disk => f.pad("disk"),
-            To::Clock => f.pad("clock"),
-            To::Log => f.pad("log"),
+            Destination::Host(party) => party.fmt(f),
+            Destination::Disk => f.pad("disk"),
+            Destination::Clock => f.pad("clock"),
+            Destination::Log => f.pad("log"),
         }
     }
 }
 
 /// An event in a trace: a message, a disk sync, a timer or a log line.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Told {
+pub struct TraceEvent {
     /// The time at which the host produced the event.
     pub at: SimTime,
     /// The host that produced the event.
     pub from: Party,
     /// The destination, which also determines the kind of the event.
-    pub to: To,
+    pub to: Destination,
     /// The time at which the message arrived or the sync completed, if it did.
     pub arrived: Option<SimTime>,
     /// Whether the message had to be retransmitted.
@@ -56,14 +56,14 @@ const BYTES_SHOWN: usize = 64;
 /// The number of characters shown of a payload that looks like JSON.
 const TEXT_SHOWN: usize = 300;
 
-impl Told {
+impl TraceEvent {
     /// Creates the trace event for a message on a connection between `client` and `server`.
-    pub fn message(
+    pub fn from_message(
         message: &Message,
         [client, server]: [Party; 2],
         schema: Option<&Schema>,
-    ) -> Told {
-        let (from, to) = if message.by == End::Client {
+    ) -> TraceEvent {
+        let (from, to) = if message.by == ConnectionEnd::Client {
             (client, server)
         } else {
             (server, client)
@@ -75,29 +75,38 @@ impl Told {
             .next()
             .unwrap_or_default()
             .trim_start_matches('/');
-        let prefix = if message.by == End::Server { "= " } else { "" };
+        let prefix = if message.by == ConnectionEnd::Server {
+            "= "
+        } else {
+            ""
+        };
         let (about, text) = match &message.what {
-            What::Message(bytes) => {
-                let known = schema.and_then(|schema| schema.text(&message.path, message.by, bytes));
+            MessageKind::Message(bytes) => {
+                let known = schema
+                    .and_then(|schema| schema.format_message(&message.path, message.by, bytes));
                 let text = known
-                    .or_else(|| protobuf(bytes))
+                    .or_else(|| format_protobuf(bytes))
                     .unwrap_or_else(|| printable(bytes));
                 (method, format!("{prefix}{text}"))
             }
-            What::Compressed(length) => (method, format!("{prefix}<{length} bytes, compressed>")),
-            What::Status(0, _) => (method, "= OK".to_string()),
-            What::Status(status, text) => (method, format!("= {}: {text}", status_name(*status))),
-            What::Http(line) => (method, format!("{prefix}{line}")),
-            What::GivenUp(8) => (method, "cancelled".to_string()),
-            What::GivenUp(code) => (method, format!("reset with HTTP/2 error {code}")),
-            What::Bytes(bytes) => match http1::parse(bytes) {
+            MessageKind::Compressed(length) => {
+                (method, format!("{prefix}<{length} bytes, compressed>"))
+            }
+            MessageKind::Status(0, _) => (method, "= OK".to_string()),
+            MessageKind::Status(status, text) => {
+                (method, format!("= {}: {text}", status_name(*status)))
+            }
+            MessageKind::Http(line) => (method, format!("{prefix}{line}")),
+            MessageKind::GivenUp(8) => (method, "cancelled".to_string()),
+            MessageKind::GivenUp(code) => (method, format!("reset with HTTP/2 error {code}")),
+            MessageKind::Bytes(bytes) => match http1::parse(bytes) {
                 Some((line, body)) if body.is_empty() => ("HTTP/1", format!("{prefix}{line}")),
                 Some((line, body)) => ("HTTP/1", format!("{prefix}{line} {}", printable(&body))),
                 None => ("", printable(bytes)),
             },
-            What::Connects => ("", "connects".to_string()),
-            What::Closed(None) => ("", "closes the connection".to_string()),
-            What::Closed(Some(why)) => ("", format!("connection failed: {why}")),
+            MessageKind::Connects => ("", "connects".to_string()),
+            MessageKind::Closed(None) => ("", "closes the connection".to_string()),
+            MessageKind::Closed(Some(why)) => ("", format!("connection failed: {why}")),
         };
         let Message {
             sent,
@@ -105,10 +114,10 @@ impl Told {
             held_up,
             ..
         } = *message;
-        Told {
+        TraceEvent {
             at: sent,
             from,
-            to: To::Host(to),
+            to: Destination::Host(to),
             arrived,
             held_up,
             about: about.to_string(),
@@ -193,24 +202,36 @@ mod tests {
             path: "/a.b.KV/Put".into(),
             what,
         };
-        let event = |by, what| Told::message(&message(by, what), ends, None);
-        let request = event(End::Client, What::Message(vec![10, 1, b'k']));
+        let event = |by, what| TraceEvent::from_message(&message(by, what), ends, None);
+        let request = event(
+            ConnectionEnd::Client,
+            MessageKind::Message(vec![10, 1, b'k']),
+        );
         assert_eq!(
             (request.from, request.about.as_str(), request.text.as_str()),
             (ends[0], "KV/Put", r#"1:"k""#)
         );
-        let rejected = event(End::Server, What::Status(14, "no leader".to_string()));
+        let rejected = event(
+            ConnectionEnd::Server,
+            MessageKind::Status(14, "no leader".to_string()),
+        );
         assert_eq!(
             (rejected.from, rejected.text.as_str()),
             (ends[1], "= UNAVAILABLE: no leader")
         );
         assert_eq!(
-            event(End::Client, What::Bytes(b"PING\r\n".into())).text,
+            event(
+                ConnectionEnd::Client,
+                MessageKind::Bytes(b"PING\r\n".into())
+            )
+            .text,
             r#""PING\r\n""#
         );
         let response = event(
-            End::Server,
-            What::Bytes(b"HTTP/1.1 409 Conflict\r\ncontent-length: 7\r\n\r\n{\"a\":1}".into()),
+            ConnectionEnd::Server,
+            MessageKind::Bytes(
+                b"HTTP/1.1 409 Conflict\r\ncontent-length: 7\r\n\r\n{\"a\":1}".into(),
+            ),
         );
         assert_eq!(
             (response.about.as_str(), response.text.as_str()),

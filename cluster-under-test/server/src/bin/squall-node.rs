@@ -8,7 +8,7 @@ use rustix::{
 };
 use squall_allocator as _;
 use squall_cluster::{Node, StartError};
-use squall_server::{Flags, LogFormat, Logged, ServerEnv, Watched};
+use squall_server::{Flags, LogFormat, LoggingObserver, MetricsObserver, ServerEnv};
 use std::{
     io::{self, IsTerminal},
     process::ExitCode,
@@ -71,8 +71,8 @@ async fn run(flags: &Flags) -> Result<(), String> {
         signal(SignalKind::terminate()).map_err(|e| e.to_string())?,
     );
     let (id, cluster) = (setup.config.id, setup.config.cluster_id);
-    let observer = Watched {
-        logged: Logged {
+    let observer = MetricsObserver {
+        logged: LoggingObserver {
             member: id,
             group: 0,
         },

@@ -5,7 +5,7 @@ mod calls;
 
 pub(crate) use calls::PROBE_HEADER;
 
-use crate::Logged;
+use crate::LoggingObserver;
 use calls::CallMetrics;
 use prometheus::{
     Counter, Gauge, Histogram, HistogramOpts, Opts, Registry, TextEncoder, core::Collector,
@@ -70,14 +70,14 @@ impl Metrics {
 }
 
 /// An [`Observer`] that updates the metrics and then logs each event.
-pub struct Watched {
+pub struct MetricsObserver {
     /// The observer that writes the log.
-    pub logged: Logged,
+    pub logged: LoggingObserver,
     /// The metrics to update. They cover only the first Raft group.
     pub metrics: Arc<Metrics>,
 }
 
-impl Observer for Watched {
+impl Observer for MetricsObserver {
     fn of_group(&self, group: u64) -> Arc<dyn Observer> {
         self.logged.of_group(group)
     }

@@ -52,7 +52,7 @@ impl<E: Env> StreamState<E> {
             Some("mvcc: duplicate watch ID provided on the WatchStream")
         } else if self.open.load(Ordering::Relaxed) >= WATCHES_MAX {
             Some("etcdserver: too many watches on this member")
-        } else if mark.is_some_and(|mark| !self.replica.machine.state().store.has(&mark)) {
+        } else if mark.is_some_and(|mark| !self.replica.machine.state().store.serves(&mark)) {
             Some(WATCH_MOVED)
         } else {
             None
@@ -86,7 +86,7 @@ impl<E: Env> StreamState<E> {
             let state = self.replica.machine.state();
             (
                 state.store.revision(),
-                state.store.floor_at(&key),
+                state.store.compacted_for(&key),
                 state.term(),
             )
         };

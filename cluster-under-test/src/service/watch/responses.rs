@@ -38,7 +38,7 @@ impl<E: Env> StreamState<E> {
                 state.recent.visit(
                     &state.store,
                     watch.next,
-                    state.store.floor_at(&watch.key),
+                    state.store.compacted_for(&watch.key),
                     |change| {
                         let revision = change.version.mod_revision;
                         if revision > sent_revision {

@@ -86,7 +86,7 @@ impl<E: Env> StreamState<E> {
             let store = &state.store;
             self.slot_changes = store.slot_changes();
             let moved = self.watches.iter().filter_map(|(id, watch)| {
-                Some((id, watch, watch.mark.filter(|mark| !store.has(mark))?))
+                Some((id, watch, watch.mark.filter(|mark| !store.serves(mark))?))
             });
             let delivered = |id: &i64, watch: &Watch| {
                 if self.unsynced.contains(id) {

@@ -4,7 +4,7 @@ use crate::Spread;
 use cpu_time::ProcessTime;
 use serde_json::{Value, json};
 use squall_engine::{Error, process::peak_rss_mb};
-use squall_linear::{Effort, Found, MODELS, Options, RawHistory, formats};
+use squall_linear::{Effort, HistoryVerdict, MODELS, Options, RawHistory, formats};
 use std::{fs, path::Path, time::Duration};
 
 /// The CPU time after which a measurement is not repeated again. It is also porcupine-rs's timeout.
@@ -82,8 +82,8 @@ fn check(
     };
     let result = check(history, &mut options).map_err(|error| Error::invalid_file(file, error))?;
     Ok(match result.verdict {
-        Found::Linearizable(_) => "valid",
-        Found::Not(_) | Found::Anomalies(_) => "invalid",
-        Found::Unknown(_) => "unknown",
+        HistoryVerdict::Linearizable(_) => "valid",
+        HistoryVerdict::Not(_) | HistoryVerdict::Anomalies(_) => "invalid",
+        HistoryVerdict::Unknown(_) => "unknown",
     })
 }

@@ -1,7 +1,7 @@
 //! Adapts recorded histories to the checkers in the crates porcupine-rs and todc-utils.
 
 use porcupine_rs::{CheckResult, Model, Operation, check_operations_timeout};
-use squall_linear::{NEVER, RawCall, RawEnd, RawHistory, Value};
+use squall_linear::{NEVER, RawCall, RawHistory, RawOutcome, Value};
 use std::{collections::BTreeMap, time::Duration};
 use todc_utils::{
     linearizability::{
@@ -52,20 +52,20 @@ fn step(state: &Value, op: &Op) -> (bool, Value) {
 /// Converts a call. Returns `None` if it neither had an effect nor observed anything.
 fn to_op(call: &RawCall) -> Option<Op> {
     match (&*call.kind, &call.end) {
-        ("read" | "get", RawEnd::Ok(Some(value))) => Some(Op::Read(value.clone())),
+        ("read" | "get", RawOutcome::Ok(Some(value))) => Some(Op::Read(value.clone())),
         ("read" | "get", _) => None,
         ("cas", end) => {
             let Value::List(pair) = &call.input else {
                 return None;
             };
             let swapped = match end {
-                RawEnd::Failed(_) => Some(false),
+                RawOutcome::Failed(_) => Some(false),
                 _ if call.returned == NEVER => None,
                 _ => Some(true),
             };
             Some(Op::Cas(pair[0].clone(), pair[1].clone(), swapped))
         }
-        (_, RawEnd::Failed(_)) => None,
+        (_, RawOutcome::Failed(_)) => None,
         ("append", _) => Some(Op::Append(text_of(&call.input).to_string())),
         _ => Some(Op::Write(call.input.clone())),
     }

@@ -5,7 +5,7 @@ use clap::{
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
     error::ErrorKind,
 };
-use squall_report::{Format, Kind};
+use squall_report::{Format, ReportKind};
 use std::ffi::OsStr;
 
 /// The formats to which `check` can export a history.
@@ -13,7 +13,7 @@ pub(crate) const EXPORTS: [&str; 1] = ["edn"];
 
 /// A clap parser for the name of a format that supports this kind of result.
 #[derive(Clone, Copy)]
-pub(crate) struct FormatOf(pub(crate) Kind);
+pub(crate) struct FormatOf(pub(crate) ReportKind);
 
 impl FormatOf {
     fn names(self) -> impl Iterator<Item = PossibleValue> {
@@ -35,7 +35,7 @@ impl TypedValueParser for FormatOf {
         if let Some(format) = Format::named(&text) {
             // `check --format edn` is a deprecated spelling of `check --export edn`. The help does
             // not list it.
-            if self.0 == Kind::Check && EXPORTS.contains(&format.name) {
+            if self.0 == ReportKind::Check && EXPORTS.contains(&format.name) {
                 return Ok(format);
             }
             return format

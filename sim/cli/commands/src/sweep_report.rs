@@ -5,7 +5,7 @@ use crate::{
     terminal::{columns, print_error, show},
 };
 use squall_engine::{Error, Exit, NONDETERMINISM_CAUSES, sweep::SweepOutcome};
-use squall_report::{Format, Kind, Sweep};
+use squall_report::{Format, ReportKind, Sweep};
 use std::{
     fs::{self, File},
     io::Write as _,
@@ -20,7 +20,7 @@ const EMPTY_JUNIT: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
 #[derive(clap::Args)]
 pub(crate) struct Output {
     /// The output format (see `squall list formats`)
-    #[arg(long, value_name = "NAME", default_value = "text", value_parser = FormatOf(Kind::Sweep))]
+    #[arg(long, value_name = "NAME", default_value = "text", value_parser = FormatOf(ReportKind::Sweep))]
     format: &'static Format,
     /// Short for --format wide: more columns
     #[arg(long, conflicts_with = "format")]

@@ -18,7 +18,7 @@ pub(crate) fn columns() -> Option<usize> {
 /// `CLICOLOR_FORCE`.
 pub(crate) fn show(text: &str) {
     let text = match columns() {
-        Some(columns) => squall_report::fit(text, columns),
+        Some(columns) => squall_report::wrap_text(text, columns),
         None => text.to_string(),
     };
     if colors_enabled() {

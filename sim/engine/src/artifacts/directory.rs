@@ -50,7 +50,7 @@ pub(crate) fn run_dir(report_dir: &Path, plan: &Plan) -> PathBuf {
 fn readme() -> String {
     let formats: String = REGISTRY
         .iter()
-        .filter_map(Format::kept_as)
+        .filter_map(Format::saved_file)
         .map(|(file, description)| format!("| `{file}` | {description} |\n"))
         .collect();
     include_str!("readme.md.in").replace("{{formats}}\n", &formats)

@@ -6,7 +6,9 @@ use super::{
 };
 use crate::{Error, build_info, history, process::hostname, run::CheckedRun};
 use serde_json::{Value, json};
-use squall_report::{FailureSummary, Format, RunReport, kept_files_with, run_page, trace_excerpt};
+use squall_report::{
+    FailureSummary, Format, RunReport, run_page, saved_run_files_with, trace_excerpt,
+};
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::{fs, io, path::Path};
@@ -78,7 +80,7 @@ pub fn save_to(
             fs::write(staging.summary_path(), summary.to_json())?;
             fs::write(staging.story_path(), summary.story())?;
         }
-        for (name, text) in kept_files_with(&report, &checked.run.history, &summary) {
+        for (name, text) in saved_run_files_with(&report, &checked.run.history, &summary) {
             let path = staging.dir().join(name);
             path.parent().map_or(Ok(()), fs::create_dir_all)?;
             fs::write(path, text)?;

@@ -10,11 +10,11 @@ use crate::Error;
 use squall_history::{History, View};
 use squall_judge::check_each;
 use squall_linear::{
-    Bank, Found, Judged, MODELS, Options, RawHistory, Reads,
+    Bank, CheckResult, HistoryVerdict, MODELS, NilReads, Options, RawHistory,
     formats::Loaded,
     txn::{self, Workload},
 };
-use squall_run::{AtOnce, OwnModel, Pack, StreamingVerdict};
+use squall_run::{Pack, PackModel, StreamingCheck, StreamingVerdict};
 use std::{
     fs::File,
     io::{BufRead, BufReader},
@@ -33,7 +33,7 @@ fn native_input(session: &Session<'_>) -> InputInfo {
 /// Returns `None` if that cannot decide the history, which then needs the full check.
 pub(super) fn streaming(
     session: &Session<'_>,
-    check_stream: AtOnce,
+    check_stream: StreamingCheck,
 ) -> Result<Option<CheckOutcome>, Error> {
     let open = || File::open(session.path).map_err(Error::io(session.path));
     // A history without a successful operation must not be reported as valid.
@@ -52,19 +52,19 @@ pub(super) fn streaming(
     let (calls, verdict) = match verdict.map_err(Error::io(session.path))? {
         Some(StreamingVerdict::Valid { ops, ended }) => {
             input.is_truncated = !ended;
-            (ops, Found::Linearizable(vec![]))
+            (ops, HistoryVerdict::Linearizable(vec![]))
         }
         Some(StreamingVerdict::Stopped { ops, at }) => {
             let reason =
                 format!("stopped at position {at}; the history is linearizable up to there");
-            (ops, Found::Unknown(reason))
+            (ops, HistoryVerdict::Unknown(reason))
         }
         Some(StreamingVerdict::Undecided) | None => {
             *session.state() = State::Reading;
             return Ok(None);
         }
     };
-    let result = Judged {
+    let result = CheckResult {
         calls,
         keys: 1,
         verdict,
@@ -81,7 +81,7 @@ pub(super) fn native(
 ) -> Result<CheckOutcome, Error> {
     let mut input = native_input(session);
     let view = View::new(&history);
-    input.is_truncated = !view.ended();
+    input.is_truncated = !view.is_complete();
     let mut outcome = match (session.options.model.as_deref(), pack.model()) {
         (None, _) => all_checkers(session, &view, pack),
         (Some(name), Some(model)) if model.name == name => {
@@ -90,7 +90,7 @@ pub(super) fn native(
         (Some(_), _) => {
             session.start_model(input, false);
             let calls = to_calls(session.path, pack, &view)?;
-            let result = session.search(Reads::NilIsSeen, |options| {
+            let result = session.search(NilReads::NilIsSeen, |options| {
                 general_model(session, &calls, options)
             })?;
             session.model_outcome(input, result, Some(calls))
@@ -120,20 +120,22 @@ fn system_model(
     session: &Session<'_>,
     view: &View<'_>,
     pack: &dyn Pack,
-    model: &OwnModel,
+    model: &PackModel,
     input: InputInfo,
 ) -> CheckOutcome {
     let successful = || view.ops().iter().filter(|op| op.output().is_some());
     session.start_model(input, successful().all(|op| op.position.is_some()));
-    let mut result = session.search(Reads::NilIsSeen, |options| (model.judge)(view, options));
-    if matches!(result.verdict, Found::Linearizable(_)) && successful().next().is_none() {
-        result.verdict = Found::nothing_succeeded();
+    let mut result = session.search(NilReads::NilIsSeen, |options| (model.judge)(view, options));
+    if matches!(result.verdict, HistoryVerdict::Linearizable(_)) && successful().next().is_none() {
+        result.verdict = HistoryVerdict::nothing_succeeded();
     }
     // Converting the operations is slow, so it is done only if the report describes some.
     let needs_calls = match &result.verdict {
-        Found::Not(_) | Found::Anomalies(_) => true,
-        Found::Linearizable(orders) => !session.options.omit_call_details && !orders.is_empty(),
-        Found::Unknown(_) => false,
+        HistoryVerdict::Not(_) | HistoryVerdict::Anomalies(_) => true,
+        HistoryVerdict::Linearizable(orders) => {
+            !session.options.omit_call_details && !orders.is_empty()
+        }
+        HistoryVerdict::Unknown(_) => false,
     };
     let calls = needs_calls.then(|| pack.calls()(view)).flatten();
     session.model_outcome(input, result, calls)
@@ -169,7 +171,7 @@ fn general_model(
     session: &Session<'_>,
     calls: &RawHistory,
     search: &mut Options<'_>,
-) -> Result<Judged, CheckError> {
+) -> Result<CheckResult, CheckError> {
     let options = session.options;
     let name = options.model.as_deref().unwrap_or_default();
     let Some(model) = MODELS.iter().find(|model| model.name == name) else {

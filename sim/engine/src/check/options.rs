@@ -3,7 +3,7 @@
 use super::error::CheckError;
 use crate::{Systems, process::rss_mb};
 use squall_linear::{
-    Effort, Initial, Judged, MODELS, Options, RawHistory, Unreadable,
+    CheckResult, Effort, InitialState, MODELS, Options, RawHistory, UnsupportedCall,
     txn::{Level, Workload},
 };
 use std::time::Duration;
@@ -39,7 +39,7 @@ pub struct CheckOptions {
     /// If true, a read of nil in EDN observed an absent value. By default its result is unknown.
     pub nil_means_absent: bool,
     /// The initial state of the model. By default it is empty.
-    pub initial: Option<Initial>,
+    pub initial: Option<InitialState>,
     /// The isolation level for transactional models. By default it is strict serializability.
     pub isolation: Option<Level>,
     /// If true, the model `bank` accepts negative balances.
@@ -59,7 +59,7 @@ pub struct RecordsChecker {
     /// The name of the model that selects this checker.
     pub model: &'static str,
     /// Checks the records.
-    pub check: fn(&RawHistory, &mut Options<'_>) -> Result<Judged, Unreadable>,
+    pub check: fn(&RawHistory, &mut Options<'_>) -> Result<CheckResult, UnsupportedCall>,
     /// Rewrites the records as readable calls for reports.
     pub describe: fn(&RawHistory) -> RawHistory,
 }
@@ -115,7 +115,7 @@ impl CheckOptions {
         let message = if self.initial.is_some() && !with_initial.contains(&model) {
             let models = with_initial.join(", ");
             format!("the model {model} always starts empty; --initial applies only to {models}")
-        } else if self.initial == Some(Initial::Unknown) && !is_register {
+        } else if self.initial == Some(InitialState::Unknown) && !is_register {
             "`--initial unknown` applies only to the models register and cas-register".into()
         } else if self.isolation.is_some() && !is_transactional {
             "--isolation applies only to the models list-append and rw-register".into()

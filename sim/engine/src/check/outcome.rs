@@ -2,9 +2,9 @@
 
 use crate::Exit;
 use squall_history::History;
-use squall_judge::{Judgement, Verdict};
-use squall_linear::{Judged, RawHistory};
-use squall_report::{ByModel, CheckReport, JudgedBy};
+use squall_judge::{Verdict, VerdictKind};
+use squall_linear::{CheckResult, RawHistory};
+use squall_report::{CheckReport, CheckedBy, ModelCheck};
 use std::{fmt, time::Duration};
 
 /// The result of [`check`](fn@crate::check::check).
@@ -30,11 +30,11 @@ pub(super) enum Results {
     },
 }
 
-/// The owned form of [`ByModel`].
+/// The owned form of [`ModelCheck`].
 pub(super) struct ModelResult {
     pub(super) model: String,
     pub(super) input: InputInfo,
-    pub(super) result: Judged,
+    pub(super) result: CheckResult,
     /// The calls, for describing them. Without them, reports identify calls by number.
     pub(super) calls: Option<RawHistory>,
     pub(super) witness: bool,
@@ -56,7 +56,7 @@ impl CheckOutcome {
     /// Returns the verdicts in the form that a [`squall_report::Format`] renders.
     pub fn report(&self) -> CheckReport<'_> {
         let by = match &self.results {
-            Results::Model(model) => JudgedBy::Model(ByModel {
+            Results::Model(model) => CheckedBy::Model(ModelCheck {
                 model: &model.model,
                 format: model.input.format,
                 judged: &model.result,
@@ -70,7 +70,7 @@ impl CheckOutcome {
                 verdicts,
                 stopped,
                 cpu,
-            } => JudgedBy::Checkers {
+            } => CheckedBy::Checkers {
                 verdicts,
                 stopped: stopped.as_deref(),
                 cpu: *cpu,
@@ -82,11 +82,11 @@ impl CheckOutcome {
 
     /// Returns the exit code for the overall verdict.
     pub fn exit(&self) -> Exit {
-        match self.report().judgement() {
-            Judgement::Valid => Exit::Ok,
-            Judgement::Invalid => Exit::Violation,
-            Judgement::Unknown if self.cancelled => Exit::Interrupted,
-            Judgement::Unknown => Exit::Inconclusive,
+        match self.report().verdict() {
+            VerdictKind::Valid => Exit::Ok,
+            VerdictKind::Invalid => Exit::Violation,
+            VerdictKind::Unknown if self.cancelled => Exit::Interrupted,
+            VerdictKind::Unknown => Exit::Inconclusive,
         }
     }
 }

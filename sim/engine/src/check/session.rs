@@ -8,7 +8,7 @@ use super::{
 };
 use crate::process::peak_rss_mb;
 use squall_judge::Verdict;
-use squall_linear::{Found, Judged, Options, Progress, RawHistory, Reads};
+use squall_linear::{CheckResult, HistoryVerdict, NilReads, Options, Progress, RawHistory};
 use std::{
     cell::Cell,
     path::Path,
@@ -29,7 +29,7 @@ pub(super) enum State {
         /// The number of events of the current key that have been processed.
         events: usize,
         /// The violation, while its counterexample is being minimized.
-        violation: Option<Box<Judged>>,
+        violation: Option<Box<CheckResult>>,
     },
     Checkers(Vec<(&'static str, Verdict)>),
     /// The verdict is final, so limits no longer apply.
@@ -104,19 +104,23 @@ impl Session<'_> {
     }
 
     /// Calls `search` with options that honour the limits and report a violation early.
-    pub(super) fn search<T>(&self, reads: Reads, search: impl FnOnce(&mut Options<'_>) -> T) -> T {
+    pub(super) fn search<T>(
+        &self,
+        reads: NilReads,
+        search: impl FnOnce(&mut Options<'_>) -> T,
+    ) -> T {
         let found_after = Cell::new(None);
         let may_explain = |_| {
             let in_time = |found| self.limits.cpu() < self.options.explain_deadline(found);
             self.limits.should_continue() && found_after.get().is_none_or(in_time)
         };
-        let on_violation = |result: &Judged| {
+        let on_violation = |result: &CheckResult| {
             let mut state = self.state();
             if let State::Model { violation, .. } = &mut *state {
                 *violation = Some(Box::new(result.clone()));
             }
             let is_first = found_after.replace(Some(self.limits.cpu())).is_none();
-            if is_first && matches!(result.verdict, Found::Not(_)) {
+            if is_first && matches!(result.verdict, HistoryVerdict::Not(_)) {
                 let outcome = self.model_outcome(InputInfo::default(), result.clone(), None);
                 (self.on_event)(CheckEvent::Violation(&outcome));
             }
@@ -126,7 +130,7 @@ impl Session<'_> {
             initial: self.options.initial.clone().unwrap_or_default(),
             order: self.options.witness,
             explain: self.options.explain_effort(),
-            ..Options::with(|progress| self.poll(progress), may_explain, on_violation)
+            ..Options::with_callbacks(|progress| self.poll(progress), may_explain, on_violation)
         })
     }
 
@@ -143,7 +147,7 @@ impl Session<'_> {
     pub(super) fn model_outcome(
         &self,
         input: InputInfo,
-        result: Judged,
+        result: CheckResult,
         calls: Option<RawHistory>,
     ) -> CheckOutcome {
         self.outcome(Results::Model(Box::new(ModelResult {
@@ -185,10 +189,10 @@ impl Session<'_> {
     fn partial_outcome(&self, state: &State) -> Option<CheckOutcome> {
         let stopped = self.limits.stop_reason();
         let unknown = |input: InputInfo, reason: String| {
-            let result = Judged {
+            let result = CheckResult {
                 calls: 0,
                 keys: 0,
-                verdict: Found::Unknown(reason),
+                verdict: HistoryVerdict::Unknown(reason),
                 remarks: vec![],
             };
             self.model_outcome(input, result, None)

@@ -5,7 +5,7 @@ use crate::{Error, Systems, history};
 use squall_history::{History, ReadError, View, read_jsonl};
 use squall_input::LossyText;
 use squall_linear::{
-    RawHistory, Reads,
+    NilReads, RawHistory,
     formats::{self, Format, Loaded, ReadOptions},
 };
 use squall_run::Pack;
@@ -182,7 +182,7 @@ pub(super) fn parse_foreign(
         return Err(CheckError::input(path, reason));
     }
     if options.nil_means_absent {
-        loaded.reads = Reads::NilIsSeen;
+        loaded.reads = NilReads::NilIsSeen;
     }
     Ok(loaded)
 }

@@ -8,10 +8,10 @@ use super::{
 };
 use crate::violation::timing_seed;
 use squall_history::{EffectChange, EffectResult, Entry, EntryKind, SimTime};
-use squall_judge::every;
-use squall_run::{Otherwise, Spared};
+use squall_judge::all_checkers;
+use squall_run::{Exemption, Overrides};
 use squall_scenario::{
-    Plan, Start, format_duration,
+    Plan, PlannedStart, format_duration,
     shrink::{cut_off, with_faults},
 };
 use std::{collections::BTreeSet, time::Duration};
@@ -29,7 +29,7 @@ const OBSERVATION_MARGIN: Duration = Duration::from_millis(50);
 const MIN_DURATION: Duration = Duration::from_millis(1);
 
 fn with_seeds(plan: &Plan, seeds: &[u64]) -> Vec<Variant> {
-    let variant = |seed: &u64| (plan.with_world_seed(*seed), Otherwise::default());
+    let variant = |seed: &u64| (plan.with_world_seed(*seed), Overrides::default());
     seeds.iter().map(variant).collect()
 }
 
@@ -72,8 +72,8 @@ pub(super) fn test_faults(runner: &mut Runner<'_>, plan: &Plan, failing_seeds: &
             tally_with(&|other| other == index)
         };
         let name = match &fault.start {
-            Start::At(at) => format!("{}, at {}", fault.id, format_duration(*at)),
-            Start::On(wait) => format!("{}, on {}", fault.id, wait.event.name()),
+            PlannedStart::At(at) => format!("{}, at {}", fault.id, format_duration(*at)),
+            PlannedStart::On(wait) => format!("{}, on {}", fault.id, wait.event.name()),
         };
         results.push(FaultResult {
             name,
@@ -96,7 +96,7 @@ pub(super) fn test_targets(runner: &mut Runner<'_>, plan: &Plan, history: &[Entr
     }
     let mut needed = affected.clone();
     needed.retain(|target| {
-        let overrides = Otherwise {
+        let overrides = Overrides {
             spared: Some(*target),
             ..Default::default()
         };
@@ -107,7 +107,7 @@ pub(super) fn test_targets(runner: &mut Runner<'_>, plan: &Plan, history: &[Entr
 }
 
 /// Returns the hosts and links to which an effect was applied, sorted and without duplicates.
-fn affected_targets(history: &[Entry]) -> Vec<Spared> {
+fn affected_targets(history: &[Entry]) -> Vec<Exemption> {
     use EffectResult::{NoTarget, Refused, Stopped};
     let mut targets = BTreeSet::new();
     for entry in history {
@@ -122,9 +122,9 @@ fn affected_targets(history: &[Entry]) -> Vec<Spared> {
         | EffectChange::ResetConnections { links, .. } = &effect.change
         {
             let links = links.iter();
-            targets.extend(links.map(|(a, b)| Spared::Link(*a.min(b), *a.max(b))));
+            targets.extend(links.map(|(a, b)| Exemption::Link(*a.min(b), *a.max(b))));
         }
-        targets.extend(effect.on.iter().map(|host| Spared::Party(*host)));
+        targets.extend(effect.on.iter().map(|host| Exemption::Party(*host)));
     }
     targets.into_iter().collect()
 }
@@ -140,7 +140,7 @@ pub(super) fn test_timing(
 ) -> Option<(SimTime, SimTime)> {
     let end = (violated_at + OBSERVATION_MARGIN).min(SimTime(0) + plan.duration);
     runner.report(Finding::Search(Search::EndEarly));
-    let ending_early = |at| ending_at(plan, at, Otherwise::default());
+    let ending_early = |at| ending_at(plan, at, Overrides::default());
     let inevitable = match runner.verify_and_search((SimTime(0), end), &ending_early) {
         // A threshold this close to 0 cannot be distinguished from the start of the run.
         Threshold::Between(SimTime(0), _) => Threshold::Always,
@@ -158,7 +158,7 @@ pub(super) fn test_timing(
     let shortened = cut_off(plan, end.since(SimTime(0))).filter(|_| inevitable != Threshold::Never);
     let plan = shortened.as_ref().unwrap_or(plan);
     let rerandomized = |at: SimTime| {
-        let overrides = (1..=RERANDOMIZED_RUNS).map(|index| Otherwise {
+        let overrides = (1..=RERANDOMIZED_RUNS).map(|index| Overrides {
             drawn_anew: Some((at, timing_seed(index))),
             ..Default::default()
         });
@@ -173,7 +173,7 @@ pub(super) fn test_timing(
 }
 
 /// Returns the plan shortened to end at `at`, or no variant if that is not a valid plan.
-fn ending_at(plan: &Plan, at: SimTime, overrides: Otherwise) -> Vec<Variant> {
+fn ending_at(plan: &Plan, at: SimTime, overrides: Overrides) -> Vec<Variant> {
     let duration = at.since(SimTime(0)).min(plan.duration).max(MIN_DURATION);
     Vec::from_iter(cut_off(plan, duration).map(|plan| (plan, overrides)))
 }
@@ -190,14 +190,14 @@ fn find_damage(
     violated_at: SimTime,
 ) -> Option<(SimTime, SimTime)> {
     let without_clients = |at: SimTime| {
-        let overrides = Otherwise {
+        let overrides = Overrides {
             clients_leave: Some(at),
             ..Default::default()
         };
         ending_at(plan, at, overrides)
     };
     // A checker that also observes nodes could mistake stopped clients for unserved ones.
-    let mut checkers = every(runner.systems.get(&plan.system).ok()?.checkers());
+    let mut checkers = all_checkers(runner.systems.get(&plan.system).ok()?.checkers());
     let threshold = if checkers.any(|c| c.name == runner.violation.checker && c.client_side) {
         runner.report(Finding::Search(Search::StopClients));
         let range = (inevitable.1, violated_at + OBSERVATION_MARGIN);

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{plural::plural, violation::Violation};
 use squall_history::{ClientId, SimTime};
-use squall_run::Spared;
+use squall_run::Exemption;
 use std::fmt;
 
 /// The number of timing seeds that [`Search::Rerandomize`] tries at each time.
@@ -104,10 +104,10 @@ pub enum Finding {
     /// The experiments that exempt one host or link from all faults.
     Targets {
         /// The hosts and links that faults affected.
-        affected: Vec<Spared>,
+        affected: Vec<Exemption>,
         /// The hosts and links whose exemption prevents the failure. It is `None` if the budget
         /// ran out.
-        needed: Option<Vec<Spared>>,
+        needed: Option<Vec<Exemption>>,
     },
     /// The start of a binary search.
     Search(Search),
@@ -224,8 +224,8 @@ impl fmt::Display for Finding {
     }
 }
 
-fn count_targets(targets: &[Spared]) -> String {
-    let is_link = |target: &&Spared| matches!(target, Spared::Link(..));
+fn count_targets(targets: &[Exemption]) -> String {
+    let is_link = |target: &&Exemption| matches!(target, Exemption::Link(..));
     let links = targets.iter().filter(is_link).count();
     match (targets.len() - links, links) {
         (0, links) => plural(links, "link"),
@@ -234,7 +234,7 @@ fn count_targets(targets: &[Spared]) -> String {
     }
 }
 
-fn describe_needed(needed: Option<&[Spared]>) -> String {
+fn describe_needed(needed: Option<&[Exemption]>) -> String {
     match needed {
         None => "the budget ran out before all of them were tested".to_string(),
         Some([]) => "no single one of them is needed".to_string(),

@@ -9,7 +9,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{ClientId, Entry, OpEnd, OpId, Party, SimTime, View};
-use squall_run::{To, led_to};
+use squall_run::{Destination, causal_chain};
 use squall_scenario::Plan;
 
 /// Reports the messages that caused the last successful response among `witness_ops`.
@@ -76,16 +76,20 @@ impl Job for TraceResponseJob {
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<ResponseTrace, Error> {
         let report = run_traced(plan, (self.invoked, self.responded), systems)?.report;
         let client = Party::Client(self.client);
-        let indexes = led_to(&report.told, client, self.responded);
+        let indexes = causal_chain(&report.told, client, self.responded);
         let chain: Vec<_> = indexes.iter().map(|index| &report.told[*index]).collect();
         let leaves_node = chain.iter().any(|event| {
             matches!(
                 (event.from, event.to),
-                (Party::Node(_), To::Host(Party::Node(_)) | To::Disk)
+                (
+                    Party::Node(_),
+                    Destination::Host(Party::Node(_)) | Destination::Disk
+                )
             )
         });
         Ok(ResponseTrace {
-            messages: (!chain.is_empty()).then(|| squall_report::trace(chain.iter().copied())),
+            messages: (!chain.is_empty())
+                .then(|| squall_report::format_trace(chain.iter().copied())),
             is_local: !leaves_node && chain.first().is_some_and(|first| first.from == client),
             cpu_s: job_cpu_s(report.cpu_s),
         })

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{Systems, parallel, violation::Violation};
 use squall_history::SimTime;
-use squall_run::Otherwise;
+use squall_run::Overrides;
 use squall_scenario::Plan;
 use std::{
     sync::atomic::{AtomicBool, Ordering},
@@ -17,7 +17,7 @@ use std::{
 const RESOLUTION: Duration = Duration::from_millis(20);
 
 /// A plan, and the overrides with which it is run.
-pub(super) type Variant = (Plan, Otherwise);
+pub(super) type Variant = (Plan, Overrides);
 
 /// The state that all experiments of one explanation share.
 pub(super) struct Runner<'a> {

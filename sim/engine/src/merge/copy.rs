@@ -5,7 +5,7 @@ use crate::{
     Error,
     sweep::{legacy, records::parse_record},
 };
-use squall_report::{Added, CommandLine, Record, Sweep};
+use squall_report::{AddResult, CommandLine, Record, Sweep};
 use std::{
     ffi::OsStr,
     fs::{self, File},
@@ -52,7 +52,7 @@ pub(super) fn copy_sweep(
             let is_rechecked = record.made.as_ref().is_some_and(|made| made.twice);
             sweep.rechecked +=
                 u64::from(is_rechecked && !sweep.has(&record.scenario, &record.seed));
-            if sweep.add(record) != Added::Again {
+            if sweep.add(record) != AddResult::Again {
                 out.write_all(&line).map_err(Error::io(dir))?;
             }
         }

@@ -1,7 +1,7 @@
 //! Writes issue drafts, in Markdown, for new and regressed findings.
 
 use crate::{Error, artifacts::SavedRun, project::Project};
-use squall_report::{CommandLine, Finding, NightHistory, Status};
+use squall_report::{CommandLine, Finding, FindingStatus, NightlyHistory};
 use std::{
     collections::BTreeSet,
     fs,
@@ -61,11 +61,14 @@ pub struct Drafts {
 /// Writes an issue draft into `dir` for each new or regressed finding that is not marked as known.
 pub fn write_drafts(
     findings: &[Finding<'_>],
-    history: &NightHistory,
+    history: &NightlyHistory,
     dir: &Path,
 ) -> Result<Drafts, Error> {
     let needs_issue = |finding: &&Finding<'_>| {
-        matches!(finding.status, Status::New | Status::Regressed) && finding.known.is_none()
+        matches!(
+            finding.status,
+            FindingStatus::New | FindingStatus::Regressed
+        ) && finding.known.is_none()
     };
     let (mut names, mut files) = (BTreeSet::new(), Vec::new());
     for finding in findings.iter().filter(needs_issue).take(MAX_DRAFTS) {
@@ -117,7 +120,7 @@ fn code_block(language: &str, text: &str) -> String {
     format!("{fence}{language}\n{}{more}\n{fence}\n", lines.join("\n"))
 }
 
-fn render_draft(finding: &Finding<'_>, history: &NightHistory) -> String {
+fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
     let Finding {
         status,
         last,
@@ -130,7 +133,7 @@ fn render_draft(finding: &Finding<'_>, history: &NightHistory) -> String {
         .get(&last.scenario)
         .map_or(0, |scenario| scenario.runs);
     let origin = match status {
-        Status::Regressed => format!(
+        FindingStatus::Regressed => format!(
             "It first appeared at commit {}, was resolved, and has returned.",
             escape_markdown(short_commit(&first.commit))
         ),

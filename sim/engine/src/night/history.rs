@@ -12,7 +12,7 @@ use crate::{
     clock::unix_ms,
     sweep::{manifest::MANIFEST_FILE, records::read_sweep},
 };
-use squall_report::{Known, Night, NightHistory, NightLine};
+use squall_report::{KnownIssue, NightlyEntry, NightlyHistory, NightlyRun};
 use std::{
     collections::BTreeSet,
     fs::{self, File},
@@ -32,8 +32,8 @@ pub fn add_sweeps(
     sweeps: &[PathBuf],
     commit: Option<&str>,
     on_warning: &dyn Fn(NightWarning),
-) -> Result<NightHistory, Error> {
-    let mut history = NightHistory::default();
+) -> Result<NightlyHistory, Error> {
+    let mut history = NightlyHistory::default();
     if path.exists() {
         read_into(&mut history, path, on_warning)?;
     }
@@ -47,7 +47,7 @@ pub fn add_sweeps(
             let entry = entries.find(|entry| entry.expected.scenario == name);
             entry.map_or(String::new(), |entry| entry.path.display().to_string())
         };
-        let mut night = Night::of(&sweep, file_of);
+        let mut night = NightlyRun::of(&sweep, file_of);
         let commit = commit.map(str::to_string).or_else(checked_out_commit);
         night.commit = commit.unwrap_or(night.commit);
         // Records of release 1657bdb have no timestamp. The manifest's modification time is the
@@ -56,8 +56,9 @@ pub fn add_sweeps(
         if is_undated {
             night.at = modified_ms(&dir.join(MANIFEST_FILE)).unwrap_or(0);
         }
-        let is_same =
-            |other: &Night| other.digest == night.digest && (is_undated || other.at == night.at);
+        let is_same = |other: &NightlyRun| {
+            other.digest == night.digest && (is_undated || other.at == night.at)
+        };
         if history.sorted().0.iter().any(is_same) {
             on_warning(NightWarning::AlreadyAdded {
                 sweep: dir,
@@ -65,7 +66,7 @@ pub fn add_sweeps(
             });
             continue;
         }
-        let line = NightHistory::line(&night, &sweep);
+        let line = NightlyHistory::line(&night, &sweep);
         append(path, &line)?;
         let parsed = history.read(line.as_bytes());
         parsed.map_err(|reason| Error::invalid_file(path, reason))?;
@@ -78,10 +79,10 @@ pub fn add_sweeps(
 /// A fingerprint without its cause covers every cause. Fails if the history has no such finding.
 pub fn mark_known(
     path: &Path,
-    known: Known,
+    known: KnownIssue,
     on_warning: &dyn Fn(NightWarning),
 ) -> Result<(), Error> {
-    let mut history = NightHistory::default();
+    let mut history = NightlyHistory::default();
     read_into(&mut history, path, on_warning)?;
     let (nights, _) = history.sorted();
     let findings = nights.iter().flat_map(|night| &night.found);
@@ -95,7 +96,7 @@ pub fn mark_known(
             known: fingerprints.into_iter().map(escape_line).collect(),
         }));
     }
-    let line = serde_json::to_string(&NightLine::Known(known));
+    let line = serde_json::to_string(&NightlyEntry::Known(known));
     append(path, &line.expect("a history line serializes to JSON"))
 }
 
@@ -105,7 +106,7 @@ pub fn write_page(
     out: &Path,
     on_warning: &dyn Fn(NightWarning),
 ) -> Result<(), Error> {
-    let mut history = NightHistory::default();
+    let mut history = NightlyHistory::default();
     for path in paths {
         read_into(&mut history, path, on_warning)?;
     }
@@ -127,7 +128,7 @@ fn resolve_latest(dir: &Path) -> PathBuf {
 
 /// Adds a file's lines to `history`. Damaged lines are skipped with a warning.
 fn read_into(
-    history: &mut NightHistory,
+    history: &mut NightlyHistory,
     path: &Path,
     on_warning: OnWarning<'_>,
 ) -> Result<(), Error> {

@@ -2,7 +2,7 @@
 //!
 //! No function here returns a final newline.
 
-use squall_history::{Event, Subject};
+use squall_history::{Event, EventSubject};
 use squall_scenario::{Service, TARGET_WORDS, language::Argument};
 use std::sync::Arc;
 
@@ -89,8 +89,8 @@ pub(super) fn targets(services: &[Arc<Service>]) -> String {
 pub(super) fn events(services: &[Arc<Service>]) -> String {
     let row = |event: Event| {
         let subject = match event.subject() {
-            Some(Subject::Node) => "node",
-            Some(Subject::Client) => "client",
+            Some(EventSubject::Node) => "node",
+            Some(EventSubject::Client) => "client",
             None => "none",
         };
         [

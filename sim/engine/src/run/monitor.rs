@@ -1,7 +1,7 @@
 //! Checks a history while it is being recorded, so that a run can stop at its first violation.
 
 use squall_history::{Entry, EntryKind, View};
-use squall_judge::{Checker, unexplained, violations_so_far};
+use squall_judge::{Checker, violations_so_far, without_minimization};
 use squall_run::ContinueFn;
 use squall_scenario::{Expect, Plan};
 use std::{sync::mpsc, thread, time::Duration};
@@ -37,9 +37,11 @@ impl StopAt {
     }
 
     fn is_reached(&self, history: &[Entry], pack_checkers: &'static [Checker]) -> bool {
-        unexplained(|| violations_so_far(&View::new(history), &self.checkers, pack_checkers))
-            .iter()
-            .any(|(_, witness)| self.kind.as_ref().is_none_or(|kind| witness.kind == kind))
+        without_minimization(|| {
+            violations_so_far(&View::new(history), &self.checkers, pack_checkers)
+        })
+        .iter()
+        .any(|(_, witness)| self.kind.as_ref().is_none_or(|kind| witness.kind == kind))
     }
 }
 

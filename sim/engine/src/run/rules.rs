@@ -6,7 +6,7 @@ use squall_run::Pack;
 /// or else the checker's description.
 pub(super) fn rule(pack: &dyn Pack, checker: &str, kind: &str) -> Option<String> {
     let description = || {
-        squall_judge::every(pack.checkers())
+        squall_judge::all_checkers(pack.checkers())
             .find(|known| known.name == checker)
             .map(|known| known.about)
     };

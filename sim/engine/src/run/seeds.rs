@@ -7,7 +7,7 @@ use crate::{
     scenario::{LoadedScenario, expectations},
 };
 use serde::{Deserialize, Serialize};
-use squall_report::{Ending, Meaning, Record, Sweep};
+use squall_report::{Record, RunStatus, Sweep, TestResult};
 use squall_scenario::{Expect, Plan};
 use std::{
     collections::BTreeMap,
@@ -131,7 +131,7 @@ impl Job for SeedJob {
         }
         let report = &checked.report;
         let record = Record::of(report, report.canary.as_deref());
-        let finding = (record.meaning() != Meaning::Met).then(|| {
+        let finding = (record.test_result() != TestResult::Met).then(|| {
             let saved = artifacts::save(plan, Some(&self.source), &checked, reports);
             SeedFinding {
                 seed: self.seed,
@@ -139,8 +139,8 @@ impl Job for SeedJob {
                 verdict: format!("{} ({})", report.verdict(), report.violated().join(", ")),
                 replay: artifacts::replay_hint(&saved),
                 total_cpu_s: record.cpu_s,
-                is_violation: record.verdict != Ending::Unknown
-                    || record.meaning() == Meaning::Caught,
+                is_violation: record.verdict != RunStatus::Unknown
+                    || record.test_result() == TestResult::Caught,
                 saved_in: saved.ok().map(|saved| saved.dir().display().to_string()),
             }
         });

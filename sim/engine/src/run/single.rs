@@ -6,9 +6,9 @@ use super::{
 };
 use crate::{Error, Exit, Systems, process::peak_rss_mb};
 use squall_history::{Entry, EntryKind, Event, SimTime, View};
-use squall_judge::{Verdict, check_all, judge, unexplained};
-use squall_report::{Ending, FailureSummary, Format, Judging, Meaning, RunReport};
-use squall_run::{Otherwise, Pack, Run};
+use squall_judge::{Verdict, check_all, check_history, without_minimization};
+use squall_report::{FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult};
+use squall_run::{Overrides, Pack, Run};
 use squall_scenario::Plan;
 use std::{
     collections::BTreeSet,
@@ -36,15 +36,15 @@ impl CheckedRun {
 
     /// Returns the exit code for this run on its own.
     pub fn exit(&self) -> Exit {
-        let ending = Ending::of(&self.report);
+        let ending = RunStatus::of(&self.report);
         let canary = self.report.canary.as_deref();
         let caught = canary.map(|checker| self.report.violated().contains(&checker));
-        match (Meaning::of(ending, caught), ending) {
+        match (TestResult::of(ending, caught), ending) {
             // One run cannot show that another seed would have caught the canary.
-            (Meaning::Met, _) if canary.is_some() => Exit::Violation,
-            (Meaning::Met | Meaning::Caught, _) => Exit::Ok,
-            (Meaning::Failed, Ending::Unknown) => Exit::Inconclusive,
-            (Meaning::Failed, _) => Exit::Violation,
+            (TestResult::Met, _) if canary.is_some() => Exit::Violation,
+            (TestResult::Met | TestResult::Caught, _) => Exit::Ok,
+            (TestResult::Failed, RunStatus::Unknown) => Exit::Inconclusive,
+            (TestResult::Failed, _) => Exit::Violation,
         }
     }
 
@@ -74,13 +74,13 @@ pub fn run_until(
     stop_at: Option<StopAt>,
     systems: &Systems,
 ) -> Result<CheckedRun, Error> {
-    run_with_overrides(plan, Otherwise::default(), stop_at, systems)
+    run_with_overrides(plan, Overrides::default(), stop_at, systems)
 }
 
 /// Like [`run_until`], with overrides applied to the plan.
 pub(crate) fn run_with_overrides(
     plan: &Plan,
-    overrides: Otherwise,
+    overrides: Overrides,
     stop_at: Option<StopAt>,
     systems: &Systems,
 ) -> Result<CheckedRun, Error> {
@@ -89,7 +89,7 @@ pub(crate) fn run_with_overrides(
         let (monitor, should_continue) = stop_at
             .map(|stop_at| Monitor::start(stop_at, pack.checkers()))
             .unzip();
-        let run = squall_run::run_otherwise(plan, pack.clone(), overrides, should_continue)?;
+        let run = squall_run::run_with_overrides(plan, pack.clone(), overrides, should_continue)?;
         let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
         Ok(check(plan, run, monitor_cpu, pack))
     };
@@ -129,7 +129,8 @@ pub(crate) fn has_violation(
     };
     let run = squall_run::run_by_phases(plan, pack.clone(), Box::new(before_final_reads))?;
     let check_cpu = squall_run::cpu_clock();
-    let check = || unexplained(|| check_all(&View::new(&run.history), &selected, pack_checkers));
+    let check =
+        || without_minimization(|| check_all(&View::new(&run.history), &selected, pack_checkers));
     let verdicts = catch_unwind(AssertUnwindSafe(check))
         .map_err(|_| Error::harness(format!("the checker `{checker}` panicked")))?;
     let found = verdicts
@@ -143,19 +144,19 @@ pub(crate) fn has_violation(
 fn check(plan: &Plan, run: Run, monitor_cpu: Duration, pack: Arc<dyn Pack>) -> CheckedRun {
     let check_cpu = squall_run::cpu_clock();
     let seed = plan.seed.clone().unwrap_or_default();
-    let context = Judging {
+    let context = PlanInfo {
         scenario: &plan.name,
         seed: &seed,
         nodes: plan.nodes(),
         sometimes: &plan.sometimes,
         canary: plan.expect.checker(),
     };
-    let mut results = judge(&run.history, &plan.checkers, pack.checkers());
+    let mut results = check_history(&run.history, &plan.checkers, pack.checkers());
     if run.overflowed {
-        results.is_cut_off();
+        results.mark_truncated();
     }
     if run.stopped {
-        results.is_stopped();
+        results.mark_stopped_early();
     }
     // The history records this event only once, however many writes there were.
     if let Some(count) = results.facts.events.get_mut(&Event::WriteAcknowledged) {

@@ -11,7 +11,7 @@ use crate::{
     scenario,
 };
 use serde::{Deserialize, Serialize};
-use squall_report::{Canary, Ending, Meaning, Record};
+use squall_report::{CanaryResult, Record, RunStatus, TestResult};
 use std::{
     ffi::OsString,
     io::{self, Write as _},
@@ -56,7 +56,7 @@ pub(crate) fn serve_forked(systems: &Systems) -> Result<(), Error> {
             fork_server::use_huge_pages();
         }
         // A run that was not valid may have left state behind, so its process is not reused.
-        if execute(&request, systems)? != Ending::Valid || !request.may_share_process {
+        if execute(&request, systems)? != RunStatus::Valid || !request.may_share_process {
             break;
         }
         next = fork_server::wait_for_reuse();
@@ -76,7 +76,7 @@ pub(crate) fn serve_single(json: &str, systems: &Systems) -> Result<(), Error> {
 
 /// Runs the request and writes the record on a new line, because the service may have left one
 /// unfinished.
-fn execute(request: &RunRequest, systems: &Systems) -> Result<Ending, Error> {
+fn execute(request: &RunRequest, systems: &Systems) -> Result<RunStatus, Error> {
     let started = cpu_time::ProcessTime::now();
     let loaded = scenario::load(&request.scenario, &request.bugs, systems)?;
     let plan = loaded.plan(request.seed.unwrap_or(0));
@@ -86,7 +86,7 @@ fn execute(request: &RunRequest, systems: &Systems) -> Result<Ending, Error> {
         Err(Error::Aborted(aborted)) => {
             let seed = plan.seed.as_deref().unwrap_or_default();
             let mut record = aborted.to_record(&plan.name, seed);
-            record.canary = plan.expect.checker().map(|checker| Canary {
+            record.canary = plan.expect.checker().map(|checker| CanaryResult {
                 checker: checker.to_string(),
                 caught: false,
             });
@@ -104,7 +104,7 @@ fn execute(request: &RunRequest, systems: &Systems) -> Result<Ending, Error> {
     }
     let mut record = Record::of(&checked.report, plan.expect.checker());
     // This saves failures, and also the run that catches a canary.
-    if record.meaning() != Meaning::Met {
+    if record.test_result() != TestResult::Met {
         // The verdict is reported even if the run cannot be saved.
         match save_to(&plan, Some(&loaded.source), &checked, &dir) {
             Ok(_) => record.kept = Some(dir.display().to_string()),

@@ -18,8 +18,8 @@ use crate::{
     scenario,
     supervise::{self, Output, Termination},
 };
-use squall_history::{Dialect, read_jsonl};
-use squall_report::{Canary, Ending, Made, Record};
+use squall_history::{Codec, read_jsonl};
+use squall_report::{CanaryResult, Provenance, Record, RunStatus};
 use std::{
     fs::{self, File},
     io::BufReader,
@@ -64,7 +64,7 @@ impl Launcher<'_> {
             self.run_in_worker(run, None, Some(server))?
         };
         Ok(record.map(|record| Record {
-            made: Some(Made {
+            made: Some(Provenance {
                 at: started,
                 took_s: unix_ms().saturating_sub(started) as f64 / 1e3,
                 commit: build_info::current().commit.clone(),
@@ -91,7 +91,7 @@ impl Launcher<'_> {
         Ok(second.map(|second| match second.digest.as_str() {
             digest if digest == first.digest => first,
             // The second run did not finish. That is reported unless the first run also failed.
-            "" if first.verdict == Ending::Valid => second,
+            "" if first.verdict == RunStatus::Valid => second,
             "" => first,
             _ => self.nondeterministic_record(run, first, &second, histories),
         }))
@@ -125,7 +125,8 @@ impl Launcher<'_> {
             "the same plan gave two runs, {} and {}; {difference}",
             first.digest, second.digest
         );
-        let mut record = Record::of_no_run(scenario, &seed, Ending::NonDeterministic, reason);
+        let mut record =
+            Record::without_verdict(scenario, &seed, RunStatus::NonDeterministic, reason);
         record.reasons.extend(first.reasons);
         record.canary = first.canary;
         record.kept = Some(dir.display().to_string());
@@ -156,34 +157,39 @@ impl Launcher<'_> {
             Termination::Exit(0) => match serde_json::from_str(last_line(&output.stdout)) {
                 Ok(record) => return Ok(Some(record)),
                 Err(e) => (
-                    Ending::Crashed,
+                    RunStatus::Crashed,
                     format!("its process printed no valid record: {e}: {stderr}"),
                 ),
             },
             Termination::Exit(code) => (
-                Ending::Crashed,
+                RunStatus::Crashed,
                 format!("its process exited with code {code}: {stderr}"),
             ),
             Termination::Signal => (
-                Ending::Crashed,
+                RunStatus::Crashed,
                 format!("its process was killed by a signal: {stderr}"),
             ),
             Termination::TimedOut => (
-                Ending::TimedOut,
+                RunStatus::TimedOut,
                 format!("the run took longer than {:?}", limits.timeout),
             ),
             Termination::OutOfMemory => (
-                Ending::OutOfMemory,
+                RunStatus::OutOfMemory,
                 format!("the run used more than {} MiB", limits.memory >> 20),
             ),
         };
         Ok(Some(Record {
-            canary: run.entry.expected.canary.clone().map(|checker| Canary {
-                checker,
-                caught: false,
-            }),
+            canary: run
+                .entry
+                .expected
+                .canary
+                .clone()
+                .map(|checker| CanaryResult {
+                    checker,
+                    caught: false,
+                }),
             cpu_s: output.cpu.as_secs_f64(),
-            ..Record::of_no_run(run.scenario(), &run.seed_text(), ending, reason)
+            ..Record::without_verdict(run.scenario(), &run.seed_text(), ending, reason)
         }))
     }
 
@@ -248,7 +254,7 @@ pub(crate) fn without_leading_dash(path: &Path) -> PathBuf {
 fn compare_files([a, b]: &[PathBuf; 2]) -> Result<String, Error> {
     let read = |path: &PathBuf| {
         let file = File::open(path).map_err(Error::io(path))?;
-        read_jsonl(BufReader::new(file), Dialect::UNTYPED).map_err(|error| Error::History {
+        read_jsonl(BufReader::new(file), Codec::UNTYPED).map_err(|error| Error::History {
             path: path.clone(),
             error,
         })

@@ -5,7 +5,7 @@
 
 use super::schedule::ScenarioEntry;
 use crate::Error;
-use squall_report::{Canary, Ending, Meaning, Record, Selected};
+use squall_report::{CanaryResult, Record, RunStatus, SelectedScenario, TestResult};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
@@ -30,14 +30,14 @@ impl Observed {
     fn add(&mut self, record: Record) {
         // In format 1, `met` means "caught" for a canary and "valid" for any other scenario.
         match (record.verdict, record.met) {
-            (Ending::Invalid, true) => {
+            (RunStatus::Invalid, true) => {
                 let checker = record
                     .fingerprint
                     .as_deref()
                     .and_then(|fingerprint| fingerprint.split('/').next());
                 self.canary = Some(checker.unwrap_or(UNKNOWN_CHECKER).to_string());
             }
-            (Ending::Valid, false) => {
+            (RunStatus::Valid, false) => {
                 _ = self
                     .canary
                     .get_or_insert_with(|| UNKNOWN_CHECKER.to_string())
@@ -96,7 +96,7 @@ fn match_files(
         |path: &Path, scenario: &str, seen: &Observed, plan: Option<String>| ScenarioEntry {
             path: path.to_path_buf(),
             within_seeds: seen.canary.as_ref().map(|_| seen.seeds.len() as u64),
-            expected: Selected {
+            expected: SelectedScenario {
                 scenario: scenario.to_string(),
                 file: (path.display().to_string(), plan.is_some()),
                 canary: seen.canary.clone(),
@@ -166,13 +166,13 @@ pub(crate) fn upgrade(record: &mut Record, scenarios: &[ScenarioEntry]) -> bool 
     let Some(checker) = scenario.and_then(|entry| entry.expected.canary.clone()) else {
         return false;
     };
-    record.canary = Some(Canary {
+    record.canary = Some(CanaryResult {
         checker,
         caught: record.met,
     });
     (record.format, record.met) = (
         squall_report::RECORD_FORMAT,
-        record.meaning() != Meaning::Failed,
+        record.test_result() != TestResult::Failed,
     );
     true
 }

@@ -5,7 +5,7 @@ use super::{
     shard::Shard,
 };
 use crate::{Aborted, Error, Exit, artifacts::SavedRun};
-use squall_report::{Ending, FailureSummary, Format, Small, Sweep};
+use squall_report::{FailureSummary, Format, RunStatus, ShrunkRun, Sweep};
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -39,17 +39,21 @@ impl SweepOutcome {
     /// Returns the exit code for the worst verdict.
     pub fn exit(&self) -> Exit {
         let sweep = &self.sweep;
-        let has_coverage_gap = sweep.context.strict && !sweep.says_enough();
+        let has_coverage_gap = sweep.context.strict && !sweep.has_full_coverage();
         match sweep.worst() {
             _ if self.empty_shard.is_some() => Exit::Ok,
             _ if self.is_cancelled => Exit::Interrupted,
             _ if sweep.runs() == 0 => Exit::Nothing,
-            Some(Ending::NonDeterministic) => Exit::NonDeterminism,
-            Some(Ending::Crashed | Ending::TimedOut | Ending::OutOfMemory) => Exit::Harness,
-            Some(Ending::Invalid) => Exit::Violation,
-            Some(Ending::Unknown) => Exit::Inconclusive,
-            Some(Ending::Valid) | None if has_coverage_gap || !sweep.passed() => Exit::Inconclusive,
-            Some(Ending::Valid) | None => Exit::Ok,
+            Some(RunStatus::NonDeterministic) => Exit::NonDeterminism,
+            Some(RunStatus::Crashed | RunStatus::TimedOut | RunStatus::OutOfMemory) => {
+                Exit::Harness
+            }
+            Some(RunStatus::Invalid) => Exit::Violation,
+            Some(RunStatus::Unknown) => Exit::Inconclusive,
+            Some(RunStatus::Valid) | None if has_coverage_gap || !sweep.passed() => {
+                Exit::Inconclusive
+            }
+            Some(RunStatus::Valid) | None => Exit::Ok,
         }
     }
 
@@ -63,7 +67,7 @@ impl SweepOutcome {
             return Err(error);
         }
         let aborted: Option<Vec<Aborted>> = (self.sweep.failures().iter())
-            .filter(|record| record.verdict > Ending::Invalid)
+            .filter(|record| record.verdict > RunStatus::Invalid)
             .map(|record| Aborted::from_record(record))
             .collect();
         match aborted.into_iter().flatten().min_by_key(|run| run.is_stuck) {
@@ -118,7 +122,7 @@ pub(crate) fn load_shrunk_plans(sweep: &mut Sweep) {
         let saved = SavedRun::new(&dir);
         let plan = fs::read_to_string(saved.shrunk_plan_path()).ok()?;
         let story = fs::read_to_string(saved.shrunk_run().story_path()).ok()?;
-        Some((dir, Small { plan, story }))
+        Some((dir, ShrunkRun { plan, story }))
     };
     sweep.small = example_dirs(sweep).into_iter().filter_map(load).collect();
 }

@@ -19,7 +19,7 @@ use crate::{
     isolate,
     shrink::{ShrinkOptions, shrink},
 };
-use squall_report::{Ending, Selected, Sweep};
+use squall_report::{RunStatus, SelectedScenario, Sweep};
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -103,7 +103,7 @@ impl PreparedSweep {
     }
 
     /// Returns the scenarios that have runs in this sweep or shard, with their numbers of runs.
-    pub fn scenarios(&self) -> Vec<Selected> {
+    pub fn scenarios(&self) -> Vec<SelectedScenario> {
         expectations(self.manifest.runs(self.manifest.shard))
     }
 
@@ -218,7 +218,7 @@ fn write_interim_reports(sweep: &Sweep, dir: &Path, on_event: OnEvent<'_>) {
 fn shrink_examples(sweep: &Sweep, systems: &Systems, cancel: &AtomicBool, on_event: OnEvent<'_>) {
     for group in sweep.groups() {
         if let Some(dir) = group.cheapest.kept.as_deref().map(Path::new)
-            && group.cheapest.verdict == Ending::Invalid
+            && group.cheapest.verdict == RunStatus::Invalid
             && !cancel.load(Ordering::Relaxed)
         {
             on_event(SweepEvent::Shrinking(dir));

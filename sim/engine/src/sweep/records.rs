@@ -12,7 +12,7 @@ use super::{
     usage::Usage,
 };
 use crate::Error;
-use squall_report::{Added, RECORD_FORMAT, Record, Sweep};
+use squall_report::{AddResult, RECORD_FORMAT, Record, Sweep};
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -37,7 +37,7 @@ pub(crate) fn record_files(dir: &Path) -> Result<Vec<PathBuf>, Error> {
 /// Parses the fields of a record that a sweep's totals need. Returns `None` for a damaged line,
 /// such as one that a kill or a full disk cut short.
 pub(crate) fn parse_record(line: &[u8], path: &Path) -> Result<Option<Record>, Error> {
-    match Record::to_count(line) {
+    match Record::from_line(line) {
         Ok(record) if record.format > RECORD_FORMAT => Err(Error::NewerFormat {
             path: path.to_path_buf(),
         }),
@@ -158,7 +158,7 @@ impl RecordLog {
             self.usage.add(&record);
         }
         let is_rechecked = record.made.as_ref().is_some_and(|made| made.twice);
-        let is_new = self.sweep.add(record) == Added::New;
+        let is_new = self.sweep.add(record) == AddResult::New;
         self.sweep.rechecked += u64::from(is_new && is_rechecked);
     }
 }

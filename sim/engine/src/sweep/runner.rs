@@ -8,7 +8,7 @@ use super::{
     usage::Usage,
 };
 use crate::{Error, clock::unix_ms};
-use squall_report::{Meaning, Record};
+use squall_report::{Record, TestResult};
 use std::sync::{
     Mutex, MutexGuard, OnceLock, PoisonError,
     atomic::{AtomicUsize, Ordering},
@@ -181,7 +181,7 @@ impl Runner<'_> {
 
     fn record(&self, record: Record) -> Result<(), Error> {
         let mut log = self.lock_log();
-        if record.meaning() == Meaning::Failed {
+        if record.test_result() == TestResult::Failed {
             (self.on_event)(SweepEvent::RunFailed(&record));
         }
         log.append(record)?;

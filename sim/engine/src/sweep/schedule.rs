@@ -4,7 +4,7 @@
 
 use super::shard::Shard;
 use serde::{Deserialize, Serialize};
-use squall_report::Selected;
+use squall_report::SelectedScenario;
 use std::{collections::BTreeMap, ops::Range, path::PathBuf};
 
 /// The manifest's entry for one scenario or plan.
@@ -18,7 +18,7 @@ pub(crate) struct ScenarioEntry {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) within_seeds: Option<u64>,
     /// The scenario's expectations. Their `seeds` is 0, because that depends on the shard.
-    pub(crate) expected: Selected,
+    pub(crate) expected: SelectedScenario,
     /// The value of [`squall_run::Pack::may_share_process`] for the scenario's system.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) may_share_process: bool,
@@ -105,8 +105,10 @@ pub(super) fn schedule(
 }
 
 /// Returns the expectations of each scenario that has a run in `runs`, with its number of runs.
-pub(crate) fn expectations<'a>(runs: impl Iterator<Item = ScheduledRun<'a>>) -> Vec<Selected> {
-    let mut all: Vec<Selected> = Vec::new();
+pub(crate) fn expectations<'a>(
+    runs: impl Iterator<Item = ScheduledRun<'a>>,
+) -> Vec<SelectedScenario> {
+    let mut all: Vec<SelectedScenario> = Vec::new();
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     for run in runs {
         let count = counts.entry(run.scenario()).or_default();

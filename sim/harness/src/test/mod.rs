@@ -13,7 +13,7 @@ use squall_engine::{
     NONDETERMINISM_CAUSES, Systems,
     scenario::{self, LoadedScenario},
 };
-use squall_report::{CommandLine, Meaning, Sweep};
+use squall_report::{CommandLine, Sweep, TestResult};
 use squall_scenario::Expect;
 use std::{ops::RangeInclusive, path::PathBuf};
 use worker::{Request, TestCall, WorkerError};
@@ -116,14 +116,15 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
             .join(&loaded.scenario.name)
             .join(seed.to_string());
         let result = run(Some(dir.into()))?;
-        let meaning = result.record.meaning();
-        if (seed == first_seed || meaning != Meaning::Met) && run(None)?.digest != result.digest {
+        let meaning = result.record.test_result();
+        if (seed == first_seed || meaning != TestResult::Met) && run(None)?.digest != result.digest
+        {
             return Err(TestFailure::Nondeterministic { seed, repeat });
         }
         match meaning {
-            Meaning::Met => records.push(result.record),
-            Meaning::Caught => return Ok(()),
-            Meaning::Failed => {
+            TestResult::Met => records.push(result.record),
+            TestResult::Caught => return Ok(()),
+            TestResult::Failed => {
                 return Err(TestFailure::Run {
                     seed,
                     text: result.text,
@@ -142,7 +143,7 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
         });
     }
     let expected = scenario::expectations(&loaded.scenario, &path, runs as u64);
-    if let Some((_, event)) = Sweep::of(vec![expected], records).vacuous().first() {
+    if let Some((_, event)) = Sweep::of(vec![expected], records).missing_events().first() {
         return Err(TestFailure::MissingEvent {
             event: event.to_string(),
             runs,

@@ -6,7 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 use squall_engine::{Error, Systems, artifacts, process, run, scenario};
-use squall_report::{Meaning, Record};
+use squall_report::{Record, TestResult};
 use squall_scenario::Plan;
 use std::{
     cell::Cell,
@@ -158,7 +158,7 @@ fn execute(request: &Request, systems: &Systems) -> Result<RunResult, Error> {
     if let Some(dir) = request
         .save_in
         .as_ref()
-        .filter(|_| record.meaning() == Meaning::Failed)
+        .filter(|_| record.test_result() == TestResult::Failed)
     {
         checked.report.replay = Some(request.repeat.clone());
         report = match artifacts::save_to(&plan, Some(&request.source), &checked, Path::new(dir)) {

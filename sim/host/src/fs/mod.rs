@@ -41,7 +41,7 @@ use std::{
 /// # Errors
 /// Returns `NotFound` if the path does not exist.
 pub fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
-    disk()?.look_up(&normalize(path)?).map(Metadata)
+    disk()?.lookup(&normalize(path)?).map(Metadata)
 }
 
 /// Returns whether `path` exists.

@@ -4,7 +4,7 @@
 mod linux;
 
 use crate::support::{node_host, on_machine, on_node, result_of};
-use squall_env::conformance::{self, NetBed};
+use squall_env::conformance::{self, NetFixture};
 use squall_host::ports::{HostDisk, HostEnv, HostNet};
 
 macro_rules! socket_tests {
@@ -14,7 +14,7 @@ macro_rules! socket_tests {
             on_machine(7, |machine| async move {
                 let host = node_host(&machine, 1);
                 let (addr, closed) = (machine.addr(host, 80), machine.addr(host, 81));
-                let bed = NetBed { net: HostNet, addr, closed };
+                let bed = NetFixture { net: HostNet, addr, closed };
                 result_of(&machine, 1, move || conformance::$case::<HostEnv>(bed)).await
             });
         }
@@ -34,8 +34,8 @@ socket_tests!(
 fn timers_and_files_conform_to_env() {
     on_node(|| async {
         conformance::timers_end_in_order_and_never_early::<HostEnv>().await;
-        conformance::a_timeout_cuts_off::<HostEnv>().await;
+        conformance::timeout_cancels_slow_future::<HostEnv>().await;
         conformance::files_read_what_was_written::<HostEnv>(HostDisk::current()).await;
-        conformance::directories_list_what_is_there::<HostEnv>(HostDisk::current()).await;
+        conformance::directory_operations_are_listed::<HostEnv>(HostDisk::current()).await;
     });
 }

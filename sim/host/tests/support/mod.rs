@@ -3,7 +3,7 @@
 #![allow(dead_code, reason = "each test file uses only some helpers")]
 
 use squall_history::{NodeId, Observation};
-use squall_machine::{HostId, Machine, MachineConfig, Seen};
+use squall_machine::{HostId, Machine, MachineConfig, ObservationLog};
 use std::{future::Future, sync::Arc, time::Duration};
 
 /// Runs `body` on a new machine with three nodes, none of which is booted.
@@ -11,7 +11,7 @@ pub fn on_machine<T: Send + 'static, F: Future<Output = T> + 'static>(
     seed: u64,
     body: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
 ) -> T {
-    Machine::run(MachineConfig::bare(seed), body)
+    Machine::run(MachineConfig::minimal(seed), body)
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
@@ -71,7 +71,7 @@ where
 pub fn abort_message_of<F: Future<Output: Send> + Send + 'static>(
     main: impl FnOnce() -> F + Send + 'static,
 ) -> String {
-    let ran = Machine::run(MachineConfig::bare(7), |machine| async move {
+    let ran = Machine::run(MachineConfig::minimal(7), |machine| async move {
         boot(&machine, 2, main);
         sleep(&machine, 1_000).await;
     });
@@ -89,13 +89,13 @@ pub fn abort_message_of<F: Future<Output: Send> + Send + 'static>(
 pub fn panic_message_of<F: Future<Output: Send> + Send + 'static>(
     main: impl FnOnce() -> F + Send + 'static,
 ) -> String {
-    let seen = Arc::new(Seen::default());
+    let seen = Arc::new(ObservationLog::default());
     let body = |machine: Arc<Machine>| async move {
         boot(&machine, 1, main);
         sleep(&machine, 1_000).await;
         machine.is_running(node_host(&machine, 1))
     };
-    let (is_running, _) = Machine::run_watched(MachineConfig::bare(7), seen.clone(), body)
+    let (is_running, _) = Machine::run_watched(MachineConfig::minimal(7), seen.clone(), body)
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
     assert!(!is_running, "the node is still running");
     let panics = seen.all().into_iter().filter_map(|(_, _, observation)| {

@@ -20,8 +20,8 @@ use self::{
 use crate::{
     bits::ones,
     call::NEVER,
-    decision::{Decision, Stuck, Watchdog},
-    model::{Context, Model, Nature},
+    decision::{Decision, NotLinearizable, Watchdog},
+    model::{Context, Model, OpKind},
 };
 
 /// Decides whether the history is linearizable from any of `states`. Returns `None` if it exceeds
@@ -37,7 +37,7 @@ pub(crate) fn decide<M: Model>(
     watchdog: Watchdog<'_>,
 ) -> Option<Decision<M::State>> {
     let calls = context.calls;
-    let may_change = |input: &M::Input| context.model.op_kind(input, None) != Nature::Observes;
+    let may_change = |input: &M::Input| context.model.op_kind(input, None) != OpKind::Observes;
     if calls
         .iter()
         .any(|call| call.returned == NEVER && may_change(&call.input))
@@ -79,7 +79,7 @@ pub(crate) fn decide<M: Model>(
                     .into_iter()
                     .map(|taken| taken.into_iter().map(id).collect())
                     .collect();
-                return Some(Decision::Stuck(Stuck {
+                return Some(Decision::Stuck(NotLinearizable {
                     call: id(*call),
                     states,
                     open,
@@ -89,7 +89,7 @@ pub(crate) fn decide<M: Model>(
             }
         }
     }
-    let overwrites = |call: u32| transitions.op_kind(call) == Nature::Overwrites;
+    let overwrites = |call: u32| transitions.op_kind(call) == OpKind::Overwrites;
     let order = search
         .trace
         .order(search.frontier[0].trace, overwrites, |call| {
@@ -106,8 +106,8 @@ pub(crate) fn decide<M: Model>(
 #[cfg(test)]
 mod tests {
     use crate::{
-        Call, CallId, CallOf, Decision, NEVER, Register, RegisterOp, RegisterResponse, Stream,
-        decide, replay, unlimited,
+        Call, CallId, CallOf, Decision, IncrementalChecker, NEVER, Register, RegisterOp,
+        RegisterResponse, decide, replay, unlimited,
     };
 
     /// Generates a valid register history in which randomly scheduled clients invoke a call, apply
@@ -173,7 +173,7 @@ mod tests {
             events.extend([(call.invoked, false, at), (call.returned, true, at)]);
         }
         events.sort_unstable();
-        let mut stream = Stream::new(Register(0));
+        let mut stream = IncrementalChecker::new(Register(0));
         let mut stuck = None;
         for (_, returns, at) in events {
             let call = &calls[at];

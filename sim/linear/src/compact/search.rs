@@ -7,7 +7,7 @@ use super::{
 use crate::{
     bits::ones,
     decision::{Progress, Watchdog},
-    model::Nature,
+    model::OpKind,
     trace::{NO_TRACE, Trace},
 };
 
@@ -203,7 +203,7 @@ impl Search {
         self.open |= bit;
         self.returns_earlier[slot as usize] = 0;
         match transitions.op_kind(call) {
-            Nature::Overwrites => {
+            OpKind::Overwrites => {
                 let state = self.frontier[0].state;
                 // The slot is not yet marked as an overwrite, so this queries the model.
                 let written = self.step(transitions, state, slot, 0)?.ok_or(Halt::Full)?;
@@ -216,16 +216,16 @@ impl Search {
                 );
                 self.overwriters |= bit;
             }
-            kind @ (Nature::Adds | Nature::Changes | Nature::Sets) => {
+            kind @ (OpKind::Adds | OpKind::Changes | OpKind::Sets) => {
                 let others = self.open & !bit & !self.overwriters & !self.observers;
                 self.order_equivalent_calls(transitions, slot, others, |search, other| {
                     transitions.are_equivalent(call, search.call_in[other as usize])
                 });
-                if kind != Nature::Adds {
+                if kind != OpKind::Adds {
                     self.constrained |= bit;
                 }
             }
-            Nature::Observes => {
+            OpKind::Observes => {
                 self.constrained |= bit;
                 self.observers |= bit;
                 for at in 0..self.frontier.len() {

@@ -2,7 +2,7 @@
 
 use crate::{
     bits::ones,
-    model::{Context, Model, Nature},
+    model::{Context, Model, OpKind},
 };
 use rustc_hash::FxBuildHasher;
 use std::hash::BuildHasher;
@@ -23,7 +23,7 @@ pub(super) enum Halt {
 
 /// The effects of a history's calls on the model, without the model's types.
 pub(super) trait Transitions {
-    fn op_kind(&self, call: u32) -> Nature;
+    fn op_kind(&self, call: u32) -> OpKind;
     fn is_legal(&self, state: u8, call: u32) -> bool;
     /// Returns the state after `call`, or `None` if the call is illegal. Fails with [`Halt::Full`]
     /// if there is no index left for a new state.
@@ -85,7 +85,7 @@ impl<'c, M: Model> ModelTransitions<'c, M> {
 }
 
 impl<M: Model> Transitions for ModelTransitions<'_, M> {
-    fn op_kind(&self, call: u32) -> Nature {
+    fn op_kind(&self, call: u32) -> OpKind {
         let call = &self.context.calls[call as usize];
         self.context
             .model

@@ -1,10 +1,10 @@
 //! The description of a linearizability violation.
 
-use super::partial_linearization::{STATES_MAX, Surviving};
+use super::partial_linearization::{PartialLinearization, STATES_MAX};
 use crate::{
     call::{Call, CallId, NEVER},
-    decision::Stuck,
-    model::{CallOf, Model, Outright},
+    decision::NotLinearizable,
+    model::{CallOf, Model, Refutation},
     raw::Value,
 };
 use std::collections::BTreeSet;
@@ -42,7 +42,7 @@ pub struct Counterexample {
     pub from: Vec<String>,
     /// The linearizations of `minimal` that explain every response but the last, one for each
     /// resulting state.
-    pub surviving: Vec<Surviving>,
+    pub surviving: Vec<PartialLinearization>,
 }
 
 /// The effort to spend on minimizing a counterexample.
@@ -63,11 +63,11 @@ pub(super) const OPEN_MAX: usize = 12;
 
 impl Counterexample {
     /// Describes the point at which a search failed, without minimizing the history.
-    pub fn of<M: Model>(
+    pub fn new<M: Model>(
         model: &M,
         key: Option<Value>,
         calls: &[CallOf<M>],
-        stuck: &Stuck<M::State>,
+        stuck: &NotLinearizable<M::State>,
     ) -> Counterexample {
         Counterexample {
             key,
@@ -80,7 +80,7 @@ impl Counterexample {
                 .collect(),
             states_in_all: stuck.states.len(),
             open: stuck.open.clone(),
-            why: why(model, calls, stuck),
+            why: describe_dead_ends(model, calls, stuck),
             minimal: vec![],
             one_minimal: false,
             relaxed: 0,
@@ -97,7 +97,7 @@ impl Counterexample {
     pub(crate) fn from_refutation<I, O>(
         key: Option<Value>,
         calls: &[Call<I, O>],
-        found: &Outright,
+        found: &Refutation,
     ) -> Counterexample {
         let position = calls
             .iter()
@@ -135,7 +135,11 @@ impl Counterexample {
 
 /// Returns one sentence for each state that was possible at the violation, up to ten. It describes
 /// the effect of the failing call and of each other open call in that state.
-pub fn why<M: Model>(model: &M, calls: &[CallOf<M>], stuck: &Stuck<M::State>) -> Vec<String> {
+pub fn describe_dead_ends<M: Model>(
+    model: &M,
+    calls: &[CallOf<M>],
+    stuck: &NotLinearizable<M::State>,
+) -> Vec<String> {
     let wanted: BTreeSet<CallId> = stuck.open.iter().chain([&stuck.call]).copied().collect();
     let found: std::collections::BTreeMap<CallId, &CallOf<M>> = calls
         .iter()
@@ -291,7 +295,8 @@ mod tests {
             ) else {
                 panic!("a balance of 10 is impossible")
             };
-            let why = why(&Account, &[deposit, observed(2, 10, 1)], &stuck).join("\n");
+            let why =
+                describe_dead_ends(&Account, &[deposit, observed(2, 10, 1)], &stuck).join("\n");
             assert!(
                 why.contains("in state 0: ") && why.contains("in state 5, it is still impossible"),
                 "{why}"

@@ -5,7 +5,7 @@ use crate::{
     call::{Call, CallId, NEVER},
     decision::{Decision, Progress, Watchdog},
     frontier::{decide_from, visit_returns},
-    model::{CallOf, Model, Nature},
+    model::{CallOf, Model, OpKind},
     raw::Value,
 };
 use std::collections::{BTreeSet, VecDeque};
@@ -97,7 +97,7 @@ impl<M: Model> Minimizer<'_, '_, M> {
     }
 
     pub(super) fn observes(&self, i: usize) -> bool {
-        self.model.op_kind(&self.calls[i].input, self.output(i)) == Nature::Observes
+        self.model.op_kind(&self.calls[i].input, self.output(i)) == OpKind::Observes
     }
 
     /// Returns the observed response of call `i`.

@@ -25,15 +25,15 @@ mod partial_linearization;
 
 use crate::{
     call::{Call, CallId, NEVER},
-    decision::{Decision, Progress, Stuck, Watchdog, unlimited},
+    decision::{Decision, NotLinearizable, Progress, Watchdog, unlimited},
     frontier::{decide, find_first_violation_from},
     model::{CallOf, Model},
     raw::Value,
 };
-pub use counterexample::{Counterexample, Effort, why};
+pub use counterexample::{Counterexample, Effort, describe_dead_ends};
 pub(crate) use minimizer::suffix;
 use minimizer::{Minimizer, Subset};
-pub use partial_linearization::Surviving;
+pub use partial_linearization::PartialLinearization;
 use partial_linearization::surviving;
 
 /// The total visit budget of [`Effort::Bounded`].
@@ -86,7 +86,7 @@ pub fn explain<M: Model>(
     model: &M,
     key: Option<Value>,
     calls: &[CallOf<M>],
-    stuck: &Stuck<M::State>,
+    stuck: &NotLinearizable<M::State>,
     effort: Effort,
     watchdog: Watchdog<'_>,
 ) -> Counterexample {
@@ -99,11 +99,11 @@ pub(crate) fn explain_from<M: Model>(
     initial_states: &[M::State],
     key: Option<Value>,
     calls: &[CallOf<M>],
-    stuck: &Stuck<M::State>,
+    stuck: &NotLinearizable<M::State>,
     effort: Effort,
     watchdog: Watchdog<'_>,
 ) -> Counterexample {
-    let observed = Counterexample::of(model, key.clone(), calls, stuck);
+    let observed = Counterexample::new(model, key.clone(), calls, stuck);
     if effort == Effort::Nothing {
         return observed;
     }
@@ -118,7 +118,7 @@ pub(crate) fn explain_from<M: Model>(
         find_first_violation_from(model, initial_states, calls, &mut within_budget)
     };
     let observed = plain.map_or(observed, |plain| {
-        Counterexample::of(model, key, calls, &plain)
+        Counterexample::new(model, key, calls, &plain)
     });
     let MinimalCore {
         calls: minimal,
@@ -146,7 +146,10 @@ pub(crate) fn explain_from<M: Model>(
 /// Returns the calls of the counterexample in order of invocation, the number of other calls that
 /// were made indeterminate, and whether it covers the whole state from the start of the history.
 /// The list is empty if the history is linearizable.
-pub fn minimal<M: Model>(model: &M, calls: &[CallOf<M>]) -> (Vec<CallId>, usize, bool) {
+pub fn minimal_counterexample<M: Model>(
+    model: &M,
+    calls: &[CallOf<M>],
+) -> (Vec<CallId>, usize, bool) {
     let Decision::Stuck(stuck) = decide(model, calls, false, &mut unlimited) else {
         return (vec![], 0, true);
     };
@@ -173,7 +176,7 @@ struct MinimalCore {
     relaxed: usize,
     about: Vec<Value>,
     from: Vec<String>,
-    surviving: Vec<Surviving>,
+    surviving: Vec<PartialLinearization>,
     /// `calls` and `relaxed` with the write that a stale read missed, if `calls` lacks it.
     with_missed_write: Option<(Vec<CallId>, usize)>,
 }
@@ -182,7 +185,7 @@ fn minimal_core<M: Model>(
     model: &M,
     initial_states: &[M::State],
     calls: &[CallOf<M>],
-    stuck: &Stuck<M::State>,
+    stuck: &NotLinearizable<M::State>,
     effort: Effort,
     watchdog: Watchdog<'_>,
 ) -> MinimalCore {

@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 
 /// A partial linearization that explains every response before the violation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Surviving {
+pub struct PartialLinearization {
     /// The calls in linearization order. It may include calls that have not returned yet.
     pub order: Vec<CallId>,
     /// The resulting state, formatted by the model.
@@ -40,7 +40,7 @@ pub(super) fn surviving<M: Model>(
     initial_states: &[M::State],
     calls: &[CallOf<M>],
     visits_max: u64,
-) -> Vec<Surviving> {
+) -> Vec<PartialLinearization> {
     let mut returns: Vec<usize> = (0..calls.len())
         .filter(|i| calls[*i].returned != NEVER)
         .collect();
@@ -100,7 +100,7 @@ pub(super) fn surviving<M: Model>(
                     left.push(candidate);
                 }
             }
-            let observed = |candidate: Candidate<M::State>| Surviving {
+            let observed = |candidate: Candidate<M::State>| PartialLinearization {
                 order: candidate.order.iter().map(|i| calls[*i].id).collect(),
                 leaves: model.show_state(&candidate.state),
             };

@@ -9,8 +9,8 @@ use super::{
 };
 use crate::{
     call::{CallId, NEVER},
-    conversion::Reads,
-    raw::{RawCall, RawEnd, RawHistory, Value},
+    conversion::NilReads,
+    raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
@@ -36,7 +36,7 @@ pub(super) struct Builder {
     pub(super) notes: Notes,
     pub(super) records: Records,
     /// The meaning of a read of nil, if the history declares it.
-    pub(super) reads: Option<Reads>,
+    pub(super) reads: Option<NilReads>,
     /// Whether a client's invocation was read, and whether a completion without an open call was.
     pub(super) saw_invocation: bool,
     pub(super) saw_lone_completion: bool,
@@ -202,7 +202,7 @@ impl Builder {
             CallId(self.calls.len() as u64 + 1),
             self.advance(event.time, at),
         );
-        let (key, end, times) = (event.key, RawEnd::Unknown, (time, u64::MAX));
+        let (key, end, times) = (event.key, RawOutcome::Unknown, (time, u64::MAX));
         self.calls.push(RawCall {
             id,
             process,
@@ -325,16 +325,16 @@ impl Builder {
             );
         }
         let end = match event_type {
-            Type::Info => RawEnd::Unknown,
-            Type::Fail => RawEnd::Failed(event.output.take()),
+            Type::Info => RawOutcome::Unknown,
+            Type::Fail => RawOutcome::Failed(event.output.take()),
             Type::Ok | Type::Invoke => match result(call, &mut event) {
-                Ok(result) => RawEnd::Ok(result),
+                Ok(result) => RawOutcome::Ok(result),
                 Err(what) => return conflict(what),
             },
         };
         let (position, time) = self.advance(event.time, at);
         let call = &mut self.calls[index];
-        if end != RawEnd::Unknown {
+        if end != RawOutcome::Unknown {
             (call.returned, call.times.1) = (position, time);
         }
         call.end = end;

@@ -7,8 +7,8 @@ use super::{
 };
 use crate::{
     call::NEVER,
-    conversion::Reads,
-    raw::{RawCall, RawEnd, RawHistory, Value},
+    conversion::NilReads,
+    raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 use squall_input::escape;
 use std::{collections::BTreeMap, fmt::Write};
@@ -19,7 +19,7 @@ pub(super) struct Context<'p> {
     /// The notation of the values, if they were read from a text.
     pub(super) pool: Option<&'p Pool>,
     /// The meaning of a read of nil.
-    pub(super) reads: Option<Reads>,
+    pub(super) reads: Option<NilReads>,
     /// Whether the source had no invocations. Writing some would invent a real-time order.
     pub(super) completions_only: bool,
 }
@@ -33,7 +33,7 @@ struct Writer<'p> {
 
 pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
     let calls = &history.calls;
-    let returns = |call: &RawCall| call.returned != NEVER && call.end != RawEnd::Unknown;
+    let returns = |call: &RawCall| call.returned != NEVER && call.end != RawOutcome::Unknown;
     let mut events: Vec<(usize, bool, usize)> = Vec::with_capacity(2 * calls.len());
     for (index, call) in calls.iter().enumerate() {
         events.push((call.invoked, false, index));
@@ -41,8 +41,8 @@ pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
     }
     events.sort();
     let declaration = match context.reads.filter(|_| calls.iter().any(returns_nil)) {
-        Some(Reads::NilIsSeen) if !has_keys(calls) => ", :squall/nil-is-seen true",
-        Some(Reads::NilIsUnknown) if has_keys(calls) => ", :squall/nil-is-seen false",
+        Some(NilReads::NilIsSeen) if !has_keys(calls) => ", :squall/nil-is-seen true",
+        Some(NilReads::NilIsUnknown) if has_keys(calls) => ", :squall/nil-is-seen false",
         _ => "",
     };
     let mut writer = Writer {
@@ -101,11 +101,11 @@ pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
 /// Returns whether a call's result is nil, or contains a read of nil.
 fn returns_nil(call: &RawCall) -> bool {
     match &call.end {
-        RawEnd::Ok(Some(Value::List(steps))) => steps
+        RawOutcome::Ok(Some(Value::List(steps))) => steps
             .iter()
             .any(|step| matches!(step, Value::List(words) if words.contains(&Value::Nil))),
-        RawEnd::Ok(result) => *result == Some(Value::Nil),
-        RawEnd::Failed(_) | RawEnd::Unknown => false,
+        RawOutcome::Ok(result) => *result == Some(Value::Nil),
+        RawOutcome::Failed(_) | RawOutcome::Unknown => false,
     }
 }
 
@@ -115,19 +115,19 @@ impl Writer<'_> {
         let input = Some(&call.input);
         let (event_type, values) = match &call.end {
             _ if !returned => ("info", (input, None)),
-            RawEnd::Unknown => ("info", (input, None)),
-            RawEnd::Failed(why) => ("fail", (input, why.as_ref())),
-            RawEnd::Ok(Some(no @ Value::Bool(false))) if &*call.kind == "cas" => {
+            RawOutcome::Unknown => ("info", (input, None)),
+            RawOutcome::Failed(why) => ("fail", (input, why.as_ref())),
+            RawOutcome::Ok(Some(no @ Value::Bool(false))) if &*call.kind == "cas" => {
                 ("fail", (input, Some(no)))
             }
-            RawEnd::Ok(result) if returns_value(&call.kind) => ("ok", (result.as_ref(), None)),
-            RawEnd::Ok(Some(result))
+            RawOutcome::Ok(result) if returns_value(&call.kind) => ("ok", (result.as_ref(), None)),
+            RawOutcome::Ok(Some(result))
                 if *result != call.input
                     && (*result == Value::Nil || !repeats_argument(&call.kind)) =>
             {
                 ("ok", (Some(result), None))
             }
-            RawEnd::Ok(result) => ("ok", (input, result.as_ref())),
+            RawOutcome::Ok(result) => ("ok", (input, result.as_ref())),
         };
         self.event(
             process,

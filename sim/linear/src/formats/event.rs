@@ -1,6 +1,6 @@
 //! One event of a history, independent of the file's syntax.
 
-use crate::{conversion::Reads, raw::Value};
+use crate::{conversion::NilReads, raw::Value};
 use smallvec::SmallVec;
 use squall_input::excerpt;
 use std::borrow::Cow;
@@ -46,7 +46,7 @@ pub(super) struct Event<'t> {
     /// Whether a missing result means that it is unknown, rather than nil.
     pub(super) result_is_optional: bool,
     /// The meaning of a read of nil in the whole history, if the event declares it.
-    pub(super) reads: Option<Reads>,
+    pub(super) reads: Option<NilReads>,
     /// The names of unrecognized fields whose value is not nil.
     pub(super) unknown: SmallVec<[Cow<'t, str>; 2]>,
 }

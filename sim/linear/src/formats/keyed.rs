@@ -5,7 +5,7 @@ use super::{
     event::{is_transaction, pair},
     notes,
 };
-use crate::raw::{RawCall, RawEnd, Remark, Value};
+use crate::raw::{RawCall, RawOutcome, Remark, Value};
 
 /// The strength of the evidence that a history's values are `[key value]` pairs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +50,7 @@ pub(super) fn remark(calls: &[RawCall], evidence: Evidence) -> Option<Remark> {
         )
     } else if has_keys(calls) {
         let lacks_key = |call: &RawCall| {
-            call.key.is_none() && &*call.kind != "txn" && matches!(call.end, RawEnd::Ok(_))
+            call.key.is_none() && &*call.kind != "txn" && matches!(call.end, RawOutcome::Ok(_))
         };
         (
             count(lacks_key),

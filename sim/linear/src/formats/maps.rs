@@ -7,7 +7,7 @@ use super::{
     notes::Note,
     syntax::{Error, Reader},
 };
-use crate::{conversion::Reads, raw::Value};
+use crate::{conversion::NilReads, raw::Value};
 use squall_input::excerpt;
 use std::borrow::Cow;
 
@@ -241,9 +241,9 @@ fn field_value<'t>(
         }
         Field::NilReads => {
             event.reads = Some(if reader.value()? == Value::Bool(true) {
-                Reads::NilIsSeen
+                NilReads::NilIsSeen
             } else {
-                Reads::NilIsUnknown
+                NilReads::NilIsUnknown
             })
         }
         Field::UnknownResult => event.result_is_optional = reader.value()? == Value::Bool(true),

@@ -25,7 +25,7 @@ mod syntax;
 mod tests;
 
 use crate::{
-    conversion::{Initial, Reads},
+    conversion::{InitialState, NilReads},
     raw::{RawHistory, Remark, Value},
 };
 use builder::Builder;
@@ -125,7 +125,7 @@ pub struct Loaded {
     /// The calls and the remarks.
     pub history: RawHistory,
     /// The meaning of a read of nil under the conventions of the format.
-    pub reads: Reads,
+    pub reads: NilReads,
     /// The text has no invocations, as Elle allows. The calls follow one another in file order,
     /// which says nothing about real time, so they must not be checked for linearizability or
     /// strict serializability.
@@ -154,14 +154,14 @@ pub fn guess(text: &str) -> Option<Format> {
 ///
 /// # Examples
 /// ```
-/// use squall_linear::{RawEnd, Value, formats};
+/// use squall_linear::{RawOutcome, Value, formats};
 ///
 /// let file = "
 ///     {:process 0, :type :invoke, :f :read, :value nil}
 ///     {:process 0, :type :ok, :f :read, :value 3}";
 /// let (format, history) = formats::read(file, formats::ReadOptions::default())?;
 /// assert_eq!(format, formats::Format::Edn);
-/// assert_eq!(history.calls[0].end, RawEnd::Ok(Some(Value::Int(3))));
+/// assert_eq!(history.calls[0].end, RawOutcome::Ok(Some(Value::Int(3))));
 /// # Ok::<(), formats::ReadError>(())
 /// ```
 pub fn read(text: &str, options: ReadOptions) -> Result<(Format, RawHistory), ReadError> {
@@ -184,13 +184,13 @@ pub fn read(text: &str, options: ReadOptions) -> Result<(Format, RawHistory), Re
 ///
 /// # Examples
 /// ```
-/// use squall_linear::{Reads, formats};
+/// use squall_linear::{NilReads, formats};
 ///
 /// let bytes = b"0 :invoke :read nil\n0 :ok :read nil".to_vec();
 /// let text = squall_input::decode_lossy(bytes, 1 << 20).unwrap();
 /// let loaded = formats::load(&text, formats::ReadOptions::default()).unwrap();
 /// // Pass this on in `Options::reads` when checking the history.
-/// assert_eq!(loaded.reads, Reads::NilIsUnknown);
+/// assert_eq!(loaded.reads, NilReads::NilIsUnknown);
 /// ```
 pub fn load(input: &LossyText, options: ReadOptions) -> Result<Loaded, ReadError> {
     Source::new(input, options).load(&mut Pool::new(input.text.len(), false))
@@ -226,7 +226,7 @@ pub fn write_edn(history: &RawHistory) -> String {
 
 /// Like [`write_edn`], but declares what a read of nil means if [`load`] would otherwise assume the
 /// opposite.
-pub fn write_edn_with_reads(history: &RawHistory, reads: Reads) -> String {
+pub fn write_edn_with_reads(history: &RawHistory, reads: NilReads) -> String {
     edn_writer::write(
         history,
         Context {
@@ -314,9 +314,9 @@ impl Source<'_> {
         let knossos = matches!(format, Format::Edn | Format::JepsenText)
             && (self.options.independent || !keyed::has_keys(&history.calls));
         let reads = declared.unwrap_or(if knossos {
-            Reads::NilIsUnknown
+            NilReads::NilIsUnknown
         } else {
-            Reads::NilIsSeen
+            NilReads::NilIsSeen
         });
         let (looks_keyed, has_decimals) = (evidence == Evidence::Strong, pool.has_decimals);
         Ok(Loaded {
@@ -402,10 +402,10 @@ fn no_calls(layout: Layout, remarks: &[Remark]) -> ReadError {
 ///
 /// # Errors
 /// If the text is none of these.
-pub fn initial(text: &str) -> Result<Initial, String> {
+pub fn initial(text: &str) -> Result<InitialState, String> {
     match text.trim() {
         "" => Err("the initial state is empty".into()),
-        "unknown" => Ok(Initial::Unknown),
+        "unknown" => Ok(InitialState::Unknown),
         text if text.contains('=') && !(text.starts_with('"') && one_value(text).is_ok()) => {
             let each = text.split(',').map(|pair| {
                 let (key, value) = pair
@@ -413,9 +413,9 @@ pub fn initial(text: &str) -> Result<Initial, String> {
                     .ok_or_else(|| format!("expected KEY=VALUE, found `{}`", excerpt(pair)))?;
                 Ok((one_value(key)?, one_value(value)?))
             });
-            each.collect::<Result<_, String>>().map(Initial::Keys)
+            each.collect::<Result<_, String>>().map(InitialState::Keys)
         }
-        text => one_value(text).map(Initial::Value),
+        text => one_value(text).map(InitialState::Value),
     }
 }
 

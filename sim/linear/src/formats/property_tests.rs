@@ -2,7 +2,7 @@
 //! fuzzer.
 
 use super::*;
-use crate::{call::NEVER, raw::RawEnd};
+use crate::{call::NEVER, raw::RawOutcome};
 use serde_json::{Value as Json, json};
 use squall_history::{SeededStream, stream};
 
@@ -137,8 +137,8 @@ fn meaning(history: &RawHistory) -> impl PartialEq + std::fmt::Debug {
     };
     let call = |call: &crate::raw::RawCall| {
         let end = match &call.end {
-            RawEnd::Ok(Some(no @ Value::Bool(false))) if &*call.kind == "cas" => {
-                RawEnd::Failed(Some(no.clone()))
+            RawOutcome::Ok(Some(no @ Value::Bool(false))) if &*call.kind == "cas" => {
+                RawOutcome::Failed(Some(no.clone()))
             }
             end => end.clone(),
         };
@@ -208,8 +208,8 @@ fn equalities(history: &RawHistory) -> Vec<Option<usize>> {
         .iter()
         .filter(|call| &*call.kind != "cas")
         .filter_map(|call| match &call.end {
-            RawEnd::Ok(result) => result.as_ref(),
-            RawEnd::Failed(_) | RawEnd::Unknown => None,
+            RawOutcome::Ok(result) => result.as_ref(),
+            RawOutcome::Failed(_) | RawOutcome::Unknown => None,
         });
     let values: Vec<&Value> = history
         .calls

@@ -4,7 +4,7 @@
 use super::event::quoted;
 use crate::{
     call::{CallId, NEVER},
-    raw::{RawCall, RawEnd, Value},
+    raw::{RawCall, RawOutcome, Value},
 };
 use std::sync::Arc;
 
@@ -58,9 +58,9 @@ impl Records {
             key: None,
             input: field("Input"),
             end: if returned == u64::MAX {
-                RawEnd::Unknown
+                RawOutcome::Unknown
             } else {
-                RawEnd::Ok(Some(field("Output")))
+                RawOutcome::Ok(Some(field("Output")))
             },
             invoked: 0,
             returned: NEVER,
@@ -78,7 +78,7 @@ impl Records {
         for (index, call) in calls.iter_mut().enumerate() {
             call.id = CallId(index as u64 + 1);
             events.push((call.times.0, false, index));
-            events.extend((call.end != RawEnd::Unknown).then_some((call.times.1, true, index)));
+            events.extend((call.end != RawOutcome::Unknown).then_some((call.times.1, true, index)));
         }
         events.sort();
         for (position, (_, returns, index)) in events.into_iter().enumerate() {

@@ -1,7 +1,7 @@
 //! Example-based tests of the readers and the writer.
 
 use super::*;
-use crate::{call::NEVER, raw::RawEnd};
+use crate::{call::NEVER, raw::RawOutcome};
 
 const INDEPENDENT: ReadOptions = ReadOptions { independent: true };
 
@@ -90,11 +90,11 @@ fn every_layout_gives_the_same_calls() {
     let calls = loaded(PLAIN).history.calls;
     assert_eq!(
         (&calls[0].end, calls[0].returned, &calls[2].end),
-        (&RawEnd::Unknown, NEVER, &RawEnd::Failed(None))
+        (&RawOutcome::Unknown, NEVER, &RawOutcome::Failed(None))
     );
     assert_eq!(
         (&calls[1].end, calls[1].invoked, calls[1].returned),
-        (&RawEnd::Ok(Some(Value::Int(1))), 1, 3)
+        (&RawOutcome::Ok(Some(Value::Int(1))), 1, 3)
     );
     let prefixed = |prefix: &str| {
         PLAIN
@@ -391,7 +391,7 @@ fn values_under_other_names_are_not_read_as_nil() {
         .replace("\"type", "\"shard\":7,\"type");
     assert_eq!(
         loaded(&omitted).history.calls[4].end,
-        RawEnd::Ok(Some(Value::Nil))
+        RawOutcome::Ok(Some(Value::Nil))
     );
     let expected = "1 event has no value, which was read as nil (first on line 10)\n\
                     12 events have unknown fields, which were ignored: `shard` (first on line 1)\n";
@@ -428,14 +428,17 @@ fn only_a_bare_failed_cas_in_an_old_log_observed_a_mismatch() {
         .end
     };
     let old = "INFO  jepsen.util - ";
-    assert_eq!(end(old, "[1 2]"), RawEnd::Failed(Some(Value::Bool(false))));
+    assert_eq!(
+        end(old, "[1 2]"),
+        RawOutcome::Failed(Some(Value::Bool(false)))
+    );
     for (prefix, rest) in [
         (old, "[1 2]\t:no-route"),
         (old, "[1 2] Connection reset"),
         (old, ":timed-out"),
         ("jepsen.util: ", "[1 2]"),
     ] {
-        assert_eq!(end(prefix, rest), RawEnd::Failed(None), "{rest}");
+        assert_eq!(end(prefix, rest), RawOutcome::Failed(None), "{rest}");
     }
 }
 
@@ -495,7 +498,7 @@ fn independent_values_are_split() {
         .remove(0);
     assert_eq!(
         (late_key.key, late_key.end),
-        (Some(Value::Int(7)), RawEnd::Ok(Some(Value::Int(2))))
+        (Some(Value::Int(7)), RawOutcome::Ok(Some(Value::Int(2))))
     );
 }
 
@@ -622,11 +625,14 @@ fn export_gives_overlapping_calls_their_own_processes() {
 fn initial_states_are_read_whole() {
     assert_eq!(
         initial("x=0, y=:a"),
-        Ok(Initial::Keys(vec![
+        Ok(InitialState::Keys(vec![
             (Value::text("x"), Value::Int(0)),
             (Value::text("y"), Value::text("a"))
         ]))
     );
-    assert_eq!(initial("\"a=b\""), Ok(Initial::Value(Value::text("a=b"))));
+    assert_eq!(
+        initial("\"a=b\""),
+        Ok(InitialState::Value(Value::text("a=b")))
+    );
     assert!(initial("1 2").is_err());
 }

@@ -7,8 +7,8 @@ use super::{
 use crate::{
     bits::{Bits, CountsTable, ones},
     call::NEVER,
-    decision::{Progress, Stuck, Watchdog},
-    model::{CallOf, Context, Model, Nature},
+    decision::{NotLinearizable, Progress, Watchdog},
+    model::{CallOf, Context, Model, OpKind},
     states::States,
     trace::{NO_TRACE, Trace},
 };
@@ -29,12 +29,12 @@ pub(crate) enum Strategy {
 
 /// The reason why a search ended early.
 pub(crate) enum Halt<S> {
-    NotLinearizable(Stuck<S>),
+    NotLinearizable(NotLinearizable<S>),
     Stopped,
 }
 
-pub(super) fn is_always_legal(kind: Nature) -> bool {
-    matches!(kind, Nature::Overwrites | Nature::Adds)
+pub(super) fn is_always_legal(kind: OpKind) -> bool {
+    matches!(kind, OpKind::Overwrites | OpKind::Adds)
 }
 
 pub(super) const ILLEGAL: u32 = u32::MAX;
@@ -45,7 +45,7 @@ pub(super) const UNCACHED: u32 = u32::MAX - 1;
 /// The state of a search. Calls are identified by their index, and each open call that will return
 /// also has a *slot*: its bit in a configuration's bit sets.
 pub(crate) struct Engine<M: Model> {
-    pub(super) kinds: Vec<Nature>,
+    pub(super) kinds: Vec<OpKind>,
     pub(super) states: States<M::State>,
     /// Cached transitions from the first `CACHED_STATES` states. Table 0 has a row for each slot,
     /// and table 1 for each class of indeterminate calls.
@@ -153,7 +153,7 @@ impl<M: Model> Engine<M> {
 
     /// Sizes the per-call tables for `calls` calls.
     pub(super) fn resize(&mut self, calls: usize) {
-        self.kinds.resize(calls, Nature::Changes);
+        self.kinds.resize(calls, OpKind::Changes);
         self.slot_of.resize(calls, NO_INDEX);
         self.class_of.resize(calls, NO_INDEX);
         self.trace.resize(calls);
@@ -200,7 +200,7 @@ impl<M: Model> Engine<M> {
             .step(&self.states[state], &entry.input, output)
         {
             None => ILLEGAL,
-            Some(_) if self.kinds[call as usize] == Nature::Observes => state,
+            Some(_) if self.kinds[call as usize] == OpKind::Observes => state,
             Some(next) if reject(self, &next) => return None,
             Some(next) => self.states.intern(next),
         };
@@ -240,7 +240,7 @@ impl<M: Model> Engine<M> {
         self.trace.invoked(call, self.event);
         if is_indeterminate {
             // An indeterminate read constrains nothing.
-            if kind != Nature::Observes {
+            if kind != OpKind::Observes {
                 let class = match self.class_of_input.get(&entry.input) {
                     Some(class) => *class,
                     None => {
@@ -248,7 +248,7 @@ impl<M: Model> Engine<M> {
                             .insert(entry.input.clone(), self.classes.len());
                         self.classes.push(vec![]);
                         self.steps[1].push([UNCACHED; CACHED_STATES]);
-                        if kind == Nature::Overwrites {
+                        if kind == OpKind::Overwrites {
                             self.overwriting_classes.push(self.classes.len() - 1);
                         }
                         self.classes.len() - 1
@@ -281,14 +281,14 @@ impl<M: Model> Engine<M> {
             self.constrained.insert(slot);
         }
         match kind {
-            Nature::Overwrites => {
+            OpKind::Overwrites => {
                 if slot < 64 {
                     self.order_equivalent_calls(context, slot);
                 }
                 self.overwriters.insert(slot);
             }
-            Nature::Changes | Nature::Sets | Nature::Adds => {}
-            Nature::Observes => {
+            OpKind::Changes | OpKind::Sets | OpKind::Adds => {}
+            OpKind::Observes => {
                 self.observers.insert(slot);
                 let mut frontier = std::mem::take(&mut self.frontier);
                 for config in &mut frontier {

@@ -7,7 +7,7 @@ use super::{
 use crate::{
     bits::ones,
     call::NEVER,
-    model::{Context, Model, Nature},
+    model::{Context, Model, OpKind},
 };
 
 impl<M: Model> Engine<M> {
@@ -29,7 +29,7 @@ impl<M: Model> Engine<M> {
         })?;
         let class = self.class_of[call as usize];
         let is_indeterminate = class != u32::MAX;
-        let overwrites = self.kinds[call as usize] == Nature::Overwrites;
+        let overwrites = self.kinds[call as usize] == OpKind::Overwrites;
         // Skip an indeterminate call that neither changes the state nor hides an open overwrite.
         if state == config.state
             && is_indeterminate

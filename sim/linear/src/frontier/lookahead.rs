@@ -2,7 +2,7 @@
 
 use crate::{
     call::NEVER,
-    model::{Context, Model, Nature},
+    model::{Context, Model, OpKind},
 };
 
 /// Precomputed facts about the rest of the history at each event.
@@ -36,7 +36,7 @@ impl Lookahead {
         let mut returned = vec![u32::MAX; context.calls.len()];
         for (at, &(_, returns, i)) in events.iter().enumerate() {
             overwriters.push(count);
-            count += u32::from(!returns && kind(i) == Nature::Overwrites);
+            count += u32::from(!returns && kind(i) == OpKind::Overwrites);
             if returns {
                 returned[i as usize] = at as u32;
             }
@@ -47,7 +47,7 @@ impl Lookahead {
             if !returns
                 && call.returned != NEVER
                 && call.output.is_some()
-                && kind(i) == Nature::Observes
+                && kind(i) == OpKind::Observes
             {
                 next = Some(i);
             }

@@ -36,7 +36,9 @@ mod extension;
 mod lookahead;
 mod returns;
 
-pub use crate::decision::{Decision, Progress, Stuck, Watchdog, unlimited};
+#[allow(deprecated)]
+pub use crate::compat::renamed::frontier::*;
+pub use crate::decision::{Decision, NotLinearizable, Progress, Watchdog, unlimited};
 use crate::{
     beam::beam_search,
     call::{CallId, NEVER},
@@ -51,7 +53,7 @@ use lookahead::Lookahead;
 /// linearization.
 ///
 /// If the model prunes states ([`Model::is_unreachable`]), the search may fail before it reaches
-/// the call with the impossible response. [`where_stuck`] finds that call.
+/// the call with the impossible response. [`find_first_violation`] finds that call.
 ///
 /// # Examples
 /// ```
@@ -137,11 +139,11 @@ pub fn decide_from<M: Model>(
 /// Finds the first return that cannot be linearized, by searching without pruning.
 ///
 /// Returns `None` if the history is linearizable or the watchdog stops the search.
-pub fn where_stuck<M: Model>(
+pub fn find_first_violation<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
     watchdog: Watchdog<'_>,
-) -> Option<Stuck<M::State>> {
+) -> Option<NotLinearizable<M::State>> {
     find_first_violation_from(model, &[model.init()], calls, watchdog)
 }
 
@@ -150,7 +152,7 @@ pub(crate) fn find_first_violation_from<M: Model>(
     states: &[M::State],
     calls: &[CallOf<M>],
     watchdog: Watchdog<'_>,
-) -> Option<Stuck<M::State>> {
+) -> Option<NotLinearizable<M::State>> {
     let decision = search(
         model,
         states,

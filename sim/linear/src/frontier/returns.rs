@@ -7,8 +7,8 @@ use super::{
 use crate::{
     bits::{EMPTY, ones},
     call::{CallId, NEVER},
-    decision::{Stuck, Watchdog},
-    model::{Context, Model, Nature},
+    decision::{NotLinearizable, Watchdog},
+    model::{Context, Model, OpKind},
 };
 use std::collections::BTreeMap;
 
@@ -96,7 +96,7 @@ impl<M: Model> Engine<M> {
             successors.clear();
             for class in 0..self.classes.len() {
                 let Some(other) = next_unused(self, class)
-                    .filter(|other| self.kinds[*other as usize] != Nature::Overwrites)
+                    .filter(|other| self.kinds[*other as usize] != OpKind::Overwrites)
                 else {
                     continue;
                 };
@@ -106,7 +106,7 @@ impl<M: Model> Engine<M> {
                     .filter(|next| *next != config.state)
                 {
                     candidates.push(other);
-                    if self.kinds[other as usize] == Nature::Sets {
+                    if self.kinds[other as usize] == OpKind::Sets {
                         reached.push(next);
                     }
                 }
@@ -204,7 +204,11 @@ impl<M: Model> Engine<M> {
         self.frontier = frontier;
     }
 
-    pub(super) fn violation(&self, context: Context<'_, M>, call: u32) -> Stuck<M::State> {
+    pub(super) fn violation(
+        &self,
+        context: Context<'_, M>,
+        call: u32,
+    ) -> NotLinearizable<M::State> {
         let mut taken_by_state: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
         for config in &self.frontier {
             let slots = self
@@ -231,7 +235,7 @@ impl<M: Model> Engine<M> {
             .collect();
         open.retain(|other| *other != call);
         open.sort_unstable();
-        Stuck {
+        NotLinearizable {
             call: context.calls[call as usize].id,
             states: taken_by_state
                 .keys()
@@ -258,7 +262,7 @@ impl<M: Model> Engine<M> {
     /// Returns a linearization that leads to the first configuration of the frontier.
     pub(super) fn order(&self, context: Context<'_, M>) -> Vec<CallId> {
         let calls = context.calls;
-        let overwrites = |call: u32| self.kinds[call as usize] == Nature::Overwrites;
+        let overwrites = |call: u32| self.kinds[call as usize] == OpKind::Overwrites;
         let order = self
             .trace
             .order(self.frontier[0].trace, overwrites, |call| {

@@ -2,11 +2,11 @@
 
 use crate::{
     call::NEVER,
-    conversion::{Parsed, Reads, bad_answer, bad_input},
-    model::{CallOf, Model, Nature, Outright},
+    conversion::{NilReads, Parsed, bad_input, bad_output},
+    model::{CallOf, Model, OpKind, Refutation},
     old_hints::forward_old_hints,
     persistent::Text,
-    raw::{RawCall, RawEnd, Value},
+    raw::{RawCall, RawOutcome, Value},
 };
 use rustc_hash::FxHashSet;
 use std::{collections::BTreeSet, sync::Arc};
@@ -58,11 +58,11 @@ impl Model for AppendKv {
         }
     }
 
-    fn op_kind(&self, input: &AppendKvOp, _: Option<&Option<Arc<str>>>) -> Nature {
+    fn op_kind(&self, input: &AppendKvOp, _: Option<&Option<Arc<str>>>) -> OpKind {
         match input {
-            AppendKvOp::Get => Nature::Observes,
-            AppendKvOp::Put(_) => Nature::Overwrites,
-            AppendKvOp::Append(_) => Nature::Adds,
+            AppendKvOp::Get => OpKind::Observes,
+            AppendKvOp::Put(_) => OpKind::Overwrites,
+            AppendKvOp::Append(_) => OpKind::Adds,
         }
     }
 
@@ -75,7 +75,7 @@ impl Model for AppendKv {
     /// Checks three invariants of a history without puts. Each get's result is a prefix of all
     /// longer ones, consists of appended pieces, and includes everything that was acknowledged or
     /// read before the get was invoked.
-    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
+    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Refutation> {
         if !self.grows {
             return None;
         }
@@ -99,7 +99,7 @@ impl Model for AppendKv {
                 (b, a)
             };
             let call = if a.returned < b.returned { b } else { a };
-            Some(Outright {
+            Some(Refutation {
                 calls: vec![first.id, last.id],
                 call: call.id,
                 possible: end(possible),
@@ -159,7 +159,7 @@ impl Model for AppendKv {
                 around(text, text.len())
             );
             let possible = "a concatenation of appended values".to_string();
-            return Some(Outright {
+            return Some(Refutation {
                 calls: vec![get.id],
                 call: get.id,
                 possible,
@@ -271,15 +271,15 @@ fn text(value: &Value) -> Option<Arc<str>> {
     }
 }
 
-pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<AppendKvOp, Option<Arc<str>>> {
-    if matches!(call.end, RawEnd::Failed(_)) {
+pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<AppendKvOp, Option<Arc<str>>> {
+    if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }
     let (input, output) = match &*call.kind {
         "get" | "read" => match &call.end {
-            RawEnd::Ok(Some(value)) => match text(value) {
+            RawOutcome::Ok(Some(value)) => match text(value) {
                 Some(result) => (AppendKvOp::Get, Some(result)),
-                None => return bad_answer(call, "text"),
+                None => return bad_output(call, "text"),
             },
             _ => (AppendKvOp::Get, None),
         },

@@ -14,7 +14,7 @@ use crate::{
     call::{Call, CallId},
     decision::{Decision, Progress, Watchdog},
     frontier::decide,
-    model::{CallOf, Model, Outright},
+    model::{CallOf, Model, Refutation},
     raw::Value,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -131,7 +131,7 @@ pub(super) fn refute_prefix(
     calls: &[CallOf<MultiRegister>],
     last: CallId,
     watchdog: Watchdog<'_>,
-) -> Option<Outright> {
+) -> Option<Refutation> {
     let end = calls.iter().find(|call| call.id == last)?.returned;
     let mut before: Vec<&CallOf<MultiRegister>> =
         calls.iter().filter(|call| call.invoked < end).collect();
@@ -167,7 +167,7 @@ pub(super) fn refute_prefix(
         }
     }
     let call = kept.iter().max_by_key(|call| call.returned)?.id;
-    Some(Outright {
+    Some(Refutation {
         calls: kept.iter().map(|call| call.id).collect(),
         call,
         possible: String::new(),

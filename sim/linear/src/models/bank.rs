@@ -6,12 +6,12 @@
 
 use crate::{
     call::{Call, NEVER},
-    check::{Found, Judged, Options, judge},
-    conversion::{Initial, Parsed, Reads, Unreadable, bad_answer, bad_input},
+    check::{CheckResult, HistoryVerdict, Options, check_history},
+    conversion::{InitialState, NilReads, Parsed, UnsupportedCall, bad_input, bad_output},
     explain::Counterexample,
-    model::{CallOf, Model, Nature, Outright},
+    model::{CallOf, Model, OpKind, Refutation},
     old_hints::forward_old_hints,
-    raw::{RawCall, RawEnd, RawHistory, Value},
+    raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 use std::collections::BTreeMap;
 
@@ -73,16 +73,16 @@ impl Model for Bank {
         }
     }
 
-    fn op_kind(&self, input: &BankOp, _: Option<&Option<Accounts>>) -> Nature {
+    fn op_kind(&self, input: &BankOp, _: Option<&Option<Accounts>>) -> OpKind {
         if *input == BankOp::Read {
-            Nature::Observes
+            OpKind::Observes
         } else {
-            Nature::Adds
+            OpKind::Adds
         }
     }
 
     /// Finds a read whose total differs from the initial total, which transfers preserve.
-    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
+    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Refutation> {
         let total = |accounts: &Accounts| accounts.values().map(|n| i128::from(*n)).sum::<i128>();
         let all = total(&self.0);
         let shown = |call: &CallOf<Self>| {
@@ -97,7 +97,7 @@ impl Model for Bank {
             .find(|call| shown(call).is_some_and(|seen| total(&seen) != all))?;
         let seen = total(&shown(read)?);
         let why = format!("the balances sum to {seen}, but transfers keep the total at {all}");
-        Some(Outright {
+        Some(Refutation {
             calls: vec![read.id],
             call: read.id,
             possible: format!("a total of {all}"),
@@ -150,8 +150,8 @@ fn accounts(value: &Value) -> Option<Accounts> {
         .collect()
 }
 
-fn parse(call: &RawCall, _: Reads) -> Parsed<BankOp, Option<Accounts>> {
-    if matches!(call.end, RawEnd::Failed(_)) {
+fn parse(call: &RawCall, _: NilReads) -> Parsed<BankOp, Option<Accounts>> {
+    if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }
     Ok(Some(match &*call.kind {
@@ -173,12 +173,12 @@ fn parse(call: &RawCall, _: Reads) -> Parsed<BankOp, Option<Accounts>> {
             (BankOp::Transfer { from, to, amount }, Some(None))
         }
         "read" => match &call.end {
-            RawEnd::Ok(Some(Value::Nil) | None) | RawEnd::Unknown | RawEnd::Failed(_) => {
-                (BankOp::Read, Some(None))
-            }
-            RawEnd::Ok(Some(value)) => match accounts(value) {
+            RawOutcome::Ok(Some(Value::Nil) | None)
+            | RawOutcome::Unknown
+            | RawOutcome::Failed(_) => (BankOp::Read, Some(None)),
+            RawOutcome::Ok(Some(value)) => match accounts(value) {
                 Some(seen) => (BankOp::Read, Some(Some(seen))),
-                None => return bad_answer(call, "a map of accounts to whole numbers"),
+                None => return bad_output(call, "a map of accounts to whole numbers"),
             },
         },
         _ => return bad_input(call, "transfer or read"),
@@ -194,7 +194,7 @@ impl Bank {
     pub fn check_allowing_negative_balances(
         history: &RawHistory,
         options: &mut Options<'_>,
-    ) -> Result<Judged, Unreadable> {
+    ) -> Result<CheckResult, UnsupportedCall> {
         check(history, options, true)
     }
 }
@@ -202,7 +202,7 @@ impl Bank {
 pub(super) fn check_raw(
     history: &RawHistory,
     options: &mut Options<'_>,
-) -> Result<Judged, Unreadable> {
+) -> Result<CheckResult, UnsupportedCall> {
     check(history, options, false)
 }
 
@@ -210,11 +210,11 @@ fn check(
     history: &RawHistory,
     options: &mut Options<'_>,
     allow_negative: bool,
-) -> Result<Judged, Unreadable> {
+) -> Result<CheckResult, UnsupportedCall> {
     let given = match &options.initial {
-        Initial::Keys(all) => Some(Value::map(all.iter().cloned())),
-        Initial::Value(value) => Some(value.clone()),
-        Initial::Default | Initial::Unknown => None,
+        InitialState::Keys(all) => Some(Value::map(all.iter().cloned())),
+        InitialState::Value(value) => Some(value.clone()),
+        InitialState::Default | InitialState::Unknown => None,
     };
     let known = given.as_ref().and_then(accounts);
     if let (Some(given), None, Some(call)) = (&given, &known, history.calls.first()) {
@@ -222,7 +222,7 @@ fn check(
             "the initial state must give each account an integer balance, as in `a=10,b=10`, not \
              {given}"
         );
-        return Err(Unreadable {
+        return Err(UnsupportedCall {
             kind: call.kind.to_string(),
             process: call.process.clone(),
             what,
@@ -232,11 +232,11 @@ fn check(
     for call in history
         .calls
         .iter()
-        .filter(|call| !matches!(call.end, RawEnd::Failed(_)))
+        .filter(|call| !matches!(call.end, RawOutcome::Failed(_)))
     {
         banks.entry(call.key.as_ref()).or_default().push(call);
     }
-    let judged = |verdict| Judged {
+    let judged = |verdict| CheckResult {
         calls: banks.values().map(Vec::len).sum(),
         keys: banks.len().max(1),
         verdict,
@@ -246,20 +246,20 @@ fn check(
         .iter()
         .find_map(|(key, calls)| broken_invariant(*key, calls, known.as_ref(), allow_negative))
     {
-        return Ok(judged(Found::Not(Box::new(found))));
+        return Ok(judged(HistoryVerdict::Not(Box::new(found))));
     }
     let mut starts: BTreeMap<Option<Value>, Vec<Accounts>> = BTreeMap::new();
     for (key, calls) in &banks {
         match initial_states(calls, known.as_ref())? {
             Ok(states) => _ = starts.insert(key.cloned(), states),
             Err(why) => {
-                return Ok(judged(Found::Unknown(format!(
+                return Ok(judged(HistoryVerdict::Unknown(format!(
                     "every read has the right total, but linearizability was not checked: {why}"
                 ))));
             }
         }
     }
-    judge(
+    check_history(
         |key, _| starts[&key.cloned()].iter().cloned().map(Bank).collect(),
         parse,
         true,
@@ -271,7 +271,7 @@ fn check(
 /// Returns the balances if `call` is a successful read.
 fn balances(call: &RawCall) -> Option<&[(Value, Value)]> {
     match (&*call.kind, &call.end) {
-        ("read", RawEnd::Ok(Some(Value::Map(balances)))) if call.returned != NEVER => {
+        ("read", RawOutcome::Ok(Some(Value::Map(balances)))) if call.returned != NEVER => {
             Some(balances)
         }
         _ => None,
@@ -301,7 +301,7 @@ fn broken_invariant(
                 returned: call.returned,
             };
             let spans: Vec<_> = other.into_iter().chain([read]).map(span).collect();
-            let found = Outright {
+            let found = Refutation {
                 calls: spans.iter().map(|call| call.id).collect(),
                 call: read.id,
                 possible: String::new(),
@@ -349,14 +349,14 @@ fn broken_invariant(
 fn initial_states(
     calls: &[&RawCall],
     known: Option<&Accounts>,
-) -> Result<Result<Vec<Accounts>, String>, Unreadable> {
+) -> Result<Result<Vec<Accounts>, String>, UnsupportedCall> {
     let first = calls
         .iter()
         .filter(|call| balances(call).is_some())
         .min_by_key(|call| call.returned);
     let (mut seen, mut early, mut moved) = (None, vec![], 0_u128);
     for call in calls {
-        match parse(call, Reads::NilIsSeen)? {
+        match parse(call, NilReads::NilIsSeen)? {
             Some((BankOp::Transfer { from, to, amount }, _)) => {
                 moved += u128::from(amount.unsigned_abs());
                 if known.is_none() && first.is_some_and(|first| call.invoked < first.returned) {

@@ -2,11 +2,11 @@
 
 use crate::{
     call::NEVER,
-    check::{Judged, Options, judge},
-    conversion::{Parsed, Reads, Unreadable, bad_answer, bad_input},
-    model::{CallOf, Model, Nature, Outright},
+    check::{CheckResult, Options, check_history},
+    conversion::{NilReads, Parsed, UnsupportedCall, bad_input, bad_output},
+    model::{CallOf, Model, OpKind, Refutation},
     old_hints::forward_old_hints,
-    raw::{RawCall, RawEnd, RawHistory, Value},
+    raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 
 /// An operation on a counter.
@@ -48,15 +48,15 @@ impl Model for Counter {
             .ok()
     }
 
-    fn op_kind(&self, input: &CounterOp, _: Option<&Option<i64>>) -> Nature {
+    fn op_kind(&self, input: &CounterOp, _: Option<&Option<i64>>) -> OpKind {
         if *input == CounterOp::Read {
-            Nature::Observes
+            OpKind::Observes
         } else {
-            Nature::Changes
+            OpKind::Changes
         }
     }
 
-    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
+    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Refutation> {
         Unbounded(self.0).refute(calls)
     }
 
@@ -96,17 +96,17 @@ impl Model for Unbounded {
         }
     }
 
-    fn op_kind(&self, input: &CounterOp, _: Option<&Option<i64>>) -> Nature {
+    fn op_kind(&self, input: &CounterOp, _: Option<&Option<i64>>) -> OpKind {
         if *input == CounterOp::Read {
-            Nature::Observes
+            OpKind::Observes
         } else {
-            Nature::Adds
+            OpKind::Adds
         }
     }
 
     /// Finds a read outside the bounds given by the additions that must have, and may have, taken
     /// effect by then.
-    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Outright> {
+    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Refutation> {
         let added = |call: &CallOf<Self>| {
             if let CounterOp::Add(n) = call.input {
                 n
@@ -193,7 +193,7 @@ impl Model for Unbounded {
                     ("at least", least)
                 };
                 let why = format!("`read: {seen}` is impossible: the counter was {limit} {bound}");
-                return Some(Outright {
+                return Some(Refutation {
                     calls: needed.iter().map(|call| call.id).collect(),
                     call: read.id,
                     possible,
@@ -221,15 +221,15 @@ impl Model for Unbounded {
 pub(super) fn check_raw(
     history: &RawHistory,
     options: &mut Options<'_>,
-) -> Result<Judged, Unreadable> {
+) -> Result<CheckResult, UnsupportedCall> {
     let initial = options.initial.clone();
     for call in &history.calls {
         if let Some(value) = initial
-            .of(call.key.as_ref())
+            .value_of(call.key.as_ref())
             .filter(|value| !matches!(value, Value::Int(_)))
         {
             let what = format!("the initial value of a counter must be an integer, not {value}");
-            return Err(Unreadable {
+            return Err(UnsupportedCall {
                 kind: call.kind.to_string(),
                 process: call.process.clone(),
                 what,
@@ -237,13 +237,13 @@ pub(super) fn check_raw(
         }
     }
     let start = |key: Option<&Value>| {
-        if let Some(Value::Int(n)) = initial.of(key) {
+        if let Some(Value::Int(n)) = initial.value_of(key) {
             *n
         } else {
             0
         }
     };
-    judge(
+    check_history(
         |key, _| vec![Unbounded(start(key))],
         parse,
         true,
@@ -252,8 +252,8 @@ pub(super) fn check_raw(
     )
 }
 
-fn parse(call: &RawCall, reads: Reads) -> Parsed<CounterOp, Option<i64>> {
-    if matches!(call.end, RawEnd::Failed(_)) {
+fn parse(call: &RawCall, reads: NilReads) -> Parsed<CounterOp, Option<i64>> {
+    if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }
     Ok(Some(match (&*call.kind, &call.input) {
@@ -265,14 +265,14 @@ fn parse(call: &RawCall, reads: Reads) -> Parsed<CounterOp, Option<i64>> {
             None => return bad_input(call, "a decrement whose negation fits in 64 bits"),
         },
         ("read" | "get", _) => match &call.end {
-            RawEnd::Ok(Some(Value::Int(n))) => (CounterOp::Read, Some(Some(*n))),
-            RawEnd::Ok(Some(Value::Nil)) if reads == Reads::NilIsSeen => {
-                return bad_answer(call, "a number");
+            RawOutcome::Ok(Some(Value::Int(n))) => (CounterOp::Read, Some(Some(*n))),
+            RawOutcome::Ok(Some(Value::Nil)) if reads == NilReads::NilIsSeen => {
+                return bad_output(call, "a number");
             }
-            RawEnd::Ok(Some(Value::Nil) | None) | RawEnd::Unknown | RawEnd::Failed(_) => {
-                (CounterOp::Read, Some(None))
-            }
-            RawEnd::Ok(Some(_)) => return bad_answer(call, "a number"),
+            RawOutcome::Ok(Some(Value::Nil) | None)
+            | RawOutcome::Unknown
+            | RawOutcome::Failed(_) => (CounterOp::Read, Some(None)),
+            RawOutcome::Ok(Some(_)) => return bad_output(call, "a number"),
         },
         ("add", _) => return bad_input(call, "a number to add"),
         _ => return bad_input(call, "add or read"),

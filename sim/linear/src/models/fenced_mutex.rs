@@ -2,10 +2,10 @@
 
 use super::mutex::{self, MutexOp};
 use crate::{
-    conversion::{Parsed, Reads, bad_answer},
+    conversion::{NilReads, Parsed, bad_output},
     model::Model,
     old_hints::forward_old_hints,
-    raw::{RawCall, RawEnd, Value},
+    raw::{RawCall, RawOutcome, Value},
 };
 
 /// A non-reentrant lock that gives each holder a fencing token. It starts free.
@@ -79,14 +79,14 @@ impl Model for FencedMutex {
     forward_old_hints!(may_lose_hope, goes_with);
 }
 
-pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<MutexOp, Option<i64>> {
+pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<MutexOp, Option<i64>> {
     let Some((input, _)) = mutex::parse(call, reads)? else {
         return Ok(None);
     };
     let token = match (&input, &call.end) {
-        (MutexOp::Acquire(_), RawEnd::Ok(Some(Value::Int(token)))) => Some(*token),
-        (MutexOp::Acquire(_), RawEnd::Ok(Some(other))) if *other != Value::Nil => {
-            return bad_answer(call, "a whole number, the token");
+        (MutexOp::Acquire(_), RawOutcome::Ok(Some(Value::Int(token)))) => Some(*token),
+        (MutexOp::Acquire(_), RawOutcome::Ok(Some(other))) if *other != Value::Nil => {
+            return bad_output(call, "a whole number, the token");
         }
         _ => None,
     };

@@ -33,14 +33,14 @@ pub use stack::Stack;
 pub use unordered_queue::UnorderedQueue;
 
 use crate::{
-    check::{Judged, Options, judge},
-    conversion::Unreadable,
+    check::{CheckResult, Options, check_history},
+    conversion::UnsupportedCall,
     raw::RawHistory,
     txn::{self, Workload},
 };
 
 /// A built-in model that can be selected by name.
-pub struct Named {
+pub struct NamedModel {
     /// The model's name, such as `register`.
     pub name: &'static str,
     /// A short description for help texts.
@@ -48,14 +48,14 @@ pub struct Named {
     /// Whether the model supports [`Options::initial`].
     pub initial: bool,
     /// Checks a history against the model.
-    pub judge: fn(&RawHistory, &mut Options<'_>) -> Result<Judged, Unreadable>,
+    pub judge: fn(&RawHistory, &mut Options<'_>) -> Result<CheckResult, UnsupportedCall>,
 }
 
 /// All built-in models.
 ///
 /// # Examples
 /// ```
-/// use squall_linear::{Found, MODELS, Options, formats};
+/// use squall_linear::{HistoryVerdict, MODELS, Options, formats};
 ///
 /// let file = "
 ///     0 :invoke :enqueue 1
@@ -65,33 +65,33 @@ pub struct Named {
 /// let (_, history) = formats::read(file, Default::default())?;
 /// let queue = MODELS.iter().find(|model| model.name == "queue").unwrap();
 /// let result = (queue.judge)(&history, &mut Options::default())?;
-/// assert!(matches!(result.verdict, Found::Linearizable(_)));
+/// assert!(matches!(result.verdict, HistoryVerdict::Linearizable(_)));
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 // As a `const`, its closures would be compiled in the crate that uses it, which may not be
 // optimised (ADR 22).
-pub static MODELS: &[Named] = &[
-    Named {
+pub static MODELS: &[NamedModel] = &[
+    NamedModel {
         name: "register",
         about: "A single value with read, write and cas. Starts as nil (--initial). Keys are \
                 checked separately",
         initial: true,
         judge: register::check_raw,
     },
-    Named {
+    NamedModel {
         name: "cas-register",
         about: "Another name for register, as in porcupine and Knossos",
         initial: true,
         judge: register::check_raw,
     },
-    Named {
+    NamedModel {
         name: "multi-register",
         about: "Several registers with atomic transactions of reads and writes. All start as nil \
                 (--initial)",
         initial: true,
         judge: |history, options| {
             let initial = options.initial.clone();
-            judge(
+            check_history(
                 move |_, _| vec![MultiRegister::new(initial.clone())],
                 multi_register::parse,
                 false,
@@ -100,7 +100,7 @@ pub static MODELS: &[Named] = &[
             )
         },
     },
-    Named {
+    NamedModel {
         name: "append-kv",
         about: "String values with get, put and append. They start empty. Keys are checked \
                 separately",
@@ -110,7 +110,7 @@ pub static MODELS: &[Named] = &[
                 .calls
                 .iter()
                 .any(|call| matches!(&*call.kind, "put" | "write"));
-            judge(
+            check_history(
                 move |_, _| vec![AppendKv { grows }],
                 append_kv::parse,
                 true,
@@ -119,14 +119,16 @@ pub static MODELS: &[Named] = &[
             )
         },
     },
-    Named {
+    NamedModel {
         name: "set",
         about: "A linearizable set with add, remove, contains and read. Starts empty. Keys are \
                 checked separately",
         initial: false,
-        judge: |history, options| judge(|_, _| vec![Set], set::parse, true, history, options),
+        judge: |history, options| {
+            check_history(|_, _| vec![Set], set::parse, true, history, options)
+        },
     },
-    Named {
+    NamedModel {
         name: "set-full",
         about: "A set with add and read whose reads may lag, as Jepsen's set-full without \
                 :linearizable?. Invalid if the final read lacks an element that was acknowledged \
@@ -134,24 +136,24 @@ pub static MODELS: &[Named] = &[
         initial: false,
         judge: set_full::check_raw,
     },
-    Named {
+    NamedModel {
         name: "queue",
         about: "A FIFO queue with enqueue, dequeue and drain. Starts empty. Keys are checked \
                 separately",
         initial: false,
         judge: |history, options| {
             queue::expand_drains(history, |history| {
-                judge(|_, _| vec![Queue], queue::parse, true, history, options)
+                check_history(|_, _| vec![Queue], queue::parse, true, history, options)
             })
         },
     },
-    Named {
+    NamedModel {
         name: "unordered-queue",
         about: "Like queue, but a dequeue may return any element",
         initial: false,
         judge: |history, options| {
             queue::expand_drains(history, |history| {
-                judge(
+                check_history(
                     |_, _| vec![UnorderedQueue],
                     unordered_queue::parse,
                     true,
@@ -161,13 +163,13 @@ pub static MODELS: &[Named] = &[
             })
         },
     },
-    Named {
+    NamedModel {
         name: "priority-queue",
         about: "Like queue, but a dequeue returns the smallest element",
         initial: false,
         judge: |history, options| {
             queue::expand_drains(history, |history| {
-                judge(
+                check_history(
                     |_, _| vec![PriorityQueue],
                     priority_queue::parse,
                     true,
@@ -177,20 +179,22 @@ pub static MODELS: &[Named] = &[
             })
         },
     },
-    Named {
+    NamedModel {
         name: "stack",
         about: "A stack with push and pop. Starts empty. Keys are checked separately",
         initial: false,
-        judge: |history, options| judge(|_, _| vec![Stack], stack::parse, true, history, options),
+        judge: |history, options| {
+            check_history(|_, _| vec![Stack], stack::parse, true, history, options)
+        },
     },
-    Named {
+    NamedModel {
         name: "counter",
         about: "An integer with add and read that never wraps around. Starts at 0 (--initial). \
                 Keys are checked separately",
         initial: true,
         judge: counter::check_raw,
     },
-    Named {
+    NamedModel {
         name: "bank",
         about: "Accounts with transfer {:from :to :amount} and a read of all balances. As in \
                 Jepsen, reads must have a constant total and no nil or negative balance \
@@ -200,19 +204,21 @@ pub static MODELS: &[Named] = &[
         initial: true,
         judge: bank::check_raw,
     },
-    Named {
+    NamedModel {
         name: "mutex",
         about: "A non-reentrant lock with acquire and release. Only the process that holds it may \
                 release it. Starts free",
         initial: false,
-        judge: |history, options| judge(|_, _| vec![Mutex], mutex::parse, true, history, options),
+        judge: |history, options| {
+            check_history(|_, _| vec![Mutex], mutex::parse, true, history, options)
+        },
     },
-    Named {
+    NamedModel {
         name: "mutex-without-owners",
         about: "A lock that any process may release, as Knossos's mutex. Starts free",
         initial: false,
         judge: |history, options| {
-            judge(
+            check_history(
                 |_, _| vec![Semaphore { permits: 1 }],
                 semaphore::parse,
                 true,
@@ -221,12 +227,12 @@ pub static MODELS: &[Named] = &[
             )
         },
     },
-    Named {
+    NamedModel {
         name: "reentrant-mutex",
         about: "Like mutex, but the holder may acquire it again and must release it as many times",
         initial: false,
         judge: |history, options| {
-            judge(
+            check_history(
                 |_, _| vec![ReentrantMutex],
                 reentrant_mutex::parse,
                 true,
@@ -235,12 +241,12 @@ pub static MODELS: &[Named] = &[
             )
         },
     },
-    Named {
+    NamedModel {
         name: "fenced-mutex",
         about: "Like mutex, but acquire returns a fencing token greater than all earlier ones",
         initial: false,
         judge: |history, options| {
-            judge(
+            check_history(
                 |_, _| vec![FencedMutex],
                 fenced_mutex::parse,
                 true,
@@ -249,14 +255,14 @@ pub static MODELS: &[Named] = &[
             )
         },
     },
-    Named {
+    NamedModel {
         name: "semaphore",
         about: "Permits with acquire and release by any process. --initial gives their number. \
                 All start free",
         initial: true,
         judge: semaphore::check_raw,
     },
-    Named {
+    NamedModel {
         name: "list-append",
         about: "Elle's transactions of [append k v] and [r k [v ...]], checked at an --isolation \
                 level. Lists start empty, and the values of a key must be unique",
@@ -270,7 +276,7 @@ pub static MODELS: &[Named] = &[
             )
         },
     },
-    Named {
+    NamedModel {
         name: "rw-register",
         about: "Elle's transactions of [w k v] and [r k v], checked at an --isolation level. \
                 Registers start as nil, and the values of a key must be unique",

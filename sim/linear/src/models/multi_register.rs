@@ -2,11 +2,11 @@
 
 use crate::{
     call::CallId,
-    conversion::{Initial, Parsed, Reads, bad_answer, bad_input},
+    conversion::{InitialState, NilReads, Parsed, bad_input, bad_output},
     decision::Watchdog,
-    model::{CallOf, Model, Nature, Outright},
+    model::{CallOf, Model, OpKind, Refutation},
     old_hints::forward_old_hints,
-    raw::{RawCall, RawEnd, Value},
+    raw::{RawCall, RawOutcome, Value},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,11 +24,11 @@ pub enum Step {
 ///
 /// A call is a list of `[read k v]` and `[write k v]` steps that are applied in order, so a read
 /// observes the earlier writes of its own transaction. A plain `read` or `write` is a transaction
-/// of one step. Under [`Reads::NilIsUnknown`], a read of nil is always legal.
+/// of one step. Under [`NilReads::NilIsUnknown`], a read of nil is always legal.
 #[derive(Clone, Default)]
 pub struct MultiRegister {
     /// The initial values of the registers.
-    pub initial: Initial,
+    pub initial: InitialState,
     /// The registers that the history is restricted to, if any. A call that writes all of them
     /// overwrites the state.
     only: Option<BTreeSet<Value>>,
@@ -40,13 +40,13 @@ pub struct MultiRegister {
 #[doc(hidden)]
 #[allow(non_upper_case_globals, reason = "it stands in for a unit struct")]
 pub const MultiRegister: MultiRegister = MultiRegister {
-    initial: Initial::Default,
+    initial: InitialState::Default,
     only: None,
 };
 
 impl MultiRegister {
     /// Creates registers with these initial values.
-    pub fn new(initial: Initial) -> Self {
+    pub fn new(initial: InitialState) -> Self {
         MultiRegister {
             initial,
             only: None,
@@ -59,7 +59,7 @@ impl MultiRegister {
 
     /// Returns the initial value of a register.
     pub(super) fn initial_value(&self, key: &Value) -> &Value {
-        self.initial.of(Some(key)).unwrap_or(&Value::Nil)
+        self.initial.value_of(Some(key)).unwrap_or(&Value::Nil)
     }
 }
 
@@ -98,7 +98,7 @@ impl Model for MultiRegister {
         Some(next)
     }
 
-    fn op_kind(&self, input: &Vec<Step>, output: Option<&()>) -> Nature {
+    fn op_kind(&self, input: &Vec<Step>, output: Option<&()>) -> OpKind {
         // Without a response, the reads observed nothing and are ignored.
         let seen = |step: &Step| output.is_some() || matches!(step, Step::Write(..));
         let input: Vec<&Step> = input.iter().filter(|step| seen(step)).collect();
@@ -109,12 +109,12 @@ impl Model for MultiRegister {
                 .any(|step| matches!(step, Step::Write(written, _) if written == key))
         };
         match (input.iter().all(reads), input.iter().any(reads)) {
-            (true, _) => Nature::Observes,
+            (true, _) => OpKind::Observes,
             (_, false) if self.only.as_ref().is_some_and(|all| all.iter().all(writes)) => {
-                Nature::Overwrites
+                OpKind::Overwrites
             }
-            (_, false) => Nature::Adds,
-            _ => Nature::Changes,
+            (_, false) => OpKind::Adds,
+            _ => OpKind::Changes,
         }
     }
 
@@ -169,7 +169,7 @@ impl Model for MultiRegister {
         calls: &[CallOf<Self>],
         last: CallId,
         watchdog: Watchdog<'_>,
-    ) -> Option<Outright> {
+    ) -> Option<Refutation> {
         super::backwards::refute_prefix(self, calls, last, watchdog)
     }
 
@@ -196,7 +196,7 @@ impl Model for MultiRegister {
     forward_old_hints!(may_lose_hope, nature, of_parts, goes_with, without_order);
 }
 
-fn steps(value: &Value, reads: Reads) -> Option<Vec<Step>> {
+fn steps(value: &Value, reads: NilReads) -> Option<Vec<Step>> {
     let Value::List(all) = value else { return None };
     let step = |step: &Value| {
         let Value::List(words) = step else {
@@ -210,7 +210,7 @@ fn steps(value: &Value, reads: Reads) -> Option<Vec<Step>> {
             return None;
         };
         match &**kind {
-            "r" | "read" if value == Value::Nil && reads == Reads::NilIsUnknown => {
+            "r" | "read" if value == Value::Nil && reads == NilReads::NilIsUnknown => {
                 Some(Step::Read(key, None))
             }
             "r" | "read" => Some(Step::Read(key, Some(value))),
@@ -221,13 +221,13 @@ fn steps(value: &Value, reads: Reads) -> Option<Vec<Step>> {
     all.iter().map(step).collect()
 }
 
-pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Vec<Step>, ()> {
-    if matches!(call.end, RawEnd::Failed(_)) {
+pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<Vec<Step>, ()> {
+    if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }
     let request = match (&*call.kind, &call.key) {
         ("read" | "get", Some(key)) => {
-            let seen = if let RawEnd::Ok(Some(value)) = &call.end {
+            let seen = if let RawOutcome::Ok(Some(value)) = &call.end {
                 Some(value.clone())
             } else {
                 None
@@ -235,7 +235,7 @@ pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Vec<Step>, ()> {
             return Ok(Some((
                 vec![Step::Read(
                     key.clone(),
-                    seen.filter(|v| *v != Value::Nil || reads == Reads::NilIsSeen),
+                    seen.filter(|v| *v != Value::Nil || reads == NilReads::NilIsSeen),
                 )],
                 Some(()),
             )));
@@ -249,14 +249,14 @@ pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<Vec<Step>, ()> {
         ("txn" | "read" | "write", _) => &call.input,
         _ => return bad_input(call, "txn, read or write"),
     };
-    let seen = if let RawEnd::Ok(Some(value)) = &call.end {
+    let seen = if let RawOutcome::Ok(Some(value)) = &call.end {
         value
     } else {
         request
     };
     match (steps(seen, reads), steps(request, reads)) {
         (Some(steps), Some(_)) => Ok(Some((steps, Some(())))),
-        (None, Some(_)) => bad_answer(call, "a list of `[read k v]` and `[write k v]`"),
+        (None, Some(_)) => bad_output(call, "a list of `[read k v]` and `[write k v]`"),
         _ => bad_input(call, "a list of `[read k v]` and `[write k v]`"),
     }
 }

@@ -1,10 +1,10 @@
 //! The model `mutex`.
 
 use crate::{
-    conversion::{Parsed, Reads, bad_input},
+    conversion::{NilReads, Parsed, bad_input},
     model::{CallOf, Model},
     old_hints::forward_old_hints,
-    raw::{RawCall, RawEnd, Value},
+    raw::{RawCall, RawOutcome, Value},
 };
 use std::collections::BTreeMap;
 
@@ -113,8 +113,8 @@ impl Model for Mutex {
     forward_old_hints!(may_lose_hope, goes_with);
 }
 
-pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<MutexOp, ()> {
-    if matches!(call.end, RawEnd::Failed(_)) {
+pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<MutexOp, ()> {
+    if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }
     Ok(Some(match &*call.kind {

@@ -2,8 +2,8 @@
 
 use super::queue::{self, QueueOp};
 use crate::{
-    conversion::{Parsed, Reads},
-    model::{Model, Nature},
+    conversion::{NilReads, Parsed},
+    model::{Model, OpKind},
     old_hints::forward_old_hints,
     raw::{RawCall, Value},
 };
@@ -61,7 +61,7 @@ impl Model for PriorityQueue {
         Some(next)
     }
 
-    fn op_kind(&self, input: &QueueOp, output: Option<&Value>) -> Nature {
+    fn op_kind(&self, input: &QueueOp, output: Option<&Value>) -> OpKind {
         super::Queue.op_kind(input, output)
     }
 
@@ -102,6 +102,6 @@ impl Model for PriorityQueue {
     forward_old_hints!(may_lose_hope, nature, goes_with);
 }
 
-pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<QueueOp, Value> {
+pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<QueueOp, Value> {
     queue::parse(call, reads)
 }

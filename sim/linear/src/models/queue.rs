@@ -2,12 +2,12 @@
 
 use crate::{
     call::{Call, CallId, NEVER},
-    check::Judged,
-    conversion::{Parsed, Reads, Unreadable, bad_answer, bad_input},
-    model::{CallOf, Model, Nature, SettledOf, Suspects},
+    check::CheckResult,
+    conversion::{NilReads, Parsed, UnsupportedCall, bad_input, bad_output},
+    model::{CallOf, Model, OpKind, SimplifiedOf, Suspects},
     old_hints::forward_old_hints,
     persistent::Fifo,
-    raw::{RawCall, RawEnd, RawHistory, Value},
+    raw::{RawCall, RawHistory, RawOutcome, Value},
     refute::{Lifetime, SUSPECTS_MAX, lifetimes},
     simplify::{CollectionEffect, RemovalOrder, RemovalTimes, construct_queue_order, simplify},
 };
@@ -70,13 +70,13 @@ impl Model for Queue {
         }
     }
 
-    fn op_kind(&self, input: &QueueOp, output: Option<&Value>) -> Nature {
+    fn op_kind(&self, input: &QueueOp, output: Option<&Value>) -> OpKind {
         match (input, output) {
-            (QueueOp::Dequeue, Some(Value::Nil)) => Nature::Observes,
+            (QueueOp::Dequeue, Some(Value::Nil)) => OpKind::Observes,
             (QueueOp::Dequeue, Some(_)) | (QueueOp::Lose(_) | QueueOp::EnqueueBehind(..), _) => {
-                Nature::Changes
+                OpKind::Changes
             }
-            (QueueOp::Enqueue(_), _) | (QueueOp::Dequeue, None) => Nature::Adds,
+            (QueueOp::Enqueue(_), _) | (QueueOp::Dequeue, None) => OpKind::Adds,
         }
     }
 
@@ -133,7 +133,7 @@ impl Model for Queue {
         construct_queue_order(calls, effect)
     }
 
-    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
+    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>> {
         let mut simplified = simplify::<Self>(calls, RemovalOrder::Oldest, effect, |of| {
             QueueOp::Lose(Arc::new(of.clone()))
         })?;
@@ -234,8 +234,8 @@ pub(super) fn effect(call: &Call<QueueOp, Value>) -> CollectionEffect<'_> {
 /// span the drain's interval and may take effect in any order.
 pub(super) fn expand_drains(
     history: &RawHistory,
-    check: impl FnOnce(&RawHistory) -> Result<Judged, Unreadable>,
-) -> Result<Judged, Unreadable> {
+    check: impl FnOnce(&RawHistory) -> Result<CheckResult, UnsupportedCall>,
+) -> Result<CheckResult, UnsupportedCall> {
     if !history.calls.iter().any(|call| &*call.kind == "drain") {
         return check(history);
     }
@@ -261,10 +261,10 @@ pub(super) fn expand_drains(
             next += 1;
         };
         let taken = match &call.end {
-            RawEnd::Ok(Some(Value::List(taken))) => &taken[..],
-            RawEnd::Ok(Some(Value::Nil)) | RawEnd::Failed(_) => &[],
+            RawOutcome::Ok(Some(Value::List(taken))) => &taken[..],
+            RawOutcome::Ok(Some(Value::Nil)) | RawOutcome::Failed(_) => &[],
             // An indeterminate drain may have taken every value that was ever enqueued.
-            RawEnd::Unknown => {
+            RawOutcome::Unknown => {
                 for _ in history.calls.iter().filter(|call| &*call.kind == "enqueue") {
                     push(RawCall {
                         kind: "dequeue".into(),
@@ -273,12 +273,12 @@ pub(super) fn expand_drains(
                 }
                 continue;
             }
-            RawEnd::Ok(_) => return bad_answer(call, "a list of the dequeued values"),
+            RawOutcome::Ok(_) => return bad_output(call, "a list of the dequeued values"),
         };
         for value in taken {
             push(RawCall {
                 kind: "dequeue".into(),
-                end: RawEnd::Ok(Some(value.clone())),
+                end: RawOutcome::Ok(Some(value.clone())),
                 ..call.clone()
             });
         }
@@ -290,19 +290,19 @@ pub(super) fn expand_drains(
     Ok(judged.map_ids(|id| drains.get(&id).copied().unwrap_or(id)))
 }
 
-pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<QueueOp, Value> {
-    let failed = matches!(call.end, RawEnd::Failed(_));
+pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<QueueOp, Value> {
+    let failed = matches!(call.end, RawOutcome::Failed(_));
     Ok(Some(match &*call.kind {
         "enqueue" if failed => return Ok(None),
         "enqueue" => (QueueOp::Enqueue(call.input.clone()), Some(Value::Nil)),
         "dequeue" => match &call.end {
-            RawEnd::Ok(Some(value)) => (QueueOp::Dequeue, Some(value.clone())),
-            RawEnd::Ok(None) | RawEnd::Unknown => (QueueOp::Dequeue, None),
+            RawOutcome::Ok(Some(value)) => (QueueOp::Dequeue, Some(value.clone())),
+            RawOutcome::Ok(None) | RawOutcome::Unknown => (QueueOp::Dequeue, None),
             // A failure with the reason `empty` observed an empty queue.
-            RawEnd::Failed(Some(Value::Text(why))) if &**why == "empty" => {
+            RawOutcome::Failed(Some(Value::Text(why))) if &**why == "empty" => {
                 (QueueOp::Dequeue, Some(Value::Nil))
             }
-            RawEnd::Failed(_) => return Ok(None),
+            RawOutcome::Failed(_) => return Ok(None),
         },
         _ => return bad_input(call, "enqueue or dequeue"),
     }))

@@ -2,7 +2,7 @@
 
 use super::mutex::{self, MutexOp};
 use crate::{
-    conversion::{Parsed, Reads},
+    conversion::{NilReads, Parsed},
     model::Model,
     old_hints::forward_old_hints,
     raw::{RawCall, Value},
@@ -72,6 +72,6 @@ impl Model for ReentrantMutex {
     forward_old_hints!(may_lose_hope, goes_with);
 }
 
-pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<MutexOp, ()> {
+pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<MutexOp, ()> {
     mutex::parse(call, reads)
 }

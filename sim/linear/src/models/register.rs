@@ -2,12 +2,12 @@
 
 use crate::{
     call::NEVER,
-    check::{Judged, Options, check_erased},
-    conversion::{Initial, Parsed, Reads, Unreadable, bad_answer, bad_input},
+    check::{CheckResult, Options, check_erased},
+    conversion::{InitialState, NilReads, Parsed, UnsupportedCall, bad_input, bad_output},
     erased::{Erased, OpaqueCall, RecentValues, typed},
-    model::{CallOf, Model, Nature},
+    model::{CallOf, Model, OpKind},
     old_hints::forward_old_hints,
-    raw::{RawCall, RawEnd, RawHistory, Value},
+    raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 use std::{fmt, hash::Hash};
 
@@ -91,18 +91,18 @@ impl<V: Clone + Eq + Hash + fmt::Display> Model for Register<V> {
         }
     }
 
-    fn op_kind(&self, input: &RegisterOp<V>, output: Option<&RegisterResponse<V>>) -> Nature {
+    fn op_kind(&self, input: &RegisterOp<V>, output: Option<&RegisterResponse<V>>) -> OpKind {
         match (input, output) {
             (RegisterOp::Read, _)
-            | (RegisterOp::Cas { .. }, Some(RegisterResponse::Swapped(false))) => Nature::Observes,
+            | (RegisterOp::Cas { .. }, Some(RegisterResponse::Swapped(false))) => OpKind::Observes,
             (RegisterOp::Cas { from, to }, Some(RegisterResponse::Swapped(true)) | None)
                 if from == to =>
             {
-                Nature::Observes
+                OpKind::Observes
             }
-            (RegisterOp::Write(_), Some(RegisterResponse::Written) | None) => Nature::Overwrites,
-            (RegisterOp::Cas { .. }, Some(RegisterResponse::Swapped(true)) | None) => Nature::Sets,
-            _ => Nature::Changes,
+            (RegisterOp::Write(_), Some(RegisterResponse::Written) | None) => OpKind::Overwrites,
+            (RegisterOp::Cas { .. }, Some(RegisterResponse::Swapped(true)) | None) => OpKind::Sets,
+            _ => OpKind::Changes,
         }
     }
 
@@ -157,22 +157,22 @@ impl<V: Clone + Eq + Hash + fmt::Display> Model for Register<V> {
 
 pub(super) fn parse(
     call: &RawCall,
-    reads: Reads,
+    reads: NilReads,
 ) -> Parsed<RegisterOp<Value>, RegisterResponse<Value>> {
-    let failed = matches!(call.end, RawEnd::Failed(_));
+    let failed = matches!(call.end, RawOutcome::Failed(_));
     let (input, output) = match &*call.kind {
         "read" | "get" => match &call.end {
-            RawEnd::Failed(_) => return Ok(None),
-            RawEnd::Ok(None) => (RegisterOp::Read, None),
+            RawOutcome::Failed(_) => return Ok(None),
+            RawOutcome::Ok(None) => (RegisterOp::Read, None),
             // In Knossos's convention, nil means that the result is unknown.
-            RawEnd::Ok(Some(Value::Nil)) if reads == Reads::NilIsUnknown => {
+            RawOutcome::Ok(Some(Value::Nil)) if reads == NilReads::NilIsUnknown => {
                 (RegisterOp::Read, None)
             }
-            RawEnd::Ok(Some(value)) => (
+            RawOutcome::Ok(Some(value)) => (
                 RegisterOp::Read,
                 Some(RegisterResponse::Holds(value.clone())),
             ),
-            RawEnd::Unknown => (RegisterOp::Read, None),
+            RawOutcome::Unknown => (RegisterOp::Read, None),
         },
         "write" | "put" if failed => return Ok(None),
         "write" | "put" => (
@@ -187,15 +187,17 @@ pub(super) fn parse(
                 return bad_input(call, "`[from to]`");
             };
             let output = match &call.end {
-                RawEnd::Ok(None) => RegisterResponse::Swapped(true),
-                RawEnd::Ok(Some(Value::Bool(yes))) => RegisterResponse::Swapped(*yes),
-                RawEnd::Ok(Some(value)) if *value == call.input => RegisterResponse::Swapped(true),
-                RawEnd::Ok(Some(_)) => return bad_answer(call, "true or false"),
+                RawOutcome::Ok(None) => RegisterResponse::Swapped(true),
+                RawOutcome::Ok(Some(Value::Bool(yes))) => RegisterResponse::Swapped(*yes),
+                RawOutcome::Ok(Some(value)) if *value == call.input => {
+                    RegisterResponse::Swapped(true)
+                }
+                RawOutcome::Ok(Some(_)) => return bad_output(call, "true or false"),
                 // As in Jepsen, a failed call had no effect. The reason `false` also says that it
                 // observed another value.
-                RawEnd::Failed(Some(Value::Bool(false))) => RegisterResponse::Swapped(false),
-                RawEnd::Failed(_) => return Ok(None),
-                RawEnd::Unknown => RegisterResponse::Swapped(true),
+                RawOutcome::Failed(Some(Value::Bool(false))) => RegisterResponse::Swapped(false),
+                RawOutcome::Failed(_) => return Ok(None),
+                RawOutcome::Unknown => RegisterResponse::Swapped(true),
             };
             (
                 RegisterOp::Cas {
@@ -215,15 +217,15 @@ pub(super) fn parse(
 pub(super) fn check_raw(
     history: &RawHistory,
     options: &mut Options<'_>,
-) -> Result<Judged, Unreadable> {
+) -> Result<CheckResult, UnsupportedCall> {
     let initial = options.initial.clone();
     let models = move |key: Option<&Value>, calls: &[OpaqueCall]| match &initial {
-        Initial::Unknown => possible_initial_values(&typed(calls))
+        InitialState::Unknown => possible_initial_values(&typed(calls))
             .into_iter()
             .map(|value| Erased::plain(Register(value)))
             .collect(),
         initial => vec![Erased::plain(Register(
-            initial.of(key).cloned().unwrap_or(Value::Nil),
+            initial.value_of(key).cloned().unwrap_or(Value::Nil),
         ))],
     };
     // Register histories are the longest, so they avoid the copies and allocations of the generic

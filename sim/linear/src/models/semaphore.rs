@@ -1,11 +1,11 @@
 //! The models `semaphore` and `mutex-without-owners`.
 
 use crate::{
-    check::{Judged, Options, judge},
-    conversion::{Initial, Parsed, Reads, Unreadable, bad_input},
+    check::{CheckResult, Options, check_history},
+    conversion::{InitialState, NilReads, Parsed, UnsupportedCall, bad_input},
     model::Model,
     old_hints::forward_old_hints,
-    raw::{RawCall, RawEnd, RawHistory, Value},
+    raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 
 /// An operation on a semaphore.
@@ -68,8 +68,8 @@ impl Model for Semaphore {
     forward_old_hints!(may_lose_hope);
 }
 
-pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<SemaphoreOp, ()> {
-    if matches!(call.end, RawEnd::Failed(_)) {
+pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<SemaphoreOp, ()> {
+    if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }
     Ok(Some(match &*call.kind {
@@ -84,14 +84,17 @@ pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<SemaphoreOp, ()> {
 pub(super) fn check_raw(
     history: &RawHistory,
     options: &mut Options<'_>,
-) -> Result<Judged, Unreadable> {
-    let permits = |initial: &Initial| match initial {
-        Initial::Value(Value::Int(n)) => u64::try_from(*n).ok().filter(|n| *n > 0),
-        Initial::Default | Initial::Value(_) | Initial::Keys(_) | Initial::Unknown => None,
+) -> Result<CheckResult, UnsupportedCall> {
+    let permits = |initial: &InitialState| match initial {
+        InitialState::Value(Value::Int(n)) => u64::try_from(*n).ok().filter(|n| *n > 0),
+        InitialState::Default
+        | InitialState::Value(_)
+        | InitialState::Keys(_)
+        | InitialState::Unknown => None,
     };
     let Some(permits) = permits(&options.initial) else {
         let Some(first) = history.calls.first() else {
-            return judge(
+            return check_history(
                 |_, _| vec![Semaphore { permits: 1 }],
                 parse,
                 true,
@@ -101,13 +104,13 @@ pub(super) fn check_raw(
         };
         let what = "the number of permits is missing; give it with --initial, as in `--initial 3`"
             .to_string();
-        return Err(Unreadable {
+        return Err(UnsupportedCall {
             kind: first.kind.to_string(),
             process: first.process.clone(),
             what,
         });
     };
-    judge(
+    check_history(
         move |_, _| vec![Semaphore { permits }],
         parse,
         true,

@@ -2,11 +2,11 @@
 
 use crate::{
     call::NEVER,
-    conversion::{Parsed, Reads, bad_answer, bad_input},
-    model::{CallOf, Model, Nature, Suspects},
+    conversion::{NilReads, Parsed, bad_input, bad_output},
+    model::{CallOf, Model, OpKind, Suspects},
     old_hints::forward_old_hints,
     persistent::Members,
-    raw::{RawCall, RawEnd, Value},
+    raw::{RawCall, RawOutcome, Value},
     refute::SUSPECTS_MAX,
 };
 use rustc_hash::FxHashMap;
@@ -79,11 +79,11 @@ impl Model for Set {
         }
     }
 
-    fn op_kind(&self, input: &SetOp, output: Option<&SetResponse>) -> Nature {
+    fn op_kind(&self, input: &SetOp, output: Option<&SetResponse>) -> OpKind {
         match (input, output) {
-            (SetOp::Contains(_) | SetOp::Read, _) => Nature::Observes,
-            (_, Some(SetResponse::Done) | None) => Nature::Adds,
-            _ => Nature::Changes,
+            (SetOp::Contains(_) | SetOp::Read, _) => OpKind::Observes,
+            (_, Some(SetResponse::Done) | None) => OpKind::Adds,
+            _ => OpKind::Changes,
         }
     }
 
@@ -265,11 +265,11 @@ fn format_members<'v>(members: impl IntoIterator<Item = &'v Value>) -> String {
 /// The maximum number of members that a message lists.
 const SHOWN_MAX: usize = 100;
 
-pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<SetOp, SetResponse> {
-    if matches!(call.end, RawEnd::Failed(_)) {
+pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<SetOp, SetResponse> {
+    if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }
-    let response = if let RawEnd::Ok(Some(value)) = &call.end {
+    let response = if let RawOutcome::Ok(Some(value)) = &call.end {
         Some(value)
     } else {
         None
@@ -282,12 +282,12 @@ pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<SetOp, SetResponse> {
             (SetOp::Contains(value), Some(SetResponse::Has(*yes)))
         }
         ("contains", None) => (SetOp::Contains(value), None),
-        ("contains", _) => return bad_answer(call, "true or false"),
+        ("contains", _) => return bad_output(call, "true or false"),
         ("read", Some(Value::List(members))) => {
             (SetOp::Read, Some(SetResponse::Members(sorted(members))))
         }
         ("read", Some(Value::Nil) | None) => (SetOp::Read, None),
-        ("read", _) => return bad_answer(call, "a list"),
+        ("read", _) => return bad_output(call, "a list"),
         _ => return bad_input(call, "add, remove, contains or read"),
     }))
 }

@@ -10,11 +10,11 @@
 
 use crate::{
     call::{Call, NEVER},
-    check::{Found, Judged, Options},
-    conversion::{Unreadable, bad_answer, bad_input},
+    check::{CheckResult, HistoryVerdict, Options},
+    conversion::{UnsupportedCall, bad_input, bad_output},
     explain::Counterexample,
-    model::Outright,
-    raw::{RawCall, RawEnd, RawHistory, Remark, Value},
+    model::Refutation,
+    raw::{RawCall, RawHistory, RawOutcome, Remark, Value},
 };
 use rustc_hash::FxHashMap;
 use squall_collections::LookupSet;
@@ -51,7 +51,10 @@ struct Summary {
     violation: Option<Counterexample>,
 }
 
-pub(super) fn check_raw(history: &RawHistory, _: &mut Options<'_>) -> Result<Judged, Unreadable> {
+pub(super) fn check_raw(
+    history: &RawHistory,
+    _: &mut Options<'_>,
+) -> Result<CheckResult, UnsupportedCall> {
     let mut keys: BTreeMap<Option<&Value>, Vec<&RawCall>> = BTreeMap::new();
     history
         .calls
@@ -60,12 +63,12 @@ pub(super) fn check_raw(history: &RawHistory, _: &mut Options<'_>) -> Result<Jud
     let calls = history
         .calls
         .iter()
-        .filter(|call| !matches!(call.end, RawEnd::Failed(_)))
+        .filter(|call| !matches!(call.end, RawOutcome::Failed(_)))
         .count();
-    let mut judged = Judged {
+    let mut judged = CheckResult {
         calls,
         keys: keys.len().max(1),
-        verdict: Found::Linearizable(vec![]),
+        verdict: HistoryVerdict::Linearizable(vec![]),
         remarks: vec![],
     };
     let mut unexpected = 0;
@@ -73,12 +76,12 @@ pub(super) fn check_raw(history: &RawHistory, _: &mut Options<'_>) -> Result<Jud
         let summary = summarize(*key, calls)?;
         unexpected += summary.unexpected;
         if let Some(violation) = summary.violation {
-            judged.verdict = Found::Not(Box::new(violation));
+            judged.verdict = HistoryVerdict::Not(Box::new(violation));
             break;
         }
         if summary.stable == 0 {
             let of = key.map_or(String::new(), |key| format!(" of key {key}"));
-            judged.verdict = Found::Unknown(format!(
+            judged.verdict = HistoryVerdict::Unknown(format!(
                 "no element{of} was lost, but no final read confirmed one either"
             ));
         }
@@ -95,7 +98,7 @@ pub(super) fn check_raw(history: &RawHistory, _: &mut Options<'_>) -> Result<Jud
     Ok(crate::check::require_success(history, judged))
 }
 
-fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unreadable> {
+fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, UnsupportedCall> {
     let mut elements: FxHashMap<&Value, Element<'_>> = FxHashMap::default();
     let mut reads: Vec<(&RawCall, &[Value])> = vec![];
     for &call in calls {
@@ -108,18 +111,18 @@ fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unreada
                     failed: true,
                 });
                 element.add = call;
-                element.failed &= matches!(end, RawEnd::Failed(_));
+                element.failed &= matches!(end, RawOutcome::Failed(_));
             }
-            ("read", RawEnd::Ok(Some(Value::List(members)))) => reads.push((call, members)),
-            ("read", RawEnd::Ok(Some(Value::Nil))) => reads.push((call, &[])),
-            ("read", RawEnd::Ok(Some(_))) => return bad_answer(call, "a list"),
+            ("read", RawOutcome::Ok(Some(Value::List(members)))) => reads.push((call, members)),
+            ("read", RawOutcome::Ok(Some(Value::Nil))) => reads.push((call, &[])),
+            ("read", RawOutcome::Ok(Some(_))) => return bad_output(call, "a list"),
             ("read", _) => {}
             _ => return bad_input(call, "add or read"),
         }
     }
     for &add in calls
         .iter()
-        .filter(|call| &*call.kind == "add" && matches!(call.end, RawEnd::Ok(_)))
+        .filter(|call| &*call.kind == "add" && matches!(call.end, RawOutcome::Ok(_)))
     {
         elements
             .get_mut(&add.input)
@@ -204,7 +207,7 @@ fn violation(key: Option<&Value>, calls: &[&RawCall], why: String) -> Counterexa
         returned: call.returned,
     };
     let ids: Vec<_> = calls.iter().map(|call| call.id).collect();
-    let found = Outright {
+    let found = Refutation {
         call: ids[ids.len() - 1],
         calls: ids,
         possible: String::new(),

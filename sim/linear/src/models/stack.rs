@@ -2,11 +2,11 @@
 
 use crate::{
     call::{Call, NEVER},
-    conversion::{Parsed, Reads, bad_input},
-    model::{CallOf, Model, Nature, SettledOf, Suspects},
+    conversion::{NilReads, Parsed, bad_input},
+    model::{CallOf, Model, OpKind, SimplifiedOf, Suspects},
     old_hints::forward_old_hints,
     persistent::Lifo,
-    raw::{RawCall, RawEnd, Value},
+    raw::{RawCall, RawOutcome, Value},
     refute::{Lifetime, SUSPECTS_MAX, lifetimes},
     simplify::{CollectionEffect, RemovalOrder, RemovalTimes, simplify},
 };
@@ -66,13 +66,13 @@ impl Model for Stack {
         }
     }
 
-    fn op_kind(&self, input: &StackOp, output: Option<&Value>) -> Nature {
+    fn op_kind(&self, input: &StackOp, output: Option<&Value>) -> OpKind {
         match (input, output) {
-            (StackOp::Pop, Some(Value::Nil)) => Nature::Observes,
+            (StackOp::Pop, Some(Value::Nil)) => OpKind::Observes,
             (StackOp::Pop, Some(_)) | (StackOp::Lose(_) | StackOp::PushOver(..), _) => {
-                Nature::Changes
+                OpKind::Changes
             }
-            (StackOp::Push(_), _) | (StackOp::Pop, None) => Nature::Adds,
+            (StackOp::Push(_), _) | (StackOp::Pop, None) => OpKind::Adds,
         }
     }
 
@@ -104,7 +104,7 @@ impl Model for Stack {
         }
     }
 
-    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
+    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>> {
         let mut simplified = simplify::<Self>(calls, RemovalOrder::Newest, effect, |of| {
             StackOp::Lose(Arc::new(of.clone()))
         })?;
@@ -215,14 +215,16 @@ fn effect(call: &Call<StackOp, Value>) -> CollectionEffect<'_> {
     }
 }
 
-pub(super) fn parse(call: &RawCall, _: Reads) -> Parsed<StackOp, Value> {
-    let failed = matches!(call.end, RawEnd::Failed(_));
+pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<StackOp, Value> {
+    let failed = matches!(call.end, RawOutcome::Failed(_));
     Ok(Some(match &*call.kind {
         "push" | "pop" if failed => return Ok(None),
         "push" => (StackOp::Push(call.input.clone()), Some(Value::Nil)),
         "pop" => match &call.end {
-            RawEnd::Ok(Some(value)) => (StackOp::Pop, Some(value.clone())),
-            RawEnd::Ok(None) | RawEnd::Unknown | RawEnd::Failed(_) => (StackOp::Pop, None),
+            RawOutcome::Ok(Some(value)) => (StackOp::Pop, Some(value.clone())),
+            RawOutcome::Ok(None) | RawOutcome::Unknown | RawOutcome::Failed(_) => {
+                (StackOp::Pop, None)
+            }
         },
         _ => return bad_input(call, "push or pop"),
     }))

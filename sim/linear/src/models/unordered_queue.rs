@@ -2,8 +2,8 @@
 
 use super::queue::{self, QueueOp};
 use crate::{
-    conversion::{Parsed, Reads},
-    model::{CallOf, Model, Nature, SettledOf},
+    conversion::{NilReads, Parsed},
+    model::{CallOf, Model, OpKind, SimplifiedOf},
     old_hints::forward_old_hints,
     raw::{RawCall, Value},
     simplify::{RemovalOrder, simplify},
@@ -68,12 +68,12 @@ impl Model for UnorderedQueue {
         Some((next, *taken))
     }
 
-    fn op_kind(&self, input: &QueueOp, output: Option<&Value>) -> Nature {
+    fn op_kind(&self, input: &QueueOp, output: Option<&Value>) -> OpKind {
         match (input, output) {
             (QueueOp::Enqueue(_), _)
             | (QueueOp::Dequeue, None)
-            | (QueueOp::EnqueueBehind(..) | QueueOp::Lose(_), _) => Nature::Adds,
-            (QueueOp::Dequeue, Some(_)) => Nature::Changes,
+            | (QueueOp::EnqueueBehind(..) | QueueOp::Lose(_), _) => OpKind::Adds,
+            (QueueOp::Dequeue, Some(_)) => OpKind::Changes,
         }
     }
 
@@ -90,7 +90,7 @@ impl Model for UnorderedQueue {
         super::Queue.restrict(input, output, kept)
     }
 
-    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SettledOf<Self>> {
+    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>> {
         simplify::<Self>(calls, RemovalOrder::Any, queue::effect, |_| {
             QueueOp::Dequeue
         })
@@ -116,6 +116,6 @@ impl Model for UnorderedQueue {
     forward_old_hints!(may_lose_hope, nature, settled);
 }
 
-pub(super) fn parse(call: &RawCall, reads: Reads) -> Parsed<QueueOp, Value> {
+pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<QueueOp, Value> {
     queue::parse(call, reads)
 }

@@ -21,7 +21,7 @@
 //! # Examples
 //! ```
 //! use squall_linear::txn::{Level, Workload, check};
-//! use squall_linear::{Found, Options, formats};
+//! use squall_linear::{HistoryVerdict, Options, formats};
 //!
 //! // A process reads a value that it has already overwritten.
 //! let file = "
@@ -35,9 +35,9 @@
 //! let verdict = |level| {
 //!     check(&history, Workload::RwRegister, level, &mut Options::default()).unwrap().verdict
 //! };
-//! assert!(matches!(verdict(Level::Serializable), Found::Linearizable(_)));
+//! assert!(matches!(verdict(Level::Serializable), HistoryVerdict::Linearizable(_)));
 //!
-//! let Found::Anomalies(anomalies) = verdict(Level::StrongSessionSerializable) else {
+//! let HistoryVerdict::Anomalies(anomalies) = verdict(Level::StrongSessionSerializable) else {
 //!     panic!("the read violates process order");
 //! };
 //! assert_eq!(anomalies[0].kind, "G-single-process");
@@ -61,8 +61,8 @@ pub use level::Level;
 pub use parse::Workload;
 
 use crate::{
-    check::{Found, Judged, Options, require_success},
-    conversion::Unreadable,
+    check::{CheckResult, HistoryVerdict, Options, require_success},
+    conversion::UnsupportedCall,
     raw::{RawHistory, Remark},
 };
 use level::{Rules, Strength};
@@ -83,7 +83,7 @@ pub fn check(
     workload: Workload,
     level: Level,
     options: &mut Options<'_>,
-) -> Result<Judged, Unreadable> {
+) -> Result<CheckResult, UnsupportedCall> {
     let txns = Txns::parse(history, workload)?;
     Ok(require_success(
         history,
@@ -96,7 +96,7 @@ fn check_within(
     level: Level,
     budget: Budget,
     options: &mut Options<'_>,
-) -> Result<Judged, Unreadable> {
+) -> Result<CheckResult, UnsupportedCall> {
     let rules = level.rules();
     let (versions, findings) = reads::resolve(txns, rules.strength)?;
     let calls = versions
@@ -112,7 +112,7 @@ fn check_within(
             line: None,
         });
     }
-    let judged = |verdict| Judged {
+    let judged = |verdict| CheckResult {
         calls,
         keys: txns.keys.len().max(1),
         verdict,
@@ -128,7 +128,7 @@ fn check_within(
             (Some(cycles::unclassified(txns, &nodes)), inferences)
         }
         Some(Err(Failure::Stopped)) => {
-            return Ok(judged(Found::Unknown(
+            return Ok(judged(HistoryVerdict::Unknown(
                 "stopped while searching for an order of the writes".to_string(),
             )));
         }
@@ -136,11 +136,11 @@ fn check_within(
             let why = "no anomaly was found, but the search for an order of the writes reached \
                        its bound; shorter histories, or reading each key before writing it, make \
                        the search easier";
-            return Ok(judged(Found::Unknown(why.to_string())));
+            return Ok(judged(HistoryVerdict::Unknown(why.to_string())));
         }
         Some(Ok(events)) => {
             let mut judged = judged(confirm(txns, &events, rules, options.order));
-            if let (Found::Linearizable(_), Some(unchecked), 1..) =
+            if let (HistoryVerdict::Linearizable(_), Some(unchecked), 1..) =
                 (&judged.verdict, level.unchecked(), calls)
             {
                 let noun = if calls == 1 {
@@ -160,7 +160,7 @@ fn check_within(
         }
     };
     // The verdict is certain by now, even if a limit ends the classification.
-    (options.found)(&judged(Found::Anomalies(
+    (options.found)(&judged(HistoryVerdict::Anomalies(
         anomalies.iter().chain(&cycle).cloned().collect(),
     )));
     anomalies.extend(cycles::classify(
@@ -173,15 +173,15 @@ fn check_within(
     if anomalies.is_empty() {
         anomalies.extend(cycle);
     }
-    Ok(judged(Found::Anomalies(anomalies)))
+    Ok(judged(HistoryVerdict::Anomalies(anomalies)))
 }
 
 /// Turns an execution into a verdict, replaying it at the levels that define one.
-fn confirm(txns: &Txns<'_>, events: &[Event], rules: Rules, with_order: bool) -> Found {
+fn confirm(txns: &Txns<'_>, events: &[Event], rules: Rules, with_order: bool) -> HistoryVerdict {
     if rules.strength >= Strength::Snapshot
         && let Err(txn) = replay::replay(txns, events, rules)
     {
-        return Found::Unknown(format!(
+        return HistoryVerdict::Unknown(format!(
             "the order that was found fails its replay at call {}; please report this as a bug",
             txns.id(txn)
         ));
@@ -193,7 +193,7 @@ fn confirm(txns: &Txns<'_>, events: &[Event], rules: Rules, with_order: bool) ->
             None
         }
     });
-    Found::Linearizable(if with_order {
+    HistoryVerdict::Linearizable(if with_order {
         vec![(None, commits.collect())]
     } else {
         vec![]

@@ -2,8 +2,8 @@
 
 use crate::{
     call::{CallId, NEVER},
-    conversion::{Unreadable, bad_answer, bad_input},
-    raw::{RawCall, RawEnd, RawHistory, Value},
+    conversion::{UnsupportedCall, bad_input, bad_output},
+    raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 use squall_collections::Lookup;
 
@@ -92,7 +92,7 @@ impl<'h> Txns<'h> {
     pub(super) fn parse(
         history: &'h RawHistory,
         workload: Workload,
-    ) -> Result<Txns<'h>, Unreadable> {
+    ) -> Result<Txns<'h>, UnsupportedCall> {
         let mut txns = Txns {
             workload,
             calls: &history.calls,
@@ -104,8 +104,8 @@ impl<'h> Txns<'h> {
         let mut numbers: Lookup<(Option<&Value>, &Value), u32> = Lookup::default();
         for call in &history.calls {
             let response = match &call.end {
-                RawEnd::Ok(response) if call.returned != NEVER => response.as_ref(),
-                RawEnd::Ok(_) | RawEnd::Failed(_) | RawEnd::Unknown => None,
+                RawOutcome::Ok(response) if call.returned != NEVER => response.as_ref(),
+                RawOutcome::Ok(_) | RawOutcome::Failed(_) | RawOutcome::Unknown => None,
             };
             let mut push =
                 |space: Option<&'h Value>, key: &'h Value, writes: bool, value: &'h Value| {
@@ -125,7 +125,7 @@ impl<'h> Txns<'h> {
                 _ => {
                     let malformed = || {
                         if response.is_some() {
-                            bad_answer(call, workload.shape())
+                            bad_output(call, workload.shape())
                         } else {
                             bad_input(call, workload.shape())
                         }
@@ -182,16 +182,16 @@ impl<'h> Txns<'h> {
 
     /// Returns whether the client learned that the transaction committed.
     pub(super) fn is_ok(&self, txn: u32) -> bool {
-        matches!(self.call(txn).end, RawEnd::Ok(_)) && self.call(txn).returned != NEVER
+        matches!(self.call(txn).end, RawOutcome::Ok(_)) && self.call(txn).returned != NEVER
     }
 
     pub(super) fn is_aborted(&self, txn: u32) -> bool {
-        matches!(self.call(txn).end, RawEnd::Failed(_))
+        matches!(self.call(txn).end, RawOutcome::Failed(_))
     }
 }
 
-pub(super) fn error(call: &RawCall, what: String) -> Unreadable {
-    Unreadable {
+pub(super) fn error(call: &RawCall, what: String) -> UnsupportedCall {
+    UnsupportedCall {
         kind: call.kind.to_string(),
         process: call.process.clone(),
         what,

@@ -5,7 +5,7 @@ use super::{
     parse::{NONE, Step, Txns, Workload, elements, error},
     versions::{Read, Versions, Write, WriteIndex},
 };
-use crate::{conversion::Unreadable, isolation::Anomaly, raw::Value};
+use crate::{conversion::UnsupportedCall, isolation::Anomaly, raw::Value};
 
 /// The maximum number of anomalies reported for one kind.
 const EXAMPLES_MAX: usize = 8;
@@ -73,7 +73,7 @@ struct Resolver<'t, 'h> {
 pub(super) fn resolve(
     txns: &Txns<'_>,
     strength: Strength,
-) -> Result<(Versions, Findings), Unreadable> {
+) -> Result<(Versions, Findings), UnsupportedCall> {
     let (versions, index) = Versions::new(txns)?;
     let (lists, appends) = if txns.workload == Workload::ListAppend {
         (txns.keys.len(), versions.writes.len())
@@ -115,7 +115,7 @@ pub(super) fn resolve(
 }
 
 impl<'h> Resolver<'_, 'h> {
-    fn transaction(&mut self, txn: u32, locals: &mut [Local<'h>]) -> Result<(), Unreadable> {
+    fn transaction(&mut self, txn: u32, locals: &mut [Local<'h>]) -> Result<(), UnsupportedCall> {
         let txns = self.txns;
         self.txn = txn;
         for write in self.versions.writes[self.cursor as usize..]

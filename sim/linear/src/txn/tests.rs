@@ -1,7 +1,7 @@
 //! Examples of each anomaly. The comparison with brute-force oracles is in `tests/differential`.
 
 use super::*;
-use crate::{CallId, NEVER, RawCall, RawEnd, Value};
+use crate::{CallId, NEVER, RawCall, RawOutcome, Value};
 
 /// Parses a script of events. `1 append x 1, r x` is an invocation by process 1. It completes with
 /// `1 fail`, `1 info`, or `1 ok` and the results of its reads: `_` is nil, `.` the empty list, and
@@ -43,10 +43,12 @@ fn history(script: &str, lists: bool) -> RawHistory {
                         _ => step.clone(),
                     }
                 });
-                call.end = RawEnd::Ok(Some(Value::List(steps.collect())));
+                call.end = RawOutcome::Ok(Some(Value::List(steps.collect())));
                 call.returned = position;
             }
-            ("fail", Some(call)) => (call.end, call.returned) = (RawEnd::Failed(None), position),
+            ("fail", Some(call)) => {
+                (call.end, call.returned) = (RawOutcome::Failed(None), position)
+            }
             ("info", Some(call)) => call.times.1 = position as u64,
             _ => {
                 let step = |step: &str| {
@@ -61,7 +63,7 @@ fn history(script: &str, lists: bool) -> RawHistory {
                 };
                 let input = Value::List(rest.split(", ").map(step).collect());
                 let id = CallId(calls.len() as u64 + 1);
-                let (kind, end, times) = ("txn".into(), RawEnd::Unknown, (0, 0));
+                let (kind, end, times) = ("txn".into(), RawOutcome::Unknown, (0, 0));
                 calls.push(RawCall {
                     id,
                     process,
@@ -87,7 +89,7 @@ fn verdict_of(
     lists: bool,
     level: Level,
     order: bool,
-) -> Result<Found, Unreadable> {
+) -> Result<HistoryVerdict, UnsupportedCall> {
     let workload = if lists {
         Workload::ListAppend
     } else {
@@ -107,12 +109,12 @@ fn verdict_of(
 
 fn kinds(script: &str, lists: bool, isolation: Level) -> String {
     match verdict_of(&history(script, lists), lists, isolation, false).unwrap() {
-        Found::Anomalies(all) => all
+        HistoryVerdict::Anomalies(all) => all
             .iter()
             .map(|found| found.kind)
             .collect::<Vec<_>>()
             .join(" "),
-        Found::Linearizable(_) => "valid".to_string(),
+        HistoryVerdict::Linearizable(_) => "valid".to_string(),
         other => format!("{other:?}"),
     }
 }
@@ -479,7 +481,7 @@ fn malformed_histories_are_rejected() {
 #[test]
 fn a_cycle_is_explained_edge_by_edge() {
     let script = "1 append x 1, append y 1; 2 r x, r y; 1 ok; 2 ok 1 .; 3 r y; 3 ok 1";
-    let Found::Anomalies(all) =
+    let HistoryVerdict::Anomalies(all) =
         verdict_of(&history(script, true), true, SnapshotIsolation, false).unwrap()
     else {
         panic!()
@@ -497,7 +499,7 @@ fn a_cycle_is_explained_edge_by_edge() {
 #[test]
 fn an_inferred_version_order_is_explained() {
     let script = "1 w x 5; 1 ok; 1 w x 6; 1 ok; 1 r x; 1 ok 5";
-    let Found::Anomalies(all) = verdict_of(
+    let HistoryVerdict::Anomalies(all) = verdict_of(
         &history(script, false),
         false,
         StrongSessionSerializable,
@@ -533,10 +535,10 @@ fn a_search_that_reaches_its_bound_is_unknown() {
         },
         Options::default(),
     );
-    assert!(matches!(exhausted, Found::Unknown(why) if why.contains("bound")));
-    let stopped = Options::with(|_| false, |_| false, |_| {});
+    assert!(matches!(exhausted, HistoryVerdict::Unknown(why) if why.contains("bound")));
+    let stopped = Options::with_callbacks(|_| false, |_| false, |_| {});
     let stopped = verdict(schedule::budget(&txns), stopped);
-    assert!(matches!(stopped, Found::Unknown(why) if why.contains("stopped")));
+    assert!(matches!(stopped, HistoryVerdict::Unknown(why) if why.contains("stopped")));
     let order = vec![(None, [2, 1, 3].map(CallId).to_vec())];
     assert_eq!(
         verdict(
@@ -546,7 +548,7 @@ fn a_search_that_reaches_its_bound_is_unknown() {
                 ..Options::default()
             }
         ),
-        Found::Linearizable(order)
+        HistoryVerdict::Linearizable(order)
     );
 }
 

@@ -4,7 +4,7 @@
 //! keys are numbered after all writes.
 
 use super::parse::{NONE, Txns, error};
-use crate::{conversion::Unreadable, raw::Value};
+use crate::{conversion::UnsupportedCall, raw::Value};
 use squall_collections::Lookup;
 
 /// A write. Writes are numbered in the order of their transactions and steps.
@@ -45,7 +45,7 @@ pub(super) struct Versions {
 
 impl Versions {
     /// Collects the writes. Fails if a value does not identify its write.
-    pub(super) fn new<'h>(txns: &Txns<'h>) -> Result<(Versions, WriteIndex<'h>), Unreadable> {
+    pub(super) fn new<'h>(txns: &Txns<'h>) -> Result<(Versions, WriteIndex<'h>), UnsupportedCall> {
         let mut writes: Vec<Write> =
             Vec::with_capacity(txns.steps.iter().filter(|step| step.writes).count());
         let mut index = WriteIndex::default();

@@ -11,7 +11,7 @@ pub mod random;
 use database::{Config, Engine, History, Outcome, Step, Txn};
 use random::Rng;
 use squall_linear::{
-    Found, MODELS, Named, Options, formats,
+    HistoryVerdict, MODELS, NamedModel, Options, formats,
     txn::{self, Level, Workload},
 };
 
@@ -31,7 +31,7 @@ fn full_corrupted_histories_agree_with_brute_force() {
 }
 
 pub fn compare(count: usize) {
-    let mut subjects: Vec<(&Named, Option<(Workload, Level)>)> = vec![];
+    let mut subjects: Vec<(&NamedModel, Option<(Workload, Level)>)> = vec![];
     for model in MODELS {
         match Workload::from_name(model.name) {
             Some(workload) => subjects.extend(
@@ -69,15 +69,15 @@ pub fn compare(count: usize) {
     }
 }
 
-fn verdict(found: &Found) -> Option<bool> {
+fn verdict(found: &HistoryVerdict) -> Option<bool> {
     match found {
-        Found::Linearizable(_) => Some(true),
-        Found::Not(_) | Found::Anomalies(_) => Some(false),
-        Found::Unknown(_) => None,
+        HistoryVerdict::Linearizable(_) => Some(true),
+        HistoryVerdict::Not(_) | HistoryVerdict::Anomalies(_) => Some(false),
+        HistoryVerdict::Unknown(_) => None,
     }
 }
 
-fn compare_object(model: &Named, rng: &mut Rng) -> Option<bool> {
+fn compare_object(model: &NamedModel, rng: &mut Rng) -> Option<bool> {
     let history = loop {
         let (mut history, corruption) = (
             objects::History::generate(model.name, rng),
@@ -111,7 +111,7 @@ fn compare_object(model: &Named, rng: &mut Rng) -> Option<bool> {
     expected
 }
 
-fn check(history: &History, level: Level) -> Found {
+fn check(history: &History, level: Level) -> HistoryVerdict {
     let workload = if history.lists {
         Workload::ListAppend
     } else {
@@ -168,7 +168,7 @@ fn compare_at(history: &History, level: Level) -> Option<bool> {
         history.to_edn()
     );
     match &found {
-        Found::Linearizable(orders) => {
+        HistoryVerdict::Linearizable(orders) => {
             let order: Vec<_> = orders[0]
                 .1
                 .iter()
@@ -180,12 +180,12 @@ fn compare_at(history: &History, level: Level) -> Option<bool> {
                 history.to_edn()
             );
         }
-        Found::Anomalies(all) => assert!(
+        HistoryVerdict::Anomalies(all) => assert!(
             all.iter().all(|anomaly| anomaly.kind != "cycle"),
             "{level}: {all:?}\n{}",
             history.to_edn()
         ),
-        Found::Not(_) | Found::Unknown(_) => panic!("{found:?}"),
+        HistoryVerdict::Not(_) | HistoryVerdict::Unknown(_) => panic!("{found:?}"),
     }
     Some(expected)
 }
@@ -229,7 +229,7 @@ fn a_stale_read_in_a_long_history_is_explained_by_a_few_calls() {
         invoked: now,
         completed: now + 1,
     });
-    let Found::Anomalies(all) = check(&history, Level::StrictSerializable) else {
+    let HistoryVerdict::Anomalies(all) = check(&history, Level::StrictSerializable) else {
         panic!("the read is stale")
     };
     assert!(

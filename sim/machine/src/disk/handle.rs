@@ -65,7 +65,7 @@ impl SimDisk {
     ///
     /// # Errors
     /// `NotFound` if the path does not exist.
-    pub fn look_up(&self, path: &str) -> io::Result<Option<u64>> {
+    pub fn lookup(&self, path: &str) -> io::Result<Option<u64>> {
         let path = &*self.path(path);
         on_disk(&self.process, |now, state, host| {
             let Some(inode) = state.hosts[host].disk.names.current.get(path)?.inode() else {

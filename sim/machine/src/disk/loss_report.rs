@@ -2,12 +2,12 @@
 
 use super::{DiskState, names::Node};
 use squall_effect::PowerLoss;
-use squall_history::Loss;
+use squall_history::FileLoss;
 use std::collections::BTreeMap;
 
 impl DiskState {
     /// Cuts the power, and returns what happened to each file and directory that changed.
-    pub(crate) fn power_loss(&mut self, mode: PowerLoss) -> BTreeMap<String, Loss> {
+    pub(crate) fn power_loss(&mut self, mode: PowerLoss) -> BTreeMap<String, FileLoss> {
         let at_risk = |inode: u64| {
             self.inodes[&inode]
                 .is_at_risk()
@@ -25,18 +25,18 @@ impl DiskState {
         let back = after
             .keys()
             .filter(|path| !before.contains_key(*path))
-            .map(|path| (path.clone(), Loss::Back));
-        let mut lost: BTreeMap<String, Loss> = back.collect();
+            .map(|path| (path.clone(), FileLoss::Back));
+        let mut lost: BTreeMap<String, FileLoss> = back.collect();
         for (path, (node, data)) in before {
             if after.get(&path) != Some(&node) {
-                lost.insert(path, Loss::Gone);
+                lost.insert(path, FileLoss::Gone);
                 continue;
             }
             let Some((inode, was)) = data else { continue };
             let now = self.inodes[&inode].data();
             if was != now {
                 let same = was.iter().zip(now).take_while(|(a, b)| a == b).count();
-                lost.insert(path, Loss::From(same as u64));
+                lost.insert(path, FileLoss::From(same as u64));
             }
         }
         lost

@@ -9,7 +9,7 @@ mod watch;
 
 use crate::failure::failure;
 use bytes::Bytes;
-use squall_client::{Nodes, Stub, within};
+use squall_client::{Nodes, Stub, request_with_timeout};
 use squall_cluster::{
     REFUSALS, epoch_of,
     pb::{
@@ -19,7 +19,7 @@ use squall_cluster::{
 };
 use squall_env::Env;
 use squall_etcd_model::ops::{Answer, Failure, LeaseId, Op, Output, only_shard};
-use squall_rpc::{Channel, ChannelOptions, Refusals};
+use squall_rpc::{Channel, ChannelOptions, RejectionRules};
 use squall_run::StreamSink;
 use std::{
     collections::BTreeMap,
@@ -35,7 +35,7 @@ use tonic::Status;
 ///
 /// It holds the client's lease renewals, session and shard epochs.
 /// [`Retrying`](squall_client::Retrying) owns the connections and chooses the node.
-pub struct User {
+pub struct EtcdClient {
     op_timeout: Duration,
     sink: StreamSink,
     /// The leases that background tasks are renewing, each with the flag that stops its task.
@@ -67,17 +67,17 @@ pub(crate) async fn revision<E: Env>(node: Channel<E>, time_left: Duration) -> R
         ..Default::default()
     };
     let reply = KvClient::new(node)
-        .range(within(time_left, request))
+        .range(request_with_timeout(time_left, request))
         .await?
         .into_inner();
     Ok(reply.header.map_or(0, |h| h.revision))
 }
 
-impl User {
+impl EtcdClient {
     /// Creates a client whose operations time out after `op_timeout`. It records the events of
     /// watches and election observers in `sink`.
-    pub fn new(op_timeout: Duration, sink: StreamSink) -> User {
-        User {
+    pub fn new(op_timeout: Duration, sink: StreamSink) -> EtcdClient {
+        EtcdClient {
             op_timeout,
             sink,
             keep_alives: BTreeMap::new(),
@@ -114,11 +114,11 @@ impl User {
     }
 }
 
-impl<E: Env> Stub<E> for User {
+impl<E: Env> Stub<E> for EtcdClient {
     type Ask = Op;
     type Answer = Output;
 
-    fn refusals(&self) -> &Refusals {
+    fn refusals(&self) -> &RejectionRules {
         &REFUSALS
     }
 
@@ -184,7 +184,10 @@ impl<E: Env> Stub<E> for User {
                 let mut greeter =
                     myservice::my_service_client::MyServiceClient::new(nodes.current());
                 let reply = greeter
-                    .my_method(within(time_left, myservice::Request { name: name.clone() }))
+                    .my_method(request_with_timeout(
+                        time_left,
+                        myservice::Request { name: name.clone() },
+                    ))
                     .await?
                     .into_inner();
                 Ok(Answer::from(Output::Greeted {

@@ -8,7 +8,7 @@ use squall_cluster::{
 use std::collections::BTreeMap;
 
 fn abbreviate(bytes: &[u8]) -> String {
-    squall_history::brief(&String::from_utf8_lossy(bytes))
+    squall_history::abbreviate(&String::from_utf8_lossy(bytes))
 }
 
 /// Returns the name of the lock or election that `kv` is queued for, if any. A queue entry has the

@@ -24,7 +24,7 @@ const KNOWN_ERRORS: [(&str, &str); 4] = [
 /// Converts a status to a failure. Uses the code from [`KNOWN_ERRORS`] if the message is listed
 /// there.
 pub(crate) fn failure(status: &Status) -> Failure {
-    let generic = squall_client::failure(status);
+    let generic = squall_client::status_to_failure(status);
     let known = KNOWN_ERRORS
         .iter()
         .find(|(message, _)| status.message() == *message)

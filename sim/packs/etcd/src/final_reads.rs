@@ -1,9 +1,9 @@
 //! The final reads of the etcd pack. They read every key that was used, and then poll every lease
 //! until it has expired or is overdue.
 
-use squall_etcd_model::ops::{LeaseId, LeaseOp, LeaseOutput, LineOp, Op, Output, work_key};
-use squall_history::Answer;
-use squall_run::Leftovers;
+use squall_etcd_model::ops::{LeaseId, LeaseOp, LeaseOutput, Op, Output, WaitQueueOp, work_key};
+use squall_history::OpResponse;
+use squall_run::FinalReads;
 use std::{collections::BTreeSet, time::Duration};
 
 /// The longest time by which a lease that is not renewed may outlive its TTL.
@@ -35,7 +35,7 @@ impl EtcdFinalReads {
     }
 }
 
-impl Leftovers for EtcdFinalReads {
+impl FinalReads for EtcdFinalReads {
     fn asked(&mut self, op: &squall_history::Op) {
         let Some(op) = op.get::<Op>() else { return };
         // Also read keys that are attached to a lease, to verify that they are deleted with it.
@@ -50,12 +50,12 @@ impl Leftovers for EtcdFinalReads {
             }
         }
         // Writes by a lock holder or an elected leader must still be there at the end.
-        if let Op::Line(LineOp::Work { name, .. }) = op {
+        if let Op::Line(WaitQueueOp::Work { name, .. }) = op {
             self.keys.insert(work_key(name));
         }
     }
 
-    fn answered(&mut self, op: &squall_history::Op, answer: &Answer) {
+    fn answered(&mut self, op: &squall_history::Op, answer: &OpResponse) {
         if let (Some(Op::Lease(request)), Some(Output::Lease(output))) =
             (op.get(), answer.output.get())
         {

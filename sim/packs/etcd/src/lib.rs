@@ -1,16 +1,18 @@
 //! The pack for the built-in etcd-style cluster (`cluster-under-test`), which speaks etcd's gRPC
 //! API.
 //!
-//! [`Etcd`] implements [`Pack`]: it boots simulated nodes and creates clients. [`User`] sends the
+//! [`Etcd`] implements [`Pack`]: it boots simulated nodes and creates clients. [`EtcdClient`] sends the
 //! operations, to either a simulated or a real cluster. The operations, workloads and checkers are
 //! in [`squall_etcd_model`], which needs neither gRPC nor a cluster.
 
 mod client;
+mod compat;
 mod contents;
 mod failure;
 mod final_reads;
 
-pub use client::User;
+pub use client::EtcdClient;
+pub use compat::*;
 
 use base2histogram::Histogram;
 use client::{channel_options, revision};
@@ -31,12 +33,13 @@ use squall_env::{
     timeout,
 };
 use squall_history::{
-    ClientId, Dialect, EntryKind, Event, LogMark, NodeId, Observation, Ownership, Role, View,
+    ClientId, Codec, EntryKind, Event, LogEntryMeta, NodeId, Observation, Ownership, Role, View,
 };
-use squall_linear::{Found, Judged, RawHistory};
+use squall_linear::{CheckResult, HistoryVerdict, RawHistory};
 use squall_run::{
-    Admin, BoxFuture, Checker, Client, ClientContext, EventInfo, Failpoint, Holder, Leftovers,
-    Named, NodeContext, OwnModel, Pack, RealContext, Reporter, Schema, ServiceEvents, SimEnv,
+    Admin, BoxFuture, Checker, Client, ClientContext, EventInfo, Failpoint, FinalReads,
+    HolderTarget, NamedItem, NodeContext, Pack, PackModel, RealContext, Reporter, Schema,
+    ServiceEvents, SimEnv,
 };
 use squall_scenario::workloads::WorkloadKind;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
@@ -88,20 +91,20 @@ const FAILPOINTS: [Failpoint; ClusterFailpoint::ALL.len()] = {
 };
 
 /// The model for `squall check --model kv`, which checks all keys together.
-static KV_MODEL: OwnModel = OwnModel {
+static KV_MODEL: PackModel = PackModel {
     name: "kv",
     about: "an etcd-style key-value store with revisions (get, put, cas, delete, range, txn); \
             checks all keys together",
     judge: |view, options| {
-        let judged = model::ops::View::of(view, |view| {
-            model::checks::linearizable::judge_kv(view.ops(), options)
+        let judged = model::ops::View::with_typed(view, |view| {
+            model::checks::linearizable::check_kv(view.ops(), options)
         });
         judged.unwrap_or_else(|| {
             let reason = "the history is not from an etcd-style service".to_string();
-            Judged {
+            CheckResult {
                 calls: 0,
                 keys: 0,
-                verdict: Found::Unknown(reason),
+                verdict: HistoryVerdict::Unknown(reason),
                 remarks: vec![],
             }
         })
@@ -123,7 +126,7 @@ struct ModelEvents(model::ServiceEvents);
 
 impl ServiceEvents for ModelEvents {
     fn of(&mut self, entry: &EntryKind, client: Option<ClientId>) -> Option<Event> {
-        self.0.of(entry, client)
+        self.0.observe(entry, client)
     }
 
     fn holder(&self) -> Option<ClientId> {
@@ -158,7 +161,7 @@ impl Pack for Etcd {
         model::checks::ALL
     }
 
-    fn dialect(&self) -> Dialect {
+    fn dialect(&self) -> Codec {
         model::DIALECT
     }
 
@@ -181,18 +184,18 @@ impl Pack for Etcd {
         model::EVENTS
     }
 
-    fn holder(&self) -> Option<&'static Holder> {
-        Some(&model::HOLDER)
+    fn holder(&self) -> Option<&'static HolderTarget> {
+        Some(&model::LEASE_HOLDER)
     }
 
     fn service_events(&self) -> Box<dyn ServiceEvents> {
         Box::new(ModelEvents(model::ServiceEvents::default()))
     }
 
-    fn bugs(&self) -> Vec<Named> {
+    fn bugs(&self) -> Vec<NamedItem> {
         Bug::ALL
             .iter()
-            .map(|bug| Named {
+            .map(|bug| NamedItem {
                 name: bug.name(),
                 about: bug.about(),
             })
@@ -203,7 +206,7 @@ impl Pack for Etcd {
         &FAILPOINTS
     }
 
-    fn leftovers(&self) -> Box<dyn Leftovers> {
+    fn leftovers(&self) -> Box<dyn FinalReads> {
         Box::new(EtcdFinalReads::default())
     }
 
@@ -212,14 +215,18 @@ impl Pack for Etcd {
     }
 
     fn calls(&self) -> fn(&View<'_>) -> Option<RawHistory> {
-        |view| model::ops::View::of(view, |view| model::checks::linearizable::raw(view.ops()))
+        |view| {
+            model::ops::View::with_typed(view, |view| {
+                model::checks::linearizable::raw_history(view.ops())
+            })
+        }
     }
 
     fn owners(&self) -> fn(&View<'_>) -> Vec<Ownership> {
         model::owners
     }
 
-    fn model(&self) -> Option<&'static OwnModel> {
+    fn model(&self) -> Option<&'static PackModel> {
         Some(&KV_MODEL)
     }
 
@@ -266,7 +273,7 @@ impl Pack for Etcd {
             });
             // Like `squall-node`, listen for the shutdown signal before starting, and act on it
             // only once the node has started.
-            let shutdown_requested = node.asked_to_end();
+            let shutdown_requested = node.shutdown_signal();
             let started =
                 Node::<SimEnv>::start(config, node.net.clone(), node.disk.clone(), observer).await;
             let (running, service) = started.map_err(|e| e.to_string())?;
@@ -281,7 +288,7 @@ impl Pack for Etcd {
             });
             let contents = running.store_reader(contents);
             // Group 0 holds the leases of all groups. Without shards, it is the only group.
-            node.on_look(move || match contents() {
+            node.on_inspect(move || match contents() {
                 mut all if all.len() == 1 => all.remove(0),
                 all => (0..)
                     .zip(all)
@@ -334,7 +341,7 @@ impl Pack for Etcd {
         Retrying::simulated(
             &client,
             &channel_options(client.op_timeout, PING_AFTER),
-            User::new(client.op_timeout, client.sink.clone()),
+            EtcdClient::new(client.op_timeout, client.sink.clone()),
         )
     }
 
@@ -343,7 +350,7 @@ impl Pack for Etcd {
     // build.
     #[inline]
     fn connect(&self, client: RealContext) -> Option<Box<dyn Client>> {
-        let stub = User::new(client.op_timeout, client.sink.clone());
+        let stub = EtcdClient::new(client.op_timeout, client.sink.clone());
         Some(Retrying::<TokioEnv, _>::real(
             &RealNet,
             &client,
@@ -445,7 +452,7 @@ struct HistoryObserver {
 
 impl HistoryObserver {
     fn report(&self, observation: Observation) {
-        self.reporter.saw(of_group(self.group, observation));
+        self.reporter.report(of_group(self.group, observation));
     }
 }
 
@@ -486,7 +493,7 @@ impl Observer for HistoryObserver {
         self.report(Observation::Append {
             entries: entries
                 .iter()
-                .map(|m| LogMark(m.index, m.term, m.hash))
+                .map(|m| LogEntryMeta(m.index, m.term, m.hash))
                 .collect(),
         });
     }

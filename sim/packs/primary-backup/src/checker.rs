@@ -1,16 +1,16 @@
 //! The `tickets` checker, which tests that a history is linearizable with respect to a counter.
 
-use crate::{Ask, Ticket};
-use squall_judge::{Checker, by_model};
-use squall_linear::{Model, Nature};
+use crate::{Ticket, TicketOp};
+use squall_judge::{Checker, check_linearizable};
+use squall_linear::{Model, OpKind};
 
 pub(crate) const TICKETS: Checker = Checker {
     name: "tickets",
     client_side: true,
     prefix: true,
     about: "each ticket is issued once, in order, and a read returns the latest one",
-    applies: &|view| view.asks().any(|op| op.get::<Ask>().is_some()),
-    check: &|view| by_model(view, &TicketModel),
+    applies: &|view| view.requests().any(|op| op.get::<TicketOp>().is_some()),
+    check: &|view| check_linearizable(view, &TicketModel),
 };
 
 /// The sequential specification of the service. Its state is the number of tickets issued.
@@ -18,17 +18,17 @@ struct TicketModel;
 
 impl Model for TicketModel {
     type State = u64;
-    type Input = Ask;
+    type Input = TicketOp;
     type Output = Ticket;
 
     fn init(&self) -> u64 {
         0
     }
 
-    fn step(&self, taken: &u64, op: &Ask, result: Option<&Ticket>) -> Option<u64> {
+    fn step(&self, taken: &u64, op: &TicketOp, result: Option<&Ticket>) -> Option<u64> {
         let after = match op {
-            Ask::Take => taken + 1,
-            Ask::Last => *taken,
+            TicketOp::Take => taken + 1,
+            TicketOp::Last => *taken,
         };
         // An operation with an unknown outcome has no result to compare.
         result
@@ -40,16 +40,16 @@ impl Model for TicketModel {
         format!("{taken} taken")
     }
 
-    fn show_call(&self, op: &Ask, result: Option<&Ticket>) -> String {
+    fn show_call(&self, op: &TicketOp, result: Option<&Ticket>) -> String {
         result.map_or_else(|| op.to_string(), |ticket| format!("{op}: {ticket}"))
     }
 
     // The remaining methods are optional hints that speed up the search.
 
-    fn op_kind(&self, op: &Ask, _result: Option<&Ticket>) -> Nature {
+    fn op_kind(&self, op: &TicketOp, _result: Option<&Ticket>) -> OpKind {
         match op {
-            Ask::Take => Nature::Changes,
-            Ask::Last => Nature::Observes,
+            TicketOp::Take => OpKind::Changes,
+            TicketOp::Last => OpKind::Observes,
         }
     }
 
@@ -68,7 +68,7 @@ mod tests {
     /// Each call is an operation with its result, such as `take 1`, followed by its invocation and
     /// response times. The result `?` means that there was no response.
     fn verdict(calls: &[(&str, u64, u64)]) -> &'static str {
-        let mut history: Vec<Entry<Ask, Ticket, Ticket>> = vec![];
+        let mut history: Vec<Entry<TicketOp, Ticket, Ticket>> = vec![];
         for (i, (call, invoked, returned)) in calls.iter().enumerate() {
             let (name, result) = call.split_once(' ').unwrap();
             let op = OpId(i as u64);
@@ -77,7 +77,11 @@ mod tests {
                 what: EntryKind::Invoke {
                     client: ClientId(1),
                     op,
-                    ask: if name == "take" { Ask::Take } else { Ask::Last },
+                    ask: if name == "take" {
+                        TicketOp::Take
+                    } else {
+                        TicketOp::Last
+                    },
                 },
             });
             if let Ok(number) = result.parse() {
@@ -93,7 +97,7 @@ mod tests {
         }
         history.sort_by_key(|entry| entry.t);
         let history: Vec<Entry> = history.into_iter().map(Entry::untyped).collect();
-        (TICKETS.check)(&View::new(&history)).word()
+        (TICKETS.check)(&View::new(&history)).as_str()
     }
 
     #[test]

@@ -1,23 +1,23 @@
 //! The client, which turns operations into gRPC calls.
 
 use crate::{
-    Ask, Ticket,
+    Ticket, TicketOp,
     pb::{self, office_client::OfficeClient},
 };
-use squall_client::{Nodes, Stub, within};
-use squall_history::Answer;
-use squall_rpc::Refusals;
+use squall_client::{Nodes, Stub, request_with_timeout};
+use squall_history::OpResponse;
+use squall_rpc::RejectionRules;
 use squall_run::SimEnv;
 use std::time::Duration;
 use tonic::{Code, Status};
 
 /// The errors that a node returns before it changes anything. After one of these, the operation has
 /// definitely failed, so the client can safely retry it on another node.
-pub(crate) const REFUSALS: Refusals = Refusals {
+pub(crate) const REFUSALS: RejectionRules = RejectionRules {
     before_proposing: &[(Code::FailedPrecondition, "not the primary")],
     // The prefix that distinguishes the service's error messages from those of its libraries.
     own: "not ",
-    ..Refusals::NONE
+    ..RejectionRules::NONE
 };
 
 /// A stub that makes a single attempt at an operation. [`squall_client::Retrying`] chooses the
@@ -25,26 +25,26 @@ pub(crate) const REFUSALS: Refusals = Refusals {
 pub(crate) struct TicketClient;
 
 impl Stub<SimEnv> for TicketClient {
-    type Ask = Ask;
+    type Ask = TicketOp;
     type Answer = Ticket;
 
-    fn refusals(&self) -> &Refusals {
+    fn refusals(&self) -> &RejectionRules {
         &REFUSALS
     }
 
     async fn attempt(
         &mut self,
         nodes: &Nodes<SimEnv>,
-        op: &Ask,
+        op: &TicketOp,
         timeout: Duration,
-    ) -> Result<Answer<Ticket>, Status> {
-        let take = *op == Ask::Take;
-        let request = within(timeout, pb::AskRequest { take });
+    ) -> Result<OpResponse<Ticket>, Status> {
+        let take = *op == TicketOp::Take;
+        let request = request_with_timeout(timeout, pb::AskRequest { take });
         let ticket = OfficeClient::new(nodes.current())
             .ask(request)
             .await?
             .into_inner();
-        Ok(Answer {
+        Ok(OpResponse {
             output: Ticket(ticket.number),
             position: None,
         })

@@ -8,20 +8,20 @@ use crate::{
     client::REFUSALS,
     server::{PEER_TIMEOUT, PING_INTERVAL},
 };
-use squall_client::{Nodes, Retrying, Stub, within};
+use squall_client::{Nodes, Retrying, Stub, request_with_timeout};
 use squall_env::{Env, LocalInstant, Net};
 use squall_etcd_model::{
     self as model,
     ops::{Op, Output},
 };
-use squall_history::{Answer, Dialect, NodeId, Observation, View};
+use squall_history::{Codec, NodeId, Observation, OpResponse, View};
 use squall_linear::RawHistory;
 use squall_rpc::{
-    Channel, ChannelOptions, Refusals, Routes, ServerOptions, serve,
+    Channel, ChannelOptions, RejectionRules, Routes, ServerOptions, serve,
     stubs::{self, Methods},
 };
 use squall_run::{
-    BoxFuture, Checker, Client, ClientContext, Gives, Leftovers, NodeContext, Pack, SimEnv,
+    BoxFuture, Capabilities, Checker, Client, ClientContext, FinalReads, NodeContext, Pack, SimEnv,
 };
 use squall_scenario::workloads::WorkloadKind;
 use std::{
@@ -162,11 +162,11 @@ impl Pack for PrimaryBackupKv {
         "a deliberately broken key-value store (get, put, cas), replicated like primary-backup"
     }
 
-    fn gives(&self) -> Gives {
-        Gives {
+    fn gives(&self) -> Capabilities {
+        Capabilities {
             retries: true,
             http2: true,
-            ..Gives::NOTHING
+            ..Capabilities::NOTHING
         }
     }
 
@@ -189,7 +189,7 @@ impl Pack for PrimaryBackupKv {
         model::checks::ALL
     }
 
-    fn dialect(&self) -> Dialect {
+    fn dialect(&self) -> Codec {
         model::DIALECT
     }
 
@@ -198,10 +198,14 @@ impl Pack for PrimaryBackupKv {
     }
 
     fn calls(&self) -> fn(&View<'_>) -> Option<RawHistory> {
-        |view| model::ops::View::of(view, |view| model::checks::linearizable::raw(view.ops()))
+        |view| {
+            model::ops::View::with_typed(view, |view| {
+                model::checks::linearizable::raw_history(view.ops())
+            })
+        }
     }
 
-    fn leftovers(&self) -> Box<dyn Leftovers> {
+    fn leftovers(&self) -> Box<dyn FinalReads> {
         Box::new(UsedKeys::default())
     }
 
@@ -238,7 +242,7 @@ impl Pack for PrimaryBackupKv {
                     hash: for_probe.hash(),
                 }]
             });
-            node.on_look(move || serde_json::json!({ "keys": for_display.state().data }));
+            node.on_inspect(move || serde_json::json!({ "keys": for_display.state().data }));
             drop(SimEnv::spawn(async move {
                 loop {
                     for_pings.broadcast(None, String::new());
@@ -271,7 +275,7 @@ impl Pack for PrimaryBackupKv {
 #[derive(Default)]
 struct UsedKeys(BTreeSet<String>);
 
-impl Leftovers for UsedKeys {
+impl FinalReads for UsedKeys {
     fn asked(&mut self, op: &squall_history::Op) {
         self.0.extend(
             op.get::<Op>()
@@ -305,7 +309,7 @@ impl Stub<SimEnv> for StoreClient {
     type Ask = Op;
     type Answer = Output;
 
-    fn refusals(&self) -> &Refusals {
+    fn refusals(&self) -> &RejectionRules {
         &REFUSALS
     }
 
@@ -314,7 +318,7 @@ impl Stub<SimEnv> for StoreClient {
         nodes: &Nodes<SimEnv>,
         op: &Op,
         timeout: Duration,
-    ) -> Result<Answer<Output>, Status> {
+    ) -> Result<OpResponse<Output>, Status> {
         let (command, output): (Command, fn(Reply) -> Output) = match op.clone() {
             Op::Get { key } => (
                 Command {
@@ -349,8 +353,9 @@ impl Stub<SimEnv> for StoreClient {
             }
         };
         let mut node = Grpc::new(nodes.current());
-        let reply = stubs::unary(&mut node, EXECUTE, within(timeout, command)).await?;
-        Ok(Answer {
+        let reply =
+            stubs::unary(&mut node, EXECUTE, request_with_timeout(timeout, command)).await?;
+        Ok(OpResponse {
             output: output(reply.into_inner()),
             position: None,
         })

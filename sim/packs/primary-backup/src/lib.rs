@@ -10,7 +10,7 @@
 //!
 //! | File | Contents |
 //! | --- | --- |
-//! | `ops.rs` | The operations ([`Ask`]) and their result ([`Ticket`]) |
+//! | `ops.rs` | The operations ([`TicketOp`]) and their result ([`Ticket`]) |
 //! | `workloads.rs` | The workloads that generate operations |
 //! | `client.rs` | The client that sends operations over gRPC |
 //! | `server.rs` | The service itself |
@@ -20,6 +20,7 @@
 
 mod checker;
 mod client;
+mod compat;
 mod kv;
 mod ops;
 mod server;
@@ -30,14 +31,17 @@ mod pb {
     include!("../proto/generated/squall.primary_backup.rs");
 }
 
+pub use compat::*;
 pub use kv::PrimaryBackupKv;
-pub use ops::{Ask, Ticket};
+pub use ops::{Ticket, TicketOp};
 
 use client::TicketClient;
 use squall_client::Retrying;
-use squall_history::{Dialect, Op};
+use squall_history::{Codec, Op};
 use squall_rpc::ChannelOptions;
-use squall_run::{BoxFuture, Checker, Client, ClientContext, Gives, Leftovers, NodeContext, Pack};
+use squall_run::{
+    BoxFuture, Capabilities, Checker, Client, ClientContext, FinalReads, NodeContext, Pack,
+};
 use squall_scenario::workloads::WorkloadKind;
 
 /// The pack for the ticket service, which scenarios select with `system: primary-backup`.
@@ -52,11 +56,11 @@ impl Pack for PrimaryBackup {
         "a deliberately broken ticket service, with asynchronous backups and no consensus"
     }
 
-    fn gives(&self) -> Gives {
-        Gives {
+    fn gives(&self) -> Capabilities {
+        Capabilities {
             retries: true,
             http2: true,
-            ..Gives::NOTHING
+            ..Capabilities::NOTHING
         }
     }
 
@@ -72,11 +76,11 @@ impl Pack for PrimaryBackup {
         &[checker::TICKETS]
     }
 
-    fn dialect(&self) -> Dialect {
+    fn dialect(&self) -> Codec {
         ops::DIALECT
     }
 
-    fn leftovers(&self) -> Box<dyn Leftovers> {
+    fn leftovers(&self) -> Box<dyn FinalReads> {
         Box::new(LastTicket)
     }
 
@@ -92,12 +96,12 @@ impl Pack for PrimaryBackup {
 /// The final read, which fetches the last ticket after faults stop and so reveals lost tickets.
 struct LastTicket;
 
-impl Leftovers for LastTicket {
+impl FinalReads for LastTicket {
     fn reads(&self) -> Vec<Op> {
-        vec![Op::new(Ask::Last)]
+        vec![Op::new(TicketOp::Last)]
     }
 
     fn write_probe(&self, _attempt: u64) -> Option<Op> {
-        Some(Op::new(Ask::Take))
+        Some(Op::new(TicketOp::Take))
     }
 }

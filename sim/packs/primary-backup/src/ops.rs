@@ -1,13 +1,13 @@
 //! The ticket service's operations and results, as histories record them.
 
 use serde::{Deserialize, Serialize};
-use squall_history::Dialect;
+use squall_history::Codec;
 use std::fmt;
 
 /// An operation on the ticket service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Ask {
+pub enum TicketOp {
     /// Issues the next ticket and returns it.
     Take,
     /// Returns the most recently issued ticket.
@@ -21,11 +21,11 @@ pub struct Ticket(pub u64);
 
 /// The codec for saved histories. Its type arguments are the operation, the result and the stream
 /// event. This service has no streams, so the last one is a placeholder.
-pub(crate) const DIALECT: Dialect = Dialect::of::<Ask, Ticket, Ticket>(&[]);
+pub(crate) const DIALECT: Codec = Codec::of::<TicketOp, Ticket, Ticket>(&[]);
 
-impl fmt::Display for Ask {
+impl fmt::Display for TicketOp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(squall_history::Ask::verb(self))
+        f.write_str(squall_history::OpRequest::verb(self))
     }
 }
 
@@ -35,18 +35,18 @@ impl fmt::Display for Ticket {
     }
 }
 
-impl squall_history::Ask for Ask {
+impl squall_history::OpRequest for TicketOp {
     fn verb(&self) -> &'static str {
         match self {
-            Ask::Take => "take",
-            Ask::Last => "last",
+            TicketOp::Take => "take",
+            TicketOp::Last => "last",
         }
     }
 
     fn may_write(&self) -> bool {
         match self {
-            Ask::Take => true,
-            Ask::Last => false,
+            TicketOp::Take => true,
+            TicketOp::Last => false,
         }
     }
 }

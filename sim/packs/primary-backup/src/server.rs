@@ -38,7 +38,7 @@ pub(crate) async fn run(node: NodeContext) -> Result<(), String> {
     });
     // `squall replay --until` displays this state.
     let for_display = replica.clone();
-    node.on_look(move || serde_json::json!({ "taken": for_display.state().taken }));
+    node.on_inspect(move || serde_json::json!({ "taken": for_display.state().taken }));
 
     drop(SimEnv::spawn(replica.clone().ping_peers()));
     let routes = Routes::default().add_methods(office_server::methods(replica));

@@ -1,12 +1,15 @@
 //! The workloads: `tickets` generates random operations, and `script` lists them explicitly.
 
-use crate::Ask;
+use crate::TicketOp;
 use serde_json::json;
 use squall_history::Op;
 use squall_scenario::{
     language::arguments,
     values::{Number, Seed},
-    workloads::{Asks, Clients, Kind, Lines, Loop, OpSource, WorkloadKind, asks, drawn},
+    workloads::{
+        Clients, Kind, OpSource, Pacing, PlannedKind, ScriptSyntax, WorkloadKind, asks,
+        random_source,
+    },
 };
 
 /// The workloads that scenarios can use with this system.
@@ -16,17 +19,17 @@ pub(crate) const WORKLOADS: &[WorkloadKind] = &[
 ];
 
 /// Every operation, with its name in scripts.
-const OPS: &[(&str, Ask)] = &[("take", Ask::Take), ("last", Ask::Last)];
+const OPS: &[(&str, TicketOp)] = &[("take", TicketOp::Take), ("last", TicketOp::Last)];
 
 /// The YAML syntax of an operation in a `script` workload.
-static SCRIPT_SYNTAX: Lines = Lines {
+static SCRIPT_SYNTAX: ScriptSyntax = ScriptSyntax {
     example: "script: { ops: [ { at: 1s, ask: take }, { client: 2, at: 1200ms, ask: last } ] }",
     about: "ask: take or last",
     keys: &["ask"],
     read: |decoder, _, node| decoder.word(node, "take or last", OPS).map(Op::new),
     write: |op| {
-        op.get::<Ask>()
-            .map(|op| ("ask", squall_history::Ask::verb(op).into()))
+        op.get::<TicketOp>()
+            .map(|op| ("ask", squall_history::OpRequest::verb(op).into()))
     },
     schemas: |_| {
         let names: Vec<_> = OPS.iter().map(|(name, _)| name).collect();
@@ -34,7 +37,7 @@ static SCRIPT_SYNTAX: Lines = Lines {
             .into_iter()
             .collect()
     },
-    probe: &|_| Op::new(Ask::Last),
+    probe: &|_| Op::new(TicketOp::Last),
     renamed: |op, _| op.clone(),
 };
 
@@ -48,7 +51,7 @@ arguments! {
         /// average number of operations out of ten that take a ticket; the others are reads
         takes as "takes_per_ten": Number<1, 10> = Number(5),
         /// rate at which clients invoke operations
-        @flat pace: Loop,
+        @flat pace: Pacing,
         /// seed that generates the operations; always set in a plan
         seed: Seed,
     }
@@ -59,7 +62,7 @@ impl Kind for Tickets {
     const EXAMPLE: &'static str = "tickets: { clients: 4, think: 20ms }";
 
     fn clients(&self) -> u32 {
-        self.clients.small()
+        self.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<Op> {
@@ -67,14 +70,14 @@ impl Kind for Tickets {
     }
 }
 
-impl Asks for PlannedTickets {
+impl PlannedKind for PlannedTickets {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
         let (takes_per_ten, pace, clients) = (self.takes.0, self.pace, self.clients.0);
-        drawn(self.seed, client, Ask::Last, move |rng| {
+        random_source(self.seed, client, TicketOp::Last, move |rng| {
             let op = if rng.in_range(1..=10) <= takes_per_ten {
-                Ask::Take
+                TicketOp::Take
             } else {
-                Ask::Last
+                TicketOp::Last
             };
             (pace.pace(rng, clients), op)
         })

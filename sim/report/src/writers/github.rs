@@ -1,15 +1,15 @@
 //! The `github` format: annotations that a GitHub Actions runner reads from standard output.
 
-use super::{CheckWriter, Format, Runs};
+use super::{CheckWriter, Format, RunsWriter};
 use crate::{
-    CheckReport, JudgedBy, Sweep,
+    CheckReport, CheckedBy, Sweep,
     plain::{count, one_line, printable},
 };
-use squall_judge::Judgement;
+use squall_judge::VerdictKind;
 
 pub(super) const FORMAT: Format = Format {
     run: Some(|report, _| sweep(&Sweep::of_one(report))),
-    runs: Some(Runs::Together(sweep)),
+    runs: Some(RunsWriter::Together(sweep)),
     sweep: Some(sweep),
     check: Some(CheckWriter {
         head: None,
@@ -111,9 +111,9 @@ fn sweep(sweep: &Sweep) -> String {
 fn check(check: &CheckReport<'_>) -> String {
     let annotations = check.findings().into_iter().filter_map(|finding| {
         let command = match finding.verdict {
-            Judgement::Valid => return None,
-            Judgement::Unknown => "warning",
-            Judgement::Invalid => "error",
+            VerdictKind::Valid => return None,
+            VerdictKind::Unknown => "warning",
+            VerdictKind::Invalid => "error",
         };
         let (file, title) = (property(&check.file), property(&finding.fingerprint()));
         Some(format!(
@@ -121,7 +121,7 @@ fn check(check: &CheckReport<'_>) -> String {
             data(&one_line(&finding.why, 400))
         ))
     });
-    let remarks = if let JudgedBy::Model(by) = &check.by {
+    let remarks = if let CheckedBy::Model(by) = &check.by {
         &by.judged.remarks[..]
     } else {
         &[]

@@ -9,10 +9,10 @@ mod orders;
 mod run;
 mod sweep;
 
-pub use nightly::nights;
+pub use nightly::nightly_page;
 pub use run::run_page;
 
-use super::{Format, Runs, SavedFiles, svg};
+use super::{Format, RunsWriter, SavedFiles, svg};
 use crate::FailureSummary;
 use base64::{Engine, prelude::BASE64_STANDARD};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
@@ -26,7 +26,7 @@ pub(super) const FORMAT: Format = Format {
             &FailureSummary::of(report, history, &|_, _| None),
         )
     }),
-    runs: Some(Runs::Together(sweep::write)),
+    runs: Some(RunsWriter::Together(sweep::write)),
     sweep: Some(sweep::write),
     saved_files: SavedFiles::As(
         "report.html",

@@ -1,19 +1,21 @@
 //! The `json` format: one versioned object per line.
 
-use super::{CheckWriter, Format, Runs};
+use super::{CheckWriter, Format, RunsWriter};
 use crate::{
-    ByModel, CheckReport, JudgedBy, Record, RunReport, Selected, Sweep, recovery::distributions,
-    tally::Frequency,
+    CheckReport, CheckedBy, ModelCheck, Record, RunReport, SelectedScenario, Sweep,
+    recovery::distributions, tally::Frequency,
 };
 use serde_json::{Map, Value, json};
 use squall_history::Entry;
 use squall_judge::Verdict;
-use squall_linear::{Anomaly, CallId, Counterexample, Found, Remark, Surviving};
+use squall_linear::{
+    Anomaly, CallId, Counterexample, HistoryVerdict, PartialLinearization, Remark,
+};
 use std::{collections::BTreeMap, time::Duration};
 
 pub(super) const FORMAT: Format = Format {
     run: Some(run),
-    runs: Some(Runs::Each(line)),
+    runs: Some(RunsWriter::Each(line)),
     sweep: Some(sweep),
     check: Some(CheckWriter {
         head: None,
@@ -32,7 +34,7 @@ pub(super) const FORMAT: Format = Format {
 /// * A linearizability violation may add `surviving`. Each element has an `order` that explains
 ///   every response except the last, and the state that it `leaves`.
 pub(super) fn verdict_json(verdict: &Verdict) -> Value {
-    let mut object = json!({ "verdict": verdict.word() });
+    let mut object = json!({ "verdict": verdict.as_str() });
     match verdict {
         Verdict::Valid => {}
         Verdict::Unknown(why) => object["why"] = why.as_str().into(),
@@ -50,7 +52,7 @@ pub(super) fn verdict_json(verdict: &Verdict) -> Value {
     object
 }
 
-fn surviving(partial: &Surviving) -> Value {
+fn surviving(partial: &PartialLinearization) -> Value {
     json!({ "order": ids(&partial.order), "leaves": partial.leaves })
 }
 
@@ -62,11 +64,11 @@ fn line(record: &Record) -> String {
     format!("{}\n", record.to_line())
 }
 
-fn scenario(sweep: &Sweep, selected: &Selected) -> Value {
+fn scenario(sweep: &Sweep, selected: &SelectedScenario) -> Value {
     let tally = sweep.tally(&selected.scenario);
     let mut verdicts: BTreeMap<&str, u64> = BTreeMap::new();
     for (_, run) in tally.runs() {
-        *verdicts.entry(run.verdict.word()).or_default() += 1;
+        *verdicts.entry(run.verdict.as_str()).or_default() += 1;
     }
     let totals = |of: &BTreeMap<String, Frequency>| -> Map<String, Value> {
         of.iter()
@@ -110,19 +112,19 @@ fn sweep(sweep: &Sweep) -> String {
         })
     });
     let violations = sweep
-        .broken()
+        .violation_counts()
         .into_iter()
         .map(|count| json!({ "kind": count.kind, "runs": count.runs, "after": count.after }));
     let missing_events = sweep
-        .vacuous()
+        .missing_events()
         .into_iter()
         .map(|(scenario, event)| json!({ "scenario": scenario, "event": event }));
     let idle_checkers = sweep
-        .unjudged()
+        .checkers_without_verdict()
         .into_iter()
         .map(|(name, checker, runs)| json!({ "scenario": name, "checker": checker, "runs": runs }));
     let failing_verbs = sweep
-        .unanswered()
+        .verbs_without_success()
         .into_iter()
         .map(|(scenario, verb, n)| json!({ "scenario": scenario, "verb": verb, "asked": n }));
     let unfired_faults = sweep
@@ -139,9 +141,9 @@ fn sweep(sweep: &Sweep) -> String {
         "scenarios": Value::from_iter(scenarios),
         "fingerprints": Value::from_iter(groups),
         "broken": Value::from_iter(violations),
-        "mute_canaries": sweep.mute_canaries().iter().map(|s| &s.scenario).collect::<Vec<_>>(),
+        "mute_canaries": sweep.missed_canaries().iter().map(|s| &s.scenario).collect::<Vec<_>>(),
         "vacuous": Value::from_iter(missing_events),
-        "promises": sweep.promises(),
+        "promises": sweep.verdict_counts(),
         "unjudged": Value::from_iter(idle_checkers),
         "unanswered": Value::from_iter(failing_verbs),
         "unfired": Value::from_iter(unfired_faults),
@@ -165,10 +167,10 @@ fn ms(time: Duration) -> f64 {
 
 fn check(check: &CheckReport<'_>) -> String {
     let mut object =
-        json!({ "squall_check": 1, "file": check.file, "verdict": check.judgement().word() });
+        json!({ "squall_check": 1, "file": check.file, "verdict": check.verdict().as_str() });
     match &check.by {
-        JudgedBy::Model(by) => by_model(by, &mut object),
-        JudgedBy::Checkers {
+        CheckedBy::Model(by) => by_model(by, &mut object),
+        CheckedBy::Checkers {
             verdicts,
             stopped,
             cpu,
@@ -193,7 +195,7 @@ fn check(check: &CheckReport<'_>) -> String {
     format!("{object}\n")
 }
 
-fn by_model(by: &ByModel<'_>, object: &mut Value) {
+fn by_model(by: &ModelCheck<'_>, object: &mut Value) {
     let results = by.judged;
     object["format"] = by.format.into();
     object["model"] = by.model.into();
@@ -210,16 +212,16 @@ fn by_model(by: &ByModel<'_>, object: &mut Value) {
         object["remarks"] = results.remarks.iter().map(remark).collect();
     }
     match &results.verdict {
-        Found::Linearizable(orders) if by.witness => {
+        HistoryVerdict::Linearizable(orders) if by.witness => {
             let orders = orders.iter().map(|(key, order)| {
                 json!({ "key": key.as_ref().map(ToString::to_string), "order": ids(order) })
             });
             object["orders"] = orders.collect();
         }
-        Found::Linearizable(_) => {}
-        Found::Not(why) => object["counterexample"] = counterexample(why),
-        Found::Anomalies(all) => object["anomalies"] = all.iter().map(anomaly).collect(),
-        Found::Unknown(why) => object["why"] = Value::String(why.clone()),
+        HistoryVerdict::Linearizable(_) => {}
+        HistoryVerdict::Not(why) => object["counterexample"] = counterexample(why),
+        HistoryVerdict::Anomalies(all) => object["anomalies"] = all.iter().map(anomaly).collect(),
+        HistoryVerdict::Unknown(why) => object["why"] = Value::String(why.clone()),
     }
 }
 

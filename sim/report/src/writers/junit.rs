@@ -1,18 +1,18 @@
 //! The `junit` format: JUnit XML for CI servers, with a suite for each scenario and a case for each
 //! seed.
 
-use super::{CheckWriter, Format, Runs};
+use super::{CheckWriter, Format, RunsWriter};
 use crate::{
-    CheckReport, CommandLine, Ending, Meaning, Problem, Record, Sweep,
+    CheckReport, CommandLine, Problem, Record, RunStatus, Sweep, TestResult,
     plain::{one_line, xml},
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use squall_judge::Judgement;
+use squall_judge::VerdictKind;
 use std::time::Duration;
 
 pub(super) const FORMAT: Format = Format {
     run: Some(|report, _| sweep(&Sweep::of_one(report))),
-    runs: Some(Runs::Together(sweep)),
+    runs: Some(RunsWriter::Together(sweep)),
     sweep: Some(sweep),
     check: Some(CheckWriter {
         head: None,
@@ -60,7 +60,7 @@ fn failed(kind: NonSuccessKind, name: &str, message: &str) -> TestCaseStatus {
 }
 
 fn failure_case(sweep: &Sweep, record: &Record) -> TestCase {
-    let kind = if record.verdict == Ending::Invalid {
+    let kind = if record.verdict == RunStatus::Invalid {
         NonSuccessKind::Failure
     } else {
         NonSuccessKind::Error
@@ -68,7 +68,7 @@ fn failure_case(sweep: &Sweep, record: &Record) -> TestCase {
     let fingerprint = record
         .fingerprint
         .as_deref()
-        .unwrap_or(record.verdict.word());
+        .unwrap_or(record.verdict.as_str());
     let why: String = record
         .reasons
         .iter()
@@ -137,7 +137,7 @@ fn sweep(sweep: &Sweep) -> String {
             let time = Duration::from_millis(run.cpu_ms.into());
             let mut listed = match tally
                 .record(&seed)
-                .filter(|_| run.test_result == Meaning::Failed)
+                .filter(|_| run.test_result == TestResult::Failed)
             {
                 Some(_) if failures_left == 0 => {
                     unlisted += 1;
@@ -197,11 +197,11 @@ fn check(check: &CheckReport<'_>) -> String {
     let mut suite = TestSuite::new(file.clone());
     for finding in check.findings() {
         let mut status = match finding.verdict {
-            Judgement::Valid => TestCaseStatus::success(),
-            Judgement::Unknown => TestCaseStatus::non_success(NonSuccessKind::Error),
-            Judgement::Invalid => TestCaseStatus::non_success(NonSuccessKind::Failure),
+            VerdictKind::Valid => TestCaseStatus::success(),
+            VerdictKind::Unknown => TestCaseStatus::non_success(NonSuccessKind::Error),
+            VerdictKind::Invalid => TestCaseStatus::non_success(NonSuccessKind::Failure),
         };
-        if finding.verdict != Judgement::Valid {
+        if finding.verdict != VerdictKind::Valid {
             let kind = finding.fingerprint();
             status
                 .set_type(kind.clone())
@@ -210,7 +210,7 @@ fn check(check: &CheckReport<'_>) -> String {
         }
         let mut case = TestCase::new(finding.checker, status);
         case.set_classname(file.clone());
-        if let crate::JudgedBy::Model(by) = &check.by
+        if let crate::CheckedBy::Model(by) = &check.by
             && !by.judged.remarks.is_empty()
         {
             let notes: Vec<String> = by
@@ -241,15 +241,15 @@ fn text(report: &Report) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Selected;
+    use crate::SelectedScenario;
 
-    fn selected(name: &str, canary: Option<&str>) -> Selected {
+    fn selected(name: &str, canary: Option<&str>) -> SelectedScenario {
         let (scenario, file, canary) = (
             name.to_string(),
             (format!("{name}.yaml"), false),
             canary.map(str::to_string),
         );
-        Selected {
+        SelectedScenario {
             scenario,
             file,
             canary,
@@ -260,8 +260,8 @@ mod tests {
         }
     }
 
-    fn record(seed: usize, verdict: Ending) -> Record {
-        Record::of_no_run("a", &seed.to_string(), verdict, "why".to_string())
+    fn record(seed: usize, verdict: RunStatus) -> Record {
+        Record::without_verdict("a", &seed.to_string(), verdict, "why".to_string())
     }
 
     /// Returns the `type` of each failure and error.
@@ -282,7 +282,7 @@ mod tests {
     fn the_report_is_red_whenever_the_sweep_does_not_pass() {
         let mut swept = Sweep::of(
             vec![selected("a", None), selected("b", None)],
-            [record(0, Ending::Valid)],
+            [record(0, RunStatus::Valid)],
         );
         assert!(red(&swept).is_empty());
         swept.context.strict = true;
@@ -299,9 +299,9 @@ mod tests {
     fn a_large_sweep_has_a_bounded_number_of_cases() {
         let verdict = |seed: usize| {
             if seed < LISTED_FAILURES_MAX + 2 {
-                Ending::Crashed
+                RunStatus::Crashed
             } else {
-                Ending::Valid
+                RunStatus::Valid
             }
         };
         let xml = sweep(&Sweep::of(

@@ -1,14 +1,14 @@
 //! The `markdown` format: a table of failures for a GitHub Actions job summary.
 
-use super::{CheckWriter, Format, Runs};
+use super::{CheckWriter, Format, RunsWriter};
 use crate::{
-    CheckReport, JudgedBy, Sweep,
+    CheckReport, CheckedBy, Sweep,
     plain::{one_line, printable},
 };
 
 pub(super) const FORMAT: Format = Format {
     run: Some(|report, _| sweep(&Sweep::of_one(report))),
-    runs: Some(Runs::Together(sweep)),
+    runs: Some(RunsWriter::Together(sweep)),
     sweep: Some(sweep),
     check: Some(CheckWriter {
         head: None,
@@ -109,13 +109,13 @@ fn check(check: &CheckReport<'_>) -> String {
     let mut out = format!(
         "## squall\n\n{}: {}\n\n| checker | verdict | reason |\n| --- | --- | --- |\n",
         cell(&check.file),
-        check.judgement()
+        check.verdict()
     );
     for finding in check.findings() {
-        let cells = [&finding.checker, finding.verdict.word(), &finding.why].map(cell);
+        let cells = [&finding.checker, finding.verdict.as_str(), &finding.why].map(cell);
         out.push_str(&format!("| {} |\n", cells.join(" | ")));
     }
-    if let JudgedBy::Model(by) = &check.by {
+    if let CheckedBy::Model(by) = &check.by {
         out.extend(
             by.judged
                 .remarks

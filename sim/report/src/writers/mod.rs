@@ -16,7 +16,7 @@ mod timeline;
 mod verdicts;
 mod wide;
 
-pub use html::{nights, run_page};
+pub use html::{nightly_page, run_page};
 
 #[cfg(test)]
 mod tests;
@@ -45,7 +45,7 @@ pub const REGISTRY: &[Format] = &[
 
 /// The subject of a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum ReportKind {
     /// One run.
     Run,
     /// Many runs of one scenario, in one process.
@@ -56,18 +56,23 @@ pub enum Kind {
     Check,
 }
 
-impl Kind {
+impl ReportKind {
     /// All kinds of report.
-    pub const ALL: &[Kind] = &[Kind::Run, Kind::Runs, Kind::Sweep, Kind::Check];
+    pub const ALL: &[ReportKind] = &[
+        ReportKind::Run,
+        ReportKind::Runs,
+        ReportKind::Sweep,
+        ReportKind::Check,
+    ];
 }
 
-impl fmt::Display for Kind {
+impl fmt::Display for ReportKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Kind::Run => "a run",
-            Kind::Runs => "many runs",
-            Kind::Sweep => "a sweep",
-            Kind::Check => "a check",
+            ReportKind::Run => "a run",
+            ReportKind::Runs => "many runs",
+            ReportKind::Sweep => "a sweep",
+            ReportKind::Check => "a check",
         })
     }
 }
@@ -88,7 +93,7 @@ pub struct Format {
     /// Whether the format shows only traced messages, and so requires tracing.
     pub needs_messages: bool,
     run: Option<fn(&RunReport, &[Entry]) -> String>,
-    runs: Option<Runs>,
+    runs: Option<RunsWriter>,
     sweep: Option<fn(&Sweep) -> String>,
     check: Option<CheckWriter>,
     saved_files: SavedFiles,
@@ -96,7 +101,7 @@ pub struct Format {
 
 /// A format's writer for many runs of one scenario.
 #[derive(Clone, Copy)]
-pub enum Runs {
+pub enum RunsWriter {
     /// Writes each run as soon as it completes.
     Each(fn(&Record) -> String),
     /// Writes all runs after the last one completes.
@@ -127,12 +132,12 @@ enum SavedFiles {
 
 /// The error returned when a format does not support a kind of report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct CannotWrite {
+pub struct UnsupportedReport {
     name: &'static str,
-    kind: Kind,
+    kind: ReportKind,
 }
 
-impl fmt::Display for CannotWrite {
+impl fmt::Display for UnsupportedReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let able: Vec<&str> = Format::all_for(self.kind)
             .map(|format| format.name)
@@ -189,19 +194,19 @@ impl Format {
     }
 
     /// Returns the formats that support `kind`.
-    pub fn all_for(kind: Kind) -> impl Iterator<Item = &'static Format> {
+    pub fn all_for(kind: ReportKind) -> impl Iterator<Item = &'static Format> {
         REGISTRY
             .iter()
             .filter(move |format| format.can_write(kind).is_ok())
     }
 
     /// Checks that this format supports `kind`. The error lists the formats that do.
-    pub fn can_write(&self, kind: Kind) -> Result<(), CannotWrite> {
+    pub fn can_write(&self, kind: ReportKind) -> Result<(), UnsupportedReport> {
         let can = match kind {
-            Kind::Run => self.run.is_some(),
-            Kind::Runs => self.runs.is_some(),
-            Kind::Sweep => self.sweep.is_some(),
-            Kind::Check => self.check.is_some(),
+            ReportKind::Run => self.run.is_some(),
+            ReportKind::Runs => self.runs.is_some(),
+            ReportKind::Sweep => self.sweep.is_some(),
+            ReportKind::Check => self.check.is_some(),
         };
         if can {
             Ok(())
@@ -210,44 +215,44 @@ impl Format {
         }
     }
 
-    fn cannot_write(&self, kind: Kind) -> CannotWrite {
-        CannotWrite {
+    fn cannot_write(&self, kind: ReportKind) -> UnsupportedReport {
+        UnsupportedReport {
             name: self.name,
             kind,
         }
     }
 
     /// Renders one run, given its report and its history.
-    pub fn run(&self, report: &RunReport, history: &[Entry]) -> Result<String, CannotWrite> {
+    pub fn run(&self, report: &RunReport, history: &[Entry]) -> Result<String, UnsupportedReport> {
         self.run
             .map(|write| write(report, history))
-            .ok_or(self.cannot_write(Kind::Run))
+            .ok_or(self.cannot_write(ReportKind::Run))
     }
 
     /// Returns the writer for many runs of one scenario.
-    pub fn runs(&self) -> Result<Runs, CannotWrite> {
-        self.runs.ok_or(self.cannot_write(Kind::Runs))
+    pub fn runs(&self) -> Result<RunsWriter, UnsupportedReport> {
+        self.runs.ok_or(self.cannot_write(ReportKind::Runs))
     }
 
     /// Renders a sweep.
-    pub fn sweep(&self, sweep: &Sweep) -> Result<String, CannotWrite> {
+    pub fn sweep(&self, sweep: &Sweep) -> Result<String, UnsupportedReport> {
         self.sweep
             .map(|write| write(sweep))
-            .ok_or(self.cannot_write(Kind::Sweep))
+            .ok_or(self.cannot_write(ReportKind::Sweep))
     }
 
     /// Renders the part of a check that is available before the verdict is explained. It may be
     /// empty.
-    pub fn check_head(&self, check: &CheckReport<'_>) -> Result<String, CannotWrite> {
-        let writes = self.check.ok_or(self.cannot_write(Kind::Check))?;
+    pub fn check_head(&self, check: &CheckReport<'_>) -> Result<String, UnsupportedReport> {
+        let writes = self.check.ok_or(self.cannot_write(ReportKind::Check))?;
         Ok(writes.head.map_or(String::new(), |head| head(check)))
     }
 
     /// Renders the part of a check that follows [`Format::check_head`].
-    pub fn check_rest(&self, check: &CheckReport<'_>) -> Result<String, CannotWrite> {
+    pub fn check_rest(&self, check: &CheckReport<'_>) -> Result<String, UnsupportedReport> {
         self.check
             .map(|writes| (writes.rest)(check))
-            .ok_or(self.cannot_write(Kind::Check))
+            .ok_or(self.cannot_write(ReportKind::Check))
     }
 
     /// Returns whether this format describes the calls of a linearization, rather than only
@@ -258,7 +263,7 @@ impl Format {
 
     /// Returns the name and description of this format's file in a saved run's directory, if it has
     /// one.
-    pub fn kept_as(&self) -> Option<(&'static str, &'static str)> {
+    pub fn saved_file(&self) -> Option<(&'static str, &'static str)> {
         match self.saved_files {
             SavedFiles::No => None,
             SavedFiles::As(file, what) => Some((file, what)),
@@ -268,16 +273,16 @@ impl Format {
 }
 
 /// Returns the name and content of each report in a saved run's directory.
-pub fn kept_files(report: &RunReport, history: &[Entry]) -> Vec<(String, String)> {
-    kept_files_with(
+pub fn saved_run_files(report: &RunReport, history: &[Entry]) -> Vec<(String, String)> {
+    saved_run_files_with(
         report,
         history,
         &FailureSummary::of(report, history, &|_, _| None),
     )
 }
 
-/// Like [`kept_files`], but the page states the rules that `summary` knows.
-pub fn kept_files_with(
+/// Like [`saved_run_files`], but the page states the rules that `summary` knows.
+pub fn saved_run_files_with(
     report: &RunReport,
     history: &[Entry],
     summary: &FailureSummary,

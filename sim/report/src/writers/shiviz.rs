@@ -6,7 +6,7 @@
 use super::Format;
 use crate::{RunReport, plain::one_line, trace::describe_event};
 use squall_history::{Entry, SimTime};
-use squall_wire::To;
+use squall_wire::Destination;
 use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
 
 pub(super) const FORMAT: Format = Format {
@@ -24,7 +24,7 @@ fn write(report: &RunReport, _: &[Entry]) -> String {
     let mut events: Vec<(SimTime, bool, usize)> = vec![];
     for (i, event) in report.told.iter().enumerate() {
         events.push((event.at, true, i));
-        if let (To::Host(_), Some(arrived)) = (event.to, event.arrived) {
+        if let (Destination::Host(_), Some(arrived)) = (event.to, event.arrived) {
             events.push((arrived.max(event.at + Duration::from_nanos(1)), false, i));
         }
     }
@@ -35,7 +35,7 @@ fn write(report: &RunReport, _: &[Entry]) -> String {
     for (at, sends, i) in events {
         let event = &report.told[i];
         let (host, what) = match event.to {
-            To::Host(to) if !sends => (
+            Destination::Host(to) if !sends => (
                 to.to_string(),
                 format!(
                     "receives {} {} from {}",
@@ -68,12 +68,12 @@ mod tests {
     use crate::writers::tests::report;
     use squall_history::{ClientId, NodeId, Party};
     use squall_judge::Verdict;
-    use squall_wire::Told;
+    use squall_wire::TraceEvent;
 
     #[test]
     fn receiver_merges_the_senders_clock() {
         let (client, node) = (Party::Client(ClientId(1)), Party::Node(NodeId(2)));
-        let event = |(from, to, at, arrived): (Party, To, u64, Option<u64>)| Told {
+        let event = |(from, to, at, arrived): (Party, Destination, u64, Option<u64>)| TraceEvent {
             at: SimTime(at),
             from,
             to,
@@ -83,10 +83,10 @@ mod tests {
             text: "x".to_string(),
             because: None,
         };
-        let back = To::Host(client);
+        let back = Destination::Host(client);
         let all = [
-            (client, To::Host(node), 1, Some(3)),
-            (node, To::Log, 4, None),
+            (client, Destination::Host(node), 1, Some(3)),
+            (node, Destination::Log, 4, None),
             (node, back, 5, Some(8)),
             (node, back, 6, None),
         ];

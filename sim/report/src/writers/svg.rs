@@ -119,7 +119,7 @@ pub(super) fn picture(report: &RunReport, history: &[Entry]) -> Markup {
         "{}{}: {}",
         one_line(&report.scenario, 60),
         one_line(&report.seed_suffix(), 37),
-        report.verdict().word()
+        report.verdict().as_str()
     );
     html! {
         svg xmlns="http://www.w3.org/2000/svg" viewBox=(format!("0 0 {width} {}", lowest + 46))

@@ -1,37 +1,37 @@
 //! Tests that cover all report formats.
 
 use super::*;
-use crate::{ByModel, Ending, JudgedBy, Judging, Selected};
+use crate::{CheckedBy, ModelCheck, PlanInfo, RunStatus, SelectedScenario};
 use base64::{Engine, prelude::BASE64_STANDARD};
 use sha2::{Digest, Sha256};
-use squall_history::{ClientId, EntryKind, Facts, Observation, OpId, Role, SimTime, Untyped};
-use squall_judge::{Judged, Judgement, Verdict, Witness};
-use squall_linear::{Found, Options, RawHistory, formats};
-use squall_wire::Told;
+use squall_history::{ClientId, EntryKind, Observation, OpId, Role, RunStats, SimTime, Untyped};
+use squall_judge::{CheckResults, Verdict, VerdictKind, Witness};
+use squall_linear::{HistoryVerdict, Options, RawHistory, formats};
+use squall_wire::TraceEvent;
 use std::time::Duration;
 
 const HOSTILE: &str = "</script><b>|`x` ]]> <!-- & \"q\" 'a'\n::error::owned\r\n\
                        ::set-output name=x::y %0A \u{1b}[31m\u{0}@everyone";
 
 pub(super) fn report(verdict: Verdict) -> RunReport {
-    let plan = Judging {
+    let plan = PlanInfo {
         scenario: "s",
         seed: "7",
         nodes: 2,
         sometimes: &[],
         canary: None,
     };
-    let results = Judged {
+    let results = CheckResults {
         verdicts: vec![("raft", verdict)],
         not_applicable: vec!["lease"],
-        facts: Facts::default(),
+        facts: RunStats::default(),
     };
     let (at, from) = (SimTime(2_000), squall_history::Party::Node(NodeId(1)));
     let (about, text) = ("WARN".to_string(), "slow".to_string());
-    let log = Told {
+    let log = TraceEvent {
         at,
         from,
-        to: squall_wire::To::Log,
+        to: squall_wire::Destination::Log,
         arrived: None,
         held_up: false,
         about,
@@ -77,8 +77,8 @@ fn history() -> Vec<Entry> {
 }
 
 fn sweep(why: &str) -> Sweep {
-    let record = Record::of_no_run("s", "7", Ending::Crashed, why.to_string());
-    let selected = Selected {
+    let record = Record::without_verdict("s", "7", RunStatus::Crashed, why.to_string());
+    let selected = SelectedScenario {
         scenario: "s".into(),
         file: Default::default(),
         canary: None,
@@ -91,7 +91,7 @@ fn sweep(why: &str) -> Sweep {
 }
 
 fn checkers<'v>(file: &str, verdicts: &'v [(&'static str, Verdict)]) -> CheckReport<'v> {
-    let by = JudgedBy::Checkers {
+    let by = CheckedBy::Checkers {
         verdicts,
         stopped: Some("too late"),
         cpu: Duration::from_millis(12),
@@ -108,24 +108,24 @@ fn render_check(format: &Format, check: &CheckReport<'_>) -> Option<String> {
 }
 
 /// Renders every kind of report that `format` supports, using `text` for the untrusted strings.
-fn render_all(format: &Format, text: &str) -> Vec<(Kind, String)> {
+fn render_all(format: &Format, text: &str) -> Vec<(ReportKind, String)> {
     let verdicts = [
         ("raft", violation(text)),
         ("watch", Verdict::Unknown(text.to_string())),
     ];
     let runs = format.runs().ok().map(|runs| match runs {
-        Runs::Each(write) => sweep(text).failures().into_iter().map(write).collect(),
-        Runs::Together(write) => write(&sweep(text)),
+        RunsWriter::Each(write) => sweep(text).failures().into_iter().map(write).collect(),
+        RunsWriter::Together(write) => write(&sweep(text)),
     });
     [
         (
-            Kind::Run,
+            ReportKind::Run,
             format.run(&report(violation(text)), &history()).ok(),
         ),
-        (Kind::Runs, runs),
-        (Kind::Sweep, format.sweep(&sweep(text)).ok()),
+        (ReportKind::Runs, runs),
+        (ReportKind::Sweep, format.sweep(&sweep(text)).ok()),
         (
-            Kind::Check,
+            ReportKind::Check,
             render_check(format, &checkers(text, &verdicts)),
         ),
     ]
@@ -181,8 +181,8 @@ fn formats_have_unique_names_and_write_their_declared_kinds() {
         assert_eq!(Format::named(format.name).unwrap().about, format.about);
         let written = render_all(format, "two leaders");
         assert!(!written.is_empty(), "{} writes nothing", format.name);
-        let kinds: Vec<Kind> = written.iter().map(|(kind, _)| *kind).collect();
-        let declared: Vec<Kind> = Kind::ALL
+        let kinds: Vec<ReportKind> = written.iter().map(|(kind, _)| *kind).collect();
+        let declared: Vec<ReportKind> = ReportKind::ALL
             .iter()
             .copied()
             .filter(|kind| format.can_write(*kind).is_ok())
@@ -197,7 +197,8 @@ fn formats_have_unique_names_and_write_their_declared_kinds() {
         }
         // A format that supports many runs must also support one.
         assert!(
-            format.can_write(Kind::Runs).is_err() || format.can_write(Kind::Run).is_ok(),
+            format.can_write(ReportKind::Runs).is_err()
+                || format.can_write(ReportKind::Run).is_ok(),
             "{}",
             format.name
         );
@@ -217,7 +218,10 @@ fn unsupported_kind_error_lists_alternatives() {
         "{output}"
     );
     assert!(!output.contains("wide,"), "{output}");
-    assert_eq!(wide.can_write(Kind::Run).unwrap_err().to_string(), output);
+    assert_eq!(
+        wide.can_write(ReportKind::Run).unwrap_err().to_string(),
+        output
+    );
     let output = Format::named("timeline")
         .unwrap()
         .sweep(&sweep(""))
@@ -245,7 +249,7 @@ fn every_format_escapes_untrusted_text() {
                 }
                 // Only the data and script elements are closed, and no injected markup appears.
                 "html" => {
-                    let scripts = if kind == Kind::Run { 2 } else { 0 };
+                    let scripts = if kind == ReportKind::Run { 2 } else { 0 };
                     assert_eq!(
                         text.matches("</script").count(),
                         scripts,
@@ -292,7 +296,7 @@ fn every_format_escapes_untrusted_text() {
 
 #[test]
 fn saved_run_has_each_declared_file() {
-    let files = kept_files(&report(violation("two leaders")), &history());
+    let files = saved_run_files(&report(violation("two leaders")), &history());
     let file = |name: &str| {
         &files
             .iter()
@@ -303,10 +307,10 @@ fn saved_run_has_each_declared_file() {
     for format in REGISTRY {
         let kept = files
             .iter()
-            .find(|(name, _)| format.kept_as().is_some_and(|(file, _)| file == name));
+            .find(|(name, _)| format.saved_file().is_some_and(|(file, _)| file == name));
         assert_eq!(
             kept.is_some(),
-            format.kept_as().is_some(),
+            format.saved_file().is_some(),
             "{}",
             format.name
         );
@@ -552,7 +556,7 @@ fn check_lists_each_checker_and_the_reason_for_stopping() {
         ("watch", Verdict::Valid),
     ];
     let check = checkers("h.jsonl", &verdicts);
-    assert_eq!(check.judgement(), Judgement::Invalid);
+    assert_eq!(check.verdict(), VerdictKind::Invalid);
     let of = |name: &str| render_check(Format::named(name).unwrap(), &check).unwrap();
     let text = of("text");
     assert!(
@@ -594,12 +598,12 @@ fn check_lists_each_checker_and_the_reason_for_stopping() {
 }
 
 fn by_model<'h>(
-    results: &'h squall_linear::Judged,
+    results: &'h squall_linear::CheckResult,
     whole: bool,
     history: Option<&'h RawHistory>,
 ) -> CheckReport<'h> {
     let took = (Duration::from_micros(1_500), Duration::from_micros(2_500));
-    let by = ByModel {
+    let by = ModelCheck {
         model: "register",
         format: "edn",
         judged: results,
@@ -611,7 +615,7 @@ fn by_model<'h>(
     };
     CheckReport {
         file: "h.edn".to_string(),
-        by: JudgedBy::Model(by),
+        by: CheckedBy::Model(by),
     }
 }
 
@@ -657,12 +661,12 @@ fn model_check_reports_its_counterexample() {
             .starts_with("::error file=h.edn,title=register/no-order::call 2 cannot be linearized")
     );
     // A linearizable but truncated history is `unknown`.
-    let results = squall_linear::Judged {
-        verdict: Found::Linearizable(vec![]),
+    let results = squall_linear::CheckResult {
+        verdict: HistoryVerdict::Linearizable(vec![]),
         ..results
     };
     let check = by_model(&results, false, None);
-    assert_eq!(check.judgement(), Judgement::Unknown);
+    assert_eq!(check.verdict(), VerdictKind::Unknown);
     assert!(of("text", &check).contains("(CPU); the history is truncated\n"));
     assert!(
         of("github", &check)
@@ -705,7 +709,7 @@ fn a_run_fits_into_a_terminal() {
             columns: Some(columns),
             ..report(Verdict::Invalid(Box::new(late.clone())))
         };
-        let text = crate::fit(&Format::TEXT.run(&report, &history).unwrap(), columns);
+        let text = crate::wrap_text(&Format::TEXT.run(&report, &history).unwrap(), columns);
         assert!(
             text.lines().all(|line| line.chars().count() <= columns) && text.contains("├"),
             "{columns}:\n{text}"
@@ -741,7 +745,7 @@ fn page_draws_the_surviving_order() {
         })
         .collect();
     let ids = |ids: &[u64]| ids.iter().map(|id| squall_linear::CallId(*id)).collect();
-    let surviving = vec![squall_linear::Surviving {
+    let surviving = vec![squall_linear::PartialLinearization {
         order: ids(&[2, 1]),
         leaves: "both <b>".into(),
     }];

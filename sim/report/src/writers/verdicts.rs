@@ -24,7 +24,7 @@ fn write(report: &RunReport, _: &[Entry]) -> String {
     let fingerprint = cause::extend(fingerprint(&report.verdicts), &report.verdicts);
     let all = json!({
         "format": VERSION,
-        "verdict": report.verdict().word(),
+        "verdict": report.verdict().as_str(),
         "fingerprint": fingerprint,
         "checkers": checkers,
         "not_applicable": report.not_applicable,

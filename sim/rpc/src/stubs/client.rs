@@ -1,6 +1,6 @@
 //! The client side of the four kinds of gRPC call. A `path` is `/package.Service/Method`.
 
-use super::codec::{BytesCodec, Calling, Messages, RAW, decode, encode};
+use super::codec::{BytesCodec, CallFuture, Messages, RAW, decode, encode};
 use crate::Channel;
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt as _, stream};
@@ -20,9 +20,9 @@ fn encoded(messages: impl Stream<Item: Message + 'static> + Send + 'static) -> M
 
 /// A future that resolves to a call's single response message.
 #[must_use = "the request is not sent until this future is awaited"]
-pub struct Answer<'a, A>(Calling<'a, Bytes>, PhantomData<fn() -> A>);
+pub struct UnaryFuture<'a, A>(CallFuture<'a, Bytes>, PhantomData<fn() -> A>);
 
-impl<A: Message + Default> Future for Answer<'_, A> {
+impl<A: Message + Default> Future for UnaryFuture<'_, A> {
     type Output = Result<Response<A>, Status>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
@@ -40,16 +40,16 @@ pub fn unary<'a, E: Env, Q: Message, A>(
     grpc: &'a mut Grpc<Channel<E>>,
     path: &'static str,
     request: Request<Q>,
-) -> Answer<'a, A> {
+) -> UnaryFuture<'a, A> {
     #[inline(never)]
     fn call<'a, E: Env>(
         grpc: &'a mut Grpc<Channel<E>>,
         path: &'static str,
         request: Request<Vec<u8>>,
-    ) -> Calling<'a, Bytes> {
+    ) -> CallFuture<'a, Bytes> {
         Box::pin(grpc.unary(request, PathAndQuery::from_static(path), RAW))
     }
-    Answer(call(grpc, path, request.map(encode)), PhantomData)
+    UnaryFuture(call(grpc, path, request.map(encode)), PhantomData)
 }
 
 /// Makes a call with a stream of request messages and one response message.
@@ -57,8 +57,8 @@ pub fn client_streaming<'a, E: Env, A>(
     grpc: &'a mut Grpc<Channel<E>>,
     path: &'static str,
     request: Request<impl Stream<Item: Message + 'static> + Send + 'static>,
-) -> Answer<'a, A> {
-    Answer(
+) -> UnaryFuture<'a, A> {
+    UnaryFuture(
         Box::pin(grpc.client_streaming(request.map(encoded), PathAndQuery::from_static(path), RAW)),
         PhantomData,
     )
@@ -69,7 +69,7 @@ pub fn server_streaming<'a, E: Env, A: Message + Default + 'static>(
     grpc: &'a mut Grpc<Channel<E>>,
     path: &'static str,
     request: Request<impl Message + 'static>,
-) -> Calling<'a, Streaming<A>> {
+) -> CallFuture<'a, Streaming<A>> {
     streaming(grpc, path, request.map(|message| stream::iter([message])))
 }
 
@@ -78,7 +78,7 @@ pub fn streaming<'a, E: Env, A: Message + Default + 'static>(
     grpc: &'a mut Grpc<Channel<E>>,
     path: &'static str,
     request: Request<impl Stream<Item: Message + 'static> + Send + 'static>,
-) -> Calling<'a, Streaming<A>> {
+) -> CallFuture<'a, Streaming<A>> {
     Box::pin(grpc.streaming(
         request.map(encoded),
         PathAndQuery::from_static(path),

@@ -21,7 +21,7 @@ const BUFFER_SIZE: usize = 1 << 10;
 const YIELD_THRESHOLD: usize = 32 << 10;
 
 /// The future of a call in progress.
-pub type Calling<'a, A> = BoxFuture<'a, Result<Response<A>, Status>>;
+pub type CallFuture<'a, A> = BoxFuture<'a, Result<Response<A>, Status>>;
 
 /// A stream of any type. With a bare `BoxStream`, rustc cannot prove that tonic's futures are
 /// `Send`.

@@ -8,6 +8,7 @@ mod client;
 mod codec;
 mod server;
 
-pub use client::{Answer, client_streaming, server_streaming, streaming, unary};
-pub use codec::Calling;
+pub use crate::compat::stubs::*;
+pub use client::{UnaryFuture, client_streaming, server_streaming, streaming, unary};
+pub use codec::CallFuture;
 pub use server::Methods;

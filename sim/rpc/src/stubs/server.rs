@@ -1,6 +1,6 @@
 //! The server side of the four kinds of gRPC call. A `path` is `/package.Service/Method`.
 
-use super::codec::{BytesCodec, Calling, Messages, RAW, decode, encode};
+use super::codec::{BytesCodec, CallFuture, Messages, RAW, decode, encode};
 use crate::{
     body::Incoming,
     routes::{ResponseFuture, Routes, reject, unknown_method},
@@ -18,7 +18,7 @@ use tonic::{Request, Status, Streaming, server::Grpc};
 const MESSAGE_BYTES_MAX: usize = 4 << 20;
 
 /// A method of the service `S`, with request type `Q` and response type `A`.
-type Method<S, Q, A> = for<'s> fn(&'s S, Request<Q>) -> Calling<'s, A>;
+type Method<S, Q, A> = for<'s> fn(&'s S, Request<Q>) -> CallFuture<'s, A>;
 /// A request handler. The second argument limits the size of each message, in bytes.
 type Endpoint = Box<dyn Fn(http::Request<Incoming>, usize) -> ResponseFuture + Send + Sync>;
 type Guard = Box<dyn Fn(&http::HeaderMap) -> Result<(), Status> + Send + Sync>;
@@ -64,7 +64,7 @@ impl Methods {
     }
 
     /// Sets a function that checks the headers of each request first, and may reject the request.
-    pub fn guarded(
+    pub fn with_guard(
         self,
         guard: impl Fn(&http::HeaderMap) -> Result<(), Status> + Send + Sync + 'static,
     ) -> Methods {
@@ -191,7 +191,7 @@ fn grpc<M: Send + 'static>(codec: BytesCodec<M>, limit: usize) -> Grpc<BytesCode
 }
 
 /// A method in the form that tonic calls, with the service's type erased.
-struct Handler<Q, A>(Arc<dyn Fn(Request<Q>) -> Calling<'static, A> + Send + Sync>);
+struct Handler<Q, A>(Arc<dyn Fn(Request<Q>) -> CallFuture<'static, A> + Send + Sync>);
 
 impl<In: Send + 'static, Out: 'static> Handler<In, Out> {
     fn new<S: Send + Sync + 'static, Q: Send + 'static, A: 'static>(
@@ -218,7 +218,7 @@ impl<In: Send + 'static, Out: 'static> Handler<In, Out> {
 impl<Q, A> tower::Service<Request<Q>> for Handler<Q, A> {
     type Response = tonic::Response<A>;
     type Error = Status;
-    type Future = Calling<'static, A>;
+    type Future = CallFuture<'static, A>;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Status>> {
         Poll::Ready(Ok(()))

@@ -5,7 +5,7 @@ use crate::{
     Service,
     effect::{Admin, ClusterView, Effect},
     language::arguments,
-    target::{Chosen, NodeTarget, Target},
+    target::{NodeTarget, PlannedTarget, Target},
     values::Number,
 };
 use squall_history::{NodeId, SeededStream};
@@ -124,8 +124,8 @@ impl PlannedEffects for PlannedCompact {
         })
     }
 
-    fn target(&self) -> Option<Chosen> {
-        Some(Chosen::Leader)
+    fn target(&self) -> Option<PlannedTarget> {
+        Some(PlannedTarget::Leader)
     }
 }
 

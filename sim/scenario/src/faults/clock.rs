@@ -17,7 +17,7 @@ use crate::{
     Service,
     effect::{ClockChange, ClusterView, Effect},
     language::arguments,
-    target::{Chosen, Target},
+    target::{PlannedTarget, Target},
     values::{Range, RateError, Shift, Span},
 };
 use squall_history::SeededStream;
@@ -59,7 +59,7 @@ arguments! {
     }
     check |args, check| {
         if args.period < Duration::from_millis(1) {
-            check.wrong("period", "`period` must be at least 1ms");
+            check.error("period", "`period` must be at least 1ms");
         }
     }
 }
@@ -76,7 +76,7 @@ arguments! {
     }
     check |args, check| {
         if args.rate.0.min < -DRIFT_MAX_PPM || args.rate.0.max > DRIFT_MAX_PPM {
-            check.wrong("rate", "`rate` must be between -10% and 10%");
+            check.error("rate", "`rate` must be between -10% and 10%");
         }
     }
 }
@@ -222,7 +222,7 @@ impl Kind for Reset {
 
 /// Returns the effects that apply `changes` to the clocks of each target.
 fn change_effects(
-    target: &Chosen,
+    target: &PlannedTarget,
     view: &ClusterView,
     changes: &[(Duration, ClockChange)],
 ) -> Vec<(Duration, Effect)> {

@@ -27,7 +27,7 @@ arguments! {
     }
     check |args, check| {
         if args.up.min.is_zero() {
-            check.wrong("up", "`up` must be greater than 0");
+            check.error("up", "`up` must be greater than 0");
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::{
     Service,
     effect::{ClusterView, Damage, Effect, PowerLoss},
     language::arguments,
-    target::{Chosen, NodeTarget, Target},
+    target::{NodeTarget, PlannedTarget, Target},
     values::{Bytes, Number, PathPrefix, Span},
 };
 use squall_history::{NodeId, SeededStream};
@@ -184,7 +184,7 @@ impl Kind for Wipe {
 /// Applies the effects of `now` to each target immediately, and restarts it after `restart_after`,
 /// if given.
 fn apply_then_restart(
-    target: &Chosen,
+    target: &PlannedTarget,
     view: &ClusterView,
     restart_after: Option<Duration>,
     now: impl Fn(NodeId) -> Vec<Effect>,

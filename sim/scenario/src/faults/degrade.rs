@@ -11,8 +11,8 @@ use crate::{
     Service,
     effect::{ClusterView, Effect, LinkChange},
     language::{Check, arguments},
-    target::{Chosen, Target},
-    values::{ByteRate, Each, Probability, Span},
+    target::{PlannedTarget, Target},
+    values::{ByteRate, Probability, SampledSpan, Span},
 };
 use squall_history::SeededStream;
 use std::time::Duration;
@@ -23,7 +23,7 @@ arguments! {
         /// the nodes or clients whose links are affected
         target: Target,
         /// the extra one-way latency
-        by: Each,
+        by: SampledSpan,
         /// the target's links to affect
         @flat reach: LinkSelector,
         /// the duration of the fault
@@ -50,8 +50,8 @@ arguments! {
 
 fn check_loss(args: &Loss, check: &mut Check<'_>) {
     links::check(&args.target, check);
-    if args.rate.is_nearly_always() {
-        check.wrong("rate", "`rate` must be at most 90%").help =
+    if args.rate.exceeds_90_percent() {
+        check.error("rate", "`rate` must be at most 90%").help =
             Some("to cut a link completely, use `partition`".to_string());
     }
 }
@@ -78,7 +78,7 @@ arguments! {
         /// the nodes or clients whose links are affected
         target: Target,
         /// the delay, drawn for each connection
-        by: Each,
+        by: SampledSpan,
         /// the target's links to affect
         @flat reach: LinkSelector,
         /// the duration of the fault
@@ -121,7 +121,7 @@ arguments! {
 
 fn check_peer_links(args: &Duplicate, check: &mut Check<'_>) {
     if args.target.is_only_clients() {
-        check.wrong(
+        check.error(
             "target",
             "`duplicate` applies only to links between nodes: a duplicated client request \
              could take effect twice",
@@ -148,7 +148,7 @@ impl Kind for Delay {
         ]);
         Delay {
             target,
-            by: Each(by),
+            by: SampledSpan(by),
             reach,
             duration: SWARM_DURATION,
         }
@@ -205,7 +205,7 @@ impl Kind for Reorder {
         ]);
         Reorder {
             target,
-            by: Each(by),
+            by: SampledSpan(by),
             reach,
             duration: SWARM_DURATION,
         }
@@ -249,7 +249,7 @@ impl Kind for Duplicate {
 /// Returns the effects that apply `change` to the selected links, and undo it after `duration`.
 fn degrade(
     reach: &LinkSelector,
-    target: &Chosen,
+    target: &PlannedTarget,
     view: &ClusterView,
     change: LinkChange,
     duration: Duration,

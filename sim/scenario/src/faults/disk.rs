@@ -5,8 +5,8 @@ use crate::{
     Service,
     effect::{ClusterView, DiskAccess, DiskChange, Effect, Errno},
     language::{Check, arguments, word_value},
-    target::{Chosen, NodeTarget, Target},
-    values::{Bytes, Each, Probability, Set, Span},
+    target::{NodeTarget, PlannedTarget, Target},
+    values::{Bytes, Probability, SampledSpan, Set, Span},
 };
 use squall_history::{NodeId, SeededStream};
 use std::time::Duration;
@@ -20,7 +20,7 @@ arguments! {
         /// the nodes whose disks are affected
         target: NodeTarget,
         /// the extra latency, drawn for each sync
-        latency: Each,
+        latency: SampledSpan,
         /// the duration of the fault
         duration ["for"]: Span,
     }
@@ -62,7 +62,7 @@ arguments! {
 fn check_io_error(args: &IoError, check: &mut Check<'_>) {
     if args.fails.0.is_empty() {
         check
-            .wrong("fails", "`operations` must list at least one operation")
+            .error("fails", "`operations` must list at least one operation")
             .help = Some("for example `operations: [sync]`".to_string());
     }
 }
@@ -114,7 +114,7 @@ impl Kind for Slow {
         ]);
         Slow {
             target: target(rng, &COMMON_TARGETS),
-            latency: Each(latency),
+            latency: SampledSpan(latency),
             duration: SWARM_DURATION,
         }
     }
@@ -189,7 +189,7 @@ impl Kind for Misdirect {
 /// Returns the effects that apply `change` to each target's disk and undo it after `duration`.
 /// `after` returns further effects for a node, timed from that end.
 fn degrade(
-    target: &Chosen,
+    target: &PlannedTarget,
     view: &ClusterView,
     change: &DiskChange,
     duration: Duration,

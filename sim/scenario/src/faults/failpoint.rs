@@ -3,7 +3,7 @@
 use super::{Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Decoder, Failpoint, Service, Vocabulary,
-    effect::{Armed, ClusterView, Effect, Errno, Strike},
+    effect::{ArmedFailpoint, ClusterView, Effect, Errno, FailpointAction},
     language::{Check, Value, arguments, as_written, schema, words},
     target::{NodeTarget, Target},
     values::{Number, Span},
@@ -101,21 +101,21 @@ arguments! {
 fn check(args: &FailpointFault, check: &mut Check<'_>) {
     match args.by {
         None if args.action.is_slow() => {
-            _ = check.wrong(
+            _ = check.error(
                 "action",
                 "the actions `pause` and `delay` need a duration in `by`",
             )
         }
         Some(_) if !args.action.is_slow() => {
-            _ = check.wrong("by", "`by` applies only to the actions `pause` and `delay`")
+            _ = check.error("by", "`by` applies only to the actions `pause` and `delay`")
         }
         _ => {}
     }
     if args.errno.is_some() && args.action != Action::Error {
-        check.wrong("errno", "`errno` needs `action: error`");
+        check.error("errno", "`errno` needs `action: error`");
     }
     if args.action == Action::Error && !args.point.0.can_fail {
-        check.wrong(
+        check.error(
             "action",
             format!(
                 "`action: error` does not apply to `{}`: the step after it cannot fail",
@@ -125,7 +125,7 @@ fn check(args: &FailpointFault, check: &mut Check<'_>) {
     }
     // `action: error` also ends the process, so it allows `restart_after`.
     if args.restart_after.is_some() && args.action.is_slow() {
-        check.wrong(
+        check.error(
             "restart_after",
             "`restart_after` applies only to actions that end the process",
         );
@@ -208,14 +208,14 @@ impl PlannedEffects for PlannedFailpointFault {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let by = self.by.unwrap_or_default();
         let strike = match self.action {
-            Action::Kill => Strike::Kill,
-            Action::PowerLoss => Strike::PowerLoss,
-            Action::Pause => Strike::Pause(by),
-            Action::Delay => Strike::Delay(by),
-            Action::Error => Strike::Error(self.errno.unwrap_or(Errno::Eio)),
+            Action::Kill => FailpointAction::Kill,
+            Action::PowerLoss => FailpointAction::PowerLoss,
+            Action::Pause => FailpointAction::Pause(by),
+            Action::Delay => FailpointAction::Delay(by),
+            Action::Error => FailpointAction::Error(self.errno.unwrap_or(Errno::Eio)),
         };
-        let (skip, times) = (self.skip.small(), self.times.small());
-        let armed = Armed {
+        let (skip, times) = (self.skip.to_u32(), self.times.to_u32());
+        let armed = ArmedFailpoint {
             point: self.point.0.name.to_string(),
             strike,
             skip,

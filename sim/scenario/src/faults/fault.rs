@@ -3,8 +3,8 @@
 use super::kind::{Family, Kind, PlannedEffects};
 use crate::{
     effect::{ClusterView, Effect, Party},
-    language::{Arguments, Draws, Part, Value, Visit, is_sound},
-    target::{Chosen, Target},
+    language::{Arguments, Part, PlanRng, Value, Visit, is_consistent},
+    target::{PlannedTarget, Target},
 };
 use serde_yaml::Value as Yaml;
 use std::{fmt::Debug, time::Duration};
@@ -19,7 +19,7 @@ pub trait Fault: Debug + Send + Sync {
 
     /// Resolves the fault's random choices. Roles such as `leader` are resolved later, when it
     /// fires.
-    fn plan(&self, rng: &Draws) -> Box<dyn PlannedAction>;
+    fn plan(&self, rng: &PlanRng) -> Box<dyn PlannedAction>;
 
     /// Returns the planned form, or `None` if the fault contains a random choice.
     fn planned(&self) -> Option<Box<dyn PlannedAction>>;
@@ -55,7 +55,7 @@ impl<K: Kind> Fault for K {
         self.write()
     }
 
-    fn plan(&self, rng: &Draws) -> Box<dyn PlannedAction> {
+    fn plan(&self, rng: &PlanRng) -> Box<dyn PlannedAction> {
         Box::new(Planned::<K>(self.resolve(rng)))
     }
 
@@ -76,7 +76,7 @@ impl<K: Kind> Fault for K {
     }
 
     fn is_sound(&self) -> bool {
-        is_sound(self)
+        is_consistent(self)
     }
 
     fn least_nodes(&self) -> u32 {
@@ -121,7 +121,7 @@ pub fn targets(fault: &dyn Fault) -> Vec<Target> {
     let mut all = Vec::new();
     fault.boxed().parts(&mut |_, part| match part {
         Part::Target(target) => all.push(target.clone()),
-        Part::Nodes(nodes) => all.push(Target::named_ones(
+        Part::Nodes(nodes) => all.push(Target::from_parties(
             nodes.iter().map(|id| Party::Node(*id)).collect(),
         )),
         Part::Groups(_) | Part::Time(_) | Part::Span(_) | Part::Number(..) | Part::Flag(_) => {}
@@ -165,7 +165,7 @@ pub trait PlannedAction: Debug + Send + Sync {
     fn destroys(&self) -> bool;
 
     /// Returns the fault's primary target, if it has one.
-    fn target(&self) -> Option<Chosen>;
+    fn target(&self) -> Option<PlannedTarget>;
 
     /// Converts the fault back into its written form.
     fn written(&self) -> Box<dyn Fault>;
@@ -208,7 +208,7 @@ impl<K: Kind> PlannedAction for Planned<K> {
         K::DESTROYS
     }
 
-    fn target(&self) -> Option<Chosen> {
+    fn target(&self) -> Option<PlannedTarget> {
         let from_arguments = || targets(&K::unfix(&self.0)).into_iter().next()?.planned();
         self.0.target().or_else(from_arguments)
     }

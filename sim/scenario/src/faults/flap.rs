@@ -38,7 +38,7 @@ fn check(args: &Flap, check: &mut Check<'_>) {
     links::check(&args.target, check);
     for (key, time) in [("down", args.down), ("up", args.up)] {
         if time < INTERVAL_MIN {
-            check.wrong(key, format!("`{key}` must be at least 1ms"));
+            check.error(key, format!("`{key}` must be at least 1ms"));
         }
     }
 }

@@ -148,7 +148,7 @@ impl Kind for LimitStreams {
 
 impl PlannedEffects for PlannedLimitStreams {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let streams = self.streams.small();
+        let streams = self.streams.to_u32();
         let limit = [
             Http2Change::Limit { streams },
             Http2Change::Unlimit { streams },

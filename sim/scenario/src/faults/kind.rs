@@ -4,7 +4,7 @@ use crate::{
     Service,
     effect::{ClusterView, Effect},
     language::Arguments,
-    target::Chosen,
+    target::PlannedTarget,
 };
 use squall_history::SeededStream;
 use std::time::Duration;
@@ -116,7 +116,7 @@ pub(crate) trait PlannedEffects {
     }
 
     /// Returns the implicit target of a fault that has no target argument.
-    fn target(&self) -> Option<Chosen> {
+    fn target(&self) -> Option<PlannedTarget> {
         None
     }
 }

@@ -4,7 +4,7 @@
 use crate::{
     effect::{ClusterView, Link, Party},
     language::{Check, arguments, words},
-    target::{Chosen, Target},
+    target::{PlannedTarget, Target},
 };
 use squall_history::SeededStream;
 use std::collections::BTreeSet;
@@ -58,7 +58,7 @@ arguments! {
 /// Rejects `links` if the target consists only of clients.
 pub(super) fn check(target: &Target, check: &mut Check<'_>) {
     if check.is_given("links") && target.is_only_clients() {
-        check.wrong(
+        check.error(
             "links",
             "`links` has no effect: clients have links only to nodes",
         );
@@ -107,7 +107,7 @@ pub(super) fn draw_peer_links(rng: &mut SeededStream) -> (Target, LinkSelector) 
 
 impl LinkSelector {
     /// Returns the directed links that are selected in the current state of the cluster.
-    pub(super) fn pairs(&self, target: &Chosen, view: &ClusterView) -> Vec<Link> {
+    pub(super) fn pairs(&self, target: &PlannedTarget, view: &ClusterView) -> Vec<Link> {
         let inside: BTreeSet<Party> = target.resolve(view).into_iter().collect();
         let mut pairs = BTreeSet::new();
         for &one in &inside {

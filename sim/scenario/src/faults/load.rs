@@ -57,7 +57,7 @@ impl Kind for Idle {
 pub(super) fn of_phase(times: u32, duration: Duration) -> Box<dyn Fault> {
     let duration = Span::fixed(duration);
     match times {
-        0 => Box::new(Idle { duration: duration }),
+        0 => Box::new(Idle { duration }),
         times => Box::new(Spike {
             times: Number(times.into()),
             duration,
@@ -79,7 +79,7 @@ fn change_effects(times: u32, duration: Duration) -> Vec<(Duration, Effect)> {
 
 impl PlannedEffects for PlannedSpike {
     fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
-        change_effects(self.times.small(), self.duration)
+        change_effects(self.times.to_u32(), self.duration)
     }
 
     fn max_duration(&self) -> Duration {

@@ -10,8 +10,8 @@ use super::{
     pause::Pause,
 };
 use crate::{
-    Gives,
-    target::{Chosen, NodeTarget, Target},
+    Capabilities,
+    target::{NodeTarget, PlannedTarget, Target},
     values::{Bytes, Span},
 };
 use squall_history::SeededStream;
@@ -20,7 +20,7 @@ use std::time::Duration;
 /// Draws a fault that a cluster of `nodes` should survive for `duration`.
 pub(crate) fn draw(
     rng: &mut SeededStream,
-    capabilities: Gives,
+    capabilities: Capabilities,
     nodes: u32,
     duration: Duration,
 ) -> Box<dyn Fault> {
@@ -71,7 +71,7 @@ pub(crate) fn draw(
 /// Returns a partition in which the leader reaches only one follower, and the only connected quorum
 /// of followers needs that follower.
 fn leader_behind_a_bridge(nodes: u32) -> Shape {
-    let follower = |number| Target::Chosen(Chosen::Follower(number));
+    let follower = |number| Target::Chosen(PlannedTarget::Follower(number));
     let majority = nodes / 2 + 1;
     let from_leader = (2..nodes).map(|number| [Target::LEADER, follower(number)]);
     let from_quorum = (majority + 1..nodes).flat_map(|outside| {

@@ -5,7 +5,7 @@ use crate::{
     Service,
     effect::{ClusterView, Effect},
     language::arguments,
-    target::{Chosen, NodeTarget, Target},
+    target::{NodeTarget, PlannedTarget, Target},
     values::Number,
 };
 use squall_history::SeededStream;
@@ -88,17 +88,17 @@ const JOIN_INTERVAL: Duration = Duration::from_millis(500);
 
 impl PlannedEffects for PlannedGrow {
     fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
-        (0..self.nodes.small())
+        (0..self.nodes.to_u32())
             .map(|i| (JOIN_INTERVAL * i, Effect::Grow))
             .collect()
     }
 
     fn max_duration(&self) -> Duration {
-        JOIN_INTERVAL * self.nodes.small()
+        JOIN_INTERVAL * self.nodes.to_u32()
     }
 
     fn newcomers(&self) -> u32 {
-        self.nodes.small()
+        self.nodes.to_u32()
     }
 }
 
@@ -126,13 +126,13 @@ impl PlannedEffects for PlannedReplace {
 
     fn newcomers(&self) -> u32 {
         match &self.target {
-            Chosen::Named(parties) => parties.len() as u32,
-            Chosen::Followers => 8,
-            Chosen::Leader
-            | Chosen::Follower(_)
-            | Chosen::Subject
-            | Chosen::Holder(_)
-            | Chosen::Bound(_) => 1,
+            PlannedTarget::Named(parties) => parties.len() as u32,
+            PlannedTarget::Followers => 8,
+            PlannedTarget::Leader
+            | PlannedTarget::Follower(_)
+            | PlannedTarget::Subject
+            | PlannedTarget::Holder(_)
+            | PlannedTarget::Bound(_) => 1,
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::{
     Service,
     effect::{ClusterView, Effect, Link, Party},
     language::{Check, arguments},
-    target::{Chosen, Target},
+    target::{PlannedTarget, Target},
     values::Span,
 };
 use shape::PlannedShape;
@@ -43,7 +43,7 @@ fn check(args: &Partition, check: &mut Check<'_>) {
         Shape::Isolate(_) | Shape::NamedShape(_) | Shape::Cut(_) => true,
     };
     if !two_sides && args.direction != Direction::Both {
-        check.wrong(
+        check.error(
             "direction",
             "`direction` applies only to a partition with two sides",
         );
@@ -53,7 +53,7 @@ fn check(args: &Partition, check: &mut Check<'_>) {
         Shape::Cut(_) | Shape::NamedShape(Word::MajoritiesRing)
     );
     if names_links && (check.is_given("links") || args.links != Links::Peers) {
-        check.wrong(
+        check.error(
             "links",
             "`links` has no effect: this shape determines its own links",
         );
@@ -128,7 +128,7 @@ impl Kind for Partition {
     fn alternatives(&self) -> Vec<Self> {
         let roles = [
             Target::LEADER,
-            Target::Chosen(Chosen::Follower(1)),
+            Target::Chosen(PlannedTarget::Follower(1)),
             Target::LEADER,
             Target::LEADER,
         ];
@@ -215,7 +215,7 @@ impl PlannedPartition {
         pairs.into_iter().collect()
     }
 
-    fn cut_pairs(&self, pairs: &[[Chosen; 2]], view: &ClusterView) -> Vec<Link> {
+    fn cut_pairs(&self, pairs: &[[PlannedTarget; 2]], view: &ClusterView) -> Vec<Link> {
         let mut cuts = BTreeSet::new();
         for [first, second] in pairs {
             for a in first.resolve(view) {
@@ -250,8 +250,8 @@ impl PlannedEffects for PlannedPartition {
 mod tests {
     use super::*;
     use crate::{
-        effect::Size,
-        language::{Arguments, Draws, Value},
+        effect::RunSize,
+        language::{Arguments, PlanRng, Value},
         yaml::Decoder,
     };
     use squall_history::ClientId;
@@ -333,10 +333,10 @@ mod tests {
                         links: Links::Peers,
                         duration: Span::millis(1, 1),
                     };
-                    let fixed = whole.resolve(&Draws::new(
+                    let fixed = whole.resolve(&PlanRng::new(
                         seed,
                         "shape".to_string(),
-                        Size {
+                        RunSize {
                             nodes,
                             clients: 0,
                             sharded: false,

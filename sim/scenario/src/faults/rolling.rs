@@ -4,7 +4,7 @@ use super::{Family, Kind, PlannedEffects, kill::kill_effect};
 use crate::{
     Decoder, Service, Vocabulary,
     effect::{ClusterView, Effect},
-    language::{Draws, Part, Value, Visit, arguments, schema},
+    language::{Part, PlanRng, Value, Visit, arguments, schema},
     values::Span,
     yaml::{self, Node},
 };
@@ -79,7 +79,7 @@ impl Value for Order {
         ] })
     }
 
-    fn plan(&self, rng: &Draws) -> PlannedOrder {
+    fn plan(&self, rng: &PlanRng) -> PlannedOrder {
         match self {
             Order::Ascending => PlannedOrder::Ascending(rng.size.nodes),
             Order::LeaderLast => PlannedOrder::LeaderLast(rng.size.nodes),

@@ -5,7 +5,7 @@ use crate::{
     Service,
     effect::{Admin, ClusterView, Effect},
     language::arguments,
-    target::Chosen,
+    target::PlannedTarget,
     values::{AnyKey, Number, Seed},
 };
 use squall_history::SeededStream;
@@ -55,7 +55,7 @@ impl PlannedEffects for PlannedMoveShard {
         })
     }
 
-    fn target(&self) -> Option<Chosen> {
-        Some(Chosen::Leader)
+    fn target(&self) -> Option<PlannedTarget> {
+        Some(PlannedTarget::Leader)
     }
 }

@@ -7,7 +7,7 @@ macro_rules! as_written {
     () => {
         type Planned = Self;
 
-        fn plan(&self, _rng: &$crate::language::Draws) -> Self {
+        fn plan(&self, _rng: &$crate::language::PlanRng) -> Self {
             self.clone()
         }
 
@@ -87,7 +87,10 @@ macro_rules! word_value {
 
             fn form() -> String {
                 let words = $words;
-                $crate::language::schema::either($what, words.iter().map(|(word, _)| *word))
+                $crate::language::schema::describe_choices(
+                    $what,
+                    words.iter().map(|(word, _)| *word),
+                )
             }
 
             fn schema(_vocabulary: &$crate::Vocabulary) -> $crate::language::serde_json::Value {
@@ -295,7 +298,7 @@ macro_rules! arguments {
             }
 
             #[allow(unused_variables, reason = "there may be no arguments")]
-            fn resolve(&self, rng: &$crate::language::Draws) -> $planned {
+            fn resolve(&self, rng: &$crate::language::PlanRng) -> $planned {
                 $planned {
                     $($name: $crate::language::argument!(
                         @fix ($($flat)?) &self.$name, rng,

@@ -26,19 +26,20 @@ mod macros;
 mod part;
 pub mod schema;
 
+pub use crate::compat::language::*;
 pub use crate::vocabulary::Argument;
 pub(crate) use crate::vocabulary::join_doc_lines;
 pub use crate::yaml::Alias;
 pub use canonical::canonical;
 pub use macros::{argument, arguments, as_written, word_value, words};
 pub use part::{Part, Visit};
-pub use rng::Draws;
+pub use rng::PlanRng;
 #[doc(hidden)]
 pub use {serde_json, serde_yaml};
 
 use crate::{
-    Decoder, Gives, Vocabulary,
-    yaml::{Diagnostic, Fields, Kind, Node, Place, flow},
+    Capabilities, Decoder, Vocabulary,
+    yaml::{Diagnostic, Fields, Kind, Node, SourceLocation, flow},
 };
 use serde_json::Value as Json;
 use serde_yaml::{Mapping, Value as Yaml};
@@ -71,7 +72,7 @@ pub trait Value: Clone + Debug + PartialEq + Send + Sync + 'static {
     fn schema(vocabulary: &Vocabulary) -> Json;
 
     /// Resolves the value's random choices.
-    fn plan(&self, rng: &Draws) -> Self::Planned;
+    fn plan(&self, rng: &PlanRng) -> Self::Planned;
 
     /// Returns the planned form, or `None` if the value contains a random choice.
     fn planned(&self) -> Option<Self::Planned>;
@@ -110,7 +111,7 @@ pub trait Arguments: Clone + Debug + PartialEq + Send + Sync + 'static {
 
     /// Resolves the random choices. Each argument has its own stream, so changing one never affects
     /// another.
-    fn resolve(&self, rng: &Draws) -> Self::Planned;
+    fn resolve(&self, rng: &PlanRng) -> Self::Planned;
 
     /// Returns the planned form, or `None` if an argument contains a random choice.
     fn fixed(&self) -> Option<Self::Planned>;
@@ -140,7 +141,7 @@ impl<A: Arguments> Value for A {
             return None;
         };
         let value = A::take(decoder, &mut fields);
-        fields.done(decoder);
+        fields.finish(decoder);
         value
     }
 
@@ -169,7 +170,7 @@ impl<A: Arguments> Value for A {
         schema
     }
 
-    fn plan(&self, rng: &Draws) -> Self::Planned {
+    fn plan(&self, rng: &PlanRng) -> Self::Planned {
         self.resolve(rng)
     }
 
@@ -225,8 +226,8 @@ pub fn arguments_of<A: Arguments>() -> Vec<Argument> {
 /// the argument concerned.
 pub struct Check<'c> {
     decoder: &'c mut Decoder,
-    locations: Vec<(&'static str, Place)>,
-    mapping_location: Place,
+    locations: Vec<(&'static str, SourceLocation)>,
+    mapping_location: SourceLocation,
     has_unknown_keys: bool,
 }
 
@@ -237,13 +238,13 @@ impl<'c> Check<'c> {
             decoder,
             locations: fields.taken().to_vec(),
             mapping_location: fields.place,
-            has_unknown_keys: fields.first_left().is_some(),
+            has_unknown_keys: fields.first_remaining().is_some(),
         }
     }
 
     /// Records an error at the value of `key`, or at the whole mapping if that key was not given.
     /// Returns the error, so that the caller can add a hint.
-    pub fn wrong(&mut self, key: &str, message: impl Into<String>) -> &mut Diagnostic {
+    pub fn error(&mut self, key: &str, message: impl Into<String>) -> &mut Diagnostic {
         let place = self
             .locations
             .iter()
@@ -257,12 +258,12 @@ impl<'c> Check<'c> {
     }
 
     /// Returns whether the mapping has keys that have not been taken.
-    pub fn has_strangers(&self) -> bool {
+    pub fn has_unknown_keys(&self) -> bool {
         self.has_unknown_keys
     }
 
     /// Returns the capabilities of the scenario's system, or `None` if the system is unknown.
-    pub(crate) fn capabilities(&self) -> Option<Gives> {
+    pub(crate) fn capabilities(&self) -> Option<Capabilities> {
         self.decoder
             .scope
             .service
@@ -280,8 +281,8 @@ impl<'c> Check<'c> {
 ///
 /// # Panics
 /// Panics if an argument is required.
-pub fn nothing_given<A: Arguments>() -> A {
-    let (mut decoder, place) = (Decoder::default(), Place::START);
+pub fn default_arguments<A: Arguments>() -> A {
+    let (mut decoder, place) = (Decoder::default(), SourceLocation::START);
     let empty = Node {
         place,
         kind: Kind::Map(vec![]),
@@ -290,9 +291,9 @@ pub fn nothing_given<A: Arguments>() -> A {
 }
 
 /// Returns whether the arguments pass [`Arguments::check`].
-pub fn is_sound<A: Arguments>(arguments: &A) -> bool {
+pub fn is_consistent<A: Arguments>(arguments: &A) -> bool {
     let mut decoder = Decoder::default();
-    let whole = Place::START;
+    let whole = SourceLocation::START;
     arguments.check(&mut Check {
         decoder: &mut decoder,
         locations: vec![],
@@ -312,7 +313,7 @@ pub fn take<T: Value>(
     let spelling = fields.spelling(key);
     match default.or_else(T::absent) {
         None => {
-            let node = fields.need(d, key)?;
+            let node = fields.require(d, key)?;
             d.key = spelling;
             T::read(d, node)
         }
@@ -320,7 +321,7 @@ pub fn take<T: Value>(
             let node = if T::OFFERED {
                 fields.optional(key)
             } else {
-                fields.take_of_plans(key)
+                fields.take_plan_only(key)
             };
             d.key = spelling;
             node.map_or(Some(default), |node| T::read(d, node))

@@ -1,28 +1,28 @@
 //! Labelled random streams for planning.
 
-use crate::effect::Size;
+use crate::effect::RunSize;
 use squall_history::{SeededStream, stream};
 
 /// The source of random choices for one part of a scenario. Each argument gets its own labelled
 /// stream, so that changing one does not affect the others.
 #[derive(Clone, Debug)]
-pub struct Draws {
+pub struct PlanRng {
     seed: u64,
     label: String,
     /// The size of the run that is being planned.
-    pub size: Size,
+    pub size: RunSize,
 }
 
-impl Draws {
+impl PlanRng {
     /// Creates the source for the part of a scenario with this label.
-    pub fn new(seed: u64, label: String, size: Size) -> Draws {
-        Draws { seed, label, size }
+    pub fn new(seed: u64, label: String, size: RunSize) -> PlanRng {
+        PlanRng { seed, label, size }
     }
 
     /// Returns the source for the argument `key` of this part.
     #[must_use]
-    pub fn at(&self, key: &str) -> Draws {
-        Draws {
+    pub fn at(&self, key: &str) -> PlanRng {
+        PlanRng {
             label: format!("{} {key}", self.label),
             ..*self
         }

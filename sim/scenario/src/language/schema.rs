@@ -6,6 +6,8 @@ use crate::{
 };
 use serde_json::{Map, Value as Json, json};
 
+pub use crate::compat::language_schema::*;
+
 /// Returns the schema of a mapping that allows only these keys.
 pub fn closed(properties: Map<String, Json>, required: &[&str]) -> Json {
     json!({
@@ -102,7 +104,7 @@ const LISTED_WORDS_MAX: usize = 8;
 
 /// Describes a choice of keywords, as in `both, to or from`. Returns `what` if there are too many
 /// to list.
-pub fn either<'w>(what: &str, words: impl Iterator<Item = &'w str>) -> String {
+pub fn describe_choices<'w>(what: &str, words: impl Iterator<Item = &'w str>) -> String {
     let all: Vec<&str> = words.collect();
     match &all[..] {
         [] => String::new(),

@@ -2,11 +2,11 @@
 
 use super::{
     cluster::Network,
-    properties::{Liveness, Prompt},
+    properties::{LatencyBound, Liveness},
 };
 use crate::{
     Decoder, Vocabulary,
-    language::{Check, Value, arguments, as_written, nothing_given, schema},
+    language::{Check, Value, arguments, as_written, default_arguments, schema},
     values::{Number, format_duration},
     yaml::Node,
 };
@@ -40,29 +40,29 @@ arguments! {
 fn check_client_options(args: &ClientOptions, check: &mut Check<'_>) {
     if args.timeout.is_zero() {
         check
-            .wrong("timeout", "`timeout` must be greater than 0")
+            .error("timeout", "`timeout` must be greater than 0")
             .help = Some("for example 1s".to_string());
     }
     if args.timeout > TIMEOUT_MAX {
-        check.wrong("timeout", "`timeout` must be at most 30s");
+        check.error("timeout", "`timeout` must be at most 30s");
     }
     if args.retries.is_some() && check.capabilities().is_some_and(|system| !system.retries) {
         check
-            .wrong("retries", "this system does not support `retries`")
+            .error("retries", "this system does not support `retries`")
             .help = Some("remove it".to_string());
     }
 }
 
 impl Default for ClientOptions {
     fn default() -> Self {
-        nothing_given()
+        default_arguments()
     }
 }
 
 impl ClientOptions {
     /// Returns the node that `client` (counted from 1) is pinned to in a cluster of `nodes` nodes,
     /// or `None` if clients are not pinned.
-    pub fn only(&self, client: u32, nodes: u32) -> Option<NodeId> {
+    pub fn sticky_node(&self, client: u32, nodes: u32) -> Option<NodeId> {
         self.sticky.map(|sticky| match sticky {
             Sticky::To(node) => node,
             Sticky::Each => NodeId((client - 1) % nodes + 1),
@@ -71,14 +71,14 @@ impl ClientOptions {
 
     /// Returns the settings that clients use after the heal. They may use any node, and the timeout
     /// is long enough for this network's latency and to observe a violation of the latency bound.
-    pub fn once_healed(network: &Network, prompt: Option<&Prompt>) -> ClientOptions {
+    pub fn after_heal(network: &Network, prompt: Option<&LatencyBound>) -> ClientOptions {
         let default = ClientOptions::default();
         let farthest = network.latency.0.max
             + network
                 .zones
                 .as_ref()
                 .map_or(Duration::ZERO, |zones| zones.between.0.max);
-        let client_timeout = prompt.map_or(Duration::ZERO, Prompt::client_timeout);
+        let client_timeout = prompt.map_or(Duration::ZERO, LatencyBound::client_timeout);
         ClientOptions {
             timeout: default
                 .timeout

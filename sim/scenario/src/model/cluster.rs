@@ -1,11 +1,12 @@
 //! The `cluster` section: size, consensus settings, network and disks.
 
 use crate::{
-    Decoder, Gives, Vocabulary,
+    Capabilities, Decoder, Vocabulary,
     effect::Party,
-    language::{Arguments, Check, Value, arguments, as_written, nothing_given, schema},
+    language::{Arguments, Check, Value, arguments, as_written, default_arguments, schema},
     values::{
-        Each, Number, Probability, Span, format_duration, integer_range_schema, parse_integer_range,
+        Number, Probability, SampledSpan, Span, format_duration, integer_range_schema,
+        parse_integer_range,
     },
     yaml::{Kind, Node},
 };
@@ -25,7 +26,7 @@ arguments! {
         heartbeat: Duration = Duration::from_millis(100),
         /// the time that a follower waits for its leader before it starts an election, drawn at
         /// random each time. A single duration T means T..2T
-        election_timeout: Each = Each(Span::millis(300, 600)),
+        election_timeout: SampledSpan = SampledSpan(Span::millis(300, 600)),
         /// whether the election timeout counts from the last heartbeat, as in etcd. If false, it
         /// starts only after the leader's lease, which lasts the longest `election_timeout`
         prompt_elections as "eager_elections": bool = false,
@@ -46,7 +47,7 @@ arguments! {
     /// The behaviour of network links in the absence of faults.
     pub struct Network, "`network`" {
         /// the one-way latency of every link, drawn for each TCP segment
-        latency: Each = Each(Span::millis(1, 10)),
+        latency: SampledSpan = SampledSpan(Span::millis(1, 10)),
         /// the probability that a segment is lost; at most 90%
         loss: Probability = Probability::NEVER,
         /// groups of hosts with extra latency between them
@@ -56,8 +57,8 @@ arguments! {
 }
 
 fn check_network(args: &Network, check: &mut Check<'_>) {
-    if args.loss.is_nearly_always() {
-        check.wrong("loss", "`loss` must be at most 90%").help =
+    if args.loss.exceeds_90_percent() {
+        check.error("loss", "`loss` must be at most 90%").help =
             Some("to cut a link completely, use `partition`".to_string());
     }
 }
@@ -66,7 +67,7 @@ arguments! {
     /// The behaviour of disks in the absence of faults.
     pub struct Disk, "`disk`" {
         /// the duration of a sync, drawn for each sync
-        sync: Each = Each(Span::millis(2, 2)),
+        sync: SampledSpan = SampledSpan(Span::millis(2, 2)),
     }
 }
 
@@ -76,7 +77,7 @@ arguments! {
         /// the hosts of each zone. All unlisted hosts form one more zone
         groups: Vec<Vec<Party>>,
         /// the extra one-way latency between two zones, drawn for each segment
-        between: Each,
+        between: SampledSpan,
     }
     check check_zones
 }
@@ -87,7 +88,7 @@ fn check_zones(args: &Zones, check: &mut Check<'_>) {
             .iter()
             .filter(|party| args.groups[..i].iter().any(|other| other.contains(party)))
         {
-            check.wrong("groups", format!("{party} is in two zones"));
+            check.error("groups", format!("{party} is in two zones"));
         }
     }
 }
@@ -96,7 +97,7 @@ fn check(args: &Cluster, check: &mut Check<'_>) {
     // Election clocks count whole milliseconds.
     let (timeouts, heartbeat) = (args.election_timeouts(), args.heartbeat);
     if heartbeat.as_millis() == 0 {
-        check.wrong("heartbeat", "`heartbeat` must be at least 1ms");
+        check.error("heartbeat", "`heartbeat` must be at least 1ms");
     } else if timeouts.min.as_millis() <= heartbeat.as_millis() {
         let key = if check.is_given("election_timeout") {
             "election_timeout"
@@ -108,10 +109,10 @@ fn check(args: &Cluster, check: &mut Check<'_>) {
             "`election_timeout` starts at {timeout}, but must be at least 1ms longer than \
              `heartbeat` ({heartbeat})"
         );
-        check.wrong(key, text).help =
+        check.error(key, text).help =
             Some("for example 300ms..600ms with a heartbeat of 100ms".to_string());
     } else if timeouts.min.as_millis() == timeouts.max.as_millis() {
-        check.wrong(
+        check.error(
             "election_timeout",
             "the range of `election_timeout` must span at least 1ms",
         );
@@ -123,7 +124,7 @@ fn check(args: &Cluster, check: &mut Check<'_>) {
                 .find(|alias| alias.original == key);
             let standard = alias.map_or(key, |alias| alias.standard);
             check
-                .wrong(key, format!("this system does not support `{standard}`"))
+                .error(key, format!("this system does not support `{standard}`"))
                 .help = Some("remove it".to_string());
         }
     }
@@ -134,7 +135,7 @@ impl Cluster {
     /// ignores.
     pub(crate) fn unsupported_keys(
         &self,
-        capabilities: Gives,
+        capabilities: Capabilities,
     ) -> impl Iterator<Item = &'static str> + use<> {
         let default = Cluster::default();
         let all = [
@@ -196,7 +197,7 @@ macro_rules! default_from_empty_mapping {
         $(
             impl Default for $name {
                 fn default() -> Self {
-                    nothing_given()
+                    default_arguments()
                 }
             }
         )*
@@ -220,7 +221,7 @@ impl Value for Nodes {
         {
             return items
                 .iter()
-                .map(|item| Count::read(decoder, item).map(Number::small))
+                .map(|item| Count::read(decoder, item).map(Number::to_u32))
                 .collect::<Option<Vec<_>>>()
                 .map(Nodes);
         }

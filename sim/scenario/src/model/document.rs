@@ -4,9 +4,11 @@ use super::{
     clients::{ClientOptions, Sticky},
     cluster::{Cluster, Disk, Network, Zones},
     limits::{CLIENTS_MAX, DURATION_MAX},
-    names::{BugName, CheckerName, Located, LocatedList, Name, Names, PlanOnly, Prose, SystemName},
+    names::{
+        BugName, CheckerName, Located, LocatedList, Name, PlanOnly, Prose, SystemName, UniqueList,
+    },
     phases::Phase,
-    properties::{Available, Bites, Expect, Liveness, Prompt, QuorumWrites, Violation},
+    properties::{Available, Expect, LatencyBound, Liveness, QuorumWrites, Sensitivity, Violation},
     scenario::Scenario,
     schedule::ScheduledFault,
     spellings::widen,
@@ -17,7 +19,7 @@ use crate::{
     Decoder, FORMAT, Vocabulary,
     language::{Alias, Argument, Arguments, Check, Value, arguments, arguments_of, as_written},
     values::{Number, format_duration},
-    yaml::{Diagnostic, Kind, Node, Place},
+    yaml::{Diagnostic, Kind, Node, SourceLocation},
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
@@ -37,7 +39,7 @@ impl Value for Format {
             let text = format!(
                 "format {format} is newer than {FORMAT}, the newest that this squall reads"
             );
-            return decoder.wrong(Diagnostic::new(node.place, text).help("use a newer squall"));
+            return decoder.error(Diagnostic::new(node.place, text).help("use a newer squall"));
         }
         Some(Format(format))
     }
@@ -71,7 +73,7 @@ arguments! {
         /// the system under test (see `squall list systems`). If omitted, the first one listed
         system: Option<SystemName>,
         /// the planted bugs to enable (see `squall list bugs`)
-        bugs: Names<BugName>,
+        bugs: UniqueList<BugName>,
         /// the cluster's size, consensus settings, network and disks
         cluster: Cluster = Cluster::default(),
         /// the workloads, which run concurrently
@@ -99,16 +101,16 @@ arguments! {
         /// the requirement that a connected quorum serves writes during faults
         quorum_writes: Option<QuorumWrites>,
         /// a limit on the latency of each operation after recovery
-        prompt as "latency_bound": Option<Prompt>,
+        prompt as "latency_bound": Option<LatencyBound>,
         /// the checkers to run. If omitted, all that apply
-        checkers: Option<Names<CheckerName>>,
+        checkers: Option<UniqueList<CheckerName>>,
         /// events that must occur at least once in a sweep of 20 or more seeds. If one never does,
         /// the sweep reports the scenario as vacuous
         sometimes: LocatedList<Event>,
         /// the expected verdict
         expect: Expect,
         /// a change, such as a planted bug, under which the scenario must fail
-        bites as "sensitivity": Option<Bites>,
+        bites as "sensitivity": Option<Sensitivity>,
     }
     check check_document
 }
@@ -133,7 +135,7 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
         .map(|workload| workload.clients())
         .sum();
     if clients > CLIENTS_MAX {
-        check.wrong(
+        check.error(
             "",
             format!(
                 "the workloads can have at most {CLIENTS_MAX} clients in total, found {clients}"
@@ -144,16 +146,16 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
         .clients
         .conflict(args.cluster.smallest(), &args.liveness)
     {
-        check.wrong("clients", text);
+        check.error("clients", text);
     }
     if args.available.is_some() && args.clients.sticky.is_some() {
         let text =
             "`available` cannot be measured with `sticky` clients, which never try another node";
-        check.wrong("available", text).help = Some("remove `available` or `sticky`".to_string());
+        check.error("available", text).help = Some("remove `available` or `sticky`".to_string());
     }
     if args.quorum_writes.is_some() && matches!(args.clients.sticky, Some(Sticky::To(_))) {
         let text = "`quorum_writes` cannot be checked if all clients use one node";
-        check.wrong("quorum_writes", text).help =
+        check.error("quorum_writes", text).help =
             Some("use `sticky: each`, or remove `sticky`".to_string());
     }
     if let Some(text) = args
@@ -161,22 +163,22 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
         .as_ref()
         .and_then(|prompt| prompt.conflict(&args.liveness))
     {
-        check.wrong("prompt", text);
+        check.error("prompt", text);
     }
     match (&args.phases, args.duration) {
         (Some(_), Some(_)) => {
-            check.wrong(
+            check.error(
                 "duration",
                 "a scenario cannot have both `duration` and `phases`; each phase has its \
                  own duration",
             );
         }
         // An unknown key may be a misspelling of `duration`, and is reported anyway.
-        (None, None) if !check.has_strangers() => {
-            _ = check.wrong("", "a scenario needs the key `duration`")
+        (None, None) if !check.has_unknown_keys() => {
+            _ = check.error("", "a scenario needs the key `duration`")
         }
         (Some(phases), None) if phases.0.is_empty() => {
-            _ = check.wrong("phases", "`phases` must have at least one phase")
+            _ = check.error("phases", "`phases` must have at least one phase")
         }
         _ => {}
     }
@@ -194,7 +196,7 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
         .any(|phase| phase.value.duration > DURATION_MAX);
     if whole > DURATION_MAX && !is_reported {
         check
-            .wrong(
+            .error(
                 key,
                 format!(
                     "a run can last at most 1h, found {}",
@@ -213,13 +215,13 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
         && (args.duration.is_some() || args.phases.is_some())
     {
         let (last, end) = (format_duration(last), format_duration(whole));
-        check.wrong(
+        check.error(
             "workloads",
             format!("a script has an operation at {last}, but faults and load end at {end}"),
         );
     }
     if args.swarm.is_some() && args.cluster.nodes.0.contains(&1) {
-        check.wrong("swarm", "a swarm needs at least two nodes");
+        check.error("swarm", "a swarm needs at least two nodes");
     }
     if args
         .checkers
@@ -227,14 +229,14 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
         .is_some_and(|checkers| checkers.0.is_empty())
     {
         check
-            .wrong("checkers", "`checkers` must name at least one checker")
+            .error("checkers", "`checkers` must name at least one checker")
             .help = Some("remove `checkers` to run all of them".to_string());
     }
     if let (Expect::Violation { checker, .. }, Some(list)) = (&args.expect, &args.checkers)
         && !list.0.is_empty()
         && !list.0.contains(&CheckerName(checker.clone()))
     {
-        check.wrong(
+        check.error(
             "expect",
             format!("`{checker}` is expected to fail, but `checkers` leaves it out"),
         );
@@ -277,13 +279,13 @@ impl Scenario {
     /// Converts the scenario into a YAML value.
     pub(crate) fn to_value(&self) -> Yaml {
         let named = |id: &String| Name(id.clone());
-        let placed = |place: Place| {
+        let placed = |place: SourceLocation| {
             move |it: &ScheduledFault| Located {
                 place,
                 value: it.clone(),
             }
         };
-        let place = Place::START;
+        let place = SourceLocation::START;
         let checkers: Vec<CheckerName> = self.checkers.iter().cloned().map(CheckerName).collect();
         let document = Document {
             format: Format(FORMAT),
@@ -292,7 +294,7 @@ impl Scenario {
             seed: PlanOnly(self.seed.as_ref().map(named)),
             world_seed: PlanOnly(self.world_seed.map(Number)),
             system: self.names_system.then(|| SystemName(self.system.clone())),
-            bugs: Names(self.bugs.iter().cloned().map(BugName).collect()),
+            bugs: UniqueList(self.bugs.iter().cloned().map(BugName).collect()),
             cluster: self.cluster.clone(),
             workloads: Workloads(self.workloads.clone()),
             clients: self.client_options.clone(),
@@ -303,7 +305,7 @@ impl Scenario {
                 place,
                 value: SwarmSection {
                     faults,
-                    conditions: Names(self.conditions.clone()),
+                    conditions: UniqueList(self.conditions.clone()),
                 },
             }),
             dropped: PlanOnly((!self.dropped.is_empty()).then(|| Lines(self.dropped.clone()))),
@@ -312,7 +314,7 @@ impl Scenario {
             available: self.available.clone(),
             quorum_writes: self.quorum_writes.clone(),
             prompt: self.prompt.clone(),
-            checkers: (!checkers.is_empty()).then_some(Names(checkers)),
+            checkers: (!checkers.is_empty()).then_some(UniqueList(checkers)),
             sometimes: LocatedList(
                 self.sometimes
                     .iter()
@@ -349,7 +351,7 @@ pub(super) fn with_standard_keys(tree: &Node) -> Node {
     for (key, aliases) in [
         ("cluster", Cluster::aliases()),
         ("swarm", SwarmSection::aliases()),
-        ("latency_bound", Prompt::aliases()),
+        ("latency_bound", LatencyBound::aliases()),
     ] {
         if let Some((_, value)) = tree.entry_mut(key) {
             respell(value, aliases);
@@ -386,8 +388,8 @@ pub(crate) fn parts() -> Vec<(&'static str, Vec<Argument>)> {
         ("liveness", arguments_of::<Liveness>()),
         ("available", arguments_of::<Available>()),
         ("quorum_writes", arguments_of::<QuorumWrites>()),
-        ("latency_bound", arguments_of::<Prompt>()),
+        ("latency_bound", arguments_of::<LatencyBound>()),
         ("expect", arguments_of::<Violation>()),
-        ("sensitivity", arguments_of::<Bites>()),
+        ("sensitivity", arguments_of::<Sensitivity>()),
     ]
 }

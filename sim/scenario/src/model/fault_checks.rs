@@ -12,11 +12,11 @@ use crate::{
     Decoder,
     effect::Party,
     faults,
-    target::{Chosen, Target},
+    target::{PlannedTarget, Target},
     values::format_duration,
-    yaml::{Diagnostic, Place},
+    yaml::{Diagnostic, SourceLocation},
 };
-use squall_history::Subject;
+use squall_history::EventSubject;
 use std::time::Duration;
 
 /// The limits that a fault must stay within. A limit is `None` if it is not known.
@@ -92,8 +92,8 @@ impl ScheduledFault {
             return Some("the target `subject` needs a `when` trigger".to_string());
         };
         match (event.subject(), self.fault.takes_clients()) {
-            (Some(Subject::Node), _) | (Some(Subject::Client), true) => None,
-            (Some(Subject::Client), false) => Some(format!(
+            (Some(EventSubject::Node), _) | (Some(EventSubject::Client), true) => None,
+            (Some(EventSubject::Client), false) => Some(format!(
                 "`{}` concerns a client, but this fault applies only to nodes",
                 event.name()
             )),
@@ -136,7 +136,7 @@ pub(crate) fn check(d: &mut Decoder, faults: &[Located<ScheduledFault>], bounds:
 /// of the run.
 pub(crate) fn check_nodes(
     d: &mut Decoder,
-    all: &[(Place, ScheduledFault)],
+    all: &[(SourceLocation, ScheduledFault)],
     initial: u32,
     end: Duration,
     is_plan: bool,
@@ -153,7 +153,11 @@ pub(crate) fn check_nodes(
 ///
 /// In a scenario it is also an error to use a name before it can be bound. In a plan it is not,
 /// because the times were drawn at random.
-pub(crate) fn check_names(d: &mut Decoder, all: &[(Place, ScheduledFault)], is_plan: bool) {
+pub(crate) fn check_names(
+    d: &mut Decoder,
+    all: &[(SourceLocation, ScheduledFault)],
+    is_plan: bool,
+) {
     let mut seen = std::collections::BTreeSet::new();
     for (place, fault) in all {
         if let Some(id) = &fault.id
@@ -167,7 +171,7 @@ pub(crate) fn check_names(d: &mut Decoder, all: &[(Place, ScheduledFault)], is_p
     }
     for (place, fault) in all {
         for target in faults::targets(&*fault.fault) {
-            let Target::Chosen(Chosen::Bound(name)) = target else {
+            let Target::Chosen(PlannedTarget::Bound(name)) = target else {
                 continue;
             };
             // A fault may use the name that it binds itself, to mean its previous targets.

@@ -6,9 +6,9 @@ use super::{
     when::When,
 };
 use crate::{
-    effect::{Party, Size},
+    effect::{Party, RunSize},
     faults,
-    language::Draws,
+    language::PlanRng,
     values::format_duration,
 };
 use std::time::Duration;
@@ -39,10 +39,10 @@ impl Growth {
         faults: impl IntoIterator<Item = &'f ScheduledFault>,
         end: Duration,
     ) -> Growth {
-        let rng = Draws::new(
+        let rng = PlanRng::new(
             0,
             String::new(),
-            Size {
+            RunSize {
                 nodes: initial,
                 clients: 0,
                 sharded: false,

@@ -25,12 +25,12 @@ pub(crate) use document::{parts, scenario_schema};
 pub(crate) use fault_checks::RunBounds;
 pub(crate) use growth::{Growth, prune_zones};
 pub(crate) use limits::{DURATION_MAX, FAULTS_MAX};
-pub use properties::{Available, Bites, Expect, Heal, Liveness, Prompt, QuorumWrites};
+pub use properties::{Available, Expect, Heal, LatencyBound, Liveness, QuorumWrites, Sensitivity};
 pub(crate) use read::parse;
 pub use scenario::Scenario;
-pub use schedule::{PlannedFault, ScheduledFault, Start, Wait};
+pub use schedule::{PlannedFault, PlannedStart, PlannedTrigger, ScheduledFault};
 pub(crate) use swarm::Condition;
-pub use swarm::{Pick, Swarm, Vary};
+pub use swarm::{KindCount, Swarm, Vary};
 pub use when::{Trigger, When};
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use crate::{
     language::{Value, as_written, schema},
     values::is_valid_name,
     vocabulary::collect_distinct,
-    yaml::{Diagnostic, Node, Place},
+    yaml::{Diagnostic, Node, SourceLocation},
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
@@ -101,7 +101,7 @@ impl<V: Value<Planned = V>> Value for PlanOnly<V> {
 /// A value with its location in the source. Equality ignores the location.
 #[derive(Clone, Debug)]
 pub struct Located<V> {
-    pub place: Place,
+    pub place: SourceLocation,
     pub value: V,
 }
 
@@ -259,13 +259,13 @@ known_names! {
 
 /// A list without duplicates.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Names<V>(pub Vec<V>);
+pub struct UniqueList<V>(pub Vec<V>);
 
-impl<V: Value<Planned = V>> Value for Names<V> {
+impl<V: Value<Planned = V>> Value for UniqueList<V> {
     as_written!();
 
     fn absent() -> Option<Self> {
-        Some(Names(vec![]))
+        Some(UniqueList(vec![]))
     }
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
@@ -274,14 +274,14 @@ impl<V: Value<Planned = V>> Value for Names<V> {
             let name = V::read(decoder, item)?;
             if all.contains(&name) {
                 let text = crate::yaml::flow(&name.write());
-                return decoder.wrong(Diagnostic::new(
+                return decoder.error(Diagnostic::new(
                     item.place,
                     format!("`{text}` is listed twice"),
                 ));
             }
             all.push(name);
         }
-        Some(Names(all))
+        Some(UniqueList(all))
     }
 
     fn write(&self) -> Yaml {

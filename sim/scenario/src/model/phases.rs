@@ -11,7 +11,7 @@ use crate::{
     Decoder, Vocabulary, faults,
     language::{Value, arguments, as_written},
     values::Number,
-    yaml::{Kind, Node, Place},
+    yaml::{Kind, Node, SourceLocation},
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
@@ -31,7 +31,7 @@ arguments! {
     }
     check |args, check| {
         if args.duration.is_zero() || args.duration > DURATION_MAX {
-            check.wrong("duration", "a phase's `duration` must be greater than 0 and at most 1h");
+            check.error("duration", "a phase's `duration` must be greater than 0 and at most 1h");
         }
     }
 }
@@ -58,7 +58,7 @@ impl Value for Load {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         if let Kind::Map(_) = node.kind {
             return LoadMultiplier::read(decoder, node)
-                .map(|multiplier| Load::Times(multiplier.times.small()));
+                .map(|multiplier| Load::Times(multiplier.times.to_u32()));
         }
         let words = [("idle", Load::Idle), ("normal", Load::Normal)];
         decoder.word(node, "`idle`, `normal` or a mapping with `times`", &words)
@@ -93,7 +93,7 @@ pub(crate) fn flatten(
     d: &mut Decoder,
     phases: &[Located<Phase>],
     bounds: RunBounds,
-) -> (Duration, Vec<(Place, ScheduledFault)>) {
+) -> (Duration, Vec<(SourceLocation, ScheduledFault)>) {
     let (mut start, mut all) = (Duration::ZERO, Vec::new());
     for Located {
         place,

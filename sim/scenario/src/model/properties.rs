@@ -9,7 +9,7 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
-use squall_history::Until;
+use squall_history::AvailableUntil;
 use std::time::Duration;
 
 words! {
@@ -44,9 +44,12 @@ impl Default for Liveness {
 }
 
 word_value!(
-    Until,
+    AvailableUntil,
     "a part of the run",
-    [("faults", Until::Heal), ("run", Until::FinalReads)]
+    [
+        ("faults", AvailableUntil::Heal),
+        ("run", AvailableUntil::FinalReads)
+    ]
 );
 
 arguments! {
@@ -55,7 +58,7 @@ arguments! {
         /// the longest time without a successful operation
         max_gap: Duration,
         /// the period in which the limit applies: until the faults end, or the whole run
-        until ["during"]: Until = Until::Heal,
+        until ["during"]: AvailableUntil = AvailableUntil::Heal,
     }
 }
 
@@ -73,7 +76,7 @@ arguments! {
 fn check_quorum_writes(args: &QuorumWrites, check: &mut Check<'_>) {
     if args.within.is_zero() {
         check
-            .wrong("within", "`within` must be greater than 0")
+            .error("within", "`within` must be greater than 0")
             .help = Some("allow time for an election, for example 8s".to_string());
     }
 }
@@ -85,7 +88,7 @@ const TIMEOUT_MARGIN: Duration = Duration::from_secs(1);
 arguments! {
     /// The `latency_bound` section: a limit on the latency of each operation after the system has
     /// recovered from the faults.
-    pub struct Prompt, "`latency_bound`" {
+    pub struct LatencyBound, "`latency_bound`" {
         /// the maximum latency of an operation that starts after the faults have ended and every
         /// client has been served again. Operations that block by design or change the membership
         /// are exempt
@@ -96,20 +99,20 @@ arguments! {
     check check_prompt
 }
 
-fn check_prompt(args: &Prompt, check: &mut Check<'_>) {
+fn check_prompt(args: &LatencyBound, check: &mut Check<'_>) {
     if args.within.is_zero() {
         check
-            .wrong("within", "`within` must be greater than 0")
+            .error("within", "`within` must be greater than 0")
             .help = Some("for example 2s".to_string());
     }
     if args.lasts < args.within {
         check
-            .wrong("lasts", "`duration` must not be shorter than `within`")
+            .error("lasts", "`duration` must not be shorter than `within`")
             .help =
             Some("otherwise the load ends before any operation can exceed the bound".to_string());
     }
     if args.lasts > LATENCY_CHECK_MAX {
-        check.wrong("lasts", "`duration` must be at most 1m").help =
+        check.error("lasts", "`duration` must be at most 1m").help =
             Some("run more seeds instead".to_string());
     }
 }
@@ -117,7 +120,7 @@ fn check_prompt(args: &Prompt, check: &mut Check<'_>) {
 /// The longest allowed `latency_bound.duration`.
 const LATENCY_CHECK_MAX: Duration = Duration::from_secs(60);
 
-impl Prompt {
+impl LatencyBound {
     /// Returns the timeout that clients need in order to observe a violation of the bound.
     pub(crate) fn client_timeout(&self) -> Duration {
         self.within + TIMEOUT_MARGIN
@@ -231,7 +234,7 @@ impl Value for Expect {
 arguments! {
     /// The `sensitivity` section: a change under which the scenario must fail. It shows that the
     /// scenario can detect a bug.
-    pub struct Bites, "`sensitivity`" {
+    pub struct Sensitivity, "`sensitivity`" {
         /// scenario keys to override, such as `bugs` or a cluster setting
         with: Part,
         /// the checker that must report a violation
@@ -241,7 +244,7 @@ arguments! {
     }
 }
 
-impl Bites {
+impl Sensitivity {
     /// Returns the verdict that is expected once the change is applied.
     pub(crate) fn expect(&self) -> Expect {
         Expect::Violation {
@@ -268,7 +271,7 @@ impl Value for Part {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         match node.kind {
             Kind::Map(_) => Some(Part(node.clone())),
-            _ => decoder.wrong(
+            _ => decoder.error(
                 Diagnostic::new(node.place, "`with` must be a mapping of scenario keys")
                     .help("for example `with: { bugs: [stale-read] }`"),
             ),

@@ -6,7 +6,7 @@ use super::{
     fault_checks::{self, RunBounds},
     growth::last_possible_node,
     limits::DURATION_MAX,
-    names::{Located, Names},
+    names::{Located, UniqueList},
     phases,
     renamed::with_current_system,
     scenario::Scenario,
@@ -20,7 +20,8 @@ use crate::{
     reachability::check_reachability,
     vocabulary::Scope,
     yaml::{
-        Diagnostic, Diagnostics, Kind, Node, Place, is_same_word, merged, name_keys, parse_tree,
+        Diagnostic, Diagnostics, Kind, Node, SourceLocation, is_same_word, merged, name_keys,
+        parse_tree,
     },
 };
 use std::{sync::Arc, time::Duration};
@@ -92,7 +93,7 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
             &with_standard_keys(bites.with.tree()),
         );
         if let Some(changed) = Document::read(d, &tree) {
-            let checkers = changed.checkers.clone().unwrap_or(Names(vec![]));
+            let checkers = changed.checkers.clone().unwrap_or(UniqueList(vec![]));
             if !checkers.0.is_empty() && !checkers.0.contains(&bites.violation) {
                 let text = format!(
                     "`{}` is expected to fail, but `checkers` leaves it out",
@@ -147,7 +148,7 @@ fn check_faults(d: &mut Decoder, tree: &Node) {
     // Skip these checks if a fault failed to decode: it may be the one that binds a name or adds a
     // node.
     if faults.len() == items.len() && get("phases").is_none() {
-        let faults: Vec<(Place, ScheduledFault)> = faults
+        let faults: Vec<(SourceLocation, ScheduledFault)> = faults
             .into_iter()
             .map(|placed| (placed.place, placed.value))
             .collect();
@@ -211,8 +212,9 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         end.unwrap_or(DURATION_MAX),
         document.world_seed.0.is_some(),
     );
-    let (fault_places, faults): (Vec<Place>, Vec<ScheduledFault>) = placed.into_iter().unzip();
-    let sometimes_places: Vec<Place> = document
+    let (fault_places, faults): (Vec<SourceLocation>, Vec<ScheduledFault>) =
+        placed.into_iter().unzip();
+    let sometimes_places: Vec<SourceLocation> = document
         .sometimes
         .0
         .iter()

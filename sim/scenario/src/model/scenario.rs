@@ -3,7 +3,7 @@
 use super::{
     clients::ClientOptions,
     cluster::Cluster,
-    properties::{Available, Bites, Expect, Liveness, Prompt, QuorumWrites},
+    properties::{Available, Expect, LatencyBound, Liveness, QuorumWrites, Sensitivity},
     schedule::ScheduledFault,
     swarm::{Condition, Swarm},
 };
@@ -54,7 +54,7 @@ pub struct Scenario {
     /// The time within which a connected quorum must serve writes during faults, if required.
     pub quorum_writes: Option<QuorumWrites>,
     /// The `latency_bound` section: the limit on each operation's latency after recovery, if any.
-    pub prompt: Option<Prompt>,
+    pub prompt: Option<LatencyBound>,
     /// The names of the checkers to run. If empty, all that apply are run.
     pub checkers: Vec<String>,
     /// The events that must occur at least once in a sweep.
@@ -62,7 +62,7 @@ pub struct Scenario {
     /// The expected verdict.
     pub expect: Expect,
     /// The `sensitivity` section: a change under which the scenario must fail.
-    pub bites: Option<Bites>,
+    pub bites: Option<Sensitivity>,
     /// This scenario with the `sensitivity` change applied, and a violation expected.
     pub bitten: Option<Box<Scenario>>,
     /// The seed that the plan was made from. It is informational: the plan may have been edited or

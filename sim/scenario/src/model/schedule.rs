@@ -43,16 +43,16 @@ impl PartialEq for ScheduledFault {
 
 /// The start of a planned fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Start {
+pub enum PlannedStart {
     /// A fixed time, counted from the start of the run.
     At(Duration),
     /// A delay after an event.
-    On(Wait),
+    On(PlannedTrigger),
 }
 
 /// The event trigger of a planned fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Wait {
+pub struct PlannedTrigger {
     /// The event to wait for.
     pub event: Event,
     /// The number of occurrences of the event needed for each firing.
@@ -73,7 +73,7 @@ pub struct PlannedFault {
     /// The `as` name by which later faults can refer to this fault's targets.
     pub bind: Option<String>,
     /// The time or event at which the fault fires.
-    pub start: Start,
+    pub start: PlannedStart,
     /// The fault's kind and resolved arguments.
     pub fault: Box<dyn PlannedAction>,
 }
@@ -81,8 +81,8 @@ pub struct PlannedFault {
 impl From<&PlannedFault> for ScheduledFault {
     fn from(planned: &PlannedFault) -> ScheduledFault {
         let when = match planned.start {
-            Start::At(at) => When::At(at),
-            Start::On(Wait {
+            PlannedStart::At(at) => When::At(at),
+            PlannedStart::On(PlannedTrigger {
                 event,
                 count,
                 after,
@@ -107,16 +107,16 @@ impl From<&PlannedFault> for ScheduledFault {
 
 impl ScheduledFault {
     /// Returns the fault's start, or `None` if it depends on the seed.
-    pub(crate) fn start(&self) -> Option<Start> {
+    pub(crate) fn start(&self) -> Option<PlannedStart> {
         match self.when {
-            When::At(at) => Some(Start::At(at)),
+            When::At(at) => Some(PlannedStart::At(at)),
             When::On(Trigger {
                 event,
                 count,
                 after,
                 repeat,
                 within,
-            }) => Some(Start::On(Wait {
+            }) => Some(PlannedStart::On(PlannedTrigger {
                 event,
                 count,
                 after: after.planned()?,
@@ -180,7 +180,7 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
                 None => faults::SHAPE_KEYS.contains(&name).then_some("partition"),
             };
             if let Some((name, place, group)) = fields
-                .first_left()
+                .first_remaining()
                 .and_then(|(name, place)| Some((name, place, below(name)?)))
                 && let Some(error) = d.mistakes.last_mut()
             {
@@ -188,8 +188,8 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
                     (place, Some(format!("write `{group}: {{ {name}: ... }}`")));
             }
             // The unknown key has been reported. Discard it so that it is not reported again.
-            while let Some((name, _)) = fields.first_left() {
-                fields.forget(name);
+            while let Some((name, _)) = fields.first_remaining() {
+                fields.discard(name);
             }
             return None;
         }
@@ -216,7 +216,7 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
         (kind.read)(d, node)
     });
     if found.is_some() {
-        group.done(d);
+        group.finish(d);
     }
     fault
 }
@@ -238,7 +238,7 @@ impl Value for ScheduledFault {
                         let text = format!(
                             "the `id` of a repeating fault can have at most {ID_MAX} characters"
                         );
-                        d.wrong(Diagnostic::new(node.place, text))
+                        d.error(Diagnostic::new(node.place, text))
                     }
                     false => Some(Some(id)),
                 }
@@ -249,7 +249,7 @@ impl Value for ScheduledFault {
         });
         let when = read_when(d, &mut fields);
         let fault = read_kind(d, &mut fields);
-        fields.done(d);
+        fields.finish(d);
         Some(ScheduledFault {
             id: id?,
             bind: bind?,

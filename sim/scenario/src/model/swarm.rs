@@ -4,7 +4,7 @@ use crate::{
     Decoder, Vocabulary,
     faults::{self, Family},
     language::{Value, arguments, as_written, word_value, words},
-    model::names::Names,
+    model::names::UniqueList,
     values::{integer_range_schema, parse_integer_range},
     yaml::Node,
 };
@@ -15,20 +15,20 @@ arguments! {
     /// A random mix of faults. Each seed picks a few kinds, and gives each of them a random rate.
     pub struct Swarm, "`swarm`" {
         /// the number of fault kinds that each seed picks
-        pick: Pick = Pick(1, 4),
+        pick: KindCount = KindCount(1, 4),
         /// the families to pick from. If omitted, all except `http2`
-        families: Names<Family>,
+        families: UniqueList<Family>,
         /// the kinds to pick from. If omitted, all kinds of those families
-        kinds: Names<KindName>,
+        kinds: UniqueList<KindName>,
         /// families from which each seed picks up to two extra kinds, without changing the other
         /// faults that it draws
-        also as "extra_families": Names<Family>,
+        also as "extra_families": UniqueList<Family>,
         /// settings that each seed randomizes, overriding the scenario's values
-        vary: Names<Vary>,
+        vary: UniqueList<Vary>,
     }
     check |args, check| {
         if args.candidates().is_empty() {
-            check.wrong("", "no fault kind matches both `families` and `kinds`");
+            check.error("", "no fault kind matches both `families` and `kinds`");
         }
     }
 }
@@ -42,7 +42,7 @@ arguments! {
         /// client timeouts (one seed in three). `idle`: the run is extended by an idle period (one
         /// in two). `long-fault`: the run is extended by one fault that leaves a quorum connected
         /// and lasts 5s longer than `quorum_writes.within`, or else `liveness.within` (one in two)
-        conditions: Names<Condition>,
+        conditions: UniqueList<Condition>,
     }
 }
 
@@ -88,21 +88,21 @@ impl Swarm {
 
 /// The minimum and maximum number of fault kinds that a swarm picks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Pick(pub u32, pub u32);
+pub struct KindCount(pub u32, pub u32);
 
-impl Value for Pick {
+impl Value for KindCount {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         decoder.scalar(node, "a number from 1, or a range such as 1..4", |text| {
             parse_integer_range(text)
                 .filter(|(low, _)| *low >= 1)
-                .map(|(low, high)| Pick(low, high))
+                .map(|(low, high)| KindCount(low, high))
         })
     }
 
     fn write(&self) -> Yaml {
-        let Pick(low, high) = self;
+        let KindCount(low, high) = self;
         if low == high {
             (*low).into()
         } else {

@@ -3,7 +3,7 @@
 
 use super::{cluster::Cluster, swarm::Vary};
 use crate::{
-    Gives,
+    Capabilities,
     effect::Party,
     language::{Check, Part},
     values::format_duration,
@@ -87,7 +87,7 @@ fn check_elections(cluster: &Cluster, check: &mut Check<'_>) {
          {round_trip} at this `latency` and a disk sync of {sync}), \
          but a candidate waits only for {share}the shortest `election_timeout`, {timeout}"
     );
-    check.wrong("cluster", text).help = Some(format!(
+    check.error("cluster", text).help = Some(format!(
         "set `election_timeout: {enough}`, or lower the latency or the sync time"
     ));
 }
@@ -106,7 +106,7 @@ fn is_network_instant(cluster: &Cluster) -> bool {
 /// never pauses and never waits for a disk performs endless operations at one instant.
 fn check_time_passes(
     workloads: &[Box<dyn Workload>],
-    capabilities: Gives,
+    capabilities: Capabilities,
     syncs_take_time: bool,
     check: &mut Check<'_>,
 ) {
@@ -123,7 +123,7 @@ fn check_time_passes(
                  `think: 0s` and never wait for a disk",
                 workload.kind()
             );
-            check.wrong("workloads", text).help = Some(
+            check.error("workloads", text).help = Some(
                 "set `think` or the network's `latency` above 0, for example to 1ms".to_string(),
             );
         }

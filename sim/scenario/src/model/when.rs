@@ -177,7 +177,7 @@ pub(super) type Repeat = Number<1, 10_000>;
 pub(super) fn read_when(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<When> {
     let repeat_node = fields.optional("repeat");
     let repeat = repeat_node.map_or(Some(None), |node| {
-        Repeat::read(d, node).map(|n| Some(n.small()))
+        Repeat::read(d, node).map(|n| Some(n.to_u32()))
     });
     let within_node = fields.optional("within");
     let within = within_node.map_or(Some(None), |node| Span::read(d, node).map(Some));
@@ -189,7 +189,7 @@ pub(super) fn read_when(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<When
                     .as_text()
                     .filter(|text| duration(text).is_err() && time_range(text).is_ok())
                 {
-                    return d.wrong(invalid(node, "a single time").help(format!(
+                    return d.error(invalid(node, "a single time").help(format!(
                         "for a random time, write `between: {}`",
                         excerpt(text)
                     )));
@@ -198,7 +198,7 @@ pub(super) fn read_when(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<When
             }
             "between" => Span::read(d, node).map(When::Between),
             "every" => match Span::read(d, node)? {
-                span if span.min.is_zero() => d.wrong(Diagnostic::new(
+                span if span.min.is_zero() => d.error(Diagnostic::new(
                     node.place,
                     "`every` must be greater than 0",
                 )),
@@ -217,7 +217,7 @@ pub(super) fn read_when(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<When
                 let repeat = repeat.flatten().unwrap_or(1);
                 Some(When::On(Trigger {
                     event,
-                    count: count.small(),
+                    count: count.to_u32(),
                     after: after.0,
                     repeat,
                     within: within.flatten(),

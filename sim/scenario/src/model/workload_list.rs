@@ -27,7 +27,7 @@ impl Value for Box<dyn Workload> {
         let found = fields.one_of(decoder, &names);
         if let (None, Some((name, _)), Some(error)) = (
             &found,
-            fields.first_left(),
+            fields.first_remaining(),
             decoder.mistakes.get(known).cloned(),
         ) {
             let of = |service: &Service| service.workloads.iter().map(|kind| kind.name).collect();
@@ -41,7 +41,7 @@ impl Value for Box<dyn Workload> {
             .find(|kind| kind.name == name)
             .expect("`one_of` returns one of the given names");
         let workload = (kind.read)(decoder, node);
-        fields.done(decoder);
+        fields.finish(decoder);
         workload
     }
 
@@ -92,7 +92,7 @@ impl Value for Workloads {
             .map(|item| Value::read(decoder, item))
             .collect();
         if items.is_empty() {
-            return decoder.wrong(Diagnostic::new(
+            return decoder.error(Diagnostic::new(
                 node.place,
                 "`workloads` must have at least one workload",
             ));

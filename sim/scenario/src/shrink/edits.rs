@@ -4,13 +4,13 @@ use crate::{
     Number,
     effect::Party,
     faults,
-    language::{Part, is_sound},
+    language::{Part, is_consistent},
     model::{
         ClientOptions, Cluster, Growth, Network, Nodes, RunBounds, Scenario, Sticky, prune_zones,
     },
     plan::Plan,
-    target::{Chosen, Target},
-    workloads::{Line, Script, Workload, with_number},
+    target::{PlannedTarget, Target},
+    workloads::{Script, ScriptOp, Workload, with_number},
 };
 use squall_history::NodeId;
 use std::collections::BTreeMap;
@@ -45,7 +45,7 @@ pub(super) fn script_of(plan: &Scenario) -> Option<Script> {
 }
 
 /// Returns the plan with its workloads replaced by a script of `ops` for `clients` clients.
-pub(super) fn with_script(plan: &Scenario, clients: u32, ops: Vec<Line>) -> Scenario {
+pub(super) fn with_script(plan: &Scenario, clients: u32, ops: Vec<ScriptOp>) -> Scenario {
     let lines = plan
         .service
         .script_syntax()
@@ -72,7 +72,7 @@ pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
         .filter_map(|fault| fault.bind.as_deref())
         .collect();
     let is_bound = |target: &Target| {
-        if let Target::Chosen(Chosen::Bound(name)) = target {
+        if let Target::Chosen(PlannedTarget::Bound(name)) = target {
             bound.contains(&name.as_str())
         } else {
             true
@@ -89,7 +89,7 @@ pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
         .unsupported_keys(candidate.service.gives)
         .next()
         .is_none();
-    (fits && is_supported && is_sound(&candidate.cluster)).then_some(candidate)
+    (fits && is_supported && is_consistent(&candidate.cluster)).then_some(candidate)
 }
 
 /// Returns the plan with only the faults whose index satisfies `keep`, or `None` if a remaining
@@ -139,7 +139,7 @@ pub(super) fn with_nodes(plan: &Scenario, count: u32) -> Scenario {
     candidate.faults.retain_mut(|scheduled| {
         let mut has_target = true;
         scheduled.fault.parts(&mut |_, part| match part {
-            Part::Target(Target::Chosen(Chosen::Named(parties))) => match &mut parties[..] {
+            Part::Target(Target::Chosen(PlannedTarget::Named(parties))) => match &mut parties[..] {
                 [Party::Node(one)] => {
                     if !keep(one) {
                         *one = NodeId(count);

@@ -22,17 +22,18 @@ mod simplify;
 mod sketch;
 mod times;
 
+pub use crate::compat::shrink::*;
 use crate::{
     faults,
     model::Scenario,
     plan::Plan,
     reachability::faults_are_reachable,
-    target::{Chosen, Target},
-    workloads::Line,
+    target::{PlannedTarget, Target},
+    workloads::ScriptOp,
 };
 pub use edits::with_faults;
 use edits::{script_of, validated, with_clients, with_nodes, with_script};
-pub use oracle::{Oracle, Weight};
+pub use oracle::{Oracle, PlanSize};
 use squall_history::{ClientId, Entry, EntryKind, SimTime};
 use std::time::Duration;
 pub use times::cut_off;
@@ -79,14 +80,14 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
     shrinker.shorten();
     shrinker.stabilize();
     loop {
-        let before = Weight::of(&shrinker.best);
+        let before = PlanSize::of(&shrinker.best);
         shrinker.drop_faults();
         shrinker.drop_ops();
         shrinker.merge_clients();
         shrinker.fewer_clients();
         shrinker.fewer_nodes();
         shrinker.shorten();
-        if Weight::of(&shrinker.best) == before || shrinker.oracle.is_spent() {
+        if PlanSize::of(&shrinker.best) == before || shrinker.oracle.is_spent() {
             break;
         }
     }
@@ -183,7 +184,7 @@ impl Shrinker<'_> {
                     ..
                 } => {
                     let at = Duration::from_micros(entry.t.0 / 1000);
-                    ops.push(Line {
+                    ops.push(ScriptOp {
                         client: *client,
                         at,
                         op: request.clone(),
@@ -344,7 +345,7 @@ impl Shrinker<'_> {
             loop {
                 let bound: Vec<String> = faults.iter().filter_map(|f| f.bind.clone()).collect();
                 let is_bound = |target: &Target| {
-                    if let Target::Chosen(Chosen::Bound(name)) = target {
+                    if let Target::Chosen(PlannedTarget::Bound(name)) = target {
                         bound.contains(name)
                     } else {
                         true
@@ -369,7 +370,7 @@ impl Shrinker<'_> {
             return;
         };
         let clients = script.count();
-        let size = |best: &Plan| (best.faults.len(), Weight::of(best).ops, best.nodes());
+        let size = |best: &Plan| (best.faults.len(), PlanSize::of(best).ops, best.nodes());
         // Skip the search if it already failed at this size. Changes of times or names are unlikely
         // to help it.
         if self.size_at_last_drop == Some(size(&self.best)) {

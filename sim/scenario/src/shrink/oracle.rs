@@ -43,7 +43,7 @@ pub trait Oracle {
 
 /// The size of a plan. Sizes are compared field by field, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Weight {
+pub struct PlanSize {
     /// The number of faults.
     pub faults: usize,
     /// The number of scripted operations, or `None` if the operations are generated.
@@ -56,11 +56,11 @@ pub struct Weight {
     pub duration: Duration,
 }
 
-impl Weight {
+impl PlanSize {
     /// Returns the size of a plan.
-    pub fn of(plan: &Plan) -> Weight {
+    pub fn of(plan: &Plan) -> PlanSize {
         let ops = script_of(plan).map(|script| script.ops.all.len());
-        Weight {
+        PlanSize {
             faults: plan.faults.len(),
             ops,
             clients: plan.clients(),

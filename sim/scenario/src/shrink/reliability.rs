@@ -9,8 +9,8 @@ use crate::{
     faults::Fault,
     language::Part,
     model::{Disk, Network, Scenario, Trigger, When},
-    target::{Chosen, Target},
-    values::{Each, Number, Span},
+    target::{PlannedTarget, Target},
+    values::{Number, SampledSpan, Span},
 };
 use squall_history::Event;
 use std::time::Duration;
@@ -43,8 +43,8 @@ pub(super) fn variations(plan: &Scenario) -> Vec<Scenario> {
 const ROLES: [Target; 5] = [
     Target::LEADER,
     Target::FOLLOWERS,
-    Target::Chosen(Chosen::Follower(1)),
-    Target::Chosen(Chosen::Follower(2)),
+    Target::Chosen(PlannedTarget::Follower(1)),
+    Target::Chosen(PlannedTarget::Follower(2)),
     Target::All,
 ];
 
@@ -101,10 +101,10 @@ pub(super) fn roles(plan: &Scenario, i: usize) -> Vec<Scenario> {
 fn wider_windows(plan: &Scenario) -> Vec<Scenario> {
     let c = &plan.cluster;
     let disk = Disk {
-        sync: Each(Span::millis(20, 60)),
+        sync: SampledSpan(Span::millis(20, 60)),
     };
     let network = Network {
-        latency: Each(Span::millis(10, 50)),
+        latency: SampledSpan(Span::millis(10, 50)),
         ..c.network.clone()
     };
     let variants = [

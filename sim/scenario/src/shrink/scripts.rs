@@ -8,7 +8,7 @@ use crate::{
     Cluster,
     model::{Scenario, Sticky},
     values::Number,
-    workloads::{Line, Script},
+    workloads::{Script, ScriptOp},
 };
 use squall_history::NodeId;
 use std::{collections::BTreeMap, time::Duration};
@@ -38,7 +38,7 @@ pub(super) fn merged(plan: &Scenario) -> Vec<Scenario> {
 
 /// Reassigns the operations to `clients` clients, round-robin in order of each old client's first
 /// operation.
-fn renumbered(plan: &Scenario, ops: &[Line], clients: u32) -> Scenario {
+fn renumbered(plan: &Scenario, ops: &[ScriptOp], clients: u32) -> Scenario {
     let (mut ops, mut names) = (ops.to_vec(), BTreeMap::new());
     for line in &mut ops {
         let next = names.len() as u32;

@@ -9,8 +9,8 @@ use super::{
 };
 use crate::{
     model::{Scenario, ScheduledFault, When},
-    values::{Each, Span},
-    workloads::{Line, Script},
+    values::{SampledSpan, Span},
+    workloads::{Script, ScriptOp},
 };
 use std::{collections::BTreeMap, time::Duration};
 
@@ -58,7 +58,7 @@ pub(super) fn sketches(plan: &Scenario, violated: Duration, size_max: usize) -> 
         let from = first
             .unwrap_or(violated.saturating_sub(ELECTION))
             .saturating_sub(LEAD_TIME);
-        let near: Vec<&Line> = script
+        let near: Vec<&ScriptOp> = script
             .ops
             .all
             .iter()
@@ -99,7 +99,10 @@ fn earliest_start(faults: &[ScheduledFault]) -> Option<Duration> {
 
 /// Returns samples of the operations, each with its index in `OPS`: evenly spaced ones, those
 /// around the first fault, and the last ones.
-fn original_op_samples(near: &[&Line], first_fault: Option<Duration>) -> Vec<(usize, Vec<Line>)> {
+fn original_op_samples(
+    near: &[&ScriptOp],
+    first_fault: Option<Duration>,
+) -> Vec<(usize, Vec<ScriptOp>)> {
     let hit = near
         .iter()
         .position(|line| Some(line.at) >= first_fault)
@@ -134,12 +137,16 @@ fn original_op_samples(near: &[&Line], first_fault: Option<Duration>) -> Vec<(us
 ///
 /// Reads leave no state for a fault to damage, and complex writes may depend on state that does not
 /// exist so early.
-fn simplest_writes(script: &Script, near: &[&Line], until: Duration) -> Vec<(usize, Vec<Line>)> {
-    let length = |line: &Line| {
+fn simplest_writes(
+    script: &Script,
+    near: &[&ScriptOp],
+    until: Duration,
+) -> Vec<(usize, Vec<ScriptOp>)> {
+    let length = |line: &ScriptOp| {
         (script.ops.lines.write)(&line.op)
             .map_or(usize::MAX, |(_, value)| format!("{value:?}").len())
     };
-    let mut writes: Vec<&Line> = near
+    let mut writes: Vec<&ScriptOp> = near
         .iter()
         .copied()
         .filter(|line| line.op.may_write() && line.at <= until)
@@ -154,7 +161,7 @@ fn simplest_writes(script: &Script, near: &[&Line], until: Duration) -> Vec<(usi
         let at = |i: usize| until.saturating_sub(SLOW_OP_INTERVAL * (many - 1 - i) as u32);
         let lines = writes[..many].iter().enumerate();
         lines
-            .map(|(i, line)| Line {
+            .map(|(i, line)| ScriptOp {
                 client: i as u32 % SLOW_CLIENTS + 1,
                 at: at(i),
                 op: line.op.clone(),
@@ -169,7 +176,7 @@ fn simplest_writes(script: &Script, near: &[&Line], until: Duration) -> Vec<(usi
 fn sketch(
     plan: &Scenario,
     faults: &[ScheduledFault],
-    mut ops: Vec<Line>,
+    mut ops: Vec<ScriptOp>,
     violated: Duration,
 ) -> Option<Scenario> {
     let mut names: BTreeMap<u32, u32> = BTreeMap::new();
@@ -196,9 +203,9 @@ fn sketch(
 /// Slows down the plan's disks and links, which widens the window that a fault must hit.
 fn slower(mut plan: Scenario) -> Scenario {
     if plan.service.gives.durable {
-        plan.cluster.disk.sync = Each(Span::millis(20, 60));
+        plan.cluster.disk.sync = SampledSpan(Span::millis(20, 60));
     }
-    plan.cluster.network.latency = Each(Span::millis(10, 50));
+    plan.cluster.network.latency = SampledSpan(Span::millis(10, 50));
     for fault in &mut plan.faults {
         if let When::At(at) = &mut fault.when {
             *at += LEADER_DISCOVERY;

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    Gives, Service, Vocabulary, plan,
+    Capabilities, Service, Vocabulary, plan,
     testing::{Note, parse, service},
 };
 use squall_history::{NodeId, Op, OpId};
@@ -113,7 +113,7 @@ fn one_fault_and_two_operations_are_found_among_hundreds() {
         enough && kinds(plan).contains(&"partition")
     };
     let (small, calls) = shrunk(needs, 10_000);
-    let weight = Weight::of(&small);
+    let weight = PlanSize::of(&small);
     assert_eq!(
         (weight.faults, weight.ops, weight.clients),
         (1, Some(2), 1),
@@ -143,7 +143,7 @@ fn large_scripts_are_not_tried_if_a_small_one_fails() {
     };
     let (small, _) = shrunk(needs, 10_000);
     assert_eq!(
-        (Weight::of(&small).faults, Weight::of(&small).ops),
+        (PlanSize::of(&small).faults, PlanSize::of(&small).ops),
         (1, Some(1)),
         "{}",
         small.to_yaml_text()
@@ -197,7 +197,7 @@ fn workload_stays_generated_if_no_script_fails() {
     let needs = |plan: &Plan| script_of(plan).is_none() && !plan.faults.is_empty();
     let (small, _) = shrunk(needs, 10_000);
     assert_eq!(
-        (Weight::of(&small).ops, Weight::of(&small).faults),
+        (PlanSize::of(&small).ops, PlanSize::of(&small).faults),
         (None, 1)
     );
 }
@@ -227,7 +227,7 @@ fn script_is_taken_from_the_run_of_the_reduced_plan() {
     };
     let small = shrink(&plan, &history(), SimTime(9_000_000_000), &mut oracle);
     assert_eq!(
-        (Weight::of(&small).ops, Weight::of(&small).faults),
+        (PlanSize::of(&small).ops, PlanSize::of(&small).faults),
         (Some(1), 1),
         "{}",
         small.to_yaml_text()
@@ -312,10 +312,10 @@ fn fault_is_repeated_if_that_fails_more_often() {
 #[test]
 fn unsupported_settings_are_not_varied() {
     // Slow disks would raise the score, but this system has no disk.
-    let gives = Gives {
+    let gives = Capabilities {
         durable: false,
         tuning: false,
-        ..Gives::EVERYTHING
+        ..Capabilities::EVERYTHING
     };
     let vocabulary = Vocabulary {
         services: vec![Arc::new(Service { gives, ..service() })],
@@ -349,7 +349,7 @@ fn merging_clients_can_keep_each_operation_on_its_node() {
         &parse("big", &SCENARIO.replace("nodes: 5", "nodes: 3")).unwrap(),
         3,
     );
-    let line = |client| Line {
+    let line = |client| ScriptOp {
         client,
         at: Duration::ZERO,
         op: Op::new(Note::Get("k".into())),
@@ -383,7 +383,7 @@ fn earlier_snapshots_replace_operations_that_only_fill_the_log() {
     };
     let (small, _) = shrunk(needs, 10_000);
     assert_eq!(
-        (Weight::of(&small).ops, small.cluster.snapshot_every.0),
+        (PlanSize::of(&small).ops, small.cluster.snapshot_every.0),
         (Some(1), 2),
         "{}",
         small.to_yaml_text()
@@ -396,7 +396,7 @@ fn retargeting_a_fault_allows_a_single_client() {
         let hits_a_follower = plan.to_yaml_text().contains("follower: 1");
         plan.nodes() >= 3
             && kinds(plan).contains(&"partition")
-            && Weight::of(plan).ops != Some(0)
+            && PlanSize::of(plan).ops != Some(0)
             && (plan.clients() > 1 || hits_a_follower)
     };
     let (small, _) = shrunk(needs, 10_000);

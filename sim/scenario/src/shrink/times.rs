@@ -6,7 +6,7 @@ use crate::{
     language::Part,
     model::{Scenario, When},
     plan::Plan,
-    workloads::Line,
+    workloads::ScriptOp,
 };
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ pub(super) fn round(d: Duration, step: Duration) -> Duration {
 }
 
 /// Applies `change` to the plan's operations, if it has a script.
-fn with_ops(plan: Scenario, change: impl FnOnce(&mut Vec<Line>)) -> Scenario {
+fn with_ops(plan: Scenario, change: impl FnOnce(&mut Vec<ScriptOp>)) -> Scenario {
     match script_of(&plan) {
         None => plan,
         Some(mut script) => {

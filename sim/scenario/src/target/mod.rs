@@ -4,6 +4,6 @@ mod parties;
 mod resolve;
 mod syntax;
 
-pub use resolve::{Chosen, Target};
+pub use resolve::{PlannedTarget, Target};
 pub(crate) use syntax::NodeTarget;
 pub use syntax::TARGET_WORDS;

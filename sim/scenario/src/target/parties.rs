@@ -68,7 +68,7 @@ impl Value for Vec<Vec<NodeId>> {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         match decoder.list(node, "`groups`")? {
-            [] => decoder.wrong(Diagnostic::new(
+            [] => decoder.error(Diagnostic::new(
                 node.place,
                 "a set of nodes must not be empty",
             )),
@@ -135,12 +135,12 @@ fn list<T: PartialEq + std::fmt::Display>(
     for item in items {
         let id = decoder.scalar(item, what, &read)?;
         if ids.contains(&id) {
-            return decoder.wrong(Diagnostic::new(item.place, format!("{id} is listed twice")));
+            return decoder.error(Diagnostic::new(item.place, format!("{id} is listed twice")));
         }
         ids.push(id);
     }
     if ids.is_empty() {
-        return decoder.wrong(Diagnostic::new(
+        return decoder.error(Diagnostic::new(
             node.place,
             "a set of nodes must not be empty",
         ));

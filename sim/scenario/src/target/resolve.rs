@@ -1,6 +1,6 @@
 //! The stages of a target: as written, as planned, and resolved to hosts when the fault fires.
 
-use crate::effect::{ClusterView, Party, Size};
+use crate::effect::{ClusterView, Party, RunSize};
 use squall_history::{ClientId, NodeId, SeededStream};
 
 /// The target of a fault as written in a scenario. It may be a random choice.
@@ -25,13 +25,13 @@ pub enum Target {
     /// This many random clients.
     SomeClients(u32),
     /// A target that involves no random choice.
-    Chosen(Chosen),
+    Chosen(PlannedTarget),
 }
 
 /// The target of a fault in a plan: either named hosts, or a role that is resolved when the fault
 /// fires.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Chosen {
+pub enum PlannedTarget {
     /// The current leader.
     Leader,
     /// All nodes except the current leader.
@@ -51,15 +51,15 @@ pub enum Chosen {
 
 impl Target {
     /// The leader at the time that the fault fires.
-    pub const LEADER: Target = Target::Chosen(Chosen::Leader);
+    pub const LEADER: Target = Target::Chosen(PlannedTarget::Leader);
     /// All nodes except the leader at the time that the fault fires.
-    pub const FOLLOWERS: Target = Target::Chosen(Chosen::Followers);
+    pub const FOLLOWERS: Target = Target::Chosen(PlannedTarget::Followers);
     /// The node or client that the triggering `when` event concerns.
-    pub const SUBJECT: Target = Target::Chosen(Chosen::Subject);
+    pub const SUBJECT: Target = Target::Chosen(PlannedTarget::Subject);
 
     /// Returns the target that consists of these nodes and clients.
-    pub fn named_ones(parties: Vec<Party>) -> Target {
-        Target::Chosen(Chosen::Named(parties))
+    pub fn from_parties(parties: Vec<Party>) -> Target {
+        Target::Chosen(PlannedTarget::Named(parties))
     }
 }
 
@@ -67,7 +67,7 @@ impl Target {
     /// Returns whether the target consists only of clients.
     pub(crate) fn is_only_clients(&self) -> bool {
         match self {
-            Target::Chosen(Chosen::Named(parties)) => {
+            Target::Chosen(PlannedTarget::Named(parties)) => {
                 parties.iter().all(|p| matches!(p, Party::Client(_)))
             }
             other => other.includes_clients(),
@@ -77,8 +77,10 @@ impl Target {
     /// Returns whether the target explicitly includes a client.
     pub(super) fn includes_clients(&self) -> bool {
         match self {
-            Target::Clients | Target::SomeClients(_) | Target::Chosen(Chosen::Holder(_)) => true,
-            Target::Chosen(Chosen::Named(parties)) => {
+            Target::Clients | Target::SomeClients(_) | Target::Chosen(PlannedTarget::Holder(_)) => {
+                true
+            }
+            Target::Chosen(PlannedTarget::Named(parties)) => {
                 parties.iter().any(|p| matches!(p, Party::Client(_)))
             }
             Target::One
@@ -89,18 +91,18 @@ impl Target {
             | Target::Some(_) => false,
             Target::OneFollower => false,
             Target::Chosen(
-                Chosen::Leader
-                | Chosen::Followers
-                | Chosen::Follower(_)
-                | Chosen::Bound(_)
-                | Chosen::Subject,
+                PlannedTarget::Leader
+                | PlannedTarget::Followers
+                | PlannedTarget::Follower(_)
+                | PlannedTarget::Bound(_)
+                | PlannedTarget::Subject,
             ) => false,
         }
     }
 
     /// Resolves the target's random choice. Roles such as the leader are left for the run to
     /// resolve.
-    pub(super) fn choose(&self, rng: &mut SeededStream, size: Size) -> Chosen {
+    pub(super) fn choose(&self, rng: &mut SeededStream, size: RunSize) -> PlannedTarget {
         let nodes = size.nodes;
         let majority = nodes / 2 + 1;
         let count = match self {
@@ -112,7 +114,9 @@ impl Target {
             Target::Some(n) => (*n).min(nodes),
             Target::All => nodes,
             Target::OneFollower => {
-                return Chosen::Follower(rng.in_range(1..=u64::from((nodes - 1).max(1))) as u32);
+                return PlannedTarget::Follower(
+                    rng.in_range(1..=u64::from((nodes - 1).max(1))) as u32
+                );
             }
             Target::Clients | Target::SomeClients(_) => {
                 let mut clients: Vec<Party> = (1..=size.clients)
@@ -123,21 +127,22 @@ impl Target {
                     clients.truncate(*n as usize);
                     clients.sort_unstable();
                 }
-                return Chosen::Named(clients);
+                return PlannedTarget::Named(clients);
             }
         };
         let mut ids: Vec<Party> = (1..=nodes).map(|id| Party::Node(NodeId(id))).collect();
         rng.shuffle(&mut ids);
         ids.truncate(count as usize);
         ids.sort_unstable();
-        Chosen::Named(ids)
+        PlannedTarget::Named(ids)
     }
 
     /// Returns the smallest cluster size at which the target can match.
     pub(crate) fn min_nodes(&self) -> u32 {
         match self {
             Target::Minority => 3,
-            Target::OneFollower | Target::Chosen(Chosen::Followers | Chosen::Follower(_)) => 2,
+            Target::OneFollower
+            | Target::Chosen(PlannedTarget::Followers | PlannedTarget::Follower(_)) => 2,
             Target::Some(n) => *n,
             Target::One
             | Target::All
@@ -146,18 +151,18 @@ impl Target {
             | Target::Clients
             | Target::SomeClients(_) => 1,
             Target::Chosen(
-                Chosen::Leader
-                | Chosen::Subject
-                | Chosen::Holder(_)
-                | Chosen::Bound(_)
-                | Chosen::Named(_),
+                PlannedTarget::Leader
+                | PlannedTarget::Subject
+                | PlannedTarget::Holder(_)
+                | PlannedTarget::Bound(_)
+                | PlannedTarget::Named(_),
             ) => 1,
         }
     }
 
     /// Returns the nodes and clients that the target names explicitly.
     pub(crate) fn named(&self) -> &[Party] {
-        if let Target::Chosen(Chosen::Named(parties)) = self {
+        if let Target::Chosen(PlannedTarget::Named(parties)) = self {
             parties
         } else {
             &[]
@@ -165,7 +170,7 @@ impl Target {
     }
 }
 
-impl Chosen {
+impl PlannedTarget {
     /// Like [`resolve`](Self::resolve), but returns only the nodes.
     pub(crate) fn nodes(&self, view: &ClusterView) -> Vec<NodeId> {
         self.resolve(view)
@@ -194,17 +199,17 @@ impl Chosen {
         };
         match self {
             // A node that has not joined yet is not a target.
-            Chosen::Named(parties) => parties
+            PlannedTarget::Named(parties) => parties
                 .iter()
                 .copied()
                 .filter(|party| !matches!(party, Party::Node(id) if !view.nodes.contains(id)))
                 .collect(),
-            Chosen::Leader => view.leader.map(Party::Node).into_iter().collect(),
-            Chosen::Subject => view.subject.into_iter().collect(),
-            Chosen::Holder(_) => view.holder.map(Party::Client).into_iter().collect(),
-            Chosen::Bound(name) => view.bound.get(name).cloned().unwrap_or_default(),
-            Chosen::Followers => followers(),
-            Chosen::Follower(n) => {
+            PlannedTarget::Leader => view.leader.map(Party::Node).into_iter().collect(),
+            PlannedTarget::Subject => view.subject.into_iter().collect(),
+            PlannedTarget::Holder(_) => view.holder.map(Party::Client).into_iter().collect(),
+            PlannedTarget::Bound(name) => view.bound.get(name).cloned().unwrap_or_default(),
+            PlannedTarget::Followers => followers(),
+            PlannedTarget::Follower(n) => {
                 let all = followers();
                 if all.is_empty() {
                     vec![]

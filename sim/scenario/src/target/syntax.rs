@@ -2,12 +2,12 @@
 
 use super::{
     parties::{HOST, parties, party},
-    resolve::{Chosen, Target},
+    resolve::{PlannedTarget, Target},
 };
 use crate::{
-    Decoder, Holder, Service, Vocabulary,
+    Decoder, HolderTarget, Service, Vocabulary,
     effect::Party,
-    language::{Draws, Part, Value, Visit, schema},
+    language::{Part, PlanRng, Value, Visit, schema},
     values::Number,
     vocabulary::collect_distinct,
     yaml::{Alias, Diagnostic, Kind, Node},
@@ -77,7 +77,7 @@ const NODE_COUNT: Alias = Alias {
 };
 
 /// Returns the system's holder target, if it has one.
-fn holder(service: &Service) -> Vec<Holder> {
+fn holder(service: &Service) -> Vec<HolderTarget> {
     service.holder.copied().into_iter().collect()
 }
 
@@ -128,17 +128,20 @@ fn singular_hint(text: &str) -> Option<String> {
 }
 
 impl Value for Target {
-    type Planned = Chosen;
+    type Planned = PlannedTarget;
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Target> {
         match &node.kind {
             Kind::Scalar(text) => match party(text) {
-                Some(party) => Some(Target::named_ones(vec![party])),
+                Some(party) => Some(Target::from_parties(vec![party])),
                 None => {
                     let holders = collect_distinct(decoder.services(), holder);
-                    let holders = holders
-                        .iter()
-                        .map(|holder| (holder.name, Target::Chosen(Chosen::Holder(holder.name))));
+                    let holders = holders.iter().map(|holder| {
+                        (
+                            holder.name,
+                            Target::Chosen(PlannedTarget::Holder(holder.name)),
+                        )
+                    });
                     let all: Vec<(&str, Target)> = WORDS.iter().cloned().chain(holders).collect();
                     let words: Vec<(&str, usize)> = all
                         .iter()
@@ -151,12 +154,12 @@ impl Value for Target {
                     let Some(found) = decoder.word_of_service(node, "a target", &words, names)
                     else {
                         let error = decoder.mistakes.pop()?;
-                        return decoder.wrong(error.maybe_help(singular_hint(text)));
+                        return decoder.error(error.maybe_help(singular_hint(text)));
                     };
                     Some(all[found].1.clone())
                 }
             },
-            Kind::List(_) => Some(Target::named_ones(parties(decoder, node)?)),
+            Kind::List(_) => Some(Target::from_parties(parties(decoder, node)?)),
             Kind::Map(_) => {
                 let mut fields = decoder.fields(node, "a target")?;
                 fields.alias(decoder, NODE_COUNT);
@@ -166,15 +169,15 @@ impl Value for Target {
                     let name = decoder
                         .text(value, "the name that another fault gives with `as`")
                         .map(str::to_string);
-                    fields.done(decoder);
-                    return name.map(|name| Target::Chosen(Chosen::Bound(name)));
+                    fields.finish(decoder);
+                    return name.map(|name| Target::Chosen(PlannedTarget::Bound(name)));
                 }
                 let count = Number::<1, 64>::read(decoder, value);
-                fields.done(decoder);
+                fields.finish(decoder);
                 let count = count?.0 as u32;
                 Some(match key {
                     "fixed" => Target::Some(count),
-                    "follower" => Target::Chosen(Chosen::Follower(count)),
+                    "follower" => Target::Chosen(PlannedTarget::Follower(count)),
                     _ => Target::SomeClients(count),
                 })
             }
@@ -192,14 +195,14 @@ impl Value for Target {
         };
         match self {
             Target::Some(n) => one("fixed", (*n).into()),
-            Target::Chosen(Chosen::Follower(n)) => one("follower", (*n).into()),
+            Target::Chosen(PlannedTarget::Follower(n)) => one("follower", (*n).into()),
             Target::SomeClients(n) => one("clients", (*n).into()),
-            Target::Chosen(Chosen::Bound(name)) => one("as", name.as_str().into()),
-            Target::Chosen(Chosen::Named(parties)) => match &parties[..] {
+            Target::Chosen(PlannedTarget::Bound(name)) => one("as", name.as_str().into()),
+            Target::Chosen(PlannedTarget::Named(parties)) => match &parties[..] {
                 [one] => word(&one.to_string()),
                 several => several.iter().map(|p| word(&p.to_string())).collect(),
             },
-            Target::Chosen(Chosen::Holder(name)) => word(name),
+            Target::Chosen(PlannedTarget::Holder(name)) => word(name),
             other => word(
                 WORDS
                     .iter()
@@ -238,11 +241,11 @@ impl Value for Target {
         json!({ "anyOf": any })
     }
 
-    fn plan(&self, rng: &Draws) -> Chosen {
+    fn plan(&self, rng: &PlanRng) -> PlannedTarget {
         self.choose(&mut rng.stream(), rng.size)
     }
 
-    fn planned(&self) -> Option<Chosen> {
+    fn planned(&self) -> Option<PlannedTarget> {
         if let Target::Chosen(chosen) = self {
             Some(chosen.clone())
         } else {
@@ -250,7 +253,7 @@ impl Value for Target {
         }
     }
 
-    fn unplanned(planned: &Chosen) -> Self {
+    fn unplanned(planned: &PlannedTarget) -> Self {
         Target::Chosen(planned.clone())
     }
 
@@ -264,12 +267,12 @@ impl Value for Target {
 pub(crate) struct NodeTarget(pub(crate) Target);
 
 impl Value for NodeTarget {
-    type Planned = Chosen;
+    type Planned = PlannedTarget;
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<NodeTarget> {
         let target = Target::read(decoder, node)?;
         if target.includes_clients() {
-            return decoder.wrong(Diagnostic::new(
+            return decoder.error(Diagnostic::new(
                 node.place,
                 "this fault applies only to nodes, but its target includes clients",
             ));
@@ -289,15 +292,15 @@ impl Value for NodeTarget {
         Target::schema(vocabulary)
     }
 
-    fn plan(&self, rng: &Draws) -> Chosen {
+    fn plan(&self, rng: &PlanRng) -> PlannedTarget {
         self.0.plan(rng)
     }
 
-    fn planned(&self) -> Option<Chosen> {
+    fn planned(&self) -> Option<PlannedTarget> {
         self.0.planned()
     }
 
-    fn unplanned(planned: &Chosen) -> Self {
+    fn unplanned(planned: &PlannedTarget) -> Self {
         NodeTarget(Target::unplanned(planned))
     }
 

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     Decoder, Vocabulary,
-    language::{Draws, Value},
+    language::{PlanRng, Value},
     yaml::Node,
 };
 use serde_json::Value as Json;
@@ -126,7 +126,7 @@ impl Value for Shift {
     }
 
     /// Draws an offset in steps of one microsecond.
-    fn plan(&self, rng: &Draws) -> i64 {
+    fn plan(&self, rng: &PlanRng) -> i64 {
         self.0.draw(&mut rng.stream(), 1_000)
     }
 
@@ -183,7 +183,7 @@ impl Value for RateError {
         signed_range_schema(&format!(r"({NUMBER}\s*(%|[Pp][Pp][Mm])|\+?[0.]+)\s*"))
     }
 
-    fn plan(&self, rng: &Draws) -> i64 {
+    fn plan(&self, rng: &PlanRng) -> i64 {
         self.0.draw(&mut rng.stream(), 1)
     }
 

@@ -8,6 +8,7 @@ mod ratio;
 mod text;
 mod time;
 
+pub use crate::compat::values::*;
 pub(crate) use bytes::{ByteRate, Bytes};
 pub(crate) use clock::{Range, RateError, Shift};
 pub use number::Number;
@@ -17,4 +18,4 @@ pub use ratio::PerSecond;
 pub use squall_effect::{Probability, Span, format_duration, parse_duration};
 pub use text::{AnyKey, Prefix};
 pub(crate) use text::{PathPrefix, Set, is_valid_name};
-pub use time::{Each, Seconds};
+pub use time::{SampledSpan, Seconds};

@@ -3,7 +3,7 @@
 use super::patterns::NUMBER;
 use crate::{
     Decoder, Vocabulary,
-    language::{Draws, Part, Value, Visit, as_written, schema},
+    language::{Part, PlanRng, Value, Visit, as_written, schema},
     yaml::Node,
 };
 use serde_json::{Value as Json, json};
@@ -55,7 +55,7 @@ pub struct Number<const MIN: u64, const MAX: u64>(pub u64);
 
 impl<const MIN: u64, const MAX: u64> Number<MIN, MAX> {
     /// Returns the number as a `u32`, saturating at `u32::MAX`.
-    pub fn small(self) -> u32 {
+    pub fn to_u32(self) -> u32 {
         u32::try_from(self.0).unwrap_or(u32::MAX)
     }
 }
@@ -144,7 +144,7 @@ impl<V: Value> Value for Option<V> {
         V::schema(vocabulary)
     }
 
-    fn plan(&self, rng: &Draws) -> Self::Planned {
+    fn plan(&self, rng: &PlanRng) -> Self::Planned {
         self.as_ref().map(|value| value.plan(rng))
     }
 
@@ -193,7 +193,7 @@ impl Value for Seed {
         schema::integer(0, u64::MAX)
     }
 
-    fn plan(&self, rng: &Draws) -> u64 {
+    fn plan(&self, rng: &PlanRng) -> u64 {
         self.0.unwrap_or_else(|| rng.stream().bits() >> 1)
     }
 

@@ -2,7 +2,7 @@
 
 use crate::{
     Decoder, Vocabulary,
-    language::{Draws, Value, Visit, as_written, schema},
+    language::{PlanRng, Value, Visit, as_written, schema},
     yaml::{Diagnostic, Node},
 };
 use serde_json::{Value as Json, json};
@@ -114,7 +114,7 @@ impl<W: Value<Planned = W>> Value for Set<W> {
             let word = W::read(decoder, item)?;
             if all.contains(&word) {
                 let word = crate::yaml::flow(&word.write());
-                return decoder.wrong(Diagnostic::new(
+                return decoder.error(Diagnostic::new(
                     item.place,
                     format!("`{word}` is listed twice"),
                 ));
@@ -145,7 +145,7 @@ impl<W: Value<Planned = W>> Value for Set<W> {
         })
     }
 
-    fn plan(&self, _rng: &Draws) -> Vec<W> {
+    fn plan(&self, _rng: &PlanRng) -> Vec<W> {
         self.0.clone()
     }
 

@@ -3,7 +3,7 @@
 use super::patterns::{self, NUMBER};
 use crate::{
     Decoder, Vocabulary,
-    language::{Draws, Part, Value, Visit, as_written},
+    language::{Part, PlanRng, Value, Visit, as_written},
     yaml::{Kind, Node, invalid},
 };
 use serde_json::Value as Json;
@@ -44,7 +44,7 @@ impl Value for Span {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         const WHAT: &str = "a duration such as 250ms, or a range such as 2s..6s";
         if !matches!(node.kind, Kind::Scalar(_)) {
-            return decoder.wrong(invalid(node, WHAT).help("write a range as `MIN..MAX`"));
+            return decoder.error(invalid(node, WHAT).help("write a range as `MIN..MAX`"));
         }
         decoder.parsed(node, WHAT, |text| match units::time_range(text)? {
             (min, max) if min <= max => Ok(Span { min, max }),
@@ -70,7 +70,7 @@ impl Value for Span {
         ))
     }
 
-    fn plan(&self, rng: &Draws) -> Duration {
+    fn plan(&self, rng: &PlanRng) -> Duration {
         self.draw(&mut rng.stream())
     }
 
@@ -90,13 +90,13 @@ impl Value for Span {
 /// A duration, or a range that the run samples on each use. Unlike a [`Span`], it is not resolved
 /// by planning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Each(pub Span);
+pub struct SampledSpan(pub Span);
 
-impl Value for Each {
+impl Value for SampledSpan {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        Span::read(decoder, node).map(Each)
+        Span::read(decoder, node).map(SampledSpan)
     }
 
     fn write(&self) -> Yaml {

@@ -5,6 +5,8 @@ mod decode;
 mod named;
 mod system;
 
-pub use named::{EventInfo, Failpoint, Gives, Holder, Named};
-pub use system::{Argument, Decoder, Lines, Probe, Rename, Service, Vocabulary, WorkloadKind};
+pub use named::{Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem};
+pub use system::{
+    Argument, Decoder, Probe, Rename, ScriptSyntax, Service, Vocabulary, WorkloadKind,
+};
 pub(crate) use system::{Scope, collect_distinct, join_doc_lines};

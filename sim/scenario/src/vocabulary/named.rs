@@ -4,7 +4,7 @@ use squall_history::{Event, Op};
 
 /// The optional features that a system under test supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Gives {
+pub struct Capabilities {
     /// Whether nodes report leader changes.
     pub leaders: bool,
     /// Whether the system accepts administrative requests, including membership changes.
@@ -24,9 +24,9 @@ pub struct Gives {
     pub http2: bool,
 }
 
-impl Gives {
+impl Capabilities {
     /// All capabilities.
-    pub const EVERYTHING: Gives = Gives {
+    pub const EVERYTHING: Capabilities = Capabilities {
         leaders: true,
         admin: true,
         durable: true,
@@ -37,7 +37,7 @@ impl Gives {
         http2: true,
     };
     /// No capabilities.
-    pub const NOTHING: Gives = Gives {
+    pub const NOTHING: Capabilities = Capabilities {
         leaders: false,
         admin: false,
         durable: false,
@@ -51,7 +51,7 @@ impl Gives {
 
 /// A name with a one-sentence description.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Named {
+pub struct NamedItem {
     /// The name, as written in scenarios.
     pub name: &'static str,
     /// The description.
@@ -70,7 +70,7 @@ pub struct EventInfo {
 
 /// A fault target that means the client holding an exclusive resource, such as a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Holder {
+pub struct HolderTarget {
     /// The target's name.
     pub name: &'static str,
     /// A description of the target, for the reference manual.

@@ -3,7 +3,7 @@
 //! These types share a module because they refer to each other: a workload kind is decoded in a
 //! scope that lists all workload kinds.
 
-use super::named::{EventInfo, Failpoint, Gives, Holder, Named};
+use super::named::{Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem};
 use crate::{
     workloads::Workload,
     yaml::{self, Node},
@@ -55,15 +55,15 @@ pub struct Service {
     /// The name by which a scenario's `system` key selects it.
     pub name: &'static str,
     /// The optional features that the system supports.
-    pub gives: Gives,
+    pub gives: Capabilities,
     /// The kinds of workload that it offers.
     pub workloads: &'static [WorkloadKind],
     /// The events that it defines, in addition to the built-in ones.
     pub events: &'static [EventInfo],
     /// The target for the client holding an exclusive resource, if the system has such a resource.
-    pub holder: Option<&'static Holder>,
+    pub holder: Option<&'static HolderTarget>,
     /// The planted bugs that can be enabled.
-    pub bugs: Vec<Named>,
+    pub bugs: Vec<NamedItem>,
     /// The failpoints in its code.
     pub failpoints: &'static [Failpoint],
     /// The names of the checkers that apply to it.
@@ -75,7 +75,7 @@ impl Service {
     pub(crate) fn unknown() -> Service {
         Service {
             name: "",
-            gives: Gives::EVERYTHING,
+            gives: Capabilities::EVERYTHING,
             workloads: &[],
             events: &[],
             holder: None,
@@ -86,7 +86,7 @@ impl Service {
     }
 
     /// Returns the syntax of scripted operations, or `None` if the system does not support scripts.
-    pub(crate) fn script_syntax(&self) -> Option<&'static Lines> {
+    pub(crate) fn script_syntax(&self) -> Option<&'static ScriptSyntax> {
         self.workloads.iter().find_map(|kind| kind.script_syntax)
     }
 }
@@ -119,7 +119,7 @@ pub struct WorkloadKind {
     pub(crate) schema: fn(&Vocabulary) -> Json,
     pub(crate) read: &'static ReadWorkload,
     /// The syntax of operations, if this kind is `script`.
-    pub(crate) script_syntax: Option<&'static Lines>,
+    pub(crate) script_syntax: Option<&'static ScriptSyntax>,
 }
 
 impl Debug for WorkloadKind {
@@ -153,7 +153,7 @@ pub type Probe = dyn Fn(&[&Op]) -> Op + Send + Sync;
 
 /// The syntax of a system's operations in a `script` workload. Each operation is written under a
 /// key, such as `get`.
-pub struct Lines {
+pub struct ScriptSyntax {
     /// An example of a script, in YAML.
     pub example: &'static str,
     /// A description of the keys and their values, for the reference manual.
@@ -176,7 +176,7 @@ pub struct Lines {
 /// A function that replaces a value in an operation with another one.
 pub type Rename<'r> = dyn FnMut(&mut String) + 'r;
 
-impl Debug for Lines {
+impl Debug for ScriptSyntax {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("script syntax")
     }

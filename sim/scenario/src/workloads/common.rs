@@ -1,11 +1,11 @@
 //! Arguments that generated workloads share: clients, keys, pacing and a weighted mix of
 //! operations.
 
-use super::source::Pace;
+use super::source::OpTiming;
 use crate::{
     Decoder, Vocabulary,
-    language::{Argument, Arguments, Check, Draws, Value, Visit, as_written, describe, schema},
-    values::{Each, Number, PerSecond, Span},
+    language::{Argument, Arguments, Check, PlanRng, Value, Visit, as_written, describe, schema},
+    values::{Number, PerSecond, SampledSpan, Span},
     yaml::{Diagnostic, Fields, Node},
 };
 use serde_json::Value as Json;
@@ -21,42 +21,44 @@ pub type Keys = Number<1, 1000>;
 
 /// The pacing of a workload's clients: either `think` or `rate`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Loop {
+pub enum Pacing {
     /// A closed loop, with this pause between a response and the next request.
-    Think(Each),
+    Think(SampledSpan),
     /// An open loop, with this many operations per second across all clients.
     Rate(PerSecond),
 }
 
 /// The pacing of a workload that has neither `think` nor `rate`.
-pub const THINK: Loop = Loop::Think(Each(Span::millis(10, 10)));
+pub const DEFAULT_PACING: Pacing = Pacing::Think(SampledSpan(Span::millis(10, 10)));
 
-impl Arguments for Loop {
-    type Planned = Loop;
+impl Arguments for Pacing {
+    type Planned = Pacing;
     const WHAT: &'static str = "a workload";
     const ABOUT: &'static [&'static str] = &[];
 
-    fn take(decoder: &mut Decoder, fields: &mut Fields<'_>) -> Option<Loop> {
+    fn take(decoder: &mut Decoder, fields: &mut Fields<'_>) -> Option<Pacing> {
         match (fields.optional("think"), fields.optional("rate")) {
-            (Some(_), Some(rate)) => decoder.wrong(
+            (Some(_), Some(rate)) => decoder.error(
                 Diagnostic::new(rate.place, "a workload cannot have both `think` and `rate`")
                     .help("use `think` for a closed loop, or `rate` for an open loop"),
             ),
-            (Some(node), None) => Each::read(decoder, node).map(Loop::Think),
-            (None, Some(node)) => PerSecond::read(decoder, node).map(Loop::Rate),
-            (None, None) => Some(THINK),
+            (Some(node), None) => SampledSpan::read(decoder, node).map(Pacing::Think),
+            (None, Some(node)) => PerSecond::read(decoder, node).map(Pacing::Rate),
+            (None, None) => Some(DEFAULT_PACING),
         }
     }
 
     fn put(&self, into: &mut Mapping) {
         match self {
-            Loop::Think(span) => into.insert("think".into(), span.write()),
-            Loop::Rate(rate) => into.insert("rate".into(), rate.write()),
+            Pacing::Think(span) => into.insert("think".into(), span.write()),
+            Pacing::Rate(rate) => into.insert("rate".into(), rate.write()),
         };
     }
 
     fn describe(into: &mut Vec<Argument>) {
-        let Loop::Think(pause) = THINK else { return };
+        let Pacing::Think(pause) = DEFAULT_PACING else {
+            return;
+        };
         into.push(describe(
             "think",
             &["closed loop: the pause between a response and the next request"],
@@ -69,20 +71,20 @@ impl Arguments for Loop {
         ));
     }
 
-    fn resolve(&self, _rng: &Draws) -> Loop {
+    fn resolve(&self, _rng: &PlanRng) -> Pacing {
         *self
     }
 
-    fn fixed(&self) -> Option<Loop> {
+    fn fixed(&self) -> Option<Pacing> {
         Some(*self)
     }
 
-    fn unfix(planned: &Loop) -> Self {
+    fn unfix(planned: &Pacing) -> Self {
         *planned
     }
 
     fn each(&mut self, visit: &mut Visit<'_>) {
-        if let Loop::Think(span) = self {
+        if let Pacing::Think(span) = self {
             span.parts("think", visit);
         }
     }
@@ -94,16 +96,16 @@ impl Arguments for Loop {
     fn check(&self, _check: &mut Check<'_>) {}
 }
 
-impl Loop {
+impl Pacing {
     /// Draws the timing of a client's next operation, in a workload with `clients` clients.
-    pub fn pace(self, rng: &mut SeededStream, clients: u64) -> Pace {
+    pub fn pace(self, rng: &mut SeededStream, clients: u64) -> OpTiming {
         match self {
-            Loop::Think(Each(span)) => Pace::AfterLast(span.draw(rng)),
-            Loop::Rate(PerSecond(rate)) => {
+            Pacing::Think(SampledSpan(span)) => OpTiming::AfterLast(span.draw(rng)),
+            Pacing::Rate(PerSecond(rate)) => {
                 // Arrivals of each client are spread evenly, with a jitter of half an interval each
                 // way.
                 let interval = 1_000_000_000 * clients / u64::from(rate);
-                Pace::AfterStart(Duration::from_nanos(
+                OpTiming::AfterStart(Duration::from_nanos(
                     rng.in_range(interval / 2..=interval * 3 / 2),
                 ))
             }
@@ -112,7 +114,7 @@ impl Loop {
 }
 
 /// The operations of a workload that a [`Mix`] assigns weights to.
-pub trait Mixed: Clone + Debug + PartialEq + Send + Sync + 'static {
+pub trait MixOperations: Clone + Debug + PartialEq + Send + Sync + 'static {
     /// The names of the operations, in order.
     const OPS: &'static [&'static str];
 }
@@ -138,8 +140,8 @@ impl<O> PartialEq for Mix<O> {
     }
 }
 
-impl<O: Mixed> Mix<O> {
-    /// Creates a mix from one weight per operation, in the order of [`Mixed::OPS`].
+impl<O: MixOperations> Mix<O> {
+    /// Creates a mix from one weight per operation, in the order of [`MixOperations::OPS`].
     pub fn of(weights: &[u64]) -> Mix<O> {
         Mix(weights.to_vec(), PhantomData)
     }
@@ -168,7 +170,7 @@ impl<O: Mixed> Mix<O> {
 
 type Weight = Number<0, 1000>;
 
-impl<O: Mixed> Value for Mix<O> {
+impl<O: MixOperations> Value for Mix<O> {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
@@ -180,9 +182,9 @@ impl<O: Mixed> Value for Mix<O> {
                 *weight = Weight::read(decoder, node)?.0;
             }
         }
-        fields.done(decoder);
+        fields.finish(decoder);
         match mix.iter().sum::<u64>() {
-            0 => decoder.wrong(Diagnostic::new(
+            0 => decoder.error(Diagnostic::new(
                 place,
                 "`mix` must give at least one operation a weight above 0",
             )),

@@ -2,12 +2,12 @@
 //! [`Kind`](super::Kind).
 
 use super::{
-    common::{Clients, Loop},
+    common::{Clients, Pacing},
     source::OpSource,
-    workload::{PlannedLoad, Workload},
+    workload::{PlannedWorkload, Workload},
 };
 use crate::{
-    language::{Arguments, Draws, Value, Visit, arguments, arguments_of, is_sound},
+    language::{Arguments, PlanRng, Value, Visit, arguments, arguments_of, is_consistent},
     values::{Number, Seed},
     vocabulary::WorkloadKind,
 };
@@ -17,24 +17,24 @@ use std::{any::Any, fmt::Debug, time::Duration};
 
 arguments! {
     /// The arguments of a custom workload, whose operations a function generates.
-    pub struct Own => OwnPlanned, "a workload" {
+    pub struct CustomArguments => PlannedCustomArguments, "a workload" {
         /// the number of clients
         clients: Clients = Number(4),
         /// the clients' pacing
-        @flat pace: Loop,
+        @flat pace: Pacing,
         /// the seed that generates the operations; planning fills it in
         seed: Seed,
     }
 }
 
-impl OwnPlanned {
+impl PlannedCustomArguments {
     /// Returns the number of clients.
     pub fn clients(&self) -> u64 {
         self.clients.0
     }
 
     /// Returns the clients' pacing.
-    pub fn pace(&self) -> Loop {
+    pub fn pace(&self) -> Pacing {
         self.pace
     }
 
@@ -46,10 +46,10 @@ impl OwnPlanned {
 
 /// A function that returns the operations of one client of a custom workload. Clients are counted
 /// from 1.
-pub type OwnSource = dyn Fn(&OwnPlanned, u32) -> Box<dyn OpSource> + Send + Sync;
+pub type CustomSourceFn = dyn Fn(&PlannedCustomArguments, u32) -> Box<dyn OpSource> + Send + Sync;
 
 /// The definition of a custom workload.
-pub struct OwnLoad {
+pub struct CustomWorkload {
     /// The key that selects this workload in a scenario.
     pub name: &'static str,
     /// The lines of a one-sentence description.
@@ -59,10 +59,10 @@ pub struct OwnLoad {
     /// A sample of each kind of operation that the workload may invoke.
     pub asks: Vec<Op>,
     /// The function that generates each client's operations.
-    pub source: Box<OwnSource>,
+    pub source: Box<CustomSourceFn>,
 }
 
-impl Debug for OwnLoad {
+impl Debug for CustomWorkload {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(self.name)
     }
@@ -70,17 +70,17 @@ impl Debug for OwnLoad {
 
 impl WorkloadKind {
     /// Returns the registry entry for a custom workload. Each call leaks a small allocation.
-    pub fn own(load: &'static OwnLoad) -> WorkloadKind {
+    pub fn custom(load: &'static CustomWorkload) -> WorkloadKind {
         WorkloadKind {
             script_syntax: None,
             name: load.name,
             example: load.example,
             about: load.about,
-            arguments: arguments_of::<Own>,
-            schema: Own::schema,
+            arguments: arguments_of::<CustomArguments>,
+            schema: CustomArguments::schema,
             read: Box::leak(Box::new(
                 move |decoder: &mut crate::Decoder, node: &crate::yaml::Node| {
-                    Own::read(decoder, node).map(|arguments| {
+                    CustomArguments::read(decoder, node).map(|arguments| {
                         Box::new(UnplannedCustom { load, arguments }) as Box<dyn Workload>
                     })
                 },
@@ -91,8 +91,8 @@ impl WorkloadKind {
 
 #[derive(Clone, Debug)]
 struct UnplannedCustom {
-    load: &'static OwnLoad,
-    arguments: Own,
+    load: &'static CustomWorkload,
+    arguments: CustomArguments,
 }
 
 impl Workload for UnplannedCustom {
@@ -105,7 +105,7 @@ impl Workload for UnplannedCustom {
     }
 
     fn clients(&self) -> u32 {
-        self.arguments.clients.small()
+        self.arguments.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<Op> {
@@ -116,14 +116,14 @@ impl Workload for UnplannedCustom {
         None
     }
 
-    fn plan(&self, rng: &Draws) -> Box<dyn PlannedLoad> {
+    fn plan(&self, rng: &PlanRng) -> Box<dyn PlannedWorkload> {
         Box::new(Planned {
             load: self.load,
             arguments: self.arguments.resolve(rng),
         })
     }
 
-    fn planned(&self) -> Option<Box<dyn PlannedLoad>> {
+    fn planned(&self) -> Option<Box<dyn PlannedWorkload>> {
         Some(Box::new(Planned {
             load: self.load,
             arguments: self.arguments.fixed()?,
@@ -135,7 +135,7 @@ impl Workload for UnplannedCustom {
     }
 
     fn is_sound(&self) -> bool {
-        is_sound(&self.arguments)
+        is_consistent(&self.arguments)
     }
 
     fn as_any(&self) -> &dyn Any {
@@ -149,13 +149,13 @@ impl Workload for UnplannedCustom {
 
 #[derive(Clone, Debug)]
 struct Planned {
-    load: &'static OwnLoad,
-    arguments: OwnPlanned,
+    load: &'static CustomWorkload,
+    arguments: PlannedCustomArguments,
 }
 
-impl PlannedLoad for Planned {
+impl PlannedWorkload for Planned {
     fn clients(&self) -> u32 {
-        Own::unfix(&self.arguments).clients.small()
+        CustomArguments::unfix(&self.arguments).clients.to_u32()
     }
 
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
@@ -165,11 +165,11 @@ impl PlannedLoad for Planned {
     fn written(&self) -> Box<dyn Workload> {
         Box::new(UnplannedCustom {
             load: self.load,
-            arguments: Own::unfix(&self.arguments),
+            arguments: CustomArguments::unfix(&self.arguments),
         })
     }
 
-    fn boxed(&self) -> Box<dyn PlannedLoad> {
+    fn boxed(&self) -> Box<dyn PlannedWorkload> {
         Box::new(self.clone())
     }
 }

@@ -2,10 +2,10 @@
 
 use super::{
     source::OpSource,
-    workload::{PlannedLoad, Workload},
+    workload::{PlannedWorkload, Workload},
 };
 use crate::{
-    language::{Arguments, Draws, Value, Visit, arguments_of, is_sound},
+    language::{Arguments, PlanRng, Value, Visit, arguments_of, is_consistent},
     vocabulary::WorkloadKind,
 };
 use serde_yaml::Value as Yaml;
@@ -13,7 +13,7 @@ use squall_history::Op;
 use std::{any::Any, fmt::Debug, time::Duration};
 
 /// A kind of workload. Implement it for the struct of the workload's arguments.
-pub trait Kind: Arguments<Planned: Asks> {
+pub trait Kind: Arguments<Planned: PlannedKind> {
     /// The key that selects this kind in a scenario.
     const NAME: &'static str;
     /// An example, in YAML.
@@ -33,7 +33,7 @@ pub trait Kind: Arguments<Planned: Asks> {
 }
 
 /// The planned arguments of a workload, from which its clients' operations are generated.
-pub trait Asks {
+pub trait PlannedKind {
     /// Returns the operations of `client`, counted from 1. Include `name` in written values to make
     /// them unique.
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource>;
@@ -75,11 +75,11 @@ impl<K: Kind> Workload for K {
         Kind::last_at(self)
     }
 
-    fn plan(&self, rng: &Draws) -> Box<dyn PlannedLoad> {
+    fn plan(&self, rng: &PlanRng) -> Box<dyn PlannedWorkload> {
         Box::new(Planned::<K>(self.resolve(rng)))
     }
 
-    fn planned(&self) -> Option<Box<dyn PlannedLoad>> {
+    fn planned(&self) -> Option<Box<dyn PlannedWorkload>> {
         Some(Box::new(Planned::<K>(self.fixed()?)))
     }
 
@@ -88,7 +88,7 @@ impl<K: Kind> Workload for K {
     }
 
     fn is_sound(&self) -> bool {
-        is_sound(self)
+        is_consistent(self)
     }
 
     fn as_any(&self) -> &dyn Any {
@@ -109,7 +109,7 @@ impl<K: Kind> Debug for Planned<K> {
     }
 }
 
-impl<K: Kind> PlannedLoad for Planned<K> {
+impl<K: Kind> PlannedWorkload for Planned<K> {
     fn clients(&self) -> u32 {
         Kind::clients(&K::unfix(&self.0))
     }
@@ -122,7 +122,7 @@ impl<K: Kind> PlannedLoad for Planned<K> {
         Box::new(K::unfix(&self.0))
     }
 
-    fn boxed(&self) -> Box<dyn PlannedLoad> {
+    fn boxed(&self) -> Box<dyn PlannedWorkload> {
         Box::new(Planned::<K>(self.0.clone()))
     }
 }

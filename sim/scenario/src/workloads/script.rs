@@ -5,19 +5,19 @@
 
 use super::{
     common::Clients,
-    kind::{Asks, Kind},
-    source::{OpSource, Pace},
+    kind::{Kind, PlannedKind},
+    source::{OpSource, OpTiming},
 };
 use crate::{
     Decoder, Vocabulary,
     language::{Check, Value, arguments, as_written, schema},
     values::Number,
-    vocabulary::{Lines, WorkloadKind},
+    vocabulary::{ScriptSyntax, WorkloadKind},
     yaml::{Diagnostic, Node},
 };
 use serde_json::{Map, Value as Json};
 use serde_yaml::{Mapping, Value as Yaml};
-use squall_history::{Answer, Op};
+use squall_history::{Op, OpResponse};
 use std::{fmt::Debug, time::Duration};
 
 arguments! {
@@ -42,10 +42,10 @@ fn check_script(args: &Script, check: &mut Check<'_>) {
         .unwrap_or(1);
     if let Some(clients) = args
         .clients
-        .map(Number::small)
+        .map(Number::to_u32)
         .filter(|clients| highest > *clients)
     {
-        check.wrong(
+        check.error(
             "",
             format!("an operation names client {highest}, but `clients` is {clients}"),
         );
@@ -54,7 +54,7 @@ fn check_script(args: &Script, check: &mut Check<'_>) {
 
 /// One operation of a script.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Line {
+pub struct ScriptOp {
     /// The client that invokes the operation, counted from 1.
     pub client: u32,
     /// The time at which the operation is due, counted from the client's start.
@@ -67,9 +67,9 @@ pub struct Line {
 #[derive(Clone, Debug)]
 pub struct Ops {
     /// The syntax in which the operations are written.
-    pub lines: &'static Lines,
+    pub lines: &'static ScriptSyntax,
     /// The operations, in any order.
-    pub all: Vec<Line>,
+    pub all: Vec<ScriptOp>,
 }
 
 impl PartialEq for Ops {
@@ -80,7 +80,7 @@ impl PartialEq for Ops {
 
 impl Script {
     /// Creates a script of these operations for `clients` clients.
-    pub fn of(lines: &'static Lines, clients: u32, all: Vec<Line>) -> Script {
+    pub fn of(lines: &'static ScriptSyntax, clients: u32, all: Vec<ScriptOp>) -> Script {
         Script {
             clients: Some(Number(clients.into())),
             ops: Ops { lines, all },
@@ -97,24 +97,29 @@ impl Script {
                 .max()
                 .unwrap_or(1)
         };
-        self.clients.map_or_else(highest, |clients| clients.small())
+        self.clients
+            .map_or_else(highest, |clients| clients.to_u32())
     }
 }
 
-fn read_script_op(decoder: &mut Decoder, lines: &'static Lines, node: &Node) -> Option<Line> {
+fn read_script_op(
+    decoder: &mut Decoder,
+    lines: &'static ScriptSyntax,
+    node: &Node,
+) -> Option<ScriptOp> {
     let mut fields = decoder.fields(node, "an operation")?;
     let client = fields
         .optional("client")
         .map_or(Some(Number(1)), |node| Clients::read(decoder, node));
     let at = fields
-        .need(decoder, "at")
+        .require(decoder, "at")
         .and_then(|node| Duration::read(decoder, node));
     let op = fields
         .one_of(decoder, lines.keys)
         .and_then(|(key, node)| (lines.read)(decoder, key, node));
-    fields.done(decoder);
-    Some(Line {
-        client: client?.small(),
+    fields.finish(decoder);
+    Some(ScriptOp {
+        client: client?.to_u32(),
         at: at?,
         op: op?,
     })
@@ -129,12 +134,12 @@ impl Value for Ops {
             .iter()
             .find_map(|service| service.script_syntax())
         else {
-            return decoder.wrong(Diagnostic::new(
+            return decoder.error(Diagnostic::new(
                 node.place,
                 "this system does not support scripts",
             ));
         };
-        let all: Vec<Option<Line>> = decoder
+        let all: Vec<Option<ScriptOp>> = decoder
             .list(node, "`ops`")?
             .iter()
             .map(|item| read_script_op(decoder, lines, item))
@@ -146,7 +151,7 @@ impl Value for Ops {
     }
 
     fn write(&self) -> Yaml {
-        let line = |line: &Line| {
+        let line = |line: &ScriptOp| {
             let (key, op) = (self.lines.write)(&line.op)
                 .expect("a script holds only operations that its syntax can express");
             let entries = [
@@ -197,7 +202,7 @@ impl Value for Ops {
 
 impl WorkloadKind {
     /// Returns the registry entry for scripts with this syntax.
-    pub const fn script(lines: &'static Lines) -> WorkloadKind {
+    pub const fn script(lines: &'static ScriptSyntax) -> WorkloadKind {
         WorkloadKind {
             example: lines.example,
             script_syntax: Some(lines),
@@ -228,9 +233,9 @@ impl Kind for Script {
     }
 }
 
-impl Asks for Scripted {
+impl PlannedKind for Scripted {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
-        let mut lines: Vec<Line> = self
+        let mut lines: Vec<ScriptOp> = self
             .ops
             .all
             .iter()
@@ -248,18 +253,20 @@ impl Asks for Scripted {
 }
 
 struct Source {
-    lines: std::vec::IntoIter<Line>,
+    lines: std::vec::IntoIter<ScriptOp>,
     probe: Op,
 }
 
 impl OpSource for Source {
-    fn next(&mut self) -> Option<(Pace, Op)> {
-        self.lines.next().map(|line| (Pace::At(line.at), line.op))
+    fn next(&mut self) -> Option<(OpTiming, Op)> {
+        self.lines
+            .next()
+            .map(|line| (OpTiming::At(line.at), line.op))
     }
 
     fn probe(&self) -> Op {
         self.probe.clone()
     }
 
-    fn answered(&mut self, _op: &Op, _answer: &Answer) {}
+    fn answered(&mut self, _op: &Op, _answer: &OpResponse) {}
 }

@@ -1,11 +1,11 @@
 //! Generators of a client's operations and their timing.
 
-use squall_history::{Answer, Ask, Body, Op, SeededStream, stream};
+use squall_history::{Op, OpRequest, OpResponse, Payload, SeededStream, stream};
 use std::time::Duration;
 
 /// The time at which a client's next operation is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Pace {
+pub enum OpTiming {
     /// This long after the previous operation completed (a closed loop).
     AfterLast(Duration),
     /// This long after the previous operation *started* (an open loop).
@@ -18,14 +18,14 @@ pub enum Pace {
 pub trait OpSource: Send {
     /// Returns the next operation and its timing, or `None` if there are no more. Each operation
     /// should be drawn from its own random stream, labelled with its ordinal.
-    fn next(&mut self) -> Option<(Pace, Op)>;
+    fn next(&mut self) -> Option<(OpTiming, Op)>;
 
     /// Returns a read-only operation. The run invokes it to test whether the client is served after
     /// it has run out of operations.
     fn probe(&self) -> Op;
 
     /// Receives the response to an operation that succeeded.
-    fn answered(&mut self, op: &Op, answer: &Answer);
+    fn answered(&mut self, op: &Op, answer: &OpResponse);
 
     /// Receives an operation that failed or whose outcome is unknown.
     fn unanswered(&mut self, _op: &Op) {}
@@ -34,18 +34,18 @@ pub trait OpSource: Send {
 /// A typed version of [`OpSource`]. Convert it with [`source`].
 pub trait Source: Send {
     /// The type of an operation.
-    type Ask: Ask;
+    type Ask: OpRequest;
     /// The type of an operation's result.
-    type Answer: Body + Clone;
+    type Answer: Payload + Clone;
 
     /// Returns the next operation and its timing. See [`OpSource::next`].
-    fn next(&mut self) -> Option<(Pace, Self::Ask)>;
+    fn next(&mut self) -> Option<(OpTiming, Self::Ask)>;
 
     /// Returns a read-only operation. See [`OpSource::probe`].
     fn probe(&self) -> Self::Ask;
 
     /// Receives the response to an operation that succeeded.
-    fn answered(&mut self, _op: &Self::Ask, _answer: &Answer<Self::Answer>) {}
+    fn answered(&mut self, _op: &Self::Ask, _answer: &OpResponse<Self::Answer>) {}
 
     /// Receives an operation that failed or whose outcome is unknown.
     fn unanswered(&mut self, _op: &Self::Ask) {}
@@ -58,11 +58,11 @@ pub fn source(typed: impl Source + 'static) -> Box<dyn OpSource> {
 
 /// Returns a source of operations that do not depend on responses. `draw` generates each operation
 /// and its timing from a separate random stream. For `probe`, see [`OpSource::probe`].
-pub fn drawn<A: Ask + Clone>(
+pub fn random_source<A: OpRequest + Clone>(
     seed: u64,
     client: u32,
     probe: A,
-    draw: impl FnMut(&mut SeededStream) -> (Pace, A) + Send + 'static,
+    draw: impl FnMut(&mut SeededStream) -> (OpTiming, A) + Send + 'static,
 ) -> Box<dyn OpSource> {
     Box::new(RandomSource {
         seed,
@@ -81,10 +81,10 @@ struct RandomSource<A, F> {
     draw: F,
 }
 
-impl<A: Ask + Clone, F: FnMut(&mut SeededStream) -> (Pace, A) + Send> OpSource
+impl<A: OpRequest + Clone, F: FnMut(&mut SeededStream) -> (OpTiming, A) + Send> OpSource
     for RandomSource<A, F>
 {
-    fn next(&mut self) -> Option<(Pace, Op)> {
+    fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
         let (pace, op) = (self.draw)(&mut stream(
             self.seed,
@@ -97,18 +97,18 @@ impl<A: Ask + Clone, F: FnMut(&mut SeededStream) -> (Pace, A) + Send> OpSource
         Op::new(self.probe.clone())
     }
 
-    fn answered(&mut self, _op: &Op, _answer: &Answer) {}
+    fn answered(&mut self, _op: &Op, _answer: &OpResponse) {}
 }
 
 /// Converts typed operations into type-erased ones.
-pub fn asks<O: Ask>(typed: impl IntoIterator<Item = O>) -> Vec<Op> {
+pub fn asks<O: OpRequest>(typed: impl IntoIterator<Item = O>) -> Vec<Op> {
     typed.into_iter().map(Op::new).collect()
 }
 
 struct ErasedSource<S>(S);
 
 impl<S: Source> OpSource for ErasedSource<S> {
-    fn next(&mut self) -> Option<(Pace, Op)> {
+    fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.0.next().map(|(pace, op)| (pace, Op::new(op)))
     }
 
@@ -116,11 +116,11 @@ impl<S: Source> OpSource for ErasedSource<S> {
         Op::new(self.0.probe())
     }
 
-    fn answered(&mut self, op: &Op, answer: &Answer) {
+    fn answered(&mut self, op: &Op, answer: &OpResponse) {
         if let (Some(op), Some(output)) = (op.get(), answer.output.get::<S::Answer>()) {
             self.0.answered(
                 op,
-                &Answer {
+                &OpResponse {
                     output: output.clone(),
                     position: answer.position,
                 },

@@ -1,7 +1,7 @@
 //! Type-erased workloads, in scenarios and in plans.
 
 use super::source::OpSource;
-use crate::language::{Draws, Part, Visit};
+use crate::language::{Part, PlanRng, Visit};
 use serde_yaml::Value as Yaml;
 use squall_history::Op;
 use std::{any::Any, fmt::Debug, time::Duration};
@@ -25,10 +25,10 @@ pub trait Workload: Debug + Send + Sync {
     fn last_at(&self) -> Option<Duration>;
 
     /// Resolves the workload's random choices, such as its seed.
-    fn plan(&self, rng: &Draws) -> Box<dyn PlannedLoad>;
+    fn plan(&self, rng: &PlanRng) -> Box<dyn PlannedWorkload>;
 
     /// Returns the planned form, or `None` if the workload contains a random choice.
-    fn planned(&self) -> Option<Box<dyn PlannedLoad>>;
+    fn planned(&self) -> Option<Box<dyn PlannedWorkload>>;
 
     /// Calls `visit` with each part that the shrinker or a swarm may change.
     fn parts(&mut self, visit: &mut Visit<'_>);
@@ -56,7 +56,7 @@ impl PartialEq for dyn Workload {
 }
 
 /// A workload in a plan, with its random choices resolved.
-pub trait PlannedLoad: Debug + Send + Sync {
+pub trait PlannedWorkload: Debug + Send + Sync {
     /// Returns the number of clients.
     fn clients(&self) -> u32;
 
@@ -68,10 +68,10 @@ pub trait PlannedLoad: Debug + Send + Sync {
     fn written(&self) -> Box<dyn Workload>;
 
     /// Returns a boxed clone.
-    fn boxed(&self) -> Box<dyn PlannedLoad>;
+    fn boxed(&self) -> Box<dyn PlannedWorkload>;
 }
 
-impl Clone for Box<dyn PlannedLoad> {
+impl Clone for Box<dyn PlannedWorkload> {
     fn clone(&self) -> Self {
         (**self).boxed()
     }

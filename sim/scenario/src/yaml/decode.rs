@@ -1,7 +1,7 @@
 //! Decodes the tree by hand, so that every error is found and reported with its position.
 
 use super::{
-    Alias, Diagnostic, Kind, Node, Place,
+    Alias, Diagnostic, Kind, Node, SourceLocation,
     hints::{closest, is_same_word, lookalike, meant, quoted, suggest},
 };
 use squall_input::excerpt;
@@ -89,7 +89,7 @@ pub struct Decoder<S> {
 
 impl<S> Decoder<S> {
     /// Records an error. Returns `None`, so that a decoding function can return the result.
-    pub fn wrong<T>(&mut self, error: Diagnostic) -> Option<T> {
+    pub fn error<T>(&mut self, error: Diagnostic) -> Option<T> {
         self.mistakes.push(error);
         None
     }
@@ -97,7 +97,7 @@ impl<S> Decoder<S> {
     /// Returns the text of a scalar. `what` is the expected form, such as "a duration such as
     /// 250ms".
     pub fn text<'n>(&mut self, node: &'n Node, what: &str) -> Option<&'n str> {
-        node.as_text().or_else(|| self.wrong(invalid(node, what)))
+        node.as_text().or_else(|| self.error(invalid(node, what)))
     }
 
     /// Decodes a scalar with `read`, and records an error if that returns `None`.
@@ -107,7 +107,7 @@ impl<S> Decoder<S> {
         what: &str,
         read: impl FnOnce(&str) -> Option<T>,
     ) -> Option<T> {
-        read(self.text(node, what)?).or_else(|| self.wrong(invalid(node, what)))
+        read(self.text(node, what)?).or_else(|| self.error(invalid(node, what)))
     }
 
     /// Like [`Decoder::scalar`], but the error of `read` is a hint on how to fix the text. An empty
@@ -123,7 +123,7 @@ impl<S> Decoder<S> {
             Err(hint) => {
                 let error = invalid(node, what);
                 let has_hint = error.help.is_none() && !hint.is_empty() && !node.is_empty();
-                self.wrong(error.maybe_help(has_hint.then(|| excerpt_of_hint(&hint))))
+                self.error(error.maybe_help(has_hint.then(|| excerpt_of_hint(&hint))))
             }
         }
     }
@@ -138,7 +138,7 @@ impl<S> Decoder<S> {
             return Some(*value);
         }
         let names: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
-        self.wrong(invalid(node, what).help(suggest(text, &names)))
+        self.error(invalid(node, what).help(suggest(text, &names)))
     }
 
     /// Decodes a boolean: `true`, `yes`, `on`, `false`, `no` or `off`, in any letter case.
@@ -160,7 +160,7 @@ impl<S> Decoder<S> {
             }
             Kind::Map(_) => "start each item with `- `, or put the items in `[ ]`".to_string(),
         };
-        self.wrong(Diagnostic::new(node.place, format!("{what} must be a list")).help(help))
+        self.error(Diagnostic::new(node.place, format!("{what} must be a list")).help(help))
     }
 
     /// Like [`Decoder::list`], but errors name the key that is being decoded.
@@ -183,7 +183,7 @@ impl<S> Decoder<S> {
                     _ if text.contains(':') => Some("put a space after the colon".to_string()),
                     _ => lookalike(text),
                 });
-                return self.wrong(
+                return self.error(
                     Diagnostic::new(
                         node.place,
                         format!("{what} must be a mapping of keys to values"),
@@ -238,14 +238,14 @@ fn excerpt_of_hint(hint: &str) -> String {
     }
 }
 
-/// A mapping whose keys are taken one by one. [`Fields::done`] reports those that remain as
+/// A mapping whose keys are taken one by one. [`Fields::finish`] reports those that remain as
 /// unknown.
 pub struct Fields<'n> {
     what: &'static str,
-    pub(crate) place: Place,
-    left: Vec<(&'n str, Place, &'n Node)>,
+    pub(crate) place: SourceLocation,
+    left: Vec<(&'n str, SourceLocation, &'n Node)>,
     known: Vec<&'static str>,
-    taken: Vec<(&'static str, Place)>,
+    taken: Vec<(&'static str, SourceLocation)>,
     aliases: Vec<Alias>,
 }
 
@@ -325,12 +325,12 @@ impl<'n> Fields<'n> {
     }
 
     /// Returns the keys taken so far, with the locations of their values.
-    pub fn taken(&self) -> &[(&'static str, Place)] {
+    pub fn taken(&self) -> &[(&'static str, SourceLocation)] {
         &self.taken
     }
 
     /// Takes an optional key that only plans have. The key is left out of suggestions.
-    pub fn take_of_plans(&mut self, key: &'static str) -> Option<&'n Node> {
+    pub fn take_plan_only(&mut self, key: &'static str) -> Option<&'n Node> {
         let found = self.optional(key);
         self.known.pop();
         found
@@ -342,7 +342,7 @@ impl<'n> Fields<'n> {
     }
 
     /// Takes a required key's value, and records an error if the key is missing.
-    pub fn need<S>(&mut self, decoder: &mut Decoder<S>, key: &'static str) -> Option<&'n Node> {
+    pub fn require<S>(&mut self, decoder: &mut Decoder<S>, key: &'static str) -> Option<&'n Node> {
         let standard = self.standard(key);
         match self.take(key) {
             Some(node) => Some(node),
@@ -354,12 +354,12 @@ impl<'n> Fields<'n> {
             {
                 Some(at) => {
                     let (name, place, _) = self.left.remove(at);
-                    decoder.wrong(
+                    decoder.error(
                         self.unknown(name, place)
                             .maybe_help(self.suggestion(name, &[standard])),
                     )
                 }
-                None => decoder.wrong(Diagnostic::new(
+                None => decoder.error(Diagnostic::new(
                     self.place,
                     format!("{} needs the key `{standard}`", self.what),
                 )),
@@ -385,8 +385,8 @@ impl<'n> Fields<'n> {
         found.sort_by_key(|(.., place)| (place.line, place.column));
         match found[..] {
             [(key, node, ..)] => Some((key, node)),
-            [] => decoder.wrong(self.missing(keys)),
-            [(.., first, _), (.., second, place), ..] => decoder.wrong(Diagnostic::new(
+            [] => decoder.error(self.missing(keys)),
+            [(.., first, _), (.., second, place), ..] => decoder.error(Diagnostic::new(
                 place,
                 format!("{} cannot have both `{first}` and `{second}`", self.what),
             )),
@@ -437,17 +437,17 @@ impl<'n> Fields<'n> {
     }
 
     /// Removes a key that has already been reported, so that it is not reported again.
-    pub fn forget(&mut self, key: &str) {
+    pub fn discard(&mut self, key: &str) {
         self.left.retain(|(name, ..)| *name != key);
     }
 
     /// Returns the first key that has not been taken, and its location.
-    pub fn first_left(&self) -> Option<(&'n str, Place)> {
+    pub fn first_remaining(&self) -> Option<(&'n str, SourceLocation)> {
         self.left.first().map(|(name, place, _)| (*name, *place))
     }
 
     /// Records an error for each key that has not been taken.
-    pub fn done<S>(self, decoder: &mut Decoder<S>) {
+    pub fn finish<S>(self, decoder: &mut Decoder<S>) {
         for (name, place, _) in &self.left {
             let help = match *name {
                 "anchors" | "defaults" | "definitions" | "templates" | "common" | "vars"
@@ -482,7 +482,7 @@ impl<'n> Fields<'n> {
         }
     }
 
-    fn unknown(&self, name: &str, place: Place) -> Diagnostic {
+    fn unknown(&self, name: &str, place: SourceLocation) -> Diagnostic {
         Diagnostic::new(
             place,
             format!("{} has no key `{}`", self.what, excerpt(name)),

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fmt};
 
 /// The location of a value in a source file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct SourceLocation {
     /// The line, from 1.
     pub line: usize,
     /// The column, in characters, from 1.
@@ -14,9 +14,9 @@ pub struct Place {
     pub length: usize,
 }
 
-impl Place {
+impl SourceLocation {
     /// The start of a file.
-    pub(crate) const START: Place = Place {
+    pub(crate) const START: SourceLocation = SourceLocation {
         line: 1,
         column: 1,
         length: 1,
@@ -26,7 +26,7 @@ impl Place {
 /// One error.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Diagnostic {
-    pub(crate) place: Place,
+    pub(crate) place: SourceLocation,
     /// The error message.
     pub message: String,
     /// A hint on how to fix the error.
@@ -35,7 +35,7 @@ pub struct Diagnostic {
 
 impl Diagnostic {
     /// Creates an error at this location.
-    pub fn new(place: Place, message: impl Into<String>) -> Diagnostic {
+    pub fn new(place: SourceLocation, message: impl Into<String>) -> Diagnostic {
         Diagnostic {
             place,
             message: message.into(),
@@ -128,7 +128,7 @@ impl fmt::Display for Diagnostics {
             if i > 0 {
                 writeln!(f)?;
             }
-            let Place {
+            let SourceLocation {
                 line,
                 column,
                 length,

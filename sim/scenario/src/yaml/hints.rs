@@ -1,6 +1,6 @@
 //! Suggestions for misspelt words, and the likely causes of syntax errors.
 
-use super::Place;
+use super::SourceLocation;
 
 /// Pairs of a word that other tools use and Squall's equivalent. The first pair whose equivalent is
 /// valid at the position applies.
@@ -163,7 +163,7 @@ pub(crate) fn lookalike(text: &str) -> Option<String> {
 
 /// Returns the likely cause of a syntax error. It also examines the previous line, because the
 /// parser often notices an error one line late.
-pub(super) fn syntax(source: &str, Place { line, column, .. }: Place) -> String {
+pub(super) fn syntax(source: &str, SourceLocation { line, column, .. }: SourceLocation) -> String {
     let mut nearby: Vec<(usize, &str)> = (1..)
         .zip(source.lines())
         .take(line)

@@ -13,10 +13,11 @@ mod spaces;
 mod tree;
 mod typed;
 
+pub use crate::compat::yaml::*;
 pub use alias::Alias;
 pub use decode::{Decoder, Fields};
 pub(crate) use decode::{invalid, name_keys};
-pub use diagnostic::{Diagnostic, Diagnostics, Place};
+pub use diagnostic::{Diagnostic, Diagnostics, SourceLocation};
 pub(crate) use emit::emit;
 pub use emit::flow;
 pub(crate) use hints::is_same_word;

@@ -1,6 +1,6 @@
 //! The tree of values with their source positions.
 
-use super::Place;
+use super::SourceLocation;
 
 /// The spellings of null in YAML.
 pub(super) const NULLS: [&str; 5] = ["", "~", "null", "Null", "NULL"];
@@ -20,7 +20,7 @@ pub enum Kind {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Node {
     /// The position in the source.
-    pub place: Place,
+    pub place: SourceLocation,
     /// The value.
     pub kind: Kind,
 }

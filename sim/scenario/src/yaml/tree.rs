@@ -2,7 +2,7 @@
 //! bounded.
 
 use super::{
-    Diagnostic, Place, hints,
+    Diagnostic, SourceLocation, hints,
     node::{Kind, NULLS, Node},
     spaces::{Position, with_spaces},
 };
@@ -30,13 +30,13 @@ const NODES_MAX: usize = 4_000_000;
 /// A parser event and its position.
 type Token = (Event<'static>, Span);
 
-fn place(span: &Span) -> Place {
+fn place(span: &Span) -> SourceLocation {
     let length = if span.end.line() == span.start.line() {
         span.end.col().saturating_sub(span.start.col())
     } else {
         1
     };
-    Place {
+    SourceLocation {
         line: span.start.line(),
         column: span.start.col() + 1,
         length: length.max(1),
@@ -51,7 +51,7 @@ pub(crate) fn parse_tree(source: &str) -> Result<Node, Diagnostic> {
             "a scenario can have at most {SOURCE_MAX} bytes, but this file has {}",
             source.len()
         );
-        return Err(Diagnostic::new(Place::START, text));
+        return Err(Diagnostic::new(SourceLocation::START, text));
     }
     let tokens = events(source)?;
     let mut builder = Builder {
@@ -79,7 +79,7 @@ pub(crate) fn parse_tree(source: &str) -> Result<Node, Diagnostic> {
             );
         }
     }
-    document.ok_or_else(|| Diagnostic::new(Place::START, "the file is empty"))
+    document.ok_or_else(|| Diagnostic::new(SourceLocation::START, "the file is empty"))
 }
 
 /// Parses a file into events.
@@ -174,7 +174,7 @@ fn scan(source: &str) -> Result<Vec<Token>, ScanError> {
 /// Converts a syntax error into a diagnostic with its likely cause.
 fn explain(error: &ScanError, source: &str) -> Diagnostic {
     let at = error.marker();
-    let place = Place {
+    let place = SourceLocation {
         line: at.line(),
         column: at.col() + 1,
         length: 1,
@@ -189,7 +189,7 @@ struct Builder<'t> {
     /// The index of the first event of each anchored value that is complete.
     anchors: BTreeMap<usize, usize>,
     /// The outermost alias that is being expanded.
-    alias: Option<Place>,
+    alias: Option<SourceLocation>,
     nodes: usize,
     expanded_nodes: usize,
     expanded_bytes: usize,
@@ -252,7 +252,12 @@ impl Builder<'_> {
     }
 
     /// Counts one value against the limits.
-    fn count(&mut self, event: &Event<'_>, here: Place, depth: usize) -> Result<(), Diagnostic> {
+    fn count(
+        &mut self,
+        event: &Event<'_>,
+        here: SourceLocation,
+        depth: usize,
+    ) -> Result<(), Diagnostic> {
         self.nodes += 1;
         if depth > DEPTH_MAX || self.nodes > NODES_MAX {
             let text = format!(
@@ -283,7 +288,12 @@ impl Builder<'_> {
 
     /// Returns a copy of an anchored value. The copy is positioned at the alias, and its parts at
     /// the anchor, where they can be edited.
-    fn expand(&mut self, anchor: usize, here: Place, depth: usize) -> Result<Node, Diagnostic> {
+    fn expand(
+        &mut self,
+        anchor: usize,
+        here: SourceLocation,
+        depth: usize,
+    ) -> Result<Node, Diagnostic> {
         let Some(mut first) = self.anchors.get(&anchor).copied() else {
             return Err(Diagnostic::new(
                 here,
@@ -296,7 +306,7 @@ impl Builder<'_> {
         self.alias = outer;
         let may_be_null = node.as_text().is_some_and(|text| NULLS.contains(&text));
         Ok(Node {
-            place: Place {
+            place: SourceLocation {
                 length: if may_be_null {
                     node.place.length
                 } else {
@@ -322,7 +332,7 @@ impl Builder<'_> {
             if value.is_empty() {
                 // The parser positions an empty value at the next token, which may be on another
                 // line.
-                value.place = Place {
+                value.place = SourceLocation {
                     length: 1,
                     ..key.place
                 };

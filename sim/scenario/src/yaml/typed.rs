@@ -3,7 +3,7 @@
 
 use super::{
     decode::{Decoder, boolean},
-    diagnostic::{Diagnostic, Place},
+    diagnostic::{Diagnostic, SourceLocation},
     emit::emit,
     node::{Kind, Node},
     tree::parse_tree,
@@ -26,7 +26,7 @@ impl<S> Decoder<S> {
     pub fn typed<T: DeserializeOwned>(&mut self, node: &Node) -> Option<T> {
         match T::deserialize(NodeDeserializer(node)) {
             Ok(value) => Some(value),
-            Err(error) => self.wrong(Diagnostic::new(
+            Err(error) => self.error(Diagnostic::new(
                 error.place.unwrap_or(node.place),
                 error.text,
             )),
@@ -45,12 +45,12 @@ pub fn as_written<T: Serialize + DeserializeOwned + PartialEq>(value: &T) -> Opt
 /// A deserialization error, with its location once that is known.
 #[derive(Debug)]
 struct DeserializeError {
-    place: Option<Place>,
+    place: Option<SourceLocation>,
     text: String,
 }
 
 impl DeserializeError {
-    fn at(place: Place) -> impl FnOnce(DeserializeError) -> DeserializeError {
+    fn at(place: SourceLocation) -> impl FnOnce(DeserializeError) -> DeserializeError {
         move |error| DeserializeError {
             place: error.place.or(Some(place)),
             ..error

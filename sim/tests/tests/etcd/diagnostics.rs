@@ -6,7 +6,7 @@
 
 use squall_run::service;
 use squall_scenario::{
-    Gives, Named, Service, Vocabulary, parse,
+    Capabilities, NamedItem, Service, Vocabulary, parse,
     workloads::{Script, WorkloadKind},
 };
 use std::{collections::BTreeSet, fs, path::Path, sync::Arc};
@@ -41,7 +41,7 @@ expect: valid
 
 fn vocabulary() -> Vocabulary {
     let etcd = service(&squall_etcd::Etcd);
-    let two_bugs = |all: Vec<Named>| {
+    let two_bugs = |all: Vec<NamedItem>| {
         all.into_iter()
             .filter(|bug| ["stale-read", "forget-vote"].contains(&bug.name))
             .collect()
@@ -53,7 +53,7 @@ fn vocabulary() -> Vocabulary {
     };
     let limited = Service {
         name: "primary-backup",
-        gives: Gives::NOTHING,
+        gives: Capabilities::NOTHING,
         ..etcd.clone()
     };
     const SCRIPT: &[WorkloadKind] = &[WorkloadKind::of::<Script>()];

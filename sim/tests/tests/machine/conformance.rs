@@ -2,7 +2,7 @@
 //! the real operating system.
 
 use crate::support::{n, on_machine, run_on};
-use squall_env::conformance::{self, NetBed};
+use squall_env::conformance::{self, NetFixture};
 use squall_machine::{SimDisk, SimEnv, SimNet};
 
 macro_rules! on_sockets {
@@ -14,7 +14,7 @@ macro_rules! on_sockets {
                     let addr = machine.addr(n(&machine, 1), 80);
                     let closed = machine.addr(n(&machine, 1), 81);
                     run_on(&machine, 1, move || async move {
-                        let fixture = NetBed { net: SimNet::current(), addr, closed };
+                        let fixture = NetFixture { net: SimNet::current(), addr, closed };
                         conformance::$case::<SimEnv>(fixture).await
                     })
                     .await
@@ -37,7 +37,7 @@ fn timers() {
     on_machine(1, |machine| async move {
         run_on(&machine, 1, || async {
             conformance::timers_end_in_order_and_never_early::<SimEnv>().await;
-            conformance::a_timeout_cuts_off::<SimEnv>().await;
+            conformance::timeout_cancels_slow_future::<SimEnv>().await;
         })
         .await
     });
@@ -51,7 +51,7 @@ fn files_and_directories() {
         })
         .await;
         run_on(&machine, 2, || async {
-            conformance::directories_list_what_is_there::<SimEnv>(SimDisk::current()).await
+            conformance::directory_operations_are_listed::<SimEnv>(SimDisk::current()).await
         })
         .await;
     });

@@ -4,8 +4,8 @@
 use crate::support::{n, on_machine, run_on, sleep};
 use squall_effect::{Damage, DiskAccess, DiskChange, Errno, PowerLoss, Probability, Span};
 use squall_env::{Disk, File, OpenMode};
-use squall_history::{Loss, Observation};
-use squall_machine::{Machine, MachineConfig, Seen, SimDisk};
+use squall_history::{FileLoss, Observation};
+use squall_machine::{Machine, MachineConfig, ObservationLog, SimDisk};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 async fn names_after_power_loss(machine: &Arc<Machine>) -> Vec<String> {
@@ -168,18 +168,18 @@ fn slow_disk_delays_syncs_until_it_is_healed() {
             let mut took = Vec::new();
             for round in 0..4 {
                 match round {
-                    1 => m.worsen_disk(
+                    1 => m.add_disk_fault(
                         n(&m, 1),
                         DiskChange::Slow(Span {
                             min: Duration::from_millis(50),
                             max: Duration::from_millis(60),
                         }),
                     ),
-                    2 => m.worsen_disk(
+                    2 => m.add_disk_fault(
                         n(&m, 1),
                         DiskChange::Slow(Span::fixed(Duration::from_millis(100))),
                     ),
-                    3 => m.mend_disk_entirely(n(&m, 1)),
+                    3 => m.clear_disk_faults(n(&m, 1)),
                     _ => {}
                 }
                 file.append(b"x".to_vec()).await.unwrap();
@@ -226,15 +226,15 @@ fn healing_a_disk_fault_also_affects_pending_syncs() {
             let syncs = run_on(&machine, 1, move || async move {
                 let file = SimDisk::current().open("f", OpenMode::New).await.unwrap();
                 file.append(vec![1; 600]).await.unwrap();
-                m.worsen_disk(n(&m, 1), slow);
-                m.worsen_disk(n(&m, 1), errors);
+                m.add_disk_fault(n(&m, 1), slow);
+                m.add_disk_fault(n(&m, 1), errors);
                 let start = m.now();
                 let heal = async {
                     m.sleep_until(start + Duration::from_secs(1)).await;
                     for change in healed {
                         change.map_or_else(
-                            || m.mend_disk_entirely(n(&m, 1)),
-                            |change| m.mend_disk(n(&m, 1), &change),
+                            || m.clear_disk_faults(n(&m, 1)),
+                            |change| m.remove_disk_fault(n(&m, 1), &change),
                         );
                     }
                 };
@@ -275,7 +275,7 @@ fn full_disk_rejects_only_writes_that_need_more_space() {
                 .await
                 .unwrap();
             let full = DiskChange::Full { leaves: 100 };
-            m.worsen_disk(n(&m, 1), full.clone());
+            m.add_disk_fault(n(&m, 1), full.clone());
             let file = disk.open("new", OpenMode::New).await.unwrap();
             let full_error = |e: std::io::Error| (e.kind(), e.raw_os_error());
             let no_space = Err((std::io::ErrorKind::StorageFull, Some(28)));
@@ -296,7 +296,7 @@ fn full_disk_rejects_only_writes_that_need_more_space() {
             // Removing a file frees its space for other files.
             disk.remove("old").await.unwrap();
             file.allocate(400).await.unwrap();
-            m.mend_disk(n(&m, 1), &full);
+            m.remove_disk_fault(n(&m, 1), &full);
             file.append(vec![1; 10_000]).await.unwrap();
             file.sync_data().await.unwrap();
         })
@@ -325,7 +325,7 @@ fn selected_operations_fail_and_a_failed_sync_makes_nothing_durable() {
                     (&[DiskAccess::Read], [true, false, false]),
                     (&[DiskAccess::Write, DiskAccess::Sync], [false, true, true]),
                 ] {
-                    m.worsen_disk(n(&m, 1), errors(on));
+                    m.add_disk_fault(n(&m, 1), errors(on));
                     let read = file.read_at(0, 1).await.is_err();
                     let written = file.write_at(0, vec![1]).await.is_err();
                     let synced = file.sync_data().await.err().map(|e| e.raw_os_error());
@@ -334,7 +334,7 @@ fn selected_operations_fail_and_a_failed_sync_makes_nothing_durable() {
                         (fails, fails[2].then_some(Some(5))),
                         "{on:?}"
                     );
-                    m.mend_disk_entirely(n(&m, 1));
+                    m.clear_disk_faults(n(&m, 1));
                 }
                 // The failed sync marked the pages as clean, so this one writes only what changed
                 // since.
@@ -456,7 +456,7 @@ fn damage_affects_only_matching_files_and_a_wipe_empties_the_disk() {
 
 #[test]
 fn power_loss_reports_lost_data_per_file() {
-    let seen = Arc::new(Seen::default());
+    let seen = Arc::new(ObservationLog::default());
     let body = |machine: Arc<Machine>| async move {
         run_on(&machine, 1, || async {
             let disk = SimDisk::current();
@@ -471,7 +471,7 @@ fn power_loss_reports_lost_data_per_file() {
         machine.end(n(&machine, 1), Some(PowerLoss::Everything));
         machine.end(n(&machine, 1), Some(PowerLoss::Everything));
     };
-    Machine::run_watched(MachineConfig::bare(1), seen.clone(), body)
+    Machine::run_watched(MachineConfig::minimal(1), seen.clone(), body)
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
     let lost: Vec<_> = seen
         .all()
@@ -487,8 +487,8 @@ fn power_loss_reports_lost_data_per_file() {
     assert_eq!(
         lost,
         [[
-            ("kept".to_string(), Loss::From(700)),
-            ("new".to_string(), Loss::Gone)
+            ("kept".to_string(), FileLoss::From(700)),
+            ("new".to_string(), FileLoss::Gone)
         ]
         .into()]
     );

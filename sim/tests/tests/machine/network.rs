@@ -441,7 +441,7 @@ fn a_lossy_link_delays_by_the_retransmission_timeout_and_keeps_order() {
                 numerator: 20,
                 denominator: 100,
             },
-            ..squall_machine::MachineConfig::bare(0).link
+            ..squall_machine::MachineConfig::minimal(0).link
         };
         machine.set_link(n(&machine, 1), n(&machine, 2), lossy);
         boot_reader(&machine, &log);
@@ -466,7 +466,7 @@ fn link_bandwidth_limits_throughput() {
     on_machine(11, |machine| async move {
         let slow = squall_machine::LinkProfile {
             bandwidth: Some(1_000_000),
-            ..squall_machine::MachineConfig::bare(0).link
+            ..squall_machine::MachineConfig::minimal(0).link
         };
         machine.set_link(n(&machine, 1), n(&machine, 2), slow);
         let addr = machine.addr(n(&machine, 2), 80);

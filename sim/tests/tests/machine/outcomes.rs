@@ -10,7 +10,7 @@ use squall_machine::{
 };
 use squall_rpc::{
     Channel, ChannelOptions, Routes, ServerOptions,
-    outcome::{Certainty, Refusals, classify},
+    outcome::{Certainty, RejectionRules, classify},
     serve,
 };
 use std::{
@@ -127,7 +127,7 @@ fn undisturbed_call_succeeds() {
 fn refused_connection_is_a_definite_failure() {
     let status = call_with_fault(false, |_| async {}).unwrap_err();
     assert_eq!(
-        (classify(&status, &Refusals::NONE), status.code()),
+        (classify(&status, &RejectionRules::NONE), status.code()),
         (Certainty::Definite, tonic::Code::Unavailable),
         "{status:?}"
     );
@@ -137,7 +137,7 @@ fn refused_connection_is_a_definite_failure() {
 fn deadline_while_connecting_is_a_definite_failure() {
     let status = call_with_fault(true, |machine| async move { cut_both(&machine) }).unwrap_err();
     assert_eq!(
-        classify(&status, &Refusals::NONE),
+        classify(&status, &RejectionRules::NONE),
         Certainty::Definite,
         "{status:?}"
     );
@@ -152,7 +152,7 @@ fn server_death_during_a_call_is_an_unknown_outcome() {
         })
         .unwrap_err();
         assert_eq!(
-            classify(&status, &Refusals::NONE),
+            classify(&status, &RejectionRules::NONE),
             Certainty::Unknown,
             "power loss {power_loss}: {status:?}"
         );
@@ -167,7 +167,7 @@ fn partition_during_a_call_is_an_unknown_outcome() {
     })
     .unwrap_err();
     assert_eq!(
-        (classify(&status, &Refusals::NONE), status.code()),
+        (classify(&status, &RejectionRules::NONE), status.code()),
         (Certainty::Unknown, tonic::Code::DeadlineExceeded),
         "{status:?}"
     );
@@ -303,7 +303,7 @@ fn request_is_one_packet_and_dropping_a_call_resets_its_stream() {
     let sent = Arc::new(SentPackets::default());
     let tap = sent.clone();
     let ran = Machine::run_watched(
-        MachineConfig::bare(4),
+        MachineConfig::minimal(4),
         Arc::new(TapWatcher(sent.clone())),
         |machine| async move {
             boot_server(&machine);
@@ -594,7 +594,7 @@ fn stream_resets_have_the_status_codes_of_the_grpc_specification() {
                     Err(status) => status,
                 };
                 assert_eq!(
-                    (status.code(), classify(&status, &Refusals::NONE)),
+                    (status.code(), classify(&status, &RejectionRules::NONE)),
                     (code, Certainty::Unknown),
                     "{reason:?}, {responds}"
                 );
@@ -635,7 +635,7 @@ fn end_of_file_in_the_middle_of_a_response_is_an_unknown_outcome() {
         .await
     });
     assert_eq!(
-        (status.code(), classify(&status, &Refusals::NONE)),
+        (status.code(), classify(&status, &RejectionRules::NONE)),
         (tonic::Code::Unavailable, Certainty::Unknown),
         "{status:?}"
     );
@@ -671,7 +671,7 @@ fn a_channel_gives_up_on_unacknowledged_data_after_the_user_timeout() {
     });
     assert_eq!(
         (
-            classify(&status, &Refusals::NONE),
+            classify(&status, &RejectionRules::NONE),
             took.as_secs_f64().round()
         ),
         (Certainty::Unknown, 20.0),

@@ -5,7 +5,7 @@ use squall_effect::ClockChange;
 use squall_env::{Bug, Disk, Env, File, OpenMode};
 use squall_history::{Observation, SimTime};
 use squall_machine::{
-    HostId, Machine, MachineConfig, Process, Seen, SimDisk, SimEnv, SimFile, Watcher,
+    HostId, Machine, MachineConfig, ObservationLog, Process, SimDisk, SimEnv, SimFile, Watcher,
 };
 use std::{
     sync::{Arc, Mutex},
@@ -107,10 +107,10 @@ fn paused_process_runs_overdue_timers_when_resumed() {
 
 #[test]
 fn panic_kills_only_the_node_and_is_recorded() {
-    let seen = Arc::new(Seen::default());
+    let seen = Arc::new(ObservationLog::default());
     let watcher = seen.clone();
     let ran = Machine::run_watched(
-        squall_machine::MachineConfig::bare(3),
+        squall_machine::MachineConfig::minimal(3),
         watcher,
         move |machine| async move {
             machine.boot(n(&machine, 1), |_| async {
@@ -223,11 +223,11 @@ fn a_panic_of_the_machine_is_not_blamed_on_the_process_that_called_it() {
         }
     }
     let result = Machine::run_watched(
-        MachineConfig::bare(1),
+        MachineConfig::minimal(1),
         Arc::new(Broken),
         |machine| async move {
             machine.boot(n(&machine, 1), |_| async {
-                Process::reaches("here");
+                Process::mark_reached("here");
                 Ok(())
             });
             machine.sleep_until(SimTime(1_000_000)).await;
@@ -253,7 +253,7 @@ fn a_planted_bug_is_on_only_in_the_processes_of_its_machine() {
     };
     let planted = MachineConfig {
         bugs: ["planted".to_string()].into(),
-        ..MachineConfig::bare(1)
+        ..MachineConfig::minimal(1)
     };
     assert_eq!(
         Machine::run(planted, check_inside_and_outside).unwrap(),

@@ -7,7 +7,7 @@ use squall_effect::Http2Change;
 use squall_env::{Env, Net};
 use squall_machine::{Machine, MachineConfig, SimEnv, SimNet};
 use squall_rpc::{
-    Channel, ChannelOptions, Refusals, Routes, ServerOptions,
+    Channel, ChannelOptions, RejectionRules, Routes, ServerOptions,
     outcome::{Certainty, classify},
     serve,
 };
@@ -198,7 +198,7 @@ impl Case {
     ) {
         let config = MachineConfig {
             http2: true,
-            ..MachineConfig::bare(1)
+            ..MachineConfig::minimal(1)
         };
         let (result, applied) = Machine::run(config, move |machine| async move {
             let (store, addr) = (Store::default(), machine.addr(n(&machine, 2), 80));
@@ -272,7 +272,7 @@ impl Case {
             Ok(()) => (Code::Ok, "ok"),
             Err(status) => (
                 status.code(),
-                if classify(status, &Refusals::NONE) == Certainty::Definite {
+                if classify(status, &RejectionRules::NONE) == Certainty::Definite {
                     "failed"
                 } else {
                     "unknown"

@@ -11,8 +11,8 @@ use squall_engine::{
     process::rss_mb,
 };
 use squall_input::units;
-use squall_linear::{Initial, formats, txn::Level};
-use squall_report::{Format, Kind};
+use squall_linear::{InitialState, formats, txn::Level};
+use squall_report::{Format, ReportKind};
 use std::{
     io::Write as _,
     panic::{AssertUnwindSafe, catch_unwind},
@@ -26,7 +26,7 @@ const RECORDS_CHECKER: Option<RecordsChecker> = Some(RecordsChecker {
     input: "a report of etcd's robustness tests",
     model: "kv",
     check: squall_etcd_model::robustness::check,
-    describe: squall_etcd_model::robustness::described,
+    describe: squall_etcd_model::robustness::describe_calls,
 });
 #[cfg(not(feature = "etcd"))]
 const RECORDS_CHECKER: Option<RecordsChecker> = None;
@@ -45,7 +45,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "NAME")]
     model: Option<String>,
     /// The output format (see `squall list formats`)
-    #[arg(long, value_name = "NAME", default_value = "text", value_parser = FormatOf(Kind::Check))]
+    #[arg(long, value_name = "NAME", default_value = "text", value_parser = FormatOf(ReportKind::Check))]
     format: &'static Format,
     /// Short for --format json
     #[arg(long, conflicts_with = "format")]
@@ -69,7 +69,7 @@ pub(crate) struct Args {
     /// The initial state: a value (`0`), values by key (`x=0,y=0`), or `unknown` for an excerpt of
     /// a history
     #[arg(long, value_name = "VALUE", requires = "model", value_parser = parse_initial)]
-    initial: Option<Initial>,
+    initial: Option<InitialState>,
     /// The isolation level for list-append and rw-register: `read-uncommitted`, `read-committed`,
     /// `repeatable-read`, `snapshot-isolation`, `strong-session-snapshot-isolation`,
     /// `serializable`, `strong-session-serializable` or `strict-serializable` (the default)
@@ -96,7 +96,7 @@ fn parse_explain_time(text: &str) -> Result<Duration, String> {
     units::time_limit(text).map_err(|error| format!("{error}, or use `full` for no limit"))
 }
 
-fn parse_initial(text: &str) -> Result<Initial, String> {
+fn parse_initial(text: &str) -> Result<InitialState, String> {
     let expected = "a value such as `0`, values by key such as `x=0,y=0`, or `unknown`";
     formats::initial(text).map_err(|error| format!("{error}: expected {expected}"))
 }

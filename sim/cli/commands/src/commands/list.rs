@@ -3,7 +3,7 @@
 use squall_engine::{Error, Exit, Systems, reference};
 use squall_history::Event;
 use squall_judge::Checker;
-use squall_report::{Format, Kind, REGISTRY};
+use squall_report::{Format, REGISTRY, ReportKind};
 use squall_run::Pack;
 use squall_scenario::{TARGET_WORDS, faults, language::Argument};
 use std::{path::PathBuf, sync::Arc};
@@ -138,7 +138,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
                     .map(|checker| row(checker.name, checker.about))
                     .collect()
             };
-            print_by_system(systems, rows(squall_judge::GENERAL), |pack| {
+            print_by_system(systems, rows(squall_judge::GENERIC_CHECKERS), |pack| {
                 rows(pack.checkers())
             });
         }
@@ -211,20 +211,23 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
 
 /// Lists the kinds of result that a format can write, and the name of its file in a saved run.
 fn describe_outputs(format: &Format) -> String {
-    let kinds: Vec<String> = Kind::ALL
+    let kinds: Vec<String> = ReportKind::ALL
         .iter()
         .filter(|kind| format.can_write(**kind).is_ok())
-        .map(Kind::to_string)
+        .map(ReportKind::to_string)
         .collect();
     let saved = format
-        .kept_as()
+        .saved_file()
         .map_or(String::new(), |(file, _)| format!("; saved as {file}"));
     format!("{}{saved}", kinds.join(", "))
 }
 
 /// Prints the description, keys and example of one kind of fault or workload.
 fn print_kind(name: &str, about: &str, args: &[Argument], example: &str) {
-    println!("{name}: {about}");
+    print!(
+        "{}",
+        squall_report::wrap_text(&format!("{name}: {about}\n"), 100)
+    );
     print_table(
         args.iter()
             .map(|a| row(&format!("{}: {}", a.name, a.form), &a.about))

@@ -124,12 +124,16 @@ fn print_trace(
     format: &Format,
 ) -> Result<(), Error> {
     if let Some(host) = causes_of {
-        show(&squall_report::trace(&replay.causes_of(host, window)?));
+        show(&squall_report::format_trace(
+            &replay.causes_of(host, window)?,
+        ));
     } else if format.shows_messages {
         let checked = replay.trace(window)?;
         print!("{}", artifacts::render(format, &replay.plan, &checked)?);
     } else if format.name == Format::TEXT.name {
-        show(&squall_report::trace(&replay.trace(window)?.report.told));
+        show(&squall_report::format_trace(
+            &replay.trace(window)?.report.told,
+        ));
     } else {
         return Err(Error::Usage(format!(
             "the format `{}` shows no messages: use text or html with --trace",

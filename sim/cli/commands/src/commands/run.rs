@@ -11,8 +11,8 @@ use squall_engine::{
     scenario::{self, LoadedScenario},
 };
 use squall_history::SimTime;
-use squall_judge::Judgement;
-use squall_report::{Format, Kind, Runs};
+use squall_judge::VerdictKind;
+use squall_report::{Format, ReportKind, RunsWriter};
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::{ops::Range, path::PathBuf};
@@ -45,7 +45,7 @@ pub(crate) struct Args {
 #[derive(Clone, clap::Args)]
 pub(crate) struct Output {
     /// The output format (see `squall list formats`)
-    #[arg(long, value_name = "NAME", default_value = "text", value_parser = FormatOf(Kind::Run))]
+    #[arg(long, value_name = "NAME", default_value = "text", value_parser = FormatOf(ReportKind::Run))]
     format: &'static Format,
     /// Short for --format json: one line per run
     #[arg(long, conflicts_with = "format")]
@@ -168,7 +168,7 @@ pub(crate) fn run_and_print(
     } else {
         print!("{text}")
     }
-    if output.keep || (checked.report.verdict() != Judgement::Valid && !is_replay) {
+    if output.keep || (checked.report.verdict() != VerdictKind::Valid && !is_replay) {
         // The saved reports must refer to the new directory.
         checked.report.replay = None;
         // The verdict has been printed, so an error while saving does not change the exit code.
@@ -208,7 +208,7 @@ fn run_seeds(
     };
     let progress = Progress::new();
     let on_event = |event: SeedsEvent<'_>| match (event, writer) {
-        (SeedsEvent::Finished(record), Runs::Each(write)) => print!("{}", write(record)),
+        (SeedsEvent::Finished(record), RunsWriter::Each(write)) => print!("{}", write(record)),
         (SeedsEvent::Failed { seed }, _) => eprintln!("seed {seed}:"),
         (
             SeedsEvent::Progress {
@@ -230,7 +230,7 @@ fn run_seeds(
         ));
     }
     outcome.sweep.columns = columns();
-    if let Runs::Together(write) = writer {
+    if let RunsWriter::Together(write) = writer {
         print!("{}", write(&outcome.sweep));
     }
     let (done, total) = (outcome.done, outcome.total);

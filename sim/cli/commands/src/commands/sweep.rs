@@ -206,7 +206,7 @@ impl<'a> EventPrinter<'a> {
             SweepEvent::RunFailed(record) => self.bar.suspend(|| {
                 let (scenario, seed) = (&record.scenario, &record.seed);
                 let fingerprint = record.fingerprint.as_deref().unwrap_or("-");
-                let verdict = record.verdict.word();
+                let verdict = record.verdict.as_str();
                 eprintln!("{scenario} seed {seed}: {verdict} ({fingerprint})")
             }),
             SweepEvent::Progress {

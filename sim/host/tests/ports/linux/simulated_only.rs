@@ -351,7 +351,7 @@ fn axum_serves_on_a_simulated_listener() {
 fn an_acknowledgement_can_overtake_a_sync_in_a_blocking_job() {
     for awaits_the_job in [false, true] {
         let found = on_machine(1, move |machine| async move {
-            machine.worsen_disk(
+            machine.add_disk_fault(
                 node_host(&machine, 1),
                 DiskChange::Slow(Span::millis(100, 100)),
             );

@@ -1,16 +1,18 @@
 //! Events specific to an etcd-style service, in addition to the events that every system has.
 
-use crate::ops::{LEASE_NOT_FOUND, LeaseOutput, LineOp, LineOutput, Op, Output, StreamEvent};
+use crate::ops::{
+    LEASE_NOT_FOUND, LeaseOutput, Op, Output, StreamEvent, WaitQueueOp, WaitQueueOutput,
+};
 use squall_collections::LookupSet;
-use squall_history::{ClientId, Event, EventKind, OpId, Subject};
-use squall_scenario::{EventInfo, Holder};
+use squall_history::{ClientId, Event, EventKind, EventSubject, OpId};
+use squall_scenario::{EventInfo, HolderTarget};
 
 macro_rules! events {
     ($($name:ident = $word:literal, $subject:expr, $about:literal, $never:expr;)*) => {
         $(
             #[doc = $about]
             pub const $name: Event =
-                Event::own(&EventKind { name: $word, subject: $subject, about: $about });
+                Event::custom(&EventKind { name: $word, subject: $subject, about: $about });
         )*
 
         pub(crate) const ALL: &[EventInfo] = &[$(EventInfo { event: $name, never: $never },)*];
@@ -35,16 +37,16 @@ events! {
     WATCH_COMPACTED = "watch-compacted", None,
         "a watch was canceled because its start revision was compacted",
         |ops| reason_unless_any(ops, is_watch, NO_WATCH);
-    LEASE_EXPIRED = "lease-expired", Some(Subject::Client),
+    LEASE_EXPIRED = "lease-expired", Some(EventSubject::Client),
         "a client learned that a lease no longer exists",
         |ops| reason_unless_any(ops, uses_lease, "no workload uses leases");
-    LOCK_ACQUIRED = "lock-acquired", Some(Subject::Client),
+    LOCK_ACQUIRED = "lock-acquired", Some(EventSubject::Client),
         "a client acquired a lock or won an election",
         |ops| reason_unless_any(ops, is_acquire, "no workload uses locks or elections");
-    WORK_REFUSED = "work-refused", Some(Subject::Client),
+    WORK_REFUSED = "work-refused", Some(EventSubject::Client),
         "a fenced write was rejected because its client had lost the lock",
         |ops| reason_unless_any(ops, is_fenced_write, "no workload does fenced writes");
-    REQUEST_REPEATED = "request-repeated", Some(Subject::Client),
+    REQUEST_REPEATED = "request-repeated", Some(EventSubject::Client),
         "a session request succeeded after being sent more than once",
         |ops| reason_unless_any(ops, uses_session, "no workload uses sessions");
 }
@@ -60,11 +62,11 @@ fn uses_lease(op: &Op) -> bool {
 }
 
 fn is_acquire(op: &Op) -> bool {
-    matches!(op, Op::Line(LineOp::Acquire { .. }))
+    matches!(op, Op::Line(WaitQueueOp::Acquire { .. }))
 }
 
 fn is_fenced_write(op: &Op) -> bool {
-    matches!(op, Op::Line(LineOp::Work { fenced: true, .. }))
+    matches!(op, Op::Line(WaitQueueOp::Work { fenced: true, .. }))
 }
 
 fn uses_session(op: &Op) -> bool {
@@ -86,7 +88,7 @@ fn reason_unless_any(
 
 /// The `lease-holder` fault target: the client that most recently acquired a lock or won an
 /// election.
-pub const HOLDER: Holder = Holder {
+pub const LEASE_HOLDER: HolderTarget = HolderTarget {
     name: "lease-holder",
     about: "the client that holds a lock or leads an election",
     comes: LOCK_ACQUIRED,
@@ -101,7 +103,7 @@ pub struct ServiceEvents {
 }
 
 /// The event that a history entry causes, if any.
-pub type Derived = Option<Event>;
+pub type DerivedEvent = Option<Event>;
 
 impl ServiceEvents {
     /// Returns the client that most recently acquired a lock or won an election, unless that client
@@ -112,7 +114,11 @@ impl ServiceEvents {
 
     /// Processes the next history entry and returns the event that it causes, if any. `client` is
     /// the client that invoked the entry's operation.
-    pub fn of(&mut self, entry: &squall_history::EntryKind, client: Option<ClientId>) -> Derived {
+    pub fn observe(
+        &mut self,
+        entry: &squall_history::EntryKind,
+        client: Option<ClientId>,
+    ) -> DerivedEvent {
         use squall_history::EntryKind as Plain;
         match entry {
             Plain::Invoke {
@@ -139,10 +145,10 @@ impl ServiceEvents {
         }
     }
 
-    fn observe_response(&mut self, output: &Output, client: Option<ClientId>) -> Derived {
+    fn observe_response(&mut self, output: &Output, client: Option<ClientId>) -> DerivedEvent {
         match output {
-            Output::Line(LineOutput::Held { .. }) => self.holder = client,
-            Output::Line(LineOutput::Released | LineOutput::Worked { yes: false })
+            Output::Line(WaitQueueOutput::Held { .. }) => self.holder = client,
+            Output::Line(WaitQueueOutput::Released | WaitQueueOutput::Worked { yes: false })
             | Output::Lease(LeaseOutput::Renewed { ttl: 0 })
                 if self.holder == client =>
             {
@@ -154,8 +160,8 @@ impl ServiceEvents {
             Output::Lease(LeaseOutput::Renewed { ttl: 0 } | LeaseOutput::Left { ttl: -1, .. }) => {
                 Some(LEASE_EXPIRED)
             }
-            Output::Line(LineOutput::Held { .. }) => Some(LOCK_ACQUIRED),
-            Output::Line(LineOutput::Worked { yes: false }) => Some(WORK_REFUSED),
+            Output::Line(WaitQueueOutput::Held { .. }) => Some(LOCK_ACQUIRED),
+            Output::Line(WaitQueueOutput::Worked { yes: false }) => Some(WORK_REFUSED),
             Output::Once { sent: 2.., .. } => Some(REQUEST_REPEATED),
             _ => None,
         }

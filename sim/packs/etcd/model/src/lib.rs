@@ -8,6 +8,7 @@
 //! This crate does no network I/O. The gRPC client and node startup are in `squall-etcd`.
 
 pub mod checks;
+mod compat;
 mod events;
 pub mod ops;
 mod ownership;
@@ -15,18 +16,19 @@ pub mod robustness;
 mod rules;
 pub mod workloads;
 
-pub use events::{Derived, HOLDER, ServiceEvents};
+pub use compat::*;
+pub use events::{DerivedEvent, LEASE_HOLDER, ServiceEvents};
 pub use ownership::owners;
 pub use rules::rule;
 
-use squall_history::Dialect;
+use squall_history::Codec;
 use squall_scenario::EventInfo;
 
 /// The codec for this service's histories. It also maps the error texts of older history formats,
 /// which have no failure codes, to codes.
 // A `static`, because a `const` would compile the reader in each crate that uses it, and those
 // crates may be unoptimised (ADR 22).
-pub static DIALECT: Dialect = Dialect::of::<ops::Op, ops::Output, ops::StreamEvent>(&[
+pub static DIALECT: Codec = Codec::of::<ops::Op, ops::Output, ops::StreamEvent>(&[
     ("has been compacted", ops::COMPACTED),
     ("requested lease not found", ops::LEASE_NOT_FOUND),
     ("space exceeded", squall_history::Failure::NO_SPACE),

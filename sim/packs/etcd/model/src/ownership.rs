@@ -2,7 +2,10 @@
 
 use crate::{
     checks::{lease, shards},
-    ops::{CompletedOp, LeaseId, LineOp, LineOutput, Op, OpEnd, Output, SimTime, Ticket, View},
+    ops::{
+        CompletedOp, LeaseId, Op, OpEnd, Output, SimTime, Ticket, View, WaitQueueOp,
+        WaitQueueOutput,
+    },
 };
 use squall_collections::Lookup;
 use squall_history::Ownership;
@@ -14,7 +17,7 @@ pub fn owners(view: &squall_history::View<'_>) -> Vec<Ownership> {
         .entries()
         .last()
         .map_or(SimTime(0), |(_, entry)| entry.t);
-    let mut all = View::of(view, |view| {
+    let mut all = View::with_typed(view, |view| {
         let leases = lease::lease_ownerships(view, end);
         let mut all = lock_ownerships(view.ops(), &leases, end);
         all.extend(leases.into_values());
@@ -38,7 +41,7 @@ fn lock_ownerships(
         match (&op.ask, &op.end) {
             (
                 Op::Line(request),
-                OpEnd::Ok(at, Output::Line(LineOutput::Held { place: ticket })),
+                OpEnd::Ok(at, Output::Line(WaitQueueOutput::Held { place: ticket })),
             ) => {
                 let owner = format!("{}, token {}", op.client, ticket.token);
                 held.push((
@@ -51,7 +54,7 @@ fn lock_ownerships(
                     },
                 ));
             }
-            (Op::Line(LineOp::Release { place: ticket, .. }), OpEnd::Ok(..) | OpEnd::Open) => {
+            (Op::Line(WaitQueueOp::Release { place: ticket, .. }), OpEnd::Ok(..) | OpEnd::Open) => {
                 _ = released_at.insert(&ticket.key, op.invoked)
             }
             _ => {}
@@ -78,7 +81,7 @@ fn lock_ownerships(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ops::{ClientId, Entry, EntryKind, LeaseOp, LeaseOutput, LineKind, OpId};
+    use crate::ops::{ClientId, Entry, EntryKind, LeaseOp, LeaseOutput, OpId, WaitQueueKind};
 
     #[test]
     fn lock_is_held_until_released_or_lease_expires() {
@@ -126,9 +129,9 @@ mod tests {
                 }),
             );
         }
-        let (kind, name) = (LineKind::Lock, "l".to_string());
+        let (kind, name) = (WaitQueueKind::Lock, "l".to_string());
         let acquire = |token: i64| {
-            let request = LineOp::Acquire {
+            let request = WaitQueueOp::Acquire {
                 kind,
                 name: name.clone(),
                 lease: LeaseId(token),
@@ -137,7 +140,7 @@ mod tests {
             };
             (
                 Op::Line(request),
-                Output::Line(LineOutput::Held {
+                Output::Line(WaitQueueOutput::Held {
                     place: ticket(token as u64),
                 }),
             )
@@ -147,12 +150,12 @@ mod tests {
         record(
             500,
             1,
-            Op::Line(LineOp::Release {
+            Op::Line(WaitQueueOp::Release {
                 kind,
                 name: name.clone(),
                 place: ticket(5),
             }),
-            Output::Line(LineOutput::Released),
+            Output::Line(WaitQueueOutput::Released),
         );
         let (request, held) = acquire(7);
         record(600, 2, request, held);

@@ -2,7 +2,7 @@
 
 use super::{bytes, prefix_range, text, to_unsigned, with_revision};
 use bytes::Bytes;
-use squall_client::within;
+use squall_client::request_with_timeout;
 use squall_cluster::{
     epoch_header, epoch_of,
     pb::{
@@ -18,7 +18,7 @@ use squall_cluster::{
     },
 };
 use squall_env::Env;
-use squall_etcd_model::ops::{Act, Answer, KeyValue, Made, Op, Output, Read};
+use squall_etcd_model::ops::{Answer, KeyValue, KeyVersion, Op, Output, Read, TxnStep};
 use squall_rpc::Channel;
 use std::{
     sync::atomic::{AtomicU64, Ordering},
@@ -52,7 +52,7 @@ impl SendOptions {
 
     /// Wraps `message` in a request with the timeout and headers.
     fn request<T>(&self, message: T) -> Request<T> {
-        let mut request = within(self.timeout, message);
+        let mut request = request_with_timeout(self.timeout, message);
         if let Some((name, value)) = &self.session {
             request.metadata_mut().insert(*name, value.clone());
         }
@@ -109,18 +109,18 @@ fn to_key_value(kv: &PbKeyValue) -> KeyValue {
         key: text(&kv.key),
         value: text(&kv.value),
         revision: Some(to_unsigned(kv.mod_revision)),
-        made: Some(Made {
+        made: Some(KeyVersion {
             created: to_unsigned(kv.create_revision),
             version: to_unsigned(kv.version),
         }),
     }
 }
 
-fn txn_request_op(act: &Act) -> RequestOp {
+fn txn_request_op(act: &TxnStep) -> RequestOp {
     let request = match act {
-        Act::Get { key } => OpRequest::RequestRange(get(key)),
-        Act::Put { key, value } => OpRequest::RequestPut(put(key, value)),
-        Act::Delete { key } => OpRequest::RequestDeleteRange(delete(key)),
+        TxnStep::Get { key } => OpRequest::RequestRange(get(key)),
+        TxnStep::Put { key, value } => OpRequest::RequestPut(put(key, value)),
+        TxnStep::Delete { key } => OpRequest::RequestDeleteRange(delete(key)),
     };
     RequestOp {
         request: Some(request),
@@ -135,13 +135,15 @@ fn get_output(kvs: &[PbKeyValue]) -> Output {
 
 /// Converts the response to one operation of a transaction. Returns `None` if the response is
 /// missing or of a different kind than the request.
-fn txn_op_output(act: &Act, response: &ResponseOp) -> Option<Output> {
+fn txn_op_output(act: &TxnStep, response: &ResponseOp) -> Option<Output> {
     match (act, response.response.as_ref()?) {
-        (Act::Get { .. }, OpResponse::ResponseRange(range)) => Some(get_output(&range.kvs)),
-        (Act::Put { .. }, OpResponse::ResponsePut(_)) => Some(Output::Done),
-        (Act::Delete { .. }, OpResponse::ResponseDeleteRange(delete)) => Some(Output::Deleted {
-            count: delete.deleted as u64,
-        }),
+        (TxnStep::Get { .. }, OpResponse::ResponseRange(range)) => Some(get_output(&range.kvs)),
+        (TxnStep::Put { .. }, OpResponse::ResponsePut(_)) => Some(Output::Done),
+        (TxnStep::Delete { .. }, OpResponse::ResponseDeleteRange(delete)) => {
+            Some(Output::Deleted {
+                count: delete.deleted as u64,
+            })
+        }
         _ => None,
     }
 }
@@ -224,7 +226,7 @@ pub(super) async fn attempt<E: Env>(
                 .iter()
                 .map(|c| compare_value(&c.key, c.holds.as_deref()))
                 .collect();
-            let branch = |acts: &[Act]| acts.iter().map(txn_request_op).collect();
+            let branch = |acts: &[TxnStep]| acts.iter().map(txn_request_op).collect();
             let txn = TxnRequest {
                 compare,
                 success: branch(then),

@@ -1,8 +1,8 @@
 //! Sends lease operations. A lease granted with `keep` is renewed by a background task, as in
 //! etcd's client library.
 
-use super::{User, bytes, text, to_unsigned, with_revision};
-use squall_client::{Nodes, within};
+use super::{EtcdClient, bytes, text, to_unsigned, with_revision};
+use squall_client::{Nodes, request_with_timeout};
 use squall_cluster::pb::etcdserverpb::{
     LeaseGrantRequest, LeaseKeepAliveRequest, LeaseRevokeRequest, LeaseTimeToLiveRequest,
     PutRequest, kv_client::KvClient, lease_client::LeaseClient,
@@ -19,7 +19,7 @@ use std::{
 };
 use tonic::Status;
 
-impl User {
+impl EtcdClient {
     pub(super) async fn lease<E: Env>(
         &mut self,
         nodes: &Nodes<E>,
@@ -34,7 +34,7 @@ impl User {
                     id: 0,
                 };
                 let reply = leases
-                    .lease_grant(within(time_left, grant))
+                    .lease_grant(request_with_timeout(time_left, grant))
                     .await?
                     .into_inner();
                 let (lease, ttl) = (LeaseId(reply.id), to_unsigned(reply.ttl));
@@ -55,7 +55,10 @@ impl User {
                     stop.store(true, Ordering::Relaxed);
                 }
                 let reply = leases
-                    .lease_revoke(within(time_left, LeaseRevokeRequest { id: lease.0 }))
+                    .lease_revoke(request_with_timeout(
+                        time_left,
+                        LeaseRevokeRequest { id: lease.0 },
+                    ))
                     .await?
                     .into_inner();
                 Ok(with_revision(
@@ -69,7 +72,7 @@ impl User {
                     keys: true,
                 };
                 let reply = leases
-                    .lease_time_to_live(within(time_left, query))
+                    .lease_time_to_live(request_with_timeout(time_left, query))
                     .await?
                     .into_inner();
                 let keys = reply.keys.iter().map(|key| text(key)).collect();
@@ -89,7 +92,7 @@ impl User {
                     ..Default::default()
                 };
                 let reply = KvClient::new(nodes.current())
-                    .put(within(time_left, put))
+                    .put(request_with_timeout(time_left, put))
                     .await?
                     .into_inner();
                 Ok(with_revision(
@@ -136,7 +139,7 @@ async fn renew<E: Env>(
 ) -> Result<u64, Status> {
     let request = futures_util::stream::iter([LeaseKeepAliveRequest { id: lease.0 }]);
     let mut responses = LeaseClient::new(node)
-        .lease_keep_alive(within(time_left, request))
+        .lease_keep_alive(request_with_timeout(time_left, request))
         .await?
         .into_inner();
     let reply = responses

@@ -1,13 +1,13 @@
 //! Sends membership operations.
 
 use super::with_revision;
-use squall_client::within;
+use squall_client::request_with_timeout;
 use squall_cluster::pb::etcdserverpb::{
     MemberAddRequest, MemberListRequest, MemberPromoteRequest, MemberRemoveRequest,
     cluster_client::ClusterClient,
 };
 use squall_env::Env;
-use squall_etcd_model::ops::{Answer, MemberId, MemberOp, MemberOutput, MemberSeen, Output};
+use squall_etcd_model::ops::{Answer, MemberId, MemberInfo, MemberOp, MemberOutput, Output};
 use squall_rpc::Channel;
 use std::time::Duration;
 use tonic::Status;
@@ -22,13 +22,16 @@ pub(super) async fn attempt<E: Env>(
     match op {
         MemberOp::List => {
             let reply = cluster
-                .member_list(within(time_left, MemberListRequest { linearizable: true }))
+                .member_list(request_with_timeout(
+                    time_left,
+                    MemberListRequest { linearizable: true },
+                ))
                 .await?
                 .into_inner();
             let members = reply
                 .members
                 .iter()
-                .map(|m| MemberSeen {
+                .map(|m| MemberInfo {
                     member: MemberId(m.id),
                     learner: m.is_learner,
                 })
@@ -44,7 +47,7 @@ pub(super) async fn attempt<E: Env>(
                 is_learner: true,
             };
             let reply = cluster
-                .member_add(within(time_left, add))
+                .member_add(request_with_timeout(time_left, add))
                 .await?
                 .into_inner();
             let member = reply
@@ -58,7 +61,10 @@ pub(super) async fn attempt<E: Env>(
         }
         MemberOp::Promote { member } => {
             let reply = cluster
-                .member_promote(within(time_left, MemberPromoteRequest { id: member.0 }))
+                .member_promote(request_with_timeout(
+                    time_left,
+                    MemberPromoteRequest { id: member.0 },
+                ))
                 .await?
                 .into_inner();
             Ok(with_revision(
@@ -68,7 +74,10 @@ pub(super) async fn attempt<E: Env>(
         }
         MemberOp::Remove { member } => {
             let reply = cluster
-                .member_remove(within(time_left, MemberRemoveRequest { id: member.0 }))
+                .member_remove(request_with_timeout(
+                    time_left,
+                    MemberRemoveRequest { id: member.0 },
+                ))
                 .await?
                 .into_inner();
             Ok(with_revision(

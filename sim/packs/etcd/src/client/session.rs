@@ -3,9 +3,9 @@
 //! A request is resent while its outcome is unknown. It can also be resent after a response, to
 //! test that the cluster deduplicates it.
 
-use super::{User, kv::SendOptions};
+use super::{EtcdClient, kv::SendOptions};
 use crate::failure::failure;
-use squall_client::{Nodes, within, words};
+use squall_client::{Nodes, describe_status, request_with_timeout};
 use squall_cluster::{
     REFUSALS,
     pb::session::{OpenRequest, session_client::SessionClient},
@@ -83,7 +83,7 @@ async fn open_session<E: Env>(
 ) -> Result<OpenSession, Status> {
     loop {
         let time_left = deadline.since(E::now());
-        let request = within(time_left.min(per_attempt), OpenRequest {});
+        let request = request_with_timeout(time_left.min(per_attempt), OpenRequest {});
         let status = match SessionClient::new(nodes.current()).open(request).await {
             Ok(reply) => {
                 return Ok(OpenSession {
@@ -96,7 +96,7 @@ async fn open_session<E: Env>(
         if status.code() == Code::Unimplemented || E::now() + RESEND_DELAY >= deadline {
             return Err(Status::not_found(format!(
                 "no session was opened: {}",
-                words(&status)
+                describe_status(&status)
             )));
         }
         nodes.rotate();
@@ -104,7 +104,7 @@ async fn open_session<E: Env>(
     }
 }
 
-impl User {
+impl EtcdClient {
     /// Sends `op` in the current session, or in a new one if `new_session` is true, until it has
     /// received `wanted_responses` responses.
     ///
@@ -162,9 +162,9 @@ impl User {
                 if is_final || E::now() + RESEND_DELAY >= deadline {
                     return match attempts.take_result(None) {
                         Some(answer) => Ok(answer),
-                        None if attempts.maybe_applied && (session_expired || !is_final) => {
-                            Err(Status::unknown(format!("sent before: {}", words(&status))))
-                        }
+                        None if attempts.maybe_applied && (session_expired || !is_final) => Err(
+                            Status::unknown(format!("sent before: {}", describe_status(&status))),
+                        ),
                         None => Err(status),
                     };
                 }

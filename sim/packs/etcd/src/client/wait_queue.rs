@@ -1,7 +1,7 @@
 //! Sends lock and election operations.
 
-use super::{User, bytes, text, to_unsigned, with_revision};
-use squall_client::within;
+use super::{EtcdClient, bytes, text, to_unsigned, with_revision};
+use squall_client::request_with_timeout;
 use squall_cluster::pb::{
     etcdserverpb::{
         Compare, PutRequest, RangeRequest, RequestOp, TxnRequest,
@@ -17,7 +17,8 @@ use squall_cluster::pb::{
 };
 use squall_env::{Env, timeout_at};
 use squall_etcd_model::ops::{
-    Answer, Led, LineKind, LineOp, LineOutput, Output, StreamEvent, Ticket, work_key,
+    Answer, LeaderInfo, Output, StreamEvent, Ticket, WaitQueueKind, WaitQueueOp, WaitQueueOutput,
+    work_key,
 };
 use squall_rpc::Channel;
 use std::time::Duration;
@@ -32,9 +33,9 @@ fn leader_key(name: &str, place: &Ticket) -> Option<LeaderKey> {
     })
 }
 
-fn to_leader(reply: LeaderResponse) -> Option<Led> {
+fn to_leader(reply: LeaderResponse) -> Option<LeaderInfo> {
     let kv = reply.kv?;
-    Some(Led {
+    Some(LeaderInfo {
         key: text(&kv.key),
         token: to_unsigned(kv.create_revision),
         value: text(&kv.value),
@@ -42,18 +43,18 @@ fn to_leader(reply: LeaderResponse) -> Option<Led> {
     })
 }
 
-impl User {
+impl EtcdClient {
     pub(super) async fn wait_queue<E: Env>(
         &mut self,
         node: Channel<E>,
-        op: &LineOp,
+        op: &WaitQueueOp,
         time_left: Duration,
     ) -> Result<Answer, Status> {
         let mut elections = ElectionClient::new(node.clone());
         let mut kv = KvClient::new(node.clone());
         match op {
-            LineOp::Acquire {
-                kind: LineKind::Lock,
+            WaitQueueOp::Acquire {
+                kind: WaitQueueKind::Lock,
                 name,
                 lease,
                 ..
@@ -63,7 +64,7 @@ impl User {
                     lease: lease.0,
                 };
                 let reply = LockClient::new(node.clone())
-                    .lock(within(time_left, req))
+                    .lock(request_with_timeout(time_left, req))
                     .await?
                     .into_inner();
                 // The response has no fencing token, so read the lock's key at the response's
@@ -76,7 +77,7 @@ impl User {
                     ..Default::default()
                 };
                 let found = kv
-                    .range(within(time_left, read_token))
+                    .range(request_with_timeout(time_left, read_token))
                     .await
                     .map_err(token_read_failed)?
                     .into_inner();
@@ -90,12 +91,12 @@ impl User {
                     lease: *lease,
                 };
                 Ok(with_revision(
-                    Output::Line(LineOutput::Held { place }),
+                    Output::Line(WaitQueueOutput::Held { place }),
                     reply.header,
                 ))
             }
-            LineOp::Acquire {
-                kind: LineKind::Election,
+            WaitQueueOp::Acquire {
+                kind: WaitQueueKind::Election,
                 name,
                 lease,
                 value,
@@ -107,7 +108,7 @@ impl User {
                     value: bytes(value),
                 };
                 let reply = elections
-                    .campaign(within(time_left, req))
+                    .campaign(request_with_timeout(time_left, req))
                     .await?
                     .into_inner();
                 let leader = reply
@@ -120,9 +121,9 @@ impl User {
                 };
                 // Omit the revision: the header is from when the candidate joined the queue, not
                 // from when it was elected.
-                Ok(Answer::from(Output::Line(LineOutput::Held { place })))
+                Ok(Answer::from(Output::Line(WaitQueueOutput::Held { place })))
             }
-            LineOp::Work {
+            WaitQueueOp::Work {
                 name,
                 place,
                 value,
@@ -134,9 +135,12 @@ impl User {
                     ..Default::default()
                 };
                 if !fenced {
-                    let reply = kv.put(within(time_left, put)).await?.into_inner();
+                    let reply = kv
+                        .put(request_with_timeout(time_left, put))
+                        .await?
+                        .into_inner();
                     return Ok(with_revision(
-                        Output::Line(LineOutput::Worked { yes: true }),
+                        Output::Line(WaitQueueOutput::Worked { yes: true }),
                         reply.header,
                     ));
                 }
@@ -155,35 +159,38 @@ impl User {
                     success,
                     failure: vec![],
                 };
-                let reply = kv.txn(within(time_left, txn)).await?.into_inner();
+                let reply = kv
+                    .txn(request_with_timeout(time_left, txn))
+                    .await?
+                    .into_inner();
                 Ok(with_revision(
-                    Output::Line(LineOutput::Worked {
+                    Output::Line(WaitQueueOutput::Worked {
                         yes: reply.succeeded,
                     }),
                     reply.header,
                 ))
             }
-            LineOp::Proclaim { name, place, value } => {
+            WaitQueueOp::Proclaim { name, place, value } => {
                 let req = ProclaimRequest {
                     leader: leader_key(name, place),
                     value: bytes(value),
                 };
                 let reply = elections
-                    .proclaim(within(time_left, req))
+                    .proclaim(request_with_timeout(time_left, req))
                     .await?
                     .into_inner();
                 Ok(with_revision(
-                    Output::Line(LineOutput::Proclaimed),
+                    Output::Line(WaitQueueOutput::Proclaimed),
                     reply.header,
                 ))
             }
-            LineOp::Release {
-                kind: LineKind::Lock,
+            WaitQueueOp::Release {
+                kind: WaitQueueKind::Lock,
                 place,
                 ..
             } => {
                 let reply = LockClient::new(node.clone())
-                    .unlock(within(
+                    .unlock(request_with_timeout(
                         time_left,
                         UnlockRequest {
                             key: bytes(&place.key),
@@ -192,17 +199,17 @@ impl User {
                     .await?
                     .into_inner();
                 Ok(with_revision(
-                    Output::Line(LineOutput::Released),
+                    Output::Line(WaitQueueOutput::Released),
                     reply.header,
                 ))
             }
-            LineOp::Release {
-                kind: LineKind::Election,
+            WaitQueueOp::Release {
+                kind: WaitQueueKind::Election,
                 name,
                 place,
             } => {
                 let reply = elections
-                    .resign(within(
+                    .resign(request_with_timeout(
                         time_left,
                         ResignRequest {
                             leader: leader_key(name, place),
@@ -211,27 +218,32 @@ impl User {
                     .await?
                     .into_inner();
                 Ok(with_revision(
-                    Output::Line(LineOutput::Released),
+                    Output::Line(WaitQueueOutput::Released),
                     reply.header,
                 ))
             }
-            LineOp::Leader { name } => match elections
-                .leader(within(time_left, LeaderRequest { name: bytes(name) }))
+            WaitQueueOp::Leader { name } => match elections
+                .leader(request_with_timeout(
+                    time_left,
+                    LeaderRequest { name: bytes(name) },
+                ))
                 .await
             {
                 Ok(reply) => {
                     let (header, leader) = (reply.get_ref().header, to_leader(reply.into_inner()));
                     Ok(with_revision(
-                        Output::Line(LineOutput::Led { leader }),
+                        Output::Line(WaitQueueOutput::Led { leader }),
                         header,
                     ))
                 }
                 Err(status) if status.message() == "election: no leader" => {
-                    Ok(Answer::from(Output::Line(LineOutput::Led { leader: None })))
+                    Ok(Answer::from(Output::Line(WaitQueueOutput::Led {
+                        leader: None,
+                    })))
                 }
                 Err(status) => Err(status),
             },
-            LineOp::Observe { name, lasts_ms } => {
+            WaitQueueOp::Observe { name, lasts_ms } => {
                 let duration = Duration::from_millis(*lasts_ms).min(time_left);
                 // On slow links, opening the stream can take longer than the observation lasts.
                 let (until, open_by) = (
@@ -244,14 +256,15 @@ impl User {
                     return Err(Status::unavailable("nothing was observed"));
                 };
                 let mut responses = responses?.into_inner();
-                self.sink.hears(StreamEvent::Observing.into());
+                self.sink.record_event(StreamEvent::Observing.into());
                 while let Ok(reply) = timeout_at::<E, _>(until, responses.message()).await {
                     let Some(reply) = reply? else { break };
                     if let Some(leader) = to_leader(reply) {
-                        self.sink.hears(StreamEvent::Leader { leader }.into());
+                        self.sink
+                            .record_event(StreamEvent::Leader { leader }.into());
                     }
                 }
-                Ok(Answer::from(Output::Line(LineOutput::Observed)))
+                Ok(Answer::from(Output::Line(WaitQueueOutput::Observed)))
             }
         }
     }

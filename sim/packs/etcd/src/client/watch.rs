@@ -13,7 +13,7 @@ use squall_cluster::{
     },
 };
 use squall_env::{Env, timeout_at};
-use squall_etcd_model::ops::{Answer, Before, Kind, Output, StreamEvent, WatchEvent};
+use squall_etcd_model::ops::{Answer, ChangeKind, Output, PrevKeyValue, StreamEvent, WatchEvent};
 use squall_rpc::Channel;
 use squall_run::StreamSink;
 use std::time::Duration;
@@ -25,7 +25,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(700);
 
 fn to_watch_event(event: &Event) -> Option<WatchEvent> {
     let kv = event.kv.as_ref()?;
-    let before = event.prev_kv.as_ref().map(|kv| Before {
+    let before = event.prev_kv.as_ref().map(|kv| PrevKeyValue {
         value: text(&kv.value),
         revision: to_unsigned(kv.mod_revision),
         created: to_unsigned(kv.create_revision),
@@ -73,7 +73,7 @@ pub(super) struct WatchOptions<'w> {
     /// If true, watch only the key that equals `prefix`.
     pub(super) single: bool,
     /// The kind of event to filter out.
-    pub(super) without: Option<Kind>,
+    pub(super) without: Option<ChangeKind>,
     /// The first revision to report, or `None` to report only new changes.
     pub(super) from: Option<u64>,
     /// If true, request progress notifications periodically.
@@ -81,10 +81,10 @@ pub(super) struct WatchOptions<'w> {
     pub(super) duration: Duration,
 }
 
-fn filter(without: Kind) -> FilterType {
+fn filter(without: ChangeKind) -> FilterType {
     match without {
-        Kind::Puts => FilterType::Noput,
-        Kind::Deletes => FilterType::Nodelete,
+        ChangeKind::Puts => FilterType::Noput,
+        ChangeKind::Deletes => FilterType::Nodelete,
     }
 }
 
@@ -194,12 +194,12 @@ pub(super) async fn watch<E: Env>(
             StreamEvent::Canceled { compacted, .. } => {
                 // Resume at the oldest revision that has not been compacted.
                 next = next.max(*compacted);
-                sink.hears(stream_event.into());
+                sink.record_event(stream_event.into());
                 break;
             }
             StreamEvent::Observing | StreamEvent::Leader { .. } => {}
         }
-        sink.hears(stream_event.into());
+        sink.record_event(stream_event.into());
     }
     Ok(Answer::from(Output::Watched { next }))
 }

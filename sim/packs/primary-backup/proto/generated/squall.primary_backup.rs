@@ -26,7 +26,7 @@ pub mod office_client {
         pub fn ask(
             &mut self,
             request: impl tonic::IntoRequest<super::AskRequest>,
-        ) -> stubs::Answer<'_, super::Ticket> {
+        ) -> stubs::UnaryFuture<'_, super::Ticket> {
             stubs::unary(
                 &mut self.0,
                 "/squall.primary_backup.Office/Ask",
@@ -37,7 +37,7 @@ pub mod office_client {
         pub fn replicate(
             &mut self,
             request: impl tonic::IntoRequest<super::Ticket>,
-        ) -> stubs::Answer<'_, super::Ticket> {
+        ) -> stubs::UnaryFuture<'_, super::Ticket> {
             stubs::unary(
                 &mut self.0,
                 "/squall.primary_backup.Office/Replicate",

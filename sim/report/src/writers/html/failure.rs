@@ -2,7 +2,7 @@
 //! the commands.
 
 use crate::{
-    CommandLine, Ending, Group, Record, Sweep,
+    CommandLine, FailureGroup, Record, RunStatus, Sweep,
     diagnosis::Diagnosis,
     narrative::{LineKind, StoryLine, seconds},
     plain::{count, flat, one_line, printable},
@@ -57,12 +57,12 @@ pub(super) fn ending(record: &Record) -> &'static str {
             "The service did something that the simulator does not support."
         }
         _ if record.group() == "harness/no-progress" => "The run stopped making progress.",
-        Ending::Valid | Ending::Invalid => "A checker found a violation.",
-        Ending::Unknown => "A checker could not reach a verdict.",
-        Ending::Crashed => "The run's process exited without a verdict.",
-        Ending::TimedOut => "The run exceeded the time limit.",
-        Ending::OutOfMemory => "The run exceeded the memory limit.",
-        Ending::NonDeterministic => "The same plan produced two different runs.",
+        RunStatus::Valid | RunStatus::Invalid => "A checker found a violation.",
+        RunStatus::Unknown => "A checker could not reach a verdict.",
+        RunStatus::Crashed => "The run's process exited without a verdict.",
+        RunStatus::TimedOut => "The run exceeded the time limit.",
+        RunStatus::OutOfMemory => "The run exceeded the memory limit.",
+        RunStatus::NonDeterministic => "The same plan produced two different runs.",
     }
 }
 
@@ -83,16 +83,16 @@ fn faults(diagnosis: &Diagnosis<'_>) -> Markup {
 }
 
 /// Renders the failure with this position among the sweep's groups.
-pub(super) fn failure(sweep: &Sweep, position: usize, group: &Group<'_>) -> Markup {
+pub(super) fn failure(sweep: &Sweep, position: usize, group: &FailureGroup<'_>) -> Markup {
     let (record, diagnosis) = (group.cheapest, sweep.diagnosis(group));
     let kept = record.kept.as_deref();
-    let page = link(kept, "report.html").filter(|_| record.verdict != Ending::NonDeterministic);
+    let page = link(kept, "report.html").filter(|_| record.verdict != RunStatus::NonDeterministic);
     let example = format!("{} seed {}", flat(&record.scenario), flat(&record.seed));
     let shrunk = kept
         .filter(|_| diagnosis.plan.is_some())
         .map(|kept| CommandLine::replay(format!("{kept}/plan.min.yaml")));
     let shrink = kept
-        .filter(|_| diagnosis.plan.is_none() && record.verdict == Ending::Invalid)
+        .filter(|_| diagnosis.plan.is_none() && record.verdict == RunStatus::Invalid)
         .map(|kept| CommandLine::new("shrink").path(kept));
     let shrunk_page = link(kept, "small/report.html").filter(|_| diagnosis.is_shrunk);
     let others: Vec<String> = sweep

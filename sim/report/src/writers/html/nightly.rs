@@ -1,7 +1,9 @@
 //! The page for nightly runs, which shows each finding and several metrics over time.
 
 use super::{format_date, page};
-use crate::{Finding, Known, Night, NightHistory, findings, nightly::covers, plain::printable};
+use crate::{
+    Finding, KnownIssue, NightlyHistory, NightlyRun, findings, nightly::covers, plain::printable,
+};
 use maud::{Markup, html};
 
 /// The maximum number of nightly runs that are drawn.
@@ -15,7 +17,7 @@ const STALE_AFTER: usize = 3;
 
 /// Returns the number of runs in `night` that failed with this finding, or `None` if its scenario
 /// did not run.
-fn failed(night: &Night, finding: &Finding<'_>) -> Option<u64> {
+fn failed(night: &NightlyRun, finding: &Finding<'_>) -> Option<u64> {
     let last = finding.last;
     night
         .scenarios
@@ -27,7 +29,7 @@ fn failed(night: &Night, finding: &Finding<'_>) -> Option<u64> {
     Some(found.map_or(0, |found| found.count))
 }
 
-fn over_time(nights: &[Night], finding: &Finding<'_>) -> Markup {
+fn over_time(nights: &[NightlyRun], finding: &Finding<'_>) -> Markup {
     html! {
         svg width=(nights.len() * NIGHTLY_RUN_WIDTH) height="10" role="img"
             aria-label="Failures by nightly run" {
@@ -47,7 +49,11 @@ fn over_time(nights: &[Night], finding: &Finding<'_>) -> Markup {
     }
 }
 
-fn findings_table(history: &NightHistory, nights: &[Night], findings: &[Finding<'_>]) -> Markup {
+fn findings_table(
+    history: &NightlyHistory,
+    nights: &[NightlyRun],
+    findings: &[Finding<'_>],
+) -> Markup {
     html! {
         table {
             thead {
@@ -77,7 +83,7 @@ fn findings_table(history: &NightHistory, nights: &[Night], findings: &[Finding<
                             @if stale { " (has not run recently)" }
                         }
                         td {
-                            @let status = finding.status.word();
+                            @let status = finding.status.as_str();
                             @if finding.status.is_seen() { strong { (status) } } @else { (status) }
                             @if let Some(known) = finding.known {
                                 br; "known: " (printable(&known.link))
@@ -104,7 +110,7 @@ fn findings_table(history: &NightHistory, nights: &[Night], findings: &[Finding<
     }
 }
 
-fn date_and_commit(night: &Night) -> Markup {
+fn date_and_commit(night: &NightlyRun) -> Markup {
     html! { (format_date(night.at)) ", " code { (short(&night.commit)) } }
 }
 
@@ -160,7 +166,7 @@ fn trend(name: &str, values: &[f64]) -> Markup {
     }
 }
 
-impl NightHistory {
+impl NightlyHistory {
     /// Renders the history as an HTML page. `now` is in milliseconds since 1970.
     pub fn page(&self, now: u64) -> String {
         let (nights, known) = self.sorted();
@@ -168,19 +174,25 @@ impl NightHistory {
     }
 }
 
-/// Renders sorted nightly runs as an HTML page. Prefer [`NightHistory::page`], whose commands
+/// Renders sorted nightly runs as an HTML page. Prefer [`NightlyHistory::page`], whose commands
 /// include each sweep's options.
-pub fn nights(nights: &[Night], known: &[Known], now: u64) -> String {
-    render(&NightHistory::default(), nights, known, now)
+pub fn nightly_page(nights: &[NightlyRun], known: &[KnownIssue], now: u64) -> String {
+    render(&NightlyHistory::default(), nights, known, now)
 }
 
-fn render(history: &NightHistory, nights: &[Night], known: &[Known], now: u64) -> String {
+fn render(
+    history: &NightlyHistory,
+    nights: &[NightlyRun],
+    known: &[KnownIssue],
+    now: u64,
+) -> String {
     let findings = findings(nights, known, now);
     let shown = &nights[nights.len().saturating_sub(NIGHTS_MAX)..];
-    let of = |value: &dyn Fn(&Night) -> f64| shown.iter().map(value).collect::<Vec<f64>>();
-    let runs = |night: &Night| night.scenarios.values().map(|ran| ran.runs).sum::<u64>() as f64;
-    let cpu = |night: &Night| night.scenarios.values().map(|ran| ran.cpu_s).sum::<f64>();
-    let caught = |night: &Night| {
+    let of = |value: &dyn Fn(&NightlyRun) -> f64| shown.iter().map(value).collect::<Vec<f64>>();
+    let runs =
+        |night: &NightlyRun| night.scenarios.values().map(|ran| ran.runs).sum::<u64>() as f64;
+    let cpu = |night: &NightlyRun| night.scenarios.values().map(|ran| ran.cpu_s).sum::<f64>();
+    let caught = |night: &NightlyRun| {
         let canaries: Vec<bool> = night
             .scenarios
             .values()

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use squall_collections::LookupSet;
 use squall_history::{CompletedOp, OpEnd, OpId};
 use squall_judge::Witness;
-use squall_linear::Surviving;
+use squall_linear::PartialLinearization;
 use std::collections::BTreeMap;
 
 /// The width of one logical time step, in SVG units.
@@ -76,7 +76,7 @@ fn points(
     order.iter().filter_map(point).collect()
 }
 
-fn picture(ops: &[&CompletedOp], surviving: &Surviving) -> Markup {
+fn picture(ops: &[&CompletedOp], surviving: &PartialLinearization) -> Markup {
     let ends = |op: &&CompletedOp| {
         [
             Some(op.invoked_at),

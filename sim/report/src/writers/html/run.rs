@@ -12,9 +12,9 @@ use crate::{
     plain::{flat, one_line},
 };
 use maud::{Markup, PreEscaped, html};
-use squall_history::{CompletedOp, Entry, OpEnd, SimTime, View, asked_nodes};
+use squall_history::{CompletedOp, Entry, OpEnd, SimTime, View, target_nodes};
 use squall_judge::{Verdict, Witness};
-use squall_wire::{To, Told};
+use squall_wire::{Destination, TraceEvent};
 use std::collections::BTreeSet;
 
 /// The maximum number of characters in a witness's detail or in a log line.
@@ -29,7 +29,7 @@ const LOGS_AFTER: usize = 5;
 fn operations(history: &[Entry], witness: &Witness) -> Markup {
     let (wanted, nodes) = (
         witness.ops.iter().collect::<BTreeSet<_>>(),
-        asked_nodes(history),
+        target_nodes(history),
     );
     let view = View::new(history);
     let ops: Vec<&CompletedOp> = view
@@ -106,8 +106,11 @@ fn evidence(history: &[Entry], checker: &str, witness: &Witness) -> Markup {
 }
 
 /// Renders the log lines around a time.
-fn logs(trace: &[Told], at: SimTime) -> Markup {
-    let logs: Vec<&Told> = trace.iter().filter(|trace| trace.to == To::Log).collect();
+fn logs(trace: &[TraceEvent], at: SimTime) -> Markup {
+    let logs: Vec<&TraceEvent> = trace
+        .iter()
+        .filter(|trace| trace.to == Destination::Log)
+        .collect();
     let split = logs.partition_point(|log| log.at <= at);
     let shown = &logs[split.saturating_sub(LOGS_BEFORE)..logs.len().min(split + LOGS_AFTER)];
     html! {
@@ -216,7 +219,7 @@ pub fn run_page(report: &RunReport, history: &[Entry], summary: &FailureSummary)
         .replace('\u{2028}', "\\u2028")
         .replace('\u{2029}', "\\u2029");
     let title = flat(&format!("{}{}", report.scenario, report.seed_suffix()));
-    let word = report.verdict().word();
+    let word = report.verdict().as_str();
     let body = html! {
         header {
             h1 { span class=(word) { (word) } " " (title) }

@@ -5,7 +5,7 @@ use super::{
     format_date, page,
 };
 use crate::{
-    Ending, Group, Meaning, Promise, Sweep,
+    FailureGroup, RunStatus, Sweep, TestResult, VerdictCounts,
     plain::{count, flat, one_line},
     recovery::distributions,
     tally::{RunSummary, Tally},
@@ -27,10 +27,10 @@ const BAR_WIDTH: usize = 300;
 /// relying on colour.
 fn mark_style(run: &RunSummary) -> (&'static str, usize) {
     match (run.test_result, run.verdict) {
-        (Meaning::Caught, _) => ("caught", 5),
-        (Meaning::Met, _) => ("met", 3),
-        (Meaning::Failed, Ending::Invalid) => ("failed", 7),
-        (Meaning::Failed, _) => ("no-verdict", 7),
+        (TestResult::Caught, _) => ("caught", 5),
+        (TestResult::Met, _) => ("met", 3),
+        (TestResult::Failed, RunStatus::Invalid) => ("failed", 7),
+        (TestResult::Failed, _) => ("no-verdict", 7),
     }
 }
 
@@ -42,7 +42,7 @@ fn run(at: usize, seed: &str, run: &RunSummary) -> Markup {
     );
     html! {
         rect class=(class) x=(x) y=(y) width=(MARK_SIZE - 1) height=(height) {
-            title { "seed " (flat(seed)) ": " (run.verdict.word()) }
+            title { "seed " (flat(seed)) ": " (run.verdict.as_str()) }
         }
     }
 }
@@ -53,7 +53,7 @@ fn runs(tally: &Tally) -> Markup {
     let few = tally.len() <= RUNS_MAX;
     let drawn: Vec<(String, &RunSummary)> = tally
         .runs()
-        .filter(|(_, run)| few || run.test_result != Meaning::Met)
+        .filter(|(_, run)| few || run.test_result != TestResult::Met)
         .take(RUNS_MAX)
         .collect();
     let (wide, high) = (
@@ -66,7 +66,7 @@ fn runs(tally: &Tally) -> Markup {
             svg viewBox=(format!("0 0 {wide} {high}")) width=(wide) height=(high) role="group"
                 aria-label=(count(drawn.len() as u64, "run")) {
                 @for (at, (seed, summary)) in drawn.iter().enumerate() {
-                    @let has_page = summary.verdict != Ending::NonDeterministic;
+                    @let has_page = summary.verdict != RunStatus::NonDeterministic;
                     @match link(summary.saved_dir.as_deref().filter(|_| has_page), "report.html") {
                         Some(link) => a href=(link) { (run(at, seed, summary)) },
                         None => (run(at, seed, summary)),
@@ -97,8 +97,8 @@ fn bar(length: f64, longest: f64) -> Markup {
 const INDEX_MAX: usize = 5;
 
 /// Lists the failures, with links to their sections.
-fn index(sweep: &Sweep, groups: &[Group<'_>]) -> Markup {
-    let description = |group: &Group<'_>| {
+fn index(sweep: &Sweep, groups: &[FailureGroup<'_>]) -> Markup {
+    let description = |group: &FailureGroup<'_>| {
         let text = match sweep.diagnosis(group).violation {
             Some(violation) => violation
                 .rule
@@ -226,11 +226,11 @@ fn verdict_table(sweep: &Sweep) -> Markup {
     html! {
         table {
             thead { tr { th { "checker" } th { "valid" } th { "invalid" } th { "unknown" } } }
-            tbody { @for (name, counts) in sweep.promises() {
+            tbody { @for (name, counts) in sweep.verdict_counts() {
                 tr {
                     td {
                         (flat(name))
-                        @if counts == Promise::default() { strong { " had nothing to check" } }
+                        @if counts == VerdictCounts::default() { strong { " had nothing to check" } }
                     }
                     @for runs in [counts.held, counts.broken, counts.undecided] { td { (runs) } }
                 }
@@ -247,7 +247,7 @@ pub(super) fn write(sweep: &Sweep) -> String {
         .map(|(_, [.., most])| *most)
         .fold(0.0, f64::max);
     let (all, groups, gaps) = (sweep.runs(), sweep.groups(), sweep.coverage_gaps());
-    let (at, commit) = sweep.made();
+    let (at, commit) = sweep.start_and_commit();
     let (word, class) = if sweep.passed() {
         ("PASSED", "valid")
     } else {

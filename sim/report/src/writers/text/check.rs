@@ -1,12 +1,14 @@
 //! The text output of `squall check`: the verdict line, then the explanation.
 
 use crate::{
-    ByModel, CheckReport, JudgedBy,
+    CheckReport, CheckedBy, ModelCheck,
     check::TRUNCATED,
     plain::{flat, printable},
 };
 use squall_judge::Verdict;
-use squall_linear::{Anomaly, Counterexample, Found, RawCall, RawEnd, RawHistory, Value, lanes};
+use squall_linear::{
+    Anomaly, Counterexample, HistoryVerdict, RawCall, RawHistory, RawOutcome, Value, draw_calls,
+};
 use std::fmt::Write as _;
 
 /// Appends a formatted line to a string.
@@ -18,8 +20,8 @@ macro_rules! say {
 
 /// Returns the verdict line.
 pub(super) fn head(check: &CheckReport<'_>) -> String {
-    let verdict = check.judgement().word().to_uppercase();
-    let JudgedBy::Model(ByModel {
+    let verdict = check.verdict().as_str().to_uppercase();
+    let CheckedBy::Model(ModelCheck {
         model,
         judged: results,
         ..
@@ -45,15 +47,15 @@ pub(super) fn head(check: &CheckReport<'_>) -> String {
 pub(super) fn rest(check: &CheckReport<'_>) -> String {
     let mut out = String::new();
     match &check.by {
-        JudgedBy::Model(by) => by_model(&mut out, by),
-        JudgedBy::Checkers {
+        CheckedBy::Model(by) => by_model(&mut out, by),
+        CheckedBy::Checkers {
             verdicts, stopped, ..
         } => by_checkers(&mut out, verdicts, *stopped),
     }
     printable(&out)
 }
 
-fn by_model(out: &mut String, by: &ByModel<'_>) {
+fn by_model(out: &mut String, by: &ModelCheck<'_>) {
     let results = by.judged;
     for remark in &results.remarks {
         say!(out, "note: {}", flat(&remark.to_string()));
@@ -69,10 +71,10 @@ fn by_model(out: &mut String, by: &ByModel<'_>) {
         "{read:.1} ms to read, {check:.1} ms to check (CPU){cut}"
     );
     match (&results.verdict, by.history) {
-        (Found::Linearizable(orders), _) if by.witness && orders.is_empty() => {
+        (HistoryVerdict::Linearizable(orders), _) if by.witness && orders.is_empty() => {
             say!(out, "\nThe order was not computed within the limits.")
         }
-        (Found::Linearizable(orders), Some(history)) if by.witness => {
+        (HistoryVerdict::Linearizable(orders), Some(history)) if by.witness => {
             for (key, order) in orders {
                 if order.is_empty() {
                     let of = key
@@ -103,18 +105,18 @@ fn by_model(out: &mut String, by: &ByModel<'_>) {
                 }
             }
         }
-        (Found::Not(why), history) => counterexample(out, why, by.violation(), history),
-        (Found::Anomalies(all), history) => {
+        (HistoryVerdict::Not(why), history) => counterexample(out, why, by.violation(), history),
+        (HistoryVerdict::Anomalies(all), history) => {
             all.iter().for_each(|found| anomaly(out, found, history))
         }
-        (Found::Unknown(why), _) => say!(out, "\n{}", flat(why)),
+        (HistoryVerdict::Unknown(why), _) => say!(out, "\n{}", flat(why)),
         _ => {}
     }
 }
 
 fn by_checkers(out: &mut String, verdicts: &[(&'static str, Verdict)], stopped: Option<&str>) {
     for (name, verdict) in verdicts {
-        say!(out, " {name:<16} {}", verdict.word());
+        say!(out, " {name:<16} {}", verdict.as_str());
         match verdict {
             Verdict::Valid => {}
             Verdict::Unknown(why) => say!(out, "   {}", flat(why)),
@@ -134,7 +136,7 @@ fn by_checkers(out: &mut String, verdicts: &[(&'static str, Verdict)], stopped: 
 
 fn describe_call(call: &RawCall) -> String {
     // A transaction's response repeats its request, so show only the response.
-    if let ("txn", RawEnd::Ok(Some(response))) = (&*call.kind, &call.end) {
+    if let ("txn", RawOutcome::Ok(Some(response))) = (&*call.kind, &call.end) {
         return flat(&format!("txn {response}"));
     }
     let input = if call.input == Value::Nil {
@@ -143,10 +145,10 @@ fn describe_call(call: &RawCall) -> String {
         format!(" {}", call.input)
     };
     let output = match &call.end {
-        RawEnd::Ok(Some(output)) => format!(": {output}"),
-        RawEnd::Failed(_) => ": failed".into(),
-        RawEnd::Ok(None) => String::new(),
-        RawEnd::Unknown => " (outcome unknown)".into(),
+        RawOutcome::Ok(Some(output)) => format!(": {output}"),
+        RawOutcome::Failed(_) => ": failed".into(),
+        RawOutcome::Ok(None) => String::new(),
+        RawOutcome::Unknown => " (outcome unknown)".into(),
     };
     flat(&format!("{}{input}{output}", call.kind))
 }
@@ -161,7 +163,7 @@ fn anomaly(out: &mut String, found: &Anomaly, history: Option<&RawHistory>) {
         out.push('\n');
         let mut calls = found.calls.clone();
         calls.sort();
-        out.push_str(&lanes(history, &calls, describe_call));
+        out.push_str(&draw_calls(history, &calls, describe_call));
     }
 }
 
@@ -235,6 +237,6 @@ fn counterexample(
                 "\nThese {n} calls are a counterexample{about}{from}{whatever}{more}:\n"
             ),
         }
-        out.push_str(&lanes(history, &why.minimal, describe_call));
+        out.push_str(&draw_calls(history, &why.minimal, describe_call));
     }
 }

@@ -5,7 +5,7 @@ mod sweep;
 
 pub(super) use sweep::sweep;
 
-use super::{CheckWriter, Format, Runs, SavedFiles};
+use super::{CheckWriter, Format, RunsWriter, SavedFiles};
 use crate::{
     RunReport, Sweep,
     chart::sorted_violations,
@@ -22,7 +22,7 @@ use tabled::{Table, builder::Builder, settings::Style};
 pub(super) const FORMAT: Format = Format {
     for_people: true,
     run: Some(run),
-    runs: Some(Runs::Together(sweep::runs)),
+    runs: Some(RunsWriter::Together(sweep::runs)),
     sweep: Some(|of| sweep(of, false)),
     check: Some(CheckWriter {
         head: Some(check::head),
@@ -39,7 +39,7 @@ pub(super) const FORMAT: Format = Format {
 fn run(r: &RunReport, history: &[Entry]) -> String {
     let mut out = String::new();
     let infallible = "writing to a String cannot fail";
-    let word = r.verdict().word().to_uppercase();
+    let word = r.verdict().as_str().to_uppercase();
     let seed = if r.seed.is_empty() {
         String::new()
     } else {
@@ -63,7 +63,7 @@ fn run(r: &RunReport, history: &[Entry]) -> String {
             Verdict::Unknown(why) => &flat(why),
             Verdict::Invalid(witness) => witness.kind,
         };
-        table.push_record([*name, verdict.word(), why]);
+        table.push_record([*name, verdict.as_str(), why]);
     }
     let mut table: Table = table.build();
     writeln!(out, "{}", table.with(Style::blank())).expect(infallible);
@@ -105,7 +105,7 @@ fn run(r: &RunReport, history: &[Entry]) -> String {
             .collect();
         writeln!(out, "served by   {}", all.join(", ")).expect(infallible);
     }
-    for (_, verb, attempts) in Sweep::of_one(r).unanswered() {
+    for (_, verb, attempts) in Sweep::of_one(r).verbs_without_success() {
         writeln!(
             out,
             "            none of {attempts} `{verb}` operations succeeded, so they were not tested"

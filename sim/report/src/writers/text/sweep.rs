@@ -2,7 +2,7 @@
 //! the last line.
 
 use crate::{
-    CommandLine, Ending, Group, Sweep,
+    CommandLine, FailureGroup, RunStatus, Sweep,
     plain::{count, flat, one_line},
     recovery::distributions,
     tally::Tally,
@@ -109,7 +109,7 @@ fn field(label: &str, value: &str) -> String {
 }
 
 /// Describes one group of failures.
-fn failure(sweep: &Sweep, group: &Group<'_>) -> String {
+fn failure(sweep: &Sweep, group: &FailureGroup<'_>) -> String {
     let (record, diagnosis) = (group.cheapest, sweep.diagnosis(group));
     let (fingerprint, runs) = (flat(&group.fingerprint), count(group.count, "run"));
     let mut out = format!(
@@ -125,7 +125,7 @@ fn failure(sweep: &Sweep, group: &Group<'_>) -> String {
     );
     // A crash's reason is its standard error. In a checker's reason, a line break is part of a key
     // or a value.
-    let is_checked = matches!(record.verdict, Ending::Invalid | Ending::Unknown);
+    let is_checked = matches!(record.verdict, RunStatus::Invalid | RunStatus::Unknown);
     out.push_str(&field(
         "reason",
         &record
@@ -241,8 +241,8 @@ fn table(sweep: &Sweep, wide: bool) -> String {
                 sum as f64 / unit / tally.len() as f64
             }
         };
-        let counts =
-            [Ending::Valid, Ending::Invalid, Ending::Unknown].map(|ending| tally.count(ending));
+        let counts = [RunStatus::Valid, RunStatus::Invalid, RunStatus::Unknown]
+            .map(|ending| tally.count(ending));
         let name = if s.canary.is_some() {
             format!("{} (canary)", s.scenario)
         } else {

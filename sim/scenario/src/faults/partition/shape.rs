@@ -3,8 +3,8 @@
 use crate::{
     Decoder, Vocabulary,
     effect::Party,
-    language::{Argument, Arguments, Check, Draws, Value, Visit, words},
-    target::{Chosen, Target},
+    language::{Argument, Arguments, Check, PlanRng, Value, Visit, words},
+    target::{PlannedTarget, Target},
     yaml::{Diagnostic, Fields, Node},
 };
 use serde_json::{Value as Json, json};
@@ -44,16 +44,16 @@ words! {
 /// The planned form of [`Shape`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum PlannedShape {
-    Isolate(Chosen),
+    Isolate(PlannedTarget),
     Halves,
     Groups(Vec<Vec<NodeId>>),
-    Cut(Vec<[Chosen; 2]>),
+    Cut(Vec<[PlannedTarget; 2]>),
 }
 
 /// Decodes the target of `isolate`, which must not be `all` or include clients.
 fn read_isolated(decoder: &mut Decoder, node: &Node) -> Option<Target> {
     match crate::target::NodeTarget::read(decoder, node)?.0 {
-        Target::All => decoder.wrong(Diagnostic::new(
+        Target::All => decoder.error(Diagnostic::new(
             node.place,
             "`isolate` cannot be `all`: no node would be on the other side",
         )),
@@ -63,7 +63,7 @@ fn read_isolated(decoder: &mut Decoder, node: &Node) -> Option<Target> {
 
 /// Returns an error message if there are no links between the two targets.
 fn no_links([a, b]: &[Target; 2]) -> Option<&'static str> {
-    let is_one = matches!(a, Target::Chosen(Chosen::Named(parties)) if parties.len() == 1);
+    let is_one = matches!(a, Target::Chosen(PlannedTarget::Named(parties)) if parties.len() == 1);
     match (a.is_only_clients() && b.is_only_clients(), is_one && a == b) {
         (true, _) => Some("a pair of `cut` needs a node: clients have no links to each other"),
         (_, true) => Some("a pair of `cut` names the same node twice"),
@@ -79,12 +79,12 @@ fn read_cut(decoder: &mut Decoder, node: &Node) -> Option<Vec<[Target; 2]>> {
                 let (a, b) = (Target::read(decoder, a), Target::read(decoder, b));
                 let pair = [a?, b?];
                 if let Some(message) = no_links(&pair) {
-                    return decoder.wrong(Diagnostic::new(item.place, message));
+                    return decoder.error(Diagnostic::new(item.place, message));
                 }
                 pairs.push(pair);
             }
             _ => {
-                return decoder.wrong(Diagnostic::new(
+                return decoder.error(Diagnostic::new(
                     item.place,
                     "a pair of `cut` must be two targets, such as [leader, n2]",
                 ));
@@ -92,7 +92,7 @@ fn read_cut(decoder: &mut Decoder, node: &Node) -> Option<Vec<[Target; 2]>> {
         }
     }
     if pairs.is_empty() {
-        return decoder.wrong(Diagnostic::new(
+        return decoder.error(Diagnostic::new(
             node.place,
             "`cut` must have at least one pair",
         ));
@@ -185,7 +185,7 @@ impl Arguments for Shape {
         ]);
     }
 
-    fn resolve(&self, rng: &Draws) -> PlannedShape {
+    fn resolve(&self, rng: &PlanRng) -> PlannedShape {
         let nodes = rng.size.nodes;
         let shuffled = || {
             let mut ids: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
@@ -281,15 +281,15 @@ impl Arguments for Shape {
     fn check(&self, check: &mut Check<'_>) {
         match self {
             Shape::Groups(groups) if groups.is_empty() => {
-                _ = check.wrong("groups", "a set of nodes must not be empty")
+                _ = check.error("groups", "a set of nodes must not be empty")
             }
             Shape::Cut(pairs) if pairs.is_empty() => {
-                _ = check.wrong("cut", "`cut` must have at least one pair")
+                _ = check.error("cut", "`cut` must have at least one pair")
             }
             Shape::Cut(pairs) => pairs
                 .iter()
                 .filter_map(no_links)
-                .for_each(|message| _ = check.wrong("cut", message)),
+                .for_each(|message| _ = check.error("cut", message)),
             _ => {}
         }
     }
@@ -297,7 +297,7 @@ impl Arguments for Shape {
 
 /// Returns the links to cut so that each node reaches only its neighbours in a ring. Each node then
 /// reaches a different majority.
-fn ring(ids: &[NodeId]) -> Vec<[Chosen; 2]> {
+fn ring(ids: &[NodeId]) -> Vec<[PlannedTarget; 2]> {
     let n = ids.len();
     let near = (n / 2).div_ceil(2);
     let mut pairs = Vec::new();
@@ -305,7 +305,7 @@ fn ring(ids: &[NodeId]) -> Vec<[Chosen; 2]> {
         for j in i + 1..n {
             let apart = (j - i).min(n - (j - i));
             if apart > near {
-                pairs.push([ids[i], ids[j]].map(|id| Chosen::Named(vec![Party::Node(id)])));
+                pairs.push([ids[i], ids[j]].map(|id| PlannedTarget::Named(vec![Party::Node(id)])));
             }
         }
     }

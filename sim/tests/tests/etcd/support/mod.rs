@@ -6,7 +6,7 @@ use squall_effect::Probability;
 use squall_env::Env;
 use squall_history::{NodeId, Observation};
 use squall_machine::{
-    DiskProfile, LinkProfile, Machine, MachineConfig, Seen, SimDisk, SimEnv, SimNet,
+    DiskProfile, LinkProfile, Machine, MachineConfig, ObservationLog, SimDisk, SimEnv, SimNet,
 };
 use std::{
     collections::BTreeMap,
@@ -88,7 +88,7 @@ pub struct Cluster {
     pub machine: Arc<Machine>,
     pub log: Log,
     pub transfers: BTreeMap<u64, mpsc::UnboundedSender<TransferRequest>>,
-    seen: Arc<Seen>,
+    seen: Arc<ObservationLog>,
     pre_vote: bool,
     shards: u64,
 }
@@ -220,7 +220,7 @@ pub fn on_shards<F: Future<Output = ()>>(
         http2: false,
         drawn_anew: None,
     };
-    let seen = Arc::new(Seen::default());
+    let seen = Arc::new(ObservationLog::default());
     let result = Machine::run_watched(config, seen.clone(), move |machine| async move {
         let mut cluster = Cluster {
             machine,

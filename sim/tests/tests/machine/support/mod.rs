@@ -11,7 +11,7 @@ pub fn on_machine<T: Send + 'static, F: Future<Output = T> + 'static>(
     seed: u64,
     body: impl FnOnce(Arc<Machine>) -> F + Send + 'static,
 ) -> T {
-    Machine::run(MachineConfig::bare(seed), body)
+    Machine::run(MachineConfig::minimal(seed), body)
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 

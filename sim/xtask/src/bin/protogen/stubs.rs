@@ -54,8 +54,8 @@ fn client(service: &Service) -> String {
             false => (format!("IntoRequest<super::{input_type}>"), "into_request"),
         };
         let response = match method.server_streaming {
-            true => format!("Calling<'_, tonic::Streaming<super::{output_type}>>"),
-            false => format!("Answer<'_, super::{output_type}>"),
+            true => format!("CallFuture<'_, tonic::Streaming<super::{output_type}>>"),
+            false => format!("UnaryFuture<'_, super::{output_type}>"),
         };
         let (docs, kind, path) = (docs(&method.comments), kind(method), path(service, method));
         format!(
@@ -78,7 +78,7 @@ fn client(service: &Service) -> String {
                 pub fn new(channel: Channel<E>) -> Self {{
                     Self(tonic::client::Grpc::new(channel))
                 }}
-                /// An answer with a message of more bytes is an error. Without this, 4 MiB.
+                /// Sets the maximum size of a response message in bytes. The default is 4 MiB.
                 pub fn max_decoding_message_size(self, bytes: usize) -> Self {{
                     Self(self.0.max_decoding_message_size(bytes))
                 }}
@@ -134,7 +134,7 @@ fn server(service: &Service) -> String {
             use squall_rpc::stubs::Methods;
             use tonic::{{Request, Response, Status}};
             {docs} #[tonic::async_trait] pub trait {name}: Send + Sync + 'static {{ {trait_items} }}
-            /// Its methods, to be served.
+            /// Returns the service's methods, for routing requests to them.
             pub fn methods(service: impl {name}) -> Methods {{
                 let service = std::sync::Arc::new(service);
                 let mut all = Methods::of({full_name:?});

@@ -2,7 +2,7 @@
 
 use clap::value_parser;
 use squall_bench::{
-    checker::{self, Row, Spec, TIME_LIMIT},
+    checker::{self, HistorySpec, Row, TIME_LIMIT},
     differential::{self, Agreement, Disagreement},
 };
 use squall_engine::{Error, Exit};
@@ -66,7 +66,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
         return Ok(Exit::Ok);
     }
     if let Some(file) = &args.generate {
-        let spec = Spec {
+        let spec = HistorySpec {
             ops: args.ops,
             clients: args.clients,
             keys: args.keys,

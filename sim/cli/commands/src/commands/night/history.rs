@@ -6,7 +6,7 @@ use squall_engine::{
     clock::unix_ms,
     night::{self, MAX_DRAFTS, NightWarning, escape_line, short_commit},
 };
-use squall_report::{Finding, Known, Night, findings};
+use squall_report::{Finding, KnownIssue, NightlyRun, findings};
 use std::path::PathBuf;
 use tabled::{builder::Builder, settings::Style};
 
@@ -93,7 +93,7 @@ pub(super) fn add(args: &AddArgs, warn: &dyn Fn(NightWarning)) -> Result<Exit, E
 }
 
 /// Renders the findings, followed by a summary of the latest nightly run.
-fn findings_table(findings: &[Finding<'_>], nights: &[Night]) -> String {
+fn findings_table(findings: &[Finding<'_>], nights: &[NightlyRun]) -> String {
     let summary = nights.last().map_or(String::new(), |night| {
         let runs: u64 = night.scenarios.values().map(|scenario| scenario.runs).sum();
         let (count, commit) = (nights.len(), escape_line(short_commit(&night.commit)));
@@ -109,7 +109,7 @@ fn findings_table(findings: &[Finding<'_>], nights: &[Night]) -> String {
         let row = [
             finding.last.fingerprint.as_str(),
             &finding.last.scenario,
-            finding.status.word(),
+            finding.status.as_str(),
             &finding.count.to_string(),
             short_commit(&first_night.commit),
             finding.known.map_or("", |known| &known.link),
@@ -120,7 +120,7 @@ fn findings_table(findings: &[Finding<'_>], nights: &[Night]) -> String {
 }
 
 pub(super) fn mark_known(args: &MarkKnownArgs, warn: &dyn Fn(NightWarning)) -> Result<Exit, Error> {
-    let known = Known {
+    let known = KnownIssue {
         fingerprint: args.fingerprint.clone(),
         link: args.link.clone(),
         until: args.until,

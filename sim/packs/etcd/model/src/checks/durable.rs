@@ -19,7 +19,7 @@ pub(crate) const CHECKER: Checker = Checker {
     client_side: true,
     prefix: true,
     about: "no acknowledged write is lost: the final reads return it or a possibly later write",
-    applies: &|view| applies(view, |view| view.asks().any(|op| !op.keys().is_empty())),
+    applies: &|view| applies(view, |view| view.requests().any(|op| !op.keys().is_empty())),
     check: &|view| check_each_shard(view, check),
 };
 
@@ -198,7 +198,7 @@ mod tests {
                 what,
             }));
         }
-        check(&View::new(&history)).word()
+        check(&View::new(&history)).as_str()
     }
 
     #[test]

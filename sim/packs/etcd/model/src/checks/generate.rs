@@ -5,9 +5,11 @@
 use crate::checks::linearizable::StoreState;
 use crate::ops::{ClientId, Entry, EntryKind, Op, OpId, Output, SeededStream, SimTime, stream};
 
+pub use crate::compat::checks_generate::*;
+
 /// The parameters of a generated history.
 #[derive(Clone, Copy, Debug)]
-pub struct Spec {
+pub struct HistorySpec {
     /// The number of operations.
     pub ops: u64,
     /// The number of concurrent clients.
@@ -32,8 +34,8 @@ enum ClientState {
 }
 
 /// An iterator over the entries of a valid history with revisions.
-pub struct Generated {
-    spec: Spec,
+pub struct GeneratedHistory {
+    spec: HistorySpec,
     rng: SeededStream,
     store: StoreState,
     clients: Vec<ClientState>,
@@ -45,8 +47,8 @@ pub struct Generated {
 }
 
 /// Returns an iterator over the history that `spec` describes.
-pub fn generate(spec: Spec) -> Generated {
-    Generated {
+pub fn generate(spec: HistorySpec) -> GeneratedHistory {
+    GeneratedHistory {
         spec,
         rng: stream(spec.seed, "generate"),
         store: StoreState::default(),
@@ -59,7 +61,7 @@ pub fn generate(spec: Spec) -> Generated {
     }
 }
 
-impl Generated {
+impl GeneratedHistory {
     fn op(&mut self, id: u64) -> Op {
         let key = format!("k{}", self.rng.below(self.spec.keys));
         let value = format!("v{id}");
@@ -91,7 +93,7 @@ impl Generated {
     }
 }
 
-impl Iterator for Generated {
+impl Iterator for GeneratedHistory {
     type Item = Entry;
 
     fn next(&mut self) -> Option<Entry> {
@@ -181,7 +183,7 @@ mod tests {
     #[test]
     fn generated_history_is_valid_until_corrupted() {
         for (seed, unknown) in [(1, 0), (2, 10), (3, 100), (4, 300)] {
-            let spec = Spec {
+            let spec = HistorySpec {
                 ops: 3_000,
                 clients: 10,
                 keys: 16,

@@ -11,7 +11,7 @@ pub(crate) const CHECKER: Checker = Checker {
     about: "every hello request returns a greeting with the name that it sent",
     applies: &|view| {
         applies(view, |view| {
-            view.asks().any(|op| matches!(op, Op::Hello { .. }))
+            view.requests().any(|op| matches!(op, Op::Hello { .. }))
         })
     },
     check: &|view| verdict(view, check),
@@ -79,7 +79,7 @@ mod tests {
                     what,
                 })
                 .collect();
-            assert_eq!(check(&View::new(&history)).word(), expect);
+            assert_eq!(check(&View::new(&history)).as_str(), expect);
         }
     }
 }

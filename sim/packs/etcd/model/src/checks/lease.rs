@@ -33,8 +33,8 @@
 
 use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard};
 use crate::ops::{
-    CompletedOp, Entry, EntryKind, LEASE_NOT_FOUND, LeaseId, LeaseOp, LeaseOutput, LineOp,
-    Observation, Op, OpEnd, OpId, Output, Role, SimTime, StreamEvent, View, in_words,
+    CompletedOp, Entry, EntryKind, LEASE_NOT_FOUND, LeaseId, LeaseOp, LeaseOutput, Observation, Op,
+    OpEnd, OpId, Output, Role, SimTime, StreamEvent, View, WaitQueueOp, format_duration,
 };
 use squall_collections::{Lookup, LookupSet};
 use squall_history::Ownership;
@@ -48,7 +48,7 @@ pub(crate) const CHECKER: Checker = Checker {
         and never comes back",
     applies: &|view| {
         applies(view, |view| {
-            view.asks().any(|op| matches!(op, Op::Lease(_)))
+            view.requests().any(|op| matches!(op, Op::Lease(_)))
         })
     },
     check: &|view| check_each_shard(view, check),
@@ -258,7 +258,7 @@ fn check_listed_keys(ops: &[CompletedOp]) -> Option<Witness> {
             Op::Lease(LeaseOp::Attach { lease, key, .. }) => {
                 attached.entry(*lease).or_default().push((key, op))
             }
-            Op::Line(LineOp::Acquire { lease, .. }) => _ = in_queue.insert(*lease),
+            Op::Line(WaitQueueOp::Acquire { lease, .. }) => _ = in_queue.insert(*lease),
             _ => {}
         }
     }
@@ -335,7 +335,7 @@ fn add_key_evidence(
             None => {}
         }
     }
-    for (at, t, op, response) in view.heard() {
+    for (at, t, op, response) in view.stream_events() {
         let StreamEvent::Events { events, .. } = response else {
             continue;
         };
@@ -510,7 +510,7 @@ fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -
                     "lease {lease} (TTL {} s) had at most {} remaining ({} at {}) and was not \
                      renewed, but {} at {} reported {left} s",
                     ttl.as_secs(),
-                    in_words(most),
+                    format_duration(most),
                     from.op,
                     from.returned,
                     evidence.op,
@@ -592,7 +592,7 @@ fn check_lifetime(
             let text = format!(
                 "lease {lease} (TTL {}) expired early: {}, invoked at {}, granted or renewed \
                  it, but {} found it gone at {}",
-                in_words(record.ttl),
+                format_duration(record.ttl),
                 renewed.op,
                 renewed.invoked,
                 gone.op,
@@ -627,10 +627,10 @@ fn check_lifetime(
     let late = record.alive.iter().find(|alive| alive.invoked > due)?;
     let text = format!(
         "lease {lease} (TTL {}) still existed at {} ({}), {} after its last possible renewal",
-        in_words(record.ttl),
+        format_duration(record.ttl),
         late.returned,
         late.op,
-        in_words(late.returned.since(renewable))
+        format_duration(late.returned.since(renewable))
     );
     witness("never-ends", late.returned, &[late.op], text)
 }
@@ -780,7 +780,7 @@ mod tests {
                 assert!(witness.at > SimTime(0), "{script}: the witness has no time");
                 witness.kind
             }
-            other => other.word(),
+            other => other.as_str(),
         }
     }
 

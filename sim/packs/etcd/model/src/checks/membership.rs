@@ -22,7 +22,7 @@ pub(crate) const CHECKER: Checker = Checker {
     about: "an added member is listed until it is removed, and never afterwards",
     applies: &|view| {
         applies(view, |view| {
-            view.asks().any(|op| matches!(op, Op::Member(_)))
+            view.requests().any(|op| matches!(op, Op::Member(_)))
         })
     },
     check: &|view| verdict(view, check),
@@ -218,7 +218,7 @@ fn check_listing(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ops::{ClientId, Entry, EntryKind, MemberSeen};
+    use crate::ops::{ClientId, Entry, EntryKind, MemberInfo};
 
     /// Checks a script with steps such as `add 1 7` (a complete operation), `remove 2 7`, `ok 2`,
     /// `list 3` and `listed 3 7`. The first number is the operation and the others are members. A
@@ -261,7 +261,7 @@ mod tests {
                 ["listed", _, ref all @ ..] => {
                     let members = all
                         .iter()
-                        .map(|m| MemberSeen {
+                        .map(|m| MemberInfo {
                             member: member(m.trim_end_matches('+')),
                             learner: !m.ends_with('+'),
                         })
@@ -277,7 +277,7 @@ mod tests {
         }
         match check(&View::new(&history)) {
             Verdict::Invalid(witness) => witness.kind,
-            other => other.word(),
+            other => other.as_str(),
         }
     }
 

@@ -35,7 +35,7 @@ pub static ALL: &[Checker] = &[
 
 /// Evaluates a checker's `applies` test. Returns false for a history from another service.
 fn applies(view: &squall_history::View<'_>, applies: impl FnOnce(&View<'_>) -> bool) -> bool {
-    View::of(view, applies).unwrap_or(false)
+    View::with_typed(view, applies).unwrap_or(false)
 }
 
 /// Runs `check` on each shard separately, because revisions are only ordered within a shard. An
@@ -45,7 +45,7 @@ fn check_each_shard(
     check: impl Fn(&View<'_>) -> Verdict,
 ) -> Verdict {
     let mut unknown = None;
-    let result = View::of_shards(view, |view, shard| match check(view) {
+    let result = View::find_in_shards(view, |view, shard| match check(view) {
         Verdict::Valid => None,
         Verdict::Unknown(why) => {
             unknown.get_or_insert(Verdict::Unknown(why));
@@ -66,7 +66,7 @@ fn check_each_shard(
 
 /// Runs `check` on the whole history.
 fn verdict(view: &squall_history::View<'_>, check: impl FnOnce(&View<'_>) -> Verdict) -> Verdict {
-    View::of(view, check).unwrap_or_else(|| {
+    View::with_typed(view, check).unwrap_or_else(|| {
         Verdict::Unknown("the history is not from an etcd-style service".to_string())
     })
 }

@@ -9,8 +9,8 @@
 //! one.
 
 use crate::ops::{
-    CompletedOp, KeyValue, LeaseId, LeaseOp, LeaseOutput, LineOp, LineOutput, Op, OpEnd, Output,
-    View, work_key,
+    CompletedOp, KeyValue, LeaseId, LeaseOp, LeaseOutput, Op, OpEnd, Output, View, WaitQueueOp,
+    WaitQueueOutput, work_key,
 };
 use squall_collections::LookupSet;
 use std::{
@@ -71,11 +71,11 @@ impl OutOfModel {
                     usize::from(used.insert(*lease)) + usize::from(open)
                 }
                 // The server may create the queue entry, update it and delete it again.
-                Op::Line(LineOp::Acquire { lease, .. }) => {
+                Op::Line(WaitQueueOp::Acquire { lease, .. }) => {
                     usize::from(used.insert(*lease)) + if op.output().is_some() { 1 } else { 3 }
                 }
-                Op::Line(LineOp::Work { .. } | LineOp::Proclaim { .. }) if open => 1,
-                Op::Line(LineOp::Release { .. }) if !failed => 1,
+                Op::Line(WaitQueueOp::Work { .. } | WaitQueueOp::Proclaim { .. }) if open => 1,
+                Op::Line(WaitQueueOp::Release { .. }) if !failed => 1,
                 _ => 0,
             };
             if unclaimed > 0 {
@@ -84,10 +84,10 @@ impl OutOfModel {
             }
             let claim = match op.output() {
                 Some(Output::Lease(LeaseOutput::Attached)) => op.position,
-                Some(Output::Line(LineOutput::Held { place })) => Some(place.token),
-                Some(Output::Line(LineOutput::Worked { yes: true } | LineOutput::Proclaimed)) => {
-                    op.position
-                }
+                Some(Output::Line(WaitQueueOutput::Held { place })) => Some(place.token),
+                Some(Output::Line(
+                    WaitQueueOutput::Worked { yes: true } | WaitQueueOutput::Proclaimed,
+                )) => op.position,
                 _ => None,
             };
             // A repeated acquire returns the same ticket, so it claims the same revision.

@@ -17,8 +17,8 @@
 
 use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard, writes};
 use crate::ops::{
-    COMPACTED, CompletedOp, EntryKind, LeaseOutput, LineOutput, Made, Observation, Op, OpEnd, OpId,
-    Output, SimTime, StreamEvent, View, brief,
+    COMPACTED, CompletedOp, EntryKind, KeyVersion, LeaseOutput, Observation, Op, OpEnd, OpId,
+    Output, SimTime, StreamEvent, View, WaitQueueOutput, abbreviate,
 };
 use squall_collections::Lookup;
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,12 +41,12 @@ pub(crate) const CHECKER: Checker = Checker {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct KeyState {
     value: String,
-    made: Made,
+    made: KeyVersion,
 }
 
 impl std::fmt::Display for KeyState {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} ({})", brief(&self.value), self.made)
+        write!(f, "{} ({})", abbreviate(&self.value), self.made)
     }
 }
 
@@ -73,7 +73,7 @@ fn end_time(op: &CompletedOp) -> SimTime {
 fn is_linearizable(op: &CompletedOp) -> bool {
     let writes = matches!(
         op.output(),
-        Some(Output::Lease(LeaseOutput::Attached) | Output::Line(LineOutput::Worked { .. }))
+        Some(Output::Lease(LeaseOutput::Attached) | Output::Line(WaitQueueOutput::Worked { .. }))
     );
     op.ask.is_kv() || writes
 }
@@ -95,7 +95,7 @@ fn check_compaction_errors(view: &View<'_>) -> Option<Verdict> {
         match &entry.what {
             EntryKind::Invoke {
                 op, ask: request, ..
-            } => requested.extend(request.earliest().map(|at| (*op, at))),
+            } => requested.extend(request.earliest_revision().map(|at| (*op, at))),
             EntryKind::Node {
                 saw: Observation::Forgot { before: revision },
                 ..
@@ -185,7 +185,7 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
         _ => None,
     });
     let shown = view
-        .shown()
+        .returned_keys()
         .iter()
         .map(|shown| (shown.op, shown.at, shown.seen_at, &shown.kvs));
     for (op, returned, seen_at, kvs) in ranged.chain(shown) {
@@ -240,7 +240,7 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
             }
         }
     }
-    for (_, at, op, response) in view.heard() {
+    for (_, at, op, response) in view.stream_events() {
         let StreamEvent::Events { events, .. } = response else {
             continue;
         };
@@ -261,7 +261,7 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
             }
             let state = KeyState {
                 value: value.clone(),
-                made: Made {
+                made: KeyVersion {
                     created: event.created,
                     version: event.version,
                 },
@@ -289,7 +289,7 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
             .filter(|(_, value)| value.is_none());
         gone.extend(deleted.map(|(key, _)| (key, revision)));
     }
-    for (_, _, _, response) in view.heard() {
+    for (_, _, _, response) in view.stream_events() {
         if let StreamEvent::Events { events, .. } = response {
             gone.extend(
                 events
@@ -378,7 +378,7 @@ mod tests {
                 ["see", _, kv] => {
                     let (key, rest) = kv.split_once('@').unwrap();
                     let numbers: Vec<u64> = rest.split(',').map(|n| n.parse().unwrap()).collect();
-                    let made = Some(Made {
+                    let made = Some(KeyVersion {
                         created: numbers[1],
                         version: numbers[2],
                     });
@@ -443,7 +443,7 @@ mod tests {
         }
         match check(&View::new(&history)) {
             Verdict::Invalid(witness) => witness.kind,
-            other => other.word(),
+            other => other.as_str(),
         }
     }
 

@@ -16,7 +16,7 @@ pub(crate) const CHECKER: Checker = Checker {
     about: "a session request is applied once and gets the same response, however often it is sent",
     applies: &|view| {
         applies(view, |view| {
-            view.asks().any(|op| matches!(op, Op::Once { .. }))
+            view.requests().any(|op| matches!(op, Op::Once { .. }))
         })
     },
     check: &|view| verdict(view, check),
@@ -202,7 +202,7 @@ mod tests {
             .collect();
         match check(&View::new(&history)) {
             Verdict::Invalid(witness) => witness.kind,
-            other => other.word(),
+            other => other.as_str(),
         }
     }
 

@@ -122,7 +122,7 @@ fn first_cross_shard_success(view: &View<'_>) -> Option<(SimTime, OpId)> {
             _ => None,
         })
     };
-    ops::View::of(view, find)?
+    ops::View::with_typed(view, find)?
 }
 
 fn check(view: &View<'_>) -> Verdict {
@@ -197,7 +197,7 @@ fn check(view: &View<'_>) -> Verdict {
     let end = view
         .entries()
         .last()
-        .filter(|_| view.ended())
+        .filter(|_| view.is_complete())
         .map(|(_, entry)| entry.t);
     let last: BTreeMap<u64, &Move> = known
         .iter()
@@ -255,7 +255,7 @@ mod tests {
                 .collect();
             match check(&View::new(&history)) {
                 Verdict::Invalid(witness) => witness.kind,
-                other => other.word(),
+                other => other.as_str(),
             }
         };
         let response = || ops::EntryKind::Ok {
@@ -310,7 +310,7 @@ mod tests {
         let history: Vec<Entry> = (0..).zip(script.split("; ")).map(line).collect();
         match check(&View::new(&history)) {
             Verdict::Invalid(witness) => witness.kind,
-            other => other.word(),
+            other => other.as_str(),
         }
     }
 

@@ -28,7 +28,8 @@
 
 use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard, writes};
 use crate::ops::{
-    ClientId, EntryKind, Kind, Observation, Op, OpId, SimTime, StreamEvent, View, WatchEvent, brief,
+    ChangeKind, ClientId, EntryKind, Observation, Op, OpId, SimTime, StreamEvent, View, WatchEvent,
+    abbreviate,
 };
 use squall_collections::LookupSet;
 use std::collections::BTreeMap;
@@ -41,7 +42,7 @@ pub(crate) const CHECKER: Checker = Checker {
         revision in one response",
     applies: &|view| {
         applies(view, |view| {
-            view.asks().any(|op| matches!(op, Op::Watch { .. }))
+            view.requests().any(|op| matches!(op, Op::Watch { .. }))
         })
     },
     check: &|view| check_each_shard(view, check),
@@ -53,7 +54,7 @@ struct WatchState<'h> {
     prefix: &'h str,
     /// Whether only the key that equals `prefix` is watched.
     single: bool,
-    without: Option<Kind>,
+    without: Option<ChangeKind>,
     /// The first revision to deliver. For a watch without a start revision, it is unknown until the
     /// watch is created.
     from: Option<u64>,
@@ -75,7 +76,7 @@ impl WatchState<'_> {
         } else {
             key.starts_with(self.prefix)
         };
-        is_key && self.without != Some(Kind::of(value))
+        is_key && self.without != Some(ChangeKind::of(value))
     }
 
     /// Describes the watch for witnesses.
@@ -83,7 +84,7 @@ impl WatchState<'_> {
         let all = if self.single { "" } else { "*" };
         let without = self
             .without
-            .map_or(String::new(), |kind| format!(" without {}", kind.word()));
+            .map_or(String::new(), |kind| format!(" without {}", kind.as_str()));
         format!("watch {}{all}{without} by {}", self.prefix, self.client)
     }
 
@@ -382,8 +383,9 @@ impl<'h> Watches<'h> {
             possible.extend(writes::possible(op));
         }
         for ((revision, key), Delivery { event, by }) in &self.deliveries {
-            let holds =
-                |value: &Option<String>| value.as_deref().map_or("(deleted)".to_string(), brief);
+            let holds = |value: &Option<String>| {
+                value.as_deref().map_or("(deleted)".to_string(), abbreviate)
+            };
             let change = format!(
                 "{by} received {key} = {} at revision {revision}",
                 holds(&event.value)
@@ -410,7 +412,7 @@ impl<'h> Watches<'h> {
                     "invented",
                     self.last,
                     &[*by],
-                    format!("{change}, but no operation wrote {}", brief(value)),
+                    format!("{change}, but no operation wrote {}", abbreviate(value)),
                 ));
             }
             if let Some(before) = &event.before
@@ -566,7 +568,7 @@ fn metadata_error(event: &WatchEvent) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ops::{Before, Entry, NodeId, Output};
+    use crate::ops::{Entry, NodeId, Output, PrevKeyValue};
 
     /// Checks a script with these steps:
     ///
@@ -626,8 +628,8 @@ mod tests {
                 }
                 ["watch", op, prefix, from, ref how @ ..] => {
                     let without = how.iter().find_map(|how| match *how {
-                        "-puts" => Some(Kind::Puts),
-                        "-deletes" => Some(Kind::Deletes),
+                        "-puts" => Some(ChangeKind::Puts),
+                        "-deletes" => Some(ChangeKind::Deletes),
                         _ => None,
                     });
                     let (from, single) = (from.parse().ok(), how.contains(&"single"));
@@ -750,7 +752,7 @@ mod tests {
                             .rposition(|(_, v)| v == "-")
                             .map_or(0, |i| i + 1);
                         let (created, version) = (of_key[made].0, (index - made + 1) as u64);
-                        let before = (index > made).then(|| Before {
+                        let before = (index > made).then(|| PrevKeyValue {
                             value: of_key[index - 1].1.clone(),
                             revision: of_key[index - 1].0,
                             created,
@@ -788,7 +790,7 @@ mod tests {
         }
         match check(&View::new(&history)) {
             Verdict::Invalid(witness) => witness.kind,
-            other => other.word(),
+            other => other.as_str(),
         }
     }
 
@@ -1004,7 +1006,7 @@ mod tests {
             revision,
             created,
             version,
-            before: before.map(|(revision, created, version)| Before {
+            before: before.map(|(revision, created, version)| PrevKeyValue {
                 value: "w".into(),
                 revision,
                 created,

@@ -1,7 +1,8 @@
 //! Extracts the individual key writes of any operation, including lease and lock operations.
 
 use crate::ops::{
-    Act, CompletedOp, LeaseOp, LeaseOutput, LineOp, LineOutput, Op, OpEnd, Output, work_key,
+    CompletedOp, LeaseOp, LeaseOutput, Op, OpEnd, Output, TxnStep, WaitQueueOp, WaitQueueOutput,
+    work_key,
 };
 
 /// A key and its new value, which is `None` for a deletion.
@@ -21,9 +22,12 @@ pub(crate) fn acknowledged(op: &CompletedOp) -> Vec<Write> {
             Output::Txn { succeeded, results },
         ) => {
             let steps = if *succeeded { then } else { otherwise };
-            let wrote = |(step, result): (&Act, &Output)| match result {
+            let wrote = |(step, result): (&TxnStep, &Output)| match result {
                 Output::Deleted { count: 0 } => None,
-                _ => Some((step.key().to_string(), step.leaves()?.map(str::to_string))),
+                _ => Some((
+                    step.key().to_string(),
+                    step.written_value()?.map(str::to_string),
+                )),
             };
             steps.iter().zip(results).filter_map(wrote).collect()
         }
@@ -31,18 +35,18 @@ pub(crate) fn acknowledged(op: &CompletedOp) -> Vec<Write> {
             vec![(key.clone(), Some(value.clone()))]
         }
         (
-            Op::Line(LineOp::Work { name, value, .. }),
-            Output::Line(LineOutput::Worked { yes: true }),
+            Op::Line(WaitQueueOp::Work { name, value, .. }),
+            Output::Line(WaitQueueOutput::Worked { yes: true }),
         ) => {
             vec![(work_key(name), Some(value.clone()))]
         }
         (
-            Op::Line(LineOp::Proclaim {
+            Op::Line(WaitQueueOp::Proclaim {
                 place: ticket,
                 value,
                 ..
             }),
-            Output::Line(LineOutput::Proclaimed),
+            Output::Line(WaitQueueOutput::Proclaimed),
         ) => {
             vec![(ticket.key.clone(), Some(value.clone()))]
         }
@@ -61,11 +65,11 @@ pub(crate) fn possible(op: &CompletedOp) -> Vec<(String, String)> {
     }
     match &op.ask {
         Op::Lease(LeaseOp::Attach { key, value, .. }) => vec![(key.clone(), value.clone())],
-        Op::Line(LineOp::Work { name, value, .. }) => vec![(work_key(name), value.clone())],
-        Op::Line(LineOp::Acquire {
+        Op::Line(WaitQueueOp::Work { name, value, .. }) => vec![(work_key(name), value.clone())],
+        Op::Line(WaitQueueOp::Acquire {
             name, lease, value, ..
         }) => vec![(format!("{name}/{lease}"), value.clone())],
-        Op::Line(LineOp::Proclaim {
+        Op::Line(WaitQueueOp::Proclaim {
             place: ticket,
             value,
             ..

@@ -1,8 +1,8 @@
 //! `Display` implementations for operations.
 
 use super::{
-    brief,
-    op::{Act, Op, Read},
+    abbreviate,
+    op::{Op, Read, TxnStep},
     output::format_value,
 };
 use std::fmt;
@@ -11,9 +11,14 @@ impl fmt::Display for Op {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Op::Get { key } => write!(f, "get {key}"),
-            Op::Put { key, value } => write!(f, "put {key} = {}", brief(value)),
+            Op::Put { key, value } => write!(f, "put {key} = {}", abbreviate(value)),
             Op::Cas { key, expect, value } => {
-                write!(f, "cas {key}: {} -> {}", format_value(expect), brief(value))
+                write!(
+                    f,
+                    "cas {key}: {} -> {}",
+                    format_value(expect),
+                    abbreviate(value)
+                )
             }
             Op::Delete { key } => write!(f, "delete {key}"),
             Op::Range { prefix, at: None } => write!(f, "range {prefix}*"),
@@ -32,7 +37,7 @@ impl fmt::Display for Op {
                 let from = from.map_or("now".to_string(), |from| format!("revision {from}"));
                 let wildcard = if *single { "" } else { "*" };
                 let without =
-                    without.map_or(String::new(), |kind| format!(", without {}", kind.word()));
+                    without.map_or(String::new(), |kind| format!(", without {}", kind.as_str()));
                 write!(
                     f,
                     "watch {prefix}{wildcard}{without} from {from} for {lasts_ms} ms"
@@ -52,7 +57,7 @@ impl fmt::Display for Op {
                 };
                 write!(f, "{verb} {}", reads.join(" and "))?;
                 put.as_ref().map_or(Ok(()), |put| {
-                    write!(f, ", then put {} = {}", put.key, brief(&put.value))
+                    write!(f, ", then put {} = {}", put.key, abbreviate(&put.value))
                 })
             }
             Op::Compact { revision } => write!(f, "compact up to revision {revision}"),
@@ -82,10 +87,10 @@ impl fmt::Display for Op {
                     .iter()
                     .map(|c| format!("{} is {}", c.key, format_value(&c.holds)))
                     .collect();
-                let steps = |steps: &[Act]| {
+                let steps = |steps: &[TxnStep]| {
                     steps
                         .iter()
-                        .map(Act::to_string)
+                        .map(TxnStep::to_string)
                         .collect::<Vec<_>>()
                         .join(", ")
                 };
@@ -108,12 +113,12 @@ impl fmt::Display for Read {
     }
 }
 
-impl fmt::Display for Act {
+impl fmt::Display for TxnStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Act::Get { key } => write!(f, "get {key}"),
-            Act::Put { key, value } => write!(f, "put {key} = {}", brief(value)),
-            Act::Delete { key } => write!(f, "delete {key}"),
+            TxnStep::Get { key } => write!(f, "get {key}"),
+            TxnStep::Put { key, value } => write!(f, "put {key} = {}", abbreviate(value)),
+            TxnStep::Delete { key } => write!(f, "delete {key}"),
         }
     }
 }

@@ -9,7 +9,7 @@
 //!
 //! A range expands to the keys that the history names, since no other key can exist.
 
-use super::{Act, CompletedOp, KeyValue, Op, OpEnd, Output, Put, Read};
+use super::{CompletedOp, KeyValue, Op, OpEnd, Output, Put, Read, TxnStep};
 use std::collections::BTreeSet;
 
 /// Returns every key that a key-value operation in `ops` names.
@@ -73,10 +73,10 @@ pub(crate) fn expand_ranges(op: &mut CompletedOp, keys: &BTreeSet<String>) {
             }
             let both = |key: &&str| {
                 [
-                    Act::Get {
+                    TxnStep::Get {
                         key: key.to_string(),
                     },
-                    Act::Delete {
+                    TxnStep::Delete {
                         key: key.to_string(),
                     },
                 ]
@@ -170,7 +170,7 @@ fn reads_as_gets(
     put: Option<&Put>,
     response: Option<&Output>,
     keys: &BTreeSet<String>,
-) -> (Vec<Act>, Vec<Output>) {
+) -> (Vec<TxnStep>, Vec<Output>) {
     let (mut then, mut results) = (vec![], vec![]);
     for (i, read) in reads
         .iter()
@@ -191,11 +191,11 @@ fn reads_as_gets(
         results.extend(all.iter().map(|key| Output::Got {
             value: value_of(shown, key),
         }));
-        then.extend(all.iter().map(|key| Act::Get {
+        then.extend(all.iter().map(|key| TxnStep::Get {
             key: key.to_string(),
         }));
     }
-    then.extend(put.iter().map(|put| Act::Put {
+    then.extend(put.iter().map(|put| TxnStep::Put {
         key: put.key.clone(),
         value: put.value.clone(),
     }));
@@ -319,7 +319,7 @@ mod tests {
 
     fn describe(view: &View<'_>) -> String {
         let op = &view.ops()[2];
-        let as_of = view.as_of().iter().map(|op| {
+        let as_of = view.historical_reads().iter().map(|op| {
             format!(
                 "; {}: {} (from {})",
                 op.ask,
@@ -464,7 +464,11 @@ mod tests {
             let view = View::new(&history);
             assert_eq!(describe(&view), expect);
             // The keys that a range delete returns are from the revision before the delete.
-            let seen: Vec<_> = view.shown().iter().map(|shown| shown.seen_at).collect();
+            let seen: Vec<_> = view
+                .returned_keys()
+                .iter()
+                .map(|shown| shown.seen_at)
+                .collect();
             assert!(!is_removal || seen == [Some(6)], "{seen:?}");
         }
     }

@@ -57,7 +57,7 @@ impl fmt::Display for MemberOp {
 
 /// An entry of a member list.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct MemberSeen {
+pub struct MemberInfo {
     /// The member's id.
     pub member: MemberId,
     /// Whether the member is a learner, which does not vote.
@@ -71,7 +71,7 @@ pub enum MemberOutput {
     /// The member list.
     Members {
         /// All members of the cluster.
-        members: Vec<MemberSeen>,
+        members: Vec<MemberInfo>,
     },
     /// The learner was added.
     Added {
@@ -88,7 +88,7 @@ impl fmt::Display for MemberOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             MemberOutput::Members { members } => {
-                let show = |m: &MemberSeen| {
+                let show = |m: &MemberInfo| {
                     format!("{}{}", m.member, if m.learner { " (learner)" } else { "" })
                 };
                 f.write_str(&members.iter().map(show).collect::<Vec<_>>().join(", "))

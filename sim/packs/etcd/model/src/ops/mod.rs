@@ -13,18 +13,19 @@ mod view;
 mod wait_queue;
 
 pub use lease::{LeaseId, LeaseOp, LeaseOutput};
-pub use member::{MemberId, MemberOp, MemberOutput, MemberSeen};
-pub use op::{Act, Change, Changes, Compare, Kind, Op, Put, Read};
-pub use output::{KeyValue, Made, Output};
+pub use member::{MemberId, MemberInfo, MemberOp, MemberOutput};
+pub use op::{Change, ChangeKind, Changes, Compare, Op, Put, Read, TxnStep};
+pub use output::{KeyValue, KeyVersion, Output};
 pub(crate) use shard::spans_shards;
 pub use shard::{only_shard, shard_of};
-pub use stream_event::{Before, StreamEvent, WatchEvent};
-pub use view::{Shown, View};
-pub use wait_queue::{Led, LineKind, LineOp, LineOutput, Ticket, work_key};
+pub use stream_event::{PrevKeyValue, StreamEvent, WatchEvent};
+pub use view::{ReturnedKeys, View};
+pub use wait_queue::{LeaderInfo, Ticket, WaitQueueKind, WaitQueueOp, WaitQueueOutput, work_key};
 
+pub use crate::compat::ops::*;
 pub use squall_history::{
-    BootData, ClientId, DiskHealth, Failure, LogMark, NodeId, Observation, OpId, Role,
-    SeededStream, SimTime, Until, brief, in_words, stream,
+    AvailableUntil, BootData, ClientId, DiskHealth, Failure, LogEntryMeta, NodeId, Observation,
+    OpId, Role, SeededStream, SimTime, abbreviate, format_duration, stream,
 };
 
 /// A history entry with this service's request and response types.
@@ -36,7 +37,7 @@ pub type CompletedOp = squall_history::CompletedOp<Op, Output>;
 /// The outcome of a [`CompletedOp`].
 pub type OpEnd = squall_history::OpEnd<Output>;
 /// A response, with the store revision that it reports.
-pub type Answer = squall_history::Answer<Output>;
+pub type Answer = squall_history::OpResponse<Output>;
 /// An operation's outcome, as its client reports it.
 pub type Outcome = squall_history::Outcome<Output>;
 

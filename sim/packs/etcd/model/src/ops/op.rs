@@ -1,8 +1,8 @@
 //! Requests, and their effects on keys.
 
-use super::{CompletedOp, LeaseOp, LineOp, MemberOp, OpEnd, StreamEvent, output::Output};
+use super::{CompletedOp, LeaseOp, MemberOp, OpEnd, StreamEvent, WaitQueueOp, output::Output};
 use serde::{Deserialize, Serialize};
-use squall_history::Ask;
+use squall_history::OpRequest;
 use std::time::Duration;
 
 /// A client's request to the system under test.
@@ -47,9 +47,9 @@ pub enum Op {
         /// The conditions.
         compare: Vec<Compare>,
         /// The steps to run if all conditions hold.
-        then: Vec<Act>,
+        then: Vec<TxnStep>,
         /// The steps to run if a condition does not hold.
-        otherwise: Vec<Act>,
+        otherwise: Vec<TxnStep>,
     },
     /// Deletes every key in `from..to`. The response contains the deleted keys and values.
     DeleteRange {
@@ -90,7 +90,7 @@ pub enum Op {
         single: bool,
         /// The kind of change to filter out, if any.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        without: Option<Kind>,
+        without: Option<ChangeKind>,
     },
     /// A key-value operation in a client session. It is applied once, even if it is resent.
     Once {
@@ -106,7 +106,7 @@ pub enum Op {
     /// A lease request.
     Lease(LeaseOp),
     /// A lock or election request.
-    Line(LineOp),
+    Line(WaitQueueOp),
     /// A cluster membership request.
     Member(MemberOp),
     /// A request to the example greeting service.
@@ -119,28 +119,28 @@ pub enum Op {
 /// A kind of change to a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Kind {
+pub enum ChangeKind {
     /// Changes that write a value.
     Puts,
     /// Changes that delete a key.
     Deletes,
 }
 
-impl Kind {
+impl ChangeKind {
     /// Returns the kind of a change whose new value is `value`. `None` is a deletion.
-    pub fn of(value: Option<&str>) -> Kind {
+    pub fn of(value: Option<&str>) -> ChangeKind {
         if value.is_some() {
-            Kind::Puts
+            ChangeKind::Puts
         } else {
-            Kind::Deletes
+            ChangeKind::Deletes
         }
     }
 
     /// Returns the name that scenarios and histories use for this kind.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
-            Kind::Puts => "puts",
-            Kind::Deletes => "deletes",
+            ChangeKind::Puts => "puts",
+            ChangeKind::Deletes => "deletes",
         }
     }
 }
@@ -176,7 +176,7 @@ pub struct Compare {
 /// A step of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Act {
+pub enum TxnStep {
     /// Reads a key.
     Get {
         /// The key to read.
@@ -196,20 +196,20 @@ pub enum Act {
     },
 }
 
-impl Act {
+impl TxnStep {
     /// Returns the key that this step accesses.
     pub fn key(&self) -> &str {
         match self {
-            Act::Get { key } | Act::Put { key, .. } | Act::Delete { key } => key,
+            TxnStep::Get { key } | TxnStep::Put { key, .. } | TxnStep::Delete { key } => key,
         }
     }
 
     /// Returns the key's value after this step: `None` for a read, and `Some(None)` for a delete.
-    pub fn leaves(&self) -> Option<Option<&str>> {
+    pub fn written_value(&self) -> Option<Option<&str>> {
         match self {
-            Act::Get { .. } => None,
-            Act::Put { value, .. } => Some(Some(value)),
-            Act::Delete { .. } => Some(None),
+            TxnStep::Get { .. } => None,
+            TxnStep::Put { value, .. } => Some(Some(value)),
+            TxnStep::Delete { .. } => Some(None),
         }
     }
 }
@@ -262,7 +262,7 @@ impl Op {
             } => compare
                 .iter()
                 .map(|c| c.key.as_str())
-                .chain(then.iter().chain(otherwise).map(Act::key))
+                .chain(then.iter().chain(otherwise).map(TxnStep::key))
                 .collect(),
         }
     }
@@ -326,7 +326,7 @@ impl Op {
                 },
                 output,
             ) => {
-                let steps: Vec<&Act> = match output {
+                let steps: Vec<&TxnStep> = match output {
                     Some(Output::Txn {
                         succeeded: true, ..
                     }) => then.iter().collect(),
@@ -340,7 +340,7 @@ impl Op {
                     .filter_map(|step| {
                         Some(Change {
                             key: step.key(),
-                            value: step.leaves()?,
+                            value: step.written_value()?,
                         })
                     })
                     .collect()
@@ -349,11 +349,11 @@ impl Op {
     }
 
     /// Returns the oldest past revision that this operation reads, if it reads any.
-    pub fn earliest(&self) -> Option<u64> {
+    pub fn earliest_revision(&self) -> Option<u64> {
         match self {
             Op::Range { at, .. } => *at,
             Op::Reads { reads, .. } => reads.iter().filter_map(|read| read.at).min(),
-            Op::Once { op, .. } => op.earliest(),
+            Op::Once { op, .. } => op.earliest_revision(),
             _ => None,
         }
     }
@@ -385,10 +385,10 @@ impl Op {
     /// wait. It is zero for other operations.
     pub fn max_duration(&self) -> Duration {
         match self {
-            Op::Watch { lasts_ms, .. } | Op::Line(LineOp::Observe { lasts_ms, .. }) => {
+            Op::Watch { lasts_ms, .. } | Op::Line(WaitQueueOp::Observe { lasts_ms, .. }) => {
                 Duration::from_millis(*lasts_ms)
             }
-            Op::Line(LineOp::Acquire { wait_ms, .. }) => Duration::from_millis(*wait_ms),
+            Op::Line(WaitQueueOp::Acquire { wait_ms, .. }) => Duration::from_millis(*wait_ms),
             _ => Duration::ZERO,
         }
     }
@@ -406,7 +406,7 @@ impl Op {
     }
 }
 
-impl Ask for Op {
+impl OpRequest for Op {
     fn verb(&self) -> &'static str {
         self.verb()
     }

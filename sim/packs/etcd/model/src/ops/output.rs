@@ -1,6 +1,6 @@
 //! Responses to requests.
 
-use super::{Answer, LeaseOutput, LineOutput, MemberOutput, brief};
+use super::{Answer, LeaseOutput, MemberOutput, WaitQueueOutput, abbreviate};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -16,19 +16,19 @@ pub struct KeyValue {
     pub revision: Option<u64>,
     /// The key's create revision and version, if the system reports them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub made: Option<Made>,
+    pub made: Option<KeyVersion>,
 }
 
 /// A key's create revision and version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Made {
+pub struct KeyVersion {
     /// The revision that created the key: etcd's `create_revision`.
     pub created: u64,
     /// The number of writes since the key was created, starting at 1: etcd's `version`.
     pub version: u64,
 }
 
-impl fmt::Display for Made {
+impl fmt::Display for KeyVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
@@ -103,7 +103,7 @@ pub enum Output {
     /// The response to a lease request.
     Lease(LeaseOutput),
     /// The response to a lock or election request.
-    Line(LineOutput),
+    Line(WaitQueueOutput),
     /// The response to a membership request.
     Member(MemberOutput),
     /// The response to a hello request.
@@ -118,7 +118,7 @@ fn format_kvs(kvs: &[KeyValue]) -> String {
     let shown: Vec<String> = kvs
         .iter()
         .take(8)
-        .map(|kv| format!("{} = {}", kv.key, brief(&kv.value)))
+        .map(|kv| format!("{} = {}", kv.key, abbreviate(&kv.value)))
         .collect();
     let more = if kvs.len() > 8 {
         format!(" and {} more", kvs.len() - 8)
@@ -184,5 +184,5 @@ impl From<Output> for Answer {
 
 /// Formats an optional value, abbreviating a long one.
 pub(super) fn format_value(value: &Option<String>) -> String {
-    value.as_deref().map_or("(absent)".to_string(), brief)
+    value.as_deref().map_or("(absent)".to_string(), abbreviate)
 }

@@ -8,7 +8,7 @@
 //! observations that can affect it.
 
 use super::{
-    Entry, EntryKind, LeaseOp, LeaseOutput, LineOp, Observation, Op, OpId, Output, work_key,
+    Entry, EntryKind, LeaseOp, LeaseOutput, Observation, Op, OpId, Output, WaitQueueOp, work_key,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -88,9 +88,9 @@ fn scope_of(request: &Op) -> Scope {
                 shard_of(&work_key(request.name())),
             );
             match request {
-                LineOp::Work { fenced: true, .. } => common_scope([Some(queue), Some(work)]),
+                WaitQueueOp::Work { fenced: true, .. } => common_scope([Some(queue), Some(work)]),
                 // A write to another shard is not part of the wait queue's history.
-                LineOp::Work { .. } if queue != work => Scope::NoShard,
+                WaitQueueOp::Work { .. } if queue != work => Scope::NoShard,
                 _ => Scope::Shard(queue),
             }
         }
@@ -257,7 +257,7 @@ pub(super) fn split_by_shard(entries: &[Entry]) -> Option<BTreeMap<u64, Vec<Entr
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Act, ClientId, LeaseId, NodeId, SimTime};
+    use super::super::{ClientId, LeaseId, NodeId, SimTime, TxnStep};
     use super::*;
 
     #[test]
@@ -267,7 +267,7 @@ mod tests {
             compare: vec![],
             then: keys
                 .iter()
-                .map(|key| Act::Get {
+                .map(|key| TxnStep::Get {
                     key: key.to_string(),
                 })
                 .collect(),

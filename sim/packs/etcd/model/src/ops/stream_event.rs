@@ -1,6 +1,6 @@
 //! Messages that a client receives on a stream: watch responses and election observations.
 
-use super::{Led, brief};
+use super::{LeaderInfo, abbreviate};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -19,12 +19,12 @@ pub struct WatchEvent {
     pub version: u64,
     /// The key's previous state, if the watch included it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub before: Option<Before>,
+    pub before: Option<PrevKeyValue>,
 }
 
 /// The state of a key before a change: etcd's `prev_kv`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Before {
+pub struct PrevKeyValue {
     /// The previous value.
     pub value: String,
     /// The revision that wrote the previous value.
@@ -72,7 +72,7 @@ pub enum StreamEvent {
     /// The election has a new leader, or its leader proclaimed a new value.
     Leader {
         /// The current leader.
-        leader: Led,
+        leader: LeaderInfo,
     },
 }
 
@@ -91,7 +91,7 @@ impl fmt::Display for WatchEvent {
                     f,
                     "{key} = {} at revision {revision} (create revision {created}, version \
                      {version})",
-                    brief(value)
+                    abbreviate(value)
                 )
             }
             None => write!(f, "{} deleted at revision {}", self.key, self.revision),
@@ -99,9 +99,9 @@ impl fmt::Display for WatchEvent {
     }
 }
 
-impl fmt::Display for Before {
+impl fmt::Display for PrevKeyValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Before {
+        let PrevKeyValue {
             value,
             revision,
             created,
@@ -110,7 +110,7 @@ impl fmt::Display for Before {
         write!(
             f,
             "{} from revision {revision} (create revision {created}, version {version})",
-            brief(value)
+            abbreviate(value)
         )
     }
 }

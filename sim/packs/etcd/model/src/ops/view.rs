@@ -47,7 +47,7 @@ struct Shard {
 
 impl TypedHistory {
     fn of<'v>(view: &'v squall_history::View<'_>) -> &'v TypedHistory {
-        view.once(|| TypedHistory {
+        view.get_or_init(|| TypedHistory {
             entries: TypedHistory::typed(view),
             ops: Arc::default(),
             shards: OnceLock::new(),
@@ -73,12 +73,12 @@ impl TypedHistory {
 struct Operations {
     all: Vec<CompletedOp>,
     historical_reads: Vec<CompletedOp>,
-    returned_keys: Vec<Shown>,
+    returned_keys: Vec<ReturnedKeys>,
 }
 
 /// The keys that a range delete or a transaction of reads returned.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Shown {
+pub struct ReturnedKeys {
     /// The operation that returned the keys.
     pub op: OpId,
     /// The time of the response.
@@ -90,11 +90,11 @@ pub struct Shown {
 }
 
 /// Returns the keys in the response to a range delete or a transaction of reads.
-fn returned_keys(op: &CompletedOp) -> Vec<Shown> {
+fn returned_keys(op: &CompletedOp) -> Vec<ReturnedKeys> {
     let OpEnd::Ok(at, output) = &op.end else {
         return vec![];
     };
-    let one = |seen_at: Option<u64>, kvs: &Vec<KeyValue>| Shown {
+    let one = |seen_at: Option<u64>, kvs: &Vec<KeyValue>| ReturnedKeys {
         op: op.id,
         at: *at,
         seen_at,
@@ -127,7 +127,10 @@ impl<'h> View<'h> {
 
     /// Calls `f` with the typed form of `view`. Returns `None` if the history is from another
     /// service.
-    pub fn of<R>(view: &squall_history::View<'_>, f: impl FnOnce(&View<'_>) -> R) -> Option<R> {
+    pub fn with_typed<R>(
+        view: &squall_history::View<'_>,
+        f: impl FnOnce(&View<'_>) -> R,
+    ) -> Option<R> {
         let history = TypedHistory::of(view);
         Some(f(&View {
             base: BaseView::new(history.entries.as_deref()?),
@@ -140,7 +143,7 @@ impl<'h> View<'h> {
     ///
     /// For an unsharded history, calls `f` once with the whole history and no shard number. The
     /// outer `Option` is `None` if the history is from another service.
-    pub fn of_shards<R>(
+    pub fn find_in_shards<R>(
         view: &squall_history::View<'_>,
         mut f: impl FnMut(&View<'_>, Option<u64>) -> Option<R>,
     ) -> Option<Option<R>> {
@@ -192,7 +195,7 @@ impl<'h> View<'h> {
     ///
     /// Session requests are unwrapped. A range delete appears as a transaction of gets and deletes.
     /// A transaction of reads appears as a range read or a put, and its other reads are in
-    /// [`View::as_of`].
+    /// [`View::historical_reads`].
     pub fn ops(&self) -> &[CompletedOp] {
         &self.operations().all
     }
@@ -200,13 +203,13 @@ impl<'h> View<'h> {
     /// Returns the reads within transactions that refer to a fixed revision, each as a historical
     /// range read. Serializable reads may be stale, so they count as invoked at the start of the
     /// history.
-    pub fn as_of(&self) -> &[CompletedOp] {
+    pub fn historical_reads(&self) -> &[CompletedOp] {
         &self.operations().historical_reads
     }
 
     /// Returns the keys in the responses to range deletes and transactions of reads, including the
     /// revision metadata that [`View::ops`] can omit.
-    pub fn shown(&self) -> &[Shown] {
+    pub fn returned_keys(&self) -> &[ReturnedKeys] {
         &self.operations().returned_keys
     }
 

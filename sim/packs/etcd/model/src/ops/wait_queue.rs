@@ -10,7 +10,7 @@ use std::fmt;
 /// The etcd service that manages a wait queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum LineKind {
+pub enum WaitQueueKind {
     /// etcd's Lock service.
     Lock,
     /// etcd's Election service.
@@ -32,11 +32,11 @@ pub struct Ticket {
 /// A request to a lock or an election.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum LineOp {
+pub enum WaitQueueOp {
     /// Joins the wait queue and waits to reach its head: etcd's `Lock` or `Campaign`.
     Acquire {
         /// The service to call.
-        kind: LineKind,
+        kind: WaitQueueKind,
         /// The name of the lock or election.
         name: String,
         /// The lease to attach the queue entry to.
@@ -69,7 +69,7 @@ pub enum LineOp {
     /// Leaves the wait queue: etcd's `Unlock` or `Resign`.
     Release {
         /// The service to call.
-        kind: LineKind,
+        kind: WaitQueueKind,
         /// The name of the lock or election.
         name: String,
         /// The ticket to release.
@@ -98,36 +98,39 @@ pub fn work_key(name: &str) -> String {
     }
 }
 
-impl LineOp {
+impl WaitQueueOp {
     /// Returns the name of the lock or election.
     pub fn name(&self) -> &str {
         match self {
-            LineOp::Acquire { name, .. }
-            | LineOp::Work { name, .. }
-            | LineOp::Proclaim { name, .. }
-            | LineOp::Release { name, .. }
-            | LineOp::Leader { name }
-            | LineOp::Observe { name, .. } => name,
+            WaitQueueOp::Acquire { name, .. }
+            | WaitQueueOp::Work { name, .. }
+            | WaitQueueOp::Proclaim { name, .. }
+            | WaitQueueOp::Release { name, .. }
+            | WaitQueueOp::Leader { name }
+            | WaitQueueOp::Observe { name, .. } => name,
         }
     }
 
     /// Returns whether this request can change the store.
     pub fn may_write(&self) -> bool {
-        !matches!(self, LineOp::Leader { .. } | LineOp::Observe { .. })
+        !matches!(
+            self,
+            WaitQueueOp::Leader { .. } | WaitQueueOp::Observe { .. }
+        )
     }
 }
 
-impl fmt::Display for LineOp {
+impl fmt::Display for WaitQueueOp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            LineOp::Acquire {
-                kind: LineKind::Lock,
+            WaitQueueOp::Acquire {
+                kind: WaitQueueKind::Lock,
                 name,
                 lease,
                 ..
             } => write!(f, "lock {name} on lease {lease}"),
-            LineOp::Acquire {
-                kind: LineKind::Election,
+            WaitQueueOp::Acquire {
+                kind: WaitQueueKind::Election,
                 name,
                 lease,
                 value,
@@ -135,7 +138,7 @@ impl fmt::Display for LineOp {
             } => {
                 write!(f, "campaign for {name} as {value} on lease {lease}")
             }
-            LineOp::Work {
+            WaitQueueOp::Work {
                 name,
                 place,
                 value,
@@ -152,28 +155,30 @@ impl fmt::Display for LineOp {
                     place.token
                 )
             }
-            LineOp::Proclaim { name, place, value } => {
+            WaitQueueOp::Proclaim { name, place, value } => {
                 write!(f, "proclaim {value} for {name}, token {}", place.token)
             }
-            LineOp::Release {
-                kind: LineKind::Lock,
+            WaitQueueOp::Release {
+                kind: WaitQueueKind::Lock,
                 name,
                 place,
             } => write!(f, "unlock {name}, token {}", place.token),
-            LineOp::Release {
-                kind: LineKind::Election,
+            WaitQueueOp::Release {
+                kind: WaitQueueKind::Election,
                 name,
                 place,
             } => write!(f, "resign from {name}, token {}", place.token),
-            LineOp::Leader { name } => write!(f, "leader of {name}"),
-            LineOp::Observe { name, lasts_ms } => write!(f, "observe {name} for {lasts_ms} ms"),
+            WaitQueueOp::Leader { name } => write!(f, "leader of {name}"),
+            WaitQueueOp::Observe { name, lasts_ms } => {
+                write!(f, "observe {name} for {lasts_ms} ms")
+            }
         }
     }
 }
 
 /// The leader of an election.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Led {
+pub struct LeaderInfo {
     /// The key of the leader's queue entry.
     pub key: String,
     /// The key's create revision, which is the fencing token.
@@ -187,7 +192,7 @@ pub struct Led {
 /// A response from a lock or an election.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum LineOutput {
+pub enum WaitQueueOutput {
     /// The client acquired the lock or won the election.
     Held {
         /// The client's ticket.
@@ -205,27 +210,27 @@ pub enum LineOutput {
     /// The response to a leader query.
     Led {
         /// The leader, or `None` if there is none.
-        leader: Option<Led>,
+        leader: Option<LeaderInfo>,
     },
     /// The observe stream reached the end of its duration.
     Observed,
 }
 
-impl fmt::Display for LineOutput {
+impl fmt::Display for WaitQueueOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            LineOutput::Held { place } => write!(f, "held, token {}", place.token),
-            LineOutput::Worked { yes: true } => f.write_str("done"),
-            LineOutput::Worked { yes: false } => f.write_str("rejected: the lock was lost"),
-            LineOutput::Proclaimed => f.write_str("ok"),
-            LineOutput::Released => f.write_str("released"),
-            LineOutput::Led {
+            WaitQueueOutput::Held { place } => write!(f, "held, token {}", place.token),
+            WaitQueueOutput::Worked { yes: true } => f.write_str("done"),
+            WaitQueueOutput::Worked { yes: false } => f.write_str("rejected: the lock was lost"),
+            WaitQueueOutput::Proclaimed => f.write_str("ok"),
+            WaitQueueOutput::Released => f.write_str("released"),
+            WaitQueueOutput::Led {
                 leader: Some(leader),
             } => {
                 write!(f, "{} (token {})", leader.value, leader.token)
             }
-            LineOutput::Led { leader: None } => f.write_str("no leader"),
-            LineOutput::Observed => f.write_str("finished observing"),
+            WaitQueueOutput::Led { leader: None } => f.write_str("no leader"),
+            WaitQueueOutput::Observed => f.write_str("finished observing"),
         }
     }
 }

@@ -9,7 +9,8 @@ mod store;
 mod tests;
 
 use squall_linear::{
-    Judged, Model, NEVER, Options, RawCall, RawEnd, RawHistory, Remark, Unreadable, Value, judge,
+    CheckResult, Model, NEVER, Options, RawCall, RawHistory, RawOutcome, Remark, UnsupportedCall,
+    Value, check_history,
 };
 use std::collections::BTreeSet;
 use store::{Operation, Request, Response, Store};
@@ -18,13 +19,16 @@ use store::{Operation, Request, Response, Store};
 ///
 /// # Errors
 /// If a record is not in the format of etcd's robustness tests.
-pub fn check(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, Unreadable> {
+pub fn check(
+    history: &RawHistory,
+    options: &mut Options<'_>,
+) -> Result<CheckResult, UnsupportedCall> {
     let history = RawHistory {
         calls: history.calls.iter().map(reopen_if_unknown).collect(),
         remarks: vec![],
     };
     let parse = |call: &RawCall| {
-        record::parse(call).map_err(|what| Unreadable {
+        record::parse(call).map_err(|what| UnsupportedCall {
             kind: call.kind.to_string(),
             process: call.process.clone(),
             what,
@@ -43,7 +47,7 @@ pub fn check(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, 
     let simplified = |call: &RawCall, _| {
         Ok(parse(call)?.map(|(request, response)| observed.simplify(request, response)))
     };
-    let mut judged = judge(|_, _| vec![store], simplified, false, &history, options)?;
+    let mut judged = check_history(|_, _| vec![store], simplified, false, &history, options)?;
     let mut remark = |count: u64, what: &str| {
         judged.remarks.extend((count > 0).then(|| Remark {
             what: what.into(),
@@ -73,7 +77,7 @@ pub fn check(history: &RawHistory, options: &mut Options<'_>) -> Result<Judged, 
 
 /// Returns a copy of the history for reports, in which each call's kind is a description such as
 /// `put a=1: revision 2` that replaces its input and output.
-pub fn described(history: &RawHistory) -> RawHistory {
+pub fn describe_calls(history: &RawHistory) -> RawHistory {
     let describe = |call: RawCall| {
         let Ok(Some((request, response))) = record::parse(&call) else {
             return call;
@@ -87,9 +91,9 @@ pub fn described(history: &RawHistory) -> RawHistory {
             kind,
             input: Value::Nil,
             end: if response.is_some() {
-                RawEnd::Ok(None)
+                RawOutcome::Ok(None)
             } else {
-                RawEnd::Unknown
+                RawOutcome::Unknown
             },
             ..call
         }
@@ -109,12 +113,12 @@ pub fn described(history: &RawHistory) -> RawHistory {
 /// at any later time.
 fn reopen_if_unknown(call: &RawCall) -> RawCall {
     match &call.end {
-        RawEnd::Ok(Some(output)) if record::is_unknown(output) => RawCall {
-            end: RawEnd::Unknown,
+        RawOutcome::Ok(Some(output)) if record::is_unknown(output) => RawCall {
+            end: RawOutcome::Unknown,
             returned: NEVER,
             ..call.clone()
         },
-        RawEnd::Ok(_) | RawEnd::Failed(_) | RawEnd::Unknown => call.clone(),
+        RawOutcome::Ok(_) | RawOutcome::Failed(_) | RawOutcome::Unknown => call.clone(),
     }
 }
 

@@ -3,7 +3,7 @@
 //! The records are Go structs, so an absent field has its zero value.
 
 use super::store::{Condition, Entry, Operation, OperationResult, Request, Response};
-use squall_linear::{RawCall, RawEnd, Value};
+use squall_linear::{RawCall, RawOutcome, Value};
 use std::sync::Arc;
 
 /// A JSON object, or nil for an absent one.
@@ -139,7 +139,7 @@ pub(super) fn parse(call: &RawCall) -> Result<Option<(Request, Option<Response>)
             ));
         }
     };
-    let RawEnd::Ok(Some(output)) = &call.end else {
+    let RawOutcome::Ok(Some(output)) = &call.end else {
         return Ok((!request.is_read_only()).then_some((request, None)));
     };
     let output = Object::new(output, "Output")?;

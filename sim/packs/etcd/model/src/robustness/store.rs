@@ -1,7 +1,7 @@
 //! The sequential specification for robustness records: keys with revisions and versions,
 //! transactions and leases.
 
-use squall_linear::{Model, Nature, Value};
+use squall_linear::{Model, OpKind, Value};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -255,16 +255,16 @@ impl Model for Store {
             .then_some(state)
     }
 
-    fn nature(&self, request: &Request, _: Option<&Response>) -> Nature {
+    fn op_kind(&self, request: &Request, _: Option<&Response>) -> OpKind {
         if request.is_read_only() {
-            Nature::Observes
+            OpKind::Observes
         } else {
-            Nature::Changes
+            OpKind::Changes
         }
     }
 
     /// The revision never decreases.
-    fn hopeless(&self, state: &State, _: &Request, response: &Response) -> bool {
+    fn is_unreachable(&self, state: &State, _: &Request, response: &Response) -> bool {
         (1..state.revision).contains(&response.revision)
     }
 

@@ -1,7 +1,7 @@
 //! Tests of robustness records, from JSON text to the verdict.
 
 use serde_json::{Value as Json, json};
-use squall_linear::{Found, Options, formats};
+use squall_linear::{HistoryVerdict, Options, formats};
 
 type Exchange = (Json, Json);
 
@@ -78,8 +78,8 @@ fn is_valid(exchanges: &[Exchange]) -> Result<bool, String> {
         .map_err(|error| error.to_string())?
         .verdict
     {
-        Found::Linearizable(_) => Ok(true),
-        Found::Not(_) => Ok(false),
+        HistoryVerdict::Linearizable(_) => Ok(true),
+        HistoryVerdict::Not(_) => Ok(false),
         other => panic!("{other:?}"),
     }
 }

@@ -4,7 +4,7 @@ use crate::ops::{Answer, Op, Output, stream};
 use squall_scenario::{
     language::arguments,
     values::{Number, Seed},
-    workloads::{Asks, Clients, Kind, Loop, OpSource, Pace, asks, source},
+    workloads::{Clients, Kind, OpSource, OpTiming, Pacing, PlannedKind, asks, source},
 };
 
 arguments! {
@@ -13,7 +13,7 @@ arguments! {
         /// number of clients
         clients: Clients = Number(1),
         /// request rate or think time
-        @flat pace: Loop,
+        @flat pace: Pacing,
         /// seed for generating operations; set in plans
         seed: Seed,
     }
@@ -24,7 +24,7 @@ impl Kind for Hello {
     const EXAMPLE: &'static str = "hello: { clients: 2, rate: 50/s }";
 
     fn clients(&self) -> u32 {
-        self.clients.small()
+        self.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
@@ -34,7 +34,7 @@ impl Kind for Hello {
     }
 }
 
-impl Asks for PlannedHello {
+impl PlannedKind for PlannedHello {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source {
             workload: self.clone(),
@@ -56,7 +56,7 @@ impl squall_scenario::workloads::Source for Source {
     type Ask = Op;
     type Answer = Output;
 
-    fn next(&mut self) -> Option<(Pace, Op)> {
+    fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
         let mut rng = stream(
             self.workload.seed,

@@ -4,11 +4,14 @@
 //! deletes, transactions of reads, serializable reads and compactions. Every value written is
 //! unique, and some are large. Historical reads favour revisions near the last compaction.
 
-use crate::ops::{Act, Answer, Compare, Op, Output, Put, Read, SeededStream, stream};
+use crate::ops::{Answer, Compare, Op, Output, Put, Read, SeededStream, TxnStep, stream};
 use squall_scenario::{
     language::arguments,
     values::{Number, Probability, Seed},
-    workloads::{Asks, Clients, Keys, Kind, Loop, Mix, Mixed, OpSource, Pace, asks, source},
+    workloads::{
+        Clients, Keys, Kind, Mix, MixOperations, OpSource, OpTiming, Pacing, PlannedKind, asks,
+        source,
+    },
 };
 use std::{collections::BTreeMap, sync::LazyLock};
 
@@ -20,7 +23,7 @@ arguments! {
         /// number of keys; above 50, most range reads cover only some of them
         keys: Keys = Number(5),
         /// request rate or think time
-        @flat pace: Loop,
+        @flat pace: Pacing,
     }
 }
 
@@ -62,7 +65,7 @@ arguments! {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Ops;
 
-impl Mixed for Ops {
+impl MixOperations for Ops {
     const OPS: &'static [&'static str] = &[
         "get",
         "put",
@@ -101,7 +104,7 @@ impl Kind for Kv {
         "kv: { clients: 6, keys: 8, think: 20ms, mix: { put: 1, txn: 2, range: 1 } }";
 
     fn clients(&self) -> u32 {
-        self.load.clients.small()
+        self.load.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
@@ -114,7 +117,7 @@ impl Kind for Txn {
     const EXAMPLE: &'static str = "txn: { clients: 6, keys: 4, think: 10ms }";
 
     fn clients(&self) -> u32 {
-        self.load.clients.small()
+        self.load.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
@@ -134,7 +137,7 @@ fn sample_ops(mix: &Mix<Ops>) -> Vec<Op> {
         Op::Delete { key: key.clone() },
         Op::Txn {
             compare: vec![],
-            then: vec![Act::Delete { key }],
+            then: vec![TxnStep::Delete { key }],
             otherwise: vec![],
         },
         Op::Range {
@@ -158,7 +161,7 @@ fn sample_ops(mix: &Mix<Ops>) -> Vec<Op> {
     ])
 }
 
-impl Asks for PlannedKv {
+impl PlannedKind for PlannedKv {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source::new(
             &self.load,
@@ -170,7 +173,7 @@ impl Asks for PlannedKv {
     }
 }
 
-impl Asks for PlannedTxn {
+impl PlannedKind for PlannedTxn {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source::new(
             &self.load,
@@ -338,7 +341,7 @@ impl Source {
             key: key.clone(),
             holds: self.seen.get(key).cloned().flatten(),
         };
-        let read = |key: &String| Act::Get { key: key.clone() };
+        let read = |key: &String| TxnStep::Get { key: key.clone() };
         let compare = keys
             .iter()
             .take(rng.in_range(1..=2) as usize)
@@ -347,9 +350,9 @@ impl Source {
         let then = match rng.below(3) {
             // Write several keys at once.
             0 => {
-                let puts: Vec<Act> = (1..)
+                let puts: Vec<TxnStep> = (1..)
                     .zip(&keys)
-                    .map(|(i, key)| Act::Put {
+                    .map(|(i, key)| TxnStep::Put {
                         key: key.clone(),
                         value: self.value(rng, i),
                     })
@@ -361,22 +364,22 @@ impl Source {
                 let value = self.value(rng, 1);
                 let to = keys[keys.len() - 1].clone();
                 vec![
-                    Act::Delete {
+                    TxnStep::Delete {
                         key: keys[0].clone(),
                     },
-                    Act::Put { key: to, value },
+                    TxnStep::Put { key: to, value },
                     read(&keys[0]),
                 ]
             }
             // A compare-and-swap.
-            _ => vec![Act::Put {
+            _ => vec![TxnStep::Put {
                 key: keys[0].clone(),
                 value: self.value(rng, 1),
             }],
         };
         // If the comparison fails, either write the last key or read all of them.
         let otherwise = match rng.below(3) {
-            0 => vec![Act::Put {
+            0 => vec![TxnStep::Put {
                 key: keys[keys.len() - 1].clone(),
                 value: self.value(rng, 9),
             }],
@@ -394,7 +397,7 @@ impl squall_scenario::workloads::Source for Source {
     type Ask = Op;
     type Answer = Output;
 
-    fn next(&mut self) -> Option<(Pace, Op)> {
+    fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
         let mut rng = stream(
             self.writes.seed,
@@ -472,18 +475,18 @@ impl squall_scenario::workloads::Source for Source {
 mod tests {
     use super::*;
     use squall_scenario::{
-        Size,
-        language::{Arguments, Draws, nothing_given},
+        RunSize,
+        language::{Arguments, PlanRng, default_arguments},
         workloads::Source as _,
     };
     use std::collections::BTreeSet;
 
     #[test]
     fn generates_every_kind_of_operation_with_unique_values() {
-        let workload = nothing_given::<Kv>().resolve(&Draws::new(
+        let workload = default_arguments::<Kv>().resolve(&PlanRng::new(
             3,
             "kv".to_string(),
-            Size {
+            RunSize {
                 nodes: 3,
                 clients: 5,
                 sharded: false,
@@ -538,8 +541,8 @@ mod tests {
             for branch in [then, otherwise] {
                 let written: Vec<&str> = branch
                     .iter()
-                    .filter(|a| a.leaves().is_some())
-                    .map(Act::key)
+                    .filter(|a| a.written_value().is_some())
+                    .map(TxnStep::key)
                     .collect();
                 assert_eq!(
                     written.iter().collect::<BTreeSet<_>>().len(),
@@ -552,10 +555,10 @@ mod tests {
 
     #[test]
     fn range_reads_stay_small_however_many_keys_there_are() {
-        let workload = nothing_given::<Kv>().resolve(&Draws::new(
+        let workload = default_arguments::<Kv>().resolve(&PlanRng::new(
             3,
             "kv".to_string(),
-            Size {
+            RunSize {
                 nodes: 3,
                 clients: 5,
                 sharded: false,

@@ -4,8 +4,8 @@
 use crate::ops::{Answer, LeaseId, LeaseOp, LeaseOutput, Op, Output, SeededStream, stream};
 use squall_scenario::{
     language::arguments,
-    values::{Each, Number, Seconds, Seed, Span},
-    workloads::{Asks, Clients, Kind, OpSource, Pace, asks, source},
+    values::{Number, SampledSpan, Seconds, Seed, Span},
+    workloads::{Clients, Kind, OpSource, OpTiming, PlannedKind, asks, source},
 };
 
 arguments! {
@@ -14,7 +14,7 @@ arguments! {
         /// number of clients
         clients: Clients = Number(4),
         /// pause between a response and the next request
-        think: Each = Each(Span::millis(20, 400)),
+        think: SampledSpan = SampledSpan(Span::millis(20, 400)),
         /// maximum time to live in seconds; each lease gets between 1 and this
         ttl: Seconds<1, 60> = Seconds(3),
         /// seed for generating operations; set in plans
@@ -30,7 +30,7 @@ impl Kind for Lease {
     const EXAMPLE: &'static str = "lease: { clients: 4, think: 50ms, ttl: 2 }";
 
     fn clients(&self) -> u32 {
-        self.clients.small()
+        self.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
@@ -61,7 +61,7 @@ pub(super) fn sample_ops() -> Vec<Op> {
     all.into_iter().map(Op::Lease).collect()
 }
 
-impl Asks for PlannedLease {
+impl PlannedKind for PlannedLease {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source::new(
             self.clone(),
@@ -123,13 +123,13 @@ impl squall_scenario::workloads::Source for Source {
     type Ask = Op;
     type Answer = Output;
 
-    fn next(&mut self) -> Option<(Pace, Op)> {
+    fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
         let mut rng = stream(
             self.workload.seed,
             &format!("{} op {}", self.client, self.ordinal),
         );
-        let pace = Pace::AfterLast(self.workload.think.0.draw(&mut rng));
+        let pace = OpTiming::AfterLast(self.workload.think.0.draw(&mut rng));
         // Sometimes abandon the lease without revoking it.
         if rng.ratio(1, 12) {
             self.abandon();

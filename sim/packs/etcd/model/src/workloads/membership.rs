@@ -6,8 +6,8 @@
 use crate::ops::{Answer, MemberId, MemberOp, MemberOutput, Op, Output, stream};
 use squall_scenario::{
     language::arguments,
-    values::{Each, Number, Seed, Span},
-    workloads::{Asks, Clients, Kind, OpSource, Pace, asks, source},
+    values::{Number, SampledSpan, Seed, Span},
+    workloads::{Clients, Kind, OpSource, OpTiming, PlannedKind, asks, source},
 };
 
 arguments! {
@@ -16,7 +16,7 @@ arguments! {
         /// number of clients
         clients: Clients = Number(2),
         /// pause between a response and the next request
-        think: Each = Each(Span::millis(50, 500)),
+        think: SampledSpan = SampledSpan(Span::millis(50, 500)),
         /// seed for generating operations; set in plans
         seed: Seed,
     }
@@ -27,7 +27,7 @@ impl Kind for Membership {
     const EXAMPLE: &'static str = "membership: { clients: 2, think: 200ms }";
 
     fn clients(&self) -> u32 {
-        self.clients.small()
+        self.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
@@ -42,7 +42,7 @@ impl Kind for Membership {
     }
 }
 
-impl Asks for PlannedMembership {
+impl PlannedKind for PlannedMembership {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
         source(Source {
             workload: self.clone(),
@@ -75,13 +75,13 @@ impl squall_scenario::workloads::Source for Source {
     type Ask = Op;
     type Answer = Output;
 
-    fn next(&mut self) -> Option<(Pace, Op)> {
+    fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
         let mut rng = stream(
             self.workload.seed,
             &format!("{} op {}", self.client, self.ordinal),
         );
-        let pace = Pace::AfterLast(self.workload.think.0.draw(&mut rng));
+        let pace = OpTiming::AfterLast(self.workload.think.0.draw(&mut rng));
         let op = match rng.below(8) {
             0..3 => MemberOp::List,
             _ if self.learners.is_empty() => MemberOp::AddLearner {

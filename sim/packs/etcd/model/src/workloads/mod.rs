@@ -32,18 +32,18 @@ pub static ALL: &[WorkloadKind] = &[
 
 #[cfg(test)]
 mod tests {
-    use crate::{EVENTS, HOLDER, checks};
-    use squall_scenario::{Gives, Service, Vocabulary};
+    use crate::{EVENTS, LEASE_HOLDER, checks};
+    use squall_scenario::{Capabilities, Service, Vocabulary};
     use std::sync::Arc;
 
     /// Returns the plan of a scenario with one workload as YAML, or the scenario's diagnostics.
     fn plan_text(workload: &str) -> Result<String, String> {
         let etcd = Service {
             name: "etcd",
-            gives: Gives::EVERYTHING,
+            gives: Capabilities::EVERYTHING,
             workloads: super::ALL,
             events: EVENTS,
-            holder: Some(&HOLDER),
+            holder: Some(&LEASE_HOLDER),
             bugs: vec![],
             failpoints: &[],
             checkers: checks::ALL.iter().map(|checker| checker.name).collect(),

@@ -5,7 +5,10 @@ use squall_collections::Lookup;
 use squall_scenario::{
     language::arguments,
     values::{Number, Seed},
-    workloads::{Asks, Clients, Keys, Kind, Loop, Mix, Mixed, OpSource, Pace, asks, source},
+    workloads::{
+        Clients, Keys, Kind, Mix, MixOperations, OpSource, OpTiming, Pacing, PlannedKind, asks,
+        source,
+    },
 };
 
 arguments! {
@@ -16,7 +19,7 @@ arguments! {
         /// number of keys
         keys: Keys = Number(5),
         /// request rate or think time
-        @flat pace: Loop,
+        @flat pace: Pacing,
         /// relative weight of each operation
         mix: Mix<Ops> = Mix::of(&[5, 3, 2]),
         /// seed for generating operations; set in plans
@@ -28,7 +31,7 @@ arguments! {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Ops;
 
-impl Mixed for Ops {
+impl MixOperations for Ops {
     const OPS: &'static [&'static str] = &["get", "put", "cas"];
 }
 
@@ -37,7 +40,7 @@ impl Kind for Register {
     const EXAMPLE: &'static str = "register: { clients: 5, keys: 10, think: 10ms }";
 
     fn clients(&self) -> u32 {
-        self.clients.small()
+        self.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
@@ -57,7 +60,7 @@ impl Kind for Register {
     }
 }
 
-impl Asks for PlannedRegister {
+impl PlannedKind for PlannedRegister {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source {
             workload: self.clone(),
@@ -82,7 +85,7 @@ impl squall_scenario::workloads::Source for Source {
     type Ask = Op;
     type Answer = Output;
 
-    fn next(&mut self) -> Option<(Pace, Op)> {
+    fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
         let mut rng = stream(
             self.workload.seed,
@@ -133,7 +136,7 @@ mod tests {
 
     #[test]
     fn operations_depend_on_their_ordinal_alone_and_values_are_unique() {
-        let pace = Loop::Rate(squall_scenario::values::PerSecond(100));
+        let pace = Pacing::Rate(squall_scenario::values::PerSecond(100));
         let workload = PlannedRegister {
             clients: Number(2),
             keys: Number(3),

@@ -4,14 +4,14 @@ use super::steps::{
     Comparison, KeyRange, List, PastRead, RangeRead, RangeReads, Revision, Step, Swap, Text,
     Transaction, Write,
 };
-use crate::ops::{Act, Compare, Op, Put, Read};
+use crate::ops::{Compare, Op, Put, Read, TxnStep};
 use serde_json::{Map, Value as Json, json};
 use serde_yaml::{Mapping, Value as Yaml};
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, arguments, as_written, schema},
     values::{AnyKey as Key, Number},
-    workloads::Lines,
+    workloads::ScriptSyntax,
     yaml::Node,
 };
 
@@ -31,7 +31,7 @@ pub(crate) const KEYS: [&str; 11] = [
 ];
 
 /// The functions that parse, write and document script operations.
-pub(super) static SYNTAX: Lines = Lines {
+pub(super) static SYNTAX: ScriptSyntax = ScriptSyntax {
     example: "script: { ops: [ { at: 1s, put: { key: k1, value: a } }, { client: 2, at: 1200ms, \
         get: k1 } ] }",
     about: "get: KEY; put: { key, value }; \
@@ -92,7 +92,7 @@ impl Value for SessionOp {
         let op = fields
             .one_of(decoder, &SESSION_OP_KEYS)
             .and_then(|(key, node)| read(decoder, key, node));
-        fields.done(decoder);
+        fields.finish(decoder);
         op.map(SessionOp)
     }
 
@@ -230,7 +230,7 @@ pub(crate) fn read(decoder: &mut Decoder, key: &str, node: &Node) -> Option<Op> 
             let SessionRequest { op, answers, anew } = Value::read(decoder, node)?;
             Op::Once {
                 op: Box::new(op.0),
-                answers: answers.small(),
+                answers: answers.to_u32(),
                 anew,
             }
         }
@@ -326,7 +326,7 @@ pub(crate) fn write(op: &Op) -> Option<(&'static str, Yaml)> {
                     holds: optional(&c.holds),
                 })
                 .collect();
-            let steps = |acts: &[Act]| List(acts.iter().cloned().map(Step).collect());
+            let steps = |acts: &[TxnStep]| List(acts.iter().cloned().map(Step).collect());
             (
                 "txn",
                 Transaction {
@@ -373,7 +373,7 @@ fn rename_values(op: &Op, mut rename: &mut dyn FnMut(&mut String)) -> Op {
                 .filter_map(|c| c.holds.as_mut())
                 .for_each(&mut rename);
             for step in then.iter_mut().chain(otherwise) {
-                if let Act::Put { value, .. } = step {
+                if let TxnStep::Put { value, .. } = step {
                     rename(value);
                 }
             }

@@ -3,12 +3,12 @@
 //! Clients resend a request until they get a response, and sometimes resend it after that too.
 
 use super::kv::PREFIX;
-use crate::ops::{Act, Answer, Compare, Op, Output, SeededStream, stream};
+use crate::ops::{Answer, Compare, Op, Output, SeededStream, TxnStep, stream};
 use squall_collections::Lookup;
 use squall_scenario::{
     language::arguments,
-    values::{Each, Number, Seed, Span},
-    workloads::{Asks, Clients, Keys, Kind, OpSource, Pace, asks, source},
+    values::{Number, SampledSpan, Seed, Span},
+    workloads::{Clients, Keys, Kind, OpSource, OpTiming, PlannedKind, asks, source},
 };
 
 arguments! {
@@ -19,7 +19,7 @@ arguments! {
         /// number of keys, shared with `kv`
         keys: Keys = Number(5),
         /// pause between a response and the next request
-        think: Each = Each(Span::millis(10, 100)),
+        think: SampledSpan = SampledSpan(Span::millis(10, 100)),
         /// seed for generating operations; set in plans
         seed: Seed,
     }
@@ -30,7 +30,7 @@ impl Kind for Session {
     const EXAMPLE: &'static str = "session: { clients: 3, keys: 4, think: 20ms }";
 
     fn clients(&self) -> u32 {
-        self.clients.small()
+        self.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
@@ -47,7 +47,7 @@ impl Kind for Session {
     }
 }
 
-impl Asks for PlannedSession {
+impl PlannedKind for PlannedSession {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source::new(self.clone(), (client, name), PREFIX))
     }
@@ -103,13 +103,13 @@ impl Source {
             6 => Op::Delete { key },
             _ => {
                 let then = vec![
-                    Act::Get { key: key.clone() },
-                    Act::Put {
+                    TxnStep::Get { key: key.clone() },
+                    TxnStep::Put {
                         key: key.clone(),
                         value,
                     },
                 ];
-                let otherwise = vec![Act::Get { key: key.clone() }];
+                let otherwise = vec![TxnStep::Get { key: key.clone() }];
                 Op::Txn {
                     compare: vec![Compare { key, holds: expect }],
                     then,
@@ -124,13 +124,13 @@ impl squall_scenario::workloads::Source for Source {
     type Ask = Op;
     type Answer = Output;
 
-    fn next(&mut self) -> Option<(Pace, Op)> {
+    fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
         let mut rng = stream(
             self.workload.seed,
             &format!("{} op {}", self.client, self.ordinal),
         );
-        let pace = Pace::AfterLast(self.workload.think.0.draw(&mut rng));
+        let pace = OpTiming::AfterLast(self.workload.think.0.draw(&mut rng));
         if rng.ratio(1, 6) {
             return Some((
                 pace,
@@ -168,17 +168,17 @@ impl squall_scenario::workloads::Source for Source {
 mod tests {
     use super::*;
     use squall_scenario::{
-        Size,
-        language::{Arguments, Draws, nothing_given},
+        RunSize,
+        language::{Arguments, PlanRng, default_arguments},
         workloads::Source as _,
     };
 
     #[test]
     fn most_requests_use_sessions_and_some_are_resent() {
-        let workload = nothing_given::<Session>().resolve(&Draws::new(
+        let workload = default_arguments::<Session>().resolve(&PlanRng::new(
             3,
             "session".to_string(),
-            Size {
+            RunSize {
                 nodes: 3,
                 clients: 5,
                 sharded: false,

@@ -12,8 +12,8 @@ use super::{
 use crate::ops::{Answer, Op, Output, stream};
 use squall_scenario::{
     language::arguments,
-    values::{Each, Number, Prefix, Probability, Seconds, Seed, Span},
-    workloads::{Asks, Clients, Keys, Kind, Loop, Mix, OpSource, Pace, asks, source},
+    values::{Number, Prefix, Probability, SampledSpan, Seconds, Seed, Span},
+    workloads::{Clients, Keys, Kind, Mix, OpSource, OpTiming, Pacing, PlannedKind, asks, source},
 };
 
 arguments! {
@@ -27,7 +27,7 @@ arguments! {
         /// number of keys per tag
         keys: Keys = Number(3),
         /// pause between a response and the next request
-        think: Each = Each(Span::millis(10, 100)),
+        think: SampledSpan = SampledSpan(Span::millis(10, 100)),
         /// seed for generating operations; set in plans
         seed: Seed,
     }
@@ -38,7 +38,7 @@ impl Kind for Shard {
     const EXAMPLE: &'static str = "shard: { clients: 10, tags: 4, keys: 3, think: 20ms }";
 
     fn clients(&self) -> u32 {
-        self.clients.small()
+        self.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
@@ -75,7 +75,7 @@ impl Kind for Shard {
 
 type BoxedSource = Box<dyn squall_scenario::workloads::Source<Ask = Op, Answer = Output>>;
 
-impl Asks for PlannedShard {
+impl PlannedKind for PlannedShard {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         let PlannedShard {
             tags,
@@ -95,7 +95,7 @@ impl Asks for PlannedShard {
             let (seed, name) = (seed ^ nth, format!("{name}t{nth}"));
             match role {
                 0 | 1 => {
-                    let pace = Loop::Think(think);
+                    let pace = Pacing::Think(think);
                     let load = PlannedLoad {
                         clients: self.clients,
                         keys,
@@ -126,7 +126,7 @@ impl Asks for PlannedShard {
                     Box::new(session::Source::new(workload, (client, &name), &prefix))
                 }
                 _ => {
-                    let lasts = Each(Span::millis(500, 3_000));
+                    let lasts = SampledSpan(Span::millis(500, 3_000));
                     let workload = PlannedWatch {
                         clients: self.clients,
                         prefix: Prefix(prefix),
@@ -178,7 +178,7 @@ impl squall_scenario::workloads::Source for Source {
     type Ask = Op;
     type Answer = Output;
 
-    fn next(&mut self) -> Option<(Pace, Op)> {
+    fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
         let mut rng = stream(self.seed, &format!("{} turn {}", self.client, self.ordinal));
         self.current = rng.below(self.sources.len() as u64) as usize;
@@ -203,17 +203,17 @@ mod tests {
     use super::*;
     use crate::ops::{LeaseOp, shard_of};
     use squall_scenario::{
-        Size,
-        language::{Arguments, Draws, nothing_given},
+        RunSize,
+        language::{Arguments, PlanRng, default_arguments},
     };
     use std::collections::BTreeSet;
 
     #[test]
     fn each_client_uses_several_shards() {
-        let workload = nothing_given::<Shard>().resolve(&Draws::new(
+        let workload = default_arguments::<Shard>().resolve(&PlanRng::new(
             3,
             "shard".to_string(),
-            Size {
+            RunSize {
                 nodes: 3,
                 clients: 10,
                 sharded: true,

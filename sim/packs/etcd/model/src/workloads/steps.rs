@@ -1,6 +1,6 @@
 //! The argument types of script operations.
 
-use crate::ops::Act;
+use crate::ops::TxnStep;
 use serde_json::{Value as Json, json};
 use serde_yaml::{Mapping, Value as Yaml};
 use squall_collections::LookupSet;
@@ -112,7 +112,7 @@ arguments! {
     check |it, check| {
         if it.from.0 >= it.to.0 {
             let (from, to) = (&it.from.0, &it.to.0);
-            check.wrong("", format!("`from` ({from}) must sort before `to` ({to})"));
+            check.error("", format!("`from` ({from}) must sort before `to` ({to})"));
         }
     }
 }
@@ -139,10 +139,10 @@ arguments! {
     }
     check |it, check| {
         if it.of.0.is_empty() {
-            check.wrong("", "`of` must list at least one range, such as [{ prefix: kv/ }]");
+            check.error("", "`of` must list at least one range, such as [{ prefix: kv/ }]");
         }
         if it.put.is_some() && it.serializable {
-            check.wrong("", "`put` cannot be combined with `serializable`; remove one of them");
+            check.error("", "`put` cannot be combined with `serializable`; remove one of them");
         }
     }
 }
@@ -175,22 +175,22 @@ arguments! {
                 .map(|step| &step.0)
                 .find(|step| is_write(step) && !written.insert(step.key().to_string()));
             if let Some(step) = twice {
-                check.wrong("", format!("{} is written twice in one branch", step.key()));
+                check.error("", format!("{} is written twice in one branch", step.key()));
             }
         }
         if it.then.0.is_empty() && it.otherwise.0.is_empty() {
-            check.wrong("", "a transaction must have at least one step in `then` or `else`");
+            check.error("", "a transaction must have at least one step in `then` or `else`");
         }
     }
 }
 
-fn is_write(step: &Act) -> bool {
-    !matches!(step, Act::Get { .. })
+fn is_write(step: &TxnStep) -> bool {
+    !matches!(step, TxnStep::Get { .. })
 }
 
 /// A step of a transaction.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Step(pub(super) Act);
+pub(crate) struct Step(pub(super) TxnStep);
 
 const STEPS: [&str; 3] = ["get", "put", "delete"];
 
@@ -202,21 +202,21 @@ impl Value for Step {
         let step = fields
             .one_of(decoder, &STEPS)
             .and_then(|(kind, node)| match kind {
-                "get" => Key::read(decoder, node).map(|key| Act::Get { key: key.0 }),
-                "put" => Write::read(decoder, node).map(|put| Act::Put {
+                "get" => Key::read(decoder, node).map(|key| TxnStep::Get { key: key.0 }),
+                "put" => Write::read(decoder, node).map(|put| TxnStep::Put {
                     key: put.key.0,
                     value: put.value.0,
                 }),
-                _ => Key::read(decoder, node).map(|key| Act::Delete { key: key.0 }),
+                _ => Key::read(decoder, node).map(|key| TxnStep::Delete { key: key.0 }),
             });
-        fields.done(decoder);
+        fields.finish(decoder);
         step.map(Step)
     }
 
     fn write(&self) -> Yaml {
         let (name, value) = match &self.0 {
-            Act::Get { key } => ("get", Key(key.clone()).write()),
-            Act::Put { key, value } => (
+            TxnStep::Get { key } => ("get", Key(key.clone()).write()),
+            TxnStep::Put { key, value } => (
                 "put",
                 Write {
                     key: Key(key.clone()),
@@ -224,7 +224,7 @@ impl Value for Step {
                 }
                 .write(),
             ),
-            Act::Delete { key } => ("delete", Key(key.clone()).write()),
+            TxnStep::Delete { key } => ("delete", Key(key.clone()).write()),
         };
         [(Yaml::from(name), value)]
             .into_iter()

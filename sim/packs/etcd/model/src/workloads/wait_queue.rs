@@ -4,16 +4,16 @@
 //! ticket, and joins again.
 
 use crate::ops::{
-    Answer, LeaseId, LeaseOp, LeaseOutput, LineKind, LineOp, LineOutput, Op, Output, SeededStream,
-    Ticket, stream,
+    Answer, LeaseId, LeaseOp, LeaseOutput, Op, Output, SeededStream, Ticket, WaitQueueKind,
+    WaitQueueOp, WaitQueueOutput, stream,
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_scenario::{
     Decoder, Vocabulary,
-    language::{Draws, Value, arguments},
-    values::{AnyKey, Each, Number, Seconds, Seed, Span},
-    workloads::{Asks, Clients, Kind, OpSource, Pace, asks, source},
+    language::{PlanRng, Value, arguments},
+    values::{AnyKey, Number, SampledSpan, Seconds, Seed, Span},
+    workloads::{Clients, Kind, OpSource, OpTiming, PlannedKind, asks, source},
     yaml::Node,
 };
 
@@ -25,7 +25,7 @@ arguments! {
         /// number of locks or elections
         names: Number<1, 20> = Number(1),
         /// pause between a response and the next request
-        think: Each = Each(Span::millis(10, 60)),
+        think: SampledSpan = SampledSpan(Span::millis(10, 60)),
         /// time to live of a client's lease, in seconds
         ttl: Seconds<1, 60> = Seconds(2),
         /// whether writes are conditional on still holding the lock; without fencing, a paused
@@ -93,7 +93,7 @@ impl Value for Tag {
 
     /// Defaults to `line` in a sharded cluster. A fenced write is one transaction on the wait queue
     /// and the work key, and without a tag these would be in different shards.
-    fn plan(&self, rng: &Draws) -> Option<AnyKey> {
+    fn plan(&self, rng: &PlanRng) -> Option<AnyKey> {
         self.0
             .clone()
             .or_else(|| rng.size.sharded.then(|| AnyKey("line".to_string())))
@@ -116,11 +116,11 @@ impl Kind for Lock {
     const EXAMPLE: &'static str = "lock: { clients: 4, names: 2, think: 20ms }";
 
     fn clients(&self) -> u32 {
-        self.options.clients.small()
+        self.options.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        asks(sample_ops(LineKind::Lock, self.options.fenced))
+        asks(sample_ops(WaitQueueKind::Lock, self.options.fenced))
     }
 }
 
@@ -129,30 +129,30 @@ impl Kind for Election {
     const EXAMPLE: &'static str = "election: { clients: 5, ttl: 2, fenced: true }";
 
     fn clients(&self) -> u32 {
-        self.options.clients.small()
+        self.options.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        asks(sample_ops(LineKind::Election, self.options.fenced))
+        asks(sample_ops(WaitQueueKind::Election, self.options.fenced))
     }
 }
 
 /// Returns example operations that acquire, write and release.
-fn sample_ops(kind: LineKind, fenced: bool) -> Vec<Op> {
+fn sample_ops(kind: WaitQueueKind, fenced: bool) -> Vec<Op> {
     let (name, lease) = (base_name(kind, 1), LeaseId(1));
     let ticket = Ticket {
         key: format!("{name}/1"),
         token: 1,
         lease,
     };
-    let acquire = LineOp::Acquire {
+    let acquire = WaitQueueOp::Acquire {
         kind,
         name: name.clone(),
         lease,
         value: String::new(),
         wait_ms: 1,
     };
-    let work = LineOp::Work {
+    let work = WaitQueueOp::Work {
         name: name.clone(),
         place: ticket.clone(),
         value: String::new(),
@@ -161,7 +161,7 @@ fn sample_ops(kind: LineKind, fenced: bool) -> Vec<Op> {
     [
         acquire,
         work,
-        LineOp::Release {
+        WaitQueueOp::Release {
             kind,
             name,
             place: ticket,
@@ -171,10 +171,10 @@ fn sample_ops(kind: LineKind, fenced: bool) -> Vec<Op> {
     .into()
 }
 
-impl Asks for PlannedLock {
+impl PlannedKind for PlannedLock {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source::new(
-            LineKind::Lock,
+            WaitQueueKind::Lock,
             self.options.clone(),
             client,
             name,
@@ -182,10 +182,10 @@ impl Asks for PlannedLock {
     }
 }
 
-impl Asks for PlannedElection {
+impl PlannedKind for PlannedElection {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         source(Source::new(
-            LineKind::Election,
+            WaitQueueKind::Election,
             self.options.clone(),
             client,
             name,
@@ -194,11 +194,11 @@ impl Asks for PlannedElection {
 }
 
 /// Returns the name of lock or election number `i`, without a tag.
-fn base_name(kind: LineKind, i: u64) -> String {
+fn base_name(kind: WaitQueueKind, i: u64) -> String {
     match (kind, i) {
-        (LineKind::Lock, i) => format!("lock-{i}"),
-        (LineKind::Election, 1) => "leader".to_string(),
-        (LineKind::Election, i) => format!("leader-{i}"),
+        (WaitQueueKind::Lock, i) => format!("lock-{i}"),
+        (WaitQueueKind::Election, 1) => "leader".to_string(),
+        (WaitQueueKind::Election, i) => format!("leader-{i}"),
     }
 }
 
@@ -222,7 +222,7 @@ enum Phase {
 /// The operation generator of one client. It models an agent `Node { ID, Status }`, whose id is
 /// `client_name` and whose status is `phase`.
 struct Source {
-    kind: LineKind,
+    kind: WaitQueueKind,
     workload: PlannedQueueOptions,
     client_name: String,
     client: u32,
@@ -233,7 +233,7 @@ struct Source {
 }
 
 impl Source {
-    fn new(kind: LineKind, workload: PlannedQueueOptions, client: u32, name: &str) -> Source {
+    fn new(kind: WaitQueueKind, workload: PlannedQueueOptions, client: u32, name: &str) -> Source {
         Source {
             kind,
             workload,
@@ -260,21 +260,21 @@ impl Source {
         tag + &base_name(self.kind, i)
     }
 
-    fn holder_op(&self, rng: &mut SeededStream, name: String, ticket: Ticket) -> LineOp {
+    fn holder_op(&self, rng: &mut SeededStream, name: String, ticket: Ticket) -> WaitQueueOp {
         let (kind, fenced) = (self.kind, self.workload.fenced);
         match rng.below(10) {
-            0 if kind == LineKind::Election => LineOp::Proclaim {
+            0 if kind == WaitQueueKind::Election => WaitQueueOp::Proclaim {
                 name,
                 place: ticket,
                 value: self.unique_value(),
             },
-            1 if kind == LineKind::Election => LineOp::Leader { name },
-            _ if u64::from(self.writes_done) >= rng.in_range(1..=6) => LineOp::Release {
+            1 if kind == WaitQueueKind::Election => WaitQueueOp::Leader { name },
+            _ if u64::from(self.writes_done) >= rng.in_range(1..=6) => WaitQueueOp::Release {
                 kind,
                 name,
                 place: ticket,
             },
-            _ => LineOp::Work {
+            _ => WaitQueueOp::Work {
                 name,
                 place: ticket,
                 value: self.unique_value(),
@@ -288,20 +288,20 @@ impl squall_scenario::workloads::Source for Source {
     type Ask = Op;
     type Answer = Output;
 
-    fn next(&mut self) -> Option<(Pace, Op)> {
+    fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
         let mut rng = stream(
             self.workload.seed,
             &format!("{} op {}", self.client, self.ordinal),
         );
-        let pace = Pace::AfterLast(self.workload.think.0.draw(&mut rng));
+        let pace = OpTiming::AfterLast(self.workload.think.0.draw(&mut rng));
         let kind = self.kind;
         let random_queue = self.queue_name(rng.in_range(1..=self.workload.names.0));
         let op = match self.phase.clone() {
-            Phase::NoLease if kind == LineKind::Election && rng.ratio(1, 4) => {
+            Phase::NoLease if kind == WaitQueueKind::Election && rng.ratio(1, 4) => {
                 match rng.ratio(1, 2) {
-                    true => Op::Line(LineOp::Leader { name: random_queue }),
-                    false => Op::Line(LineOp::Observe {
+                    true => Op::Line(WaitQueueOp::Leader { name: random_queue }),
+                    false => Op::Line(WaitQueueOp::Observe {
                         name: random_queue,
                         lasts_ms: rng.in_range(200..=2000),
                     }),
@@ -319,12 +319,12 @@ impl squall_scenario::workloads::Source for Source {
                     name: Some(name.clone()),
                     tries: tries + 1,
                 };
-                let value = if kind == LineKind::Election {
+                let value = if kind == WaitQueueKind::Election {
                     self.unique_value()
                 } else {
                     String::new()
                 };
-                Op::Line(LineOp::Acquire {
+                Op::Line(WaitQueueOp::Acquire {
                     kind,
                     name,
                     lease,
@@ -339,7 +339,7 @@ impl squall_scenario::workloads::Source for Source {
     }
 
     fn probe(&self) -> Op {
-        Op::Line(LineOp::Leader {
+        Op::Line(WaitQueueOp::Leader {
             name: self.queue_name(1),
         })
     }
@@ -357,8 +357,8 @@ impl squall_scenario::workloads::Source for Source {
             },
             (Op::Lease(LeaseOp::Revoke { .. }), ..) => Phase::NoLease,
             (
-                Op::Line(LineOp::Acquire { name, .. }),
-                Output::Line(LineOutput::Held { place: ticket }),
+                Op::Line(WaitQueueOp::Acquire { name, .. }),
+                Output::Line(WaitQueueOutput::Held { place: ticket }),
                 _,
             ) => {
                 self.writes_done = 0;
@@ -368,18 +368,18 @@ impl squall_scenario::workloads::Source for Source {
                 }
             }
             (
-                Op::Line(LineOp::Work { .. }),
-                Output::Line(LineOutput::Worked { yes: true }),
+                Op::Line(WaitQueueOp::Work { .. }),
+                Output::Line(WaitQueueOutput::Worked { yes: true }),
                 phase,
             ) => {
                 self.writes_done += 1;
                 phase
             }
-            (Op::Line(LineOp::Work { place: ticket, .. }), ..) => Phase::Revoking {
+            (Op::Line(WaitQueueOp::Work { place: ticket, .. }), ..) => Phase::Revoking {
                 lease: ticket.lease,
             },
             // Sometimes revoke the lease after releasing the ticket.
-            (Op::Line(LineOp::Release { place: ticket, .. }), ..) => {
+            (Op::Line(WaitQueueOp::Release { place: ticket, .. }), ..) => {
                 match self.ordinal.is_multiple_of(3) {
                     true => Phase::Revoking {
                         lease: ticket.lease,
@@ -400,14 +400,15 @@ impl squall_scenario::workloads::Source for Source {
             (Op::Lease(LeaseOp::Revoke { .. }), _) => Phase::NoLease,
             // The client may have joined the queue anyway. It retries, and after three attempts
             // leaves the queue by revoking its lease.
-            (Op::Line(LineOp::Acquire { .. }), Phase::Waiting { lease, tries, .. })
+            (Op::Line(WaitQueueOp::Acquire { .. }), Phase::Waiting { lease, tries, .. })
                 if tries >= 3 =>
             {
                 Phase::Revoking { lease }
             }
             (
                 Op::Line(
-                    LineOp::Release { place: ticket, .. } | LineOp::Proclaim { place: ticket, .. },
+                    WaitQueueOp::Release { place: ticket, .. }
+                    | WaitQueueOp::Proclaim { place: ticket, .. },
                 ),
                 _,
             ) => Phase::Revoking {
@@ -423,8 +424,8 @@ mod tests {
     use super::*;
     use crate::ops::spans_shards;
     use squall_scenario::{
-        Size,
-        language::{Arguments, nothing_given},
+        RunSize,
+        language::{Arguments, default_arguments},
         workloads::Source as _,
     };
 
@@ -436,34 +437,38 @@ mod tests {
                 ttl: *ttl,
             }),
             Op::Lease(_) => Output::Lease(LeaseOutput::Revoked),
-            Op::Line(LineOp::Acquire { name, lease, .. }) => {
+            Op::Line(WaitQueueOp::Acquire { name, lease, .. }) => {
                 let ticket = Ticket {
                     key: format!("{name}/{lease}"),
                     token: revision,
                     lease: *lease,
                 };
-                Output::Line(LineOutput::Held { place: ticket })
+                Output::Line(WaitQueueOutput::Held { place: ticket })
             }
-            Op::Line(LineOp::Work { .. }) => Output::Line(LineOutput::Worked { yes: true }),
-            Op::Line(LineOp::Proclaim { .. }) => Output::Line(LineOutput::Proclaimed),
-            Op::Line(LineOp::Release { .. }) => Output::Line(LineOutput::Released),
-            Op::Line(LineOp::Leader { .. }) => Output::Line(LineOutput::Led { leader: None }),
-            _ => Output::Line(LineOutput::Observed),
+            Op::Line(WaitQueueOp::Work { .. }) => {
+                Output::Line(WaitQueueOutput::Worked { yes: true })
+            }
+            Op::Line(WaitQueueOp::Proclaim { .. }) => Output::Line(WaitQueueOutput::Proclaimed),
+            Op::Line(WaitQueueOp::Release { .. }) => Output::Line(WaitQueueOutput::Released),
+            Op::Line(WaitQueueOp::Leader { .. }) => {
+                Output::Line(WaitQueueOutput::Led { leader: None })
+            }
+            _ => Output::Line(WaitQueueOutput::Observed),
         }
     }
 
     #[test]
     fn clients_cycle_through_every_operation() {
-        for kind in [LineKind::Lock, LineKind::Election] {
+        for kind in [WaitQueueKind::Lock, WaitQueueKind::Election] {
             let line = QueueOptions {
                 clients: Number(1),
                 names: Number(2),
-                ..nothing_given()
+                ..default_arguments()
             };
-            let line = line.resolve(&Draws::new(
+            let line = line.resolve(&PlanRng::new(
                 3,
                 "line".to_string(),
-                Size {
+                RunSize {
                     nodes: 3,
                     clients: 1,
                     sharded: false,
@@ -484,8 +489,10 @@ mod tests {
             }
             let seen: Vec<&str> = seen.iter().map(String::as_str).collect();
             match kind {
-                LineKind::Lock => assert_eq!(seen, ["grant", "lock", "revoke", "unlock", "work"]),
-                LineKind::Election => {
+                WaitQueueKind::Lock => {
+                    assert_eq!(seen, ["grant", "lock", "revoke", "unlock", "work"])
+                }
+                WaitQueueKind::Election => {
                     assert_eq!(
                         seen,
                         [
@@ -501,25 +508,25 @@ mod tests {
     #[test]
     fn sharded_names_get_a_tag_that_keeps_fenced_work_in_one_shard() {
         let name_of = |given: QueueOptions, sharded: bool| {
-            let planned = given.resolve(&Draws::new(
+            let planned = given.resolve(&PlanRng::new(
                 3,
                 "line".to_string(),
-                Size {
+                RunSize {
                     nodes: 3,
                     clients: 1,
                     sharded,
                 },
             ));
-            Source::new(LineKind::Lock, planned, 1, "c1").queue_name(1)
+            Source::new(WaitQueueKind::Lock, planned, 1, "c1").queue_name(1)
         };
         let tagged = QueueOptions {
             tag: Tag(Some(AnyKey("a".into()))),
-            ..nothing_given()
+            ..default_arguments()
         };
         assert_eq!(
             [
-                name_of(nothing_given(), false),
-                name_of(nothing_given(), true)
+                name_of(default_arguments(), false),
+                name_of(default_arguments(), true)
             ],
             ["lock-1", "{line}lock-1"]
         );
@@ -533,7 +540,7 @@ mod tests {
                 token: 1,
                 lease: LeaseId(1),
             };
-            spans_shards(&Op::Line(LineOp::Work {
+            spans_shards(&Op::Line(WaitQueueOp::Work {
                 name,
                 place: ticket,
                 value: String::new(),

@@ -4,11 +4,11 @@
 //! older one. Some follow a single key, and some filter out puts or deletes. This workload does not
 //! write, so combine it with one that does, such as `kv`.
 
-use crate::ops::{Answer, Kind as EventKind, Op, Output, stream};
+use crate::ops::{Answer, ChangeKind as EventKind, Op, Output, stream};
 use squall_scenario::{
     language::arguments,
-    values::{Each, Number, Prefix, Seed, Span, format_duration},
-    workloads::{Asks, Clients, Kind, OpSource, Pace, asks, source},
+    values::{Number, Prefix, SampledSpan, Seed, Span, format_duration},
+    workloads::{Clients, Kind, OpSource, OpTiming, PlannedKind, asks, source},
 };
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ arguments! {
         /// key prefix to watch; with kv/, one watch in four follows a single key
         prefix: Prefix = Prefix(PREFIX.to_string()),
         /// duration of each watch; at most 4s
-        lasts as "duration": Each = Each(Span::millis(500, 3_000)),
+        lasts as "duration": SampledSpan = SampledSpan(Span::millis(500, 3_000)),
         /// whether clients request progress notifications
         progress: bool = true,
         /// seed for generating operations; set in plans
@@ -29,7 +29,7 @@ arguments! {
     check |it, check| {
         if it.lasts.0.max > MAX_DURATION {
             let max = format_duration(MAX_DURATION);
-            check.wrong("lasts", format!("`duration` must be at most {max}"));
+            check.error("lasts", format!("`duration` must be at most {max}"));
         }
     }
 }
@@ -51,7 +51,7 @@ impl Kind for Watch {
     const EXAMPLE: &'static str = "watch: { clients: 3, prefix: kv/, duration: 500ms..2s }";
 
     fn clients(&self) -> u32 {
-        self.clients.small()
+        self.clients.to_u32()
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
@@ -67,7 +67,7 @@ impl Kind for Watch {
     }
 }
 
-impl Asks for PlannedWatch {
+impl PlannedKind for PlannedWatch {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
         source(Source::new(self.clone(), client))
     }
@@ -96,7 +96,7 @@ impl squall_scenario::workloads::Source for Source {
     type Ask = Op;
     type Answer = Output;
 
-    fn next(&mut self) -> Option<(Pace, Op)> {
+    fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
         let mut rng = stream(
             self.workload.seed,
@@ -126,7 +126,7 @@ impl squall_scenario::workloads::Source for Source {
             _ => None,
         };
         Some((
-            Pace::AfterLast(pause),
+            OpTiming::AfterLast(pause),
             Op::Watch {
                 prefix,
                 from,

@@ -11,13 +11,13 @@ use super::{
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{
-    Act, ClientId, Compare, CompletedOp, Op, OpEnd, OpId, Output, SeededStream, SimTime,
+    ClientId, Compare, CompletedOp, Op, OpEnd, OpId, Output, SeededStream, SimTime, TxnStep,
 };
-use squall_linear::{CallId, Case, replay, unlimited};
+use squall_linear::{CallId, ErasedHistory, replay, unlimited};
 
 /// The result of checking one random history with every engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Round {
+pub struct DifferentialResult {
     /// Whether the history is linearizable.
     pub legal: bool,
     /// Whether the single-pass replay reached a verdict.
@@ -61,15 +61,15 @@ fn random_op(rng: &mut SeededStream, id: usize, values: &[String]) -> Op {
                 holds: some_value(rng),
             }];
             let then = vec![
-                Act::Put {
+                TxnStep::Put {
                     key: "k1".into(),
                     value: value(id, 1),
                 },
-                Act::Delete { key: "k2".into() },
-                Act::Get { key: "k1".into() },
+                TxnStep::Delete { key: "k2".into() },
+                TxnStep::Get { key: "k1".into() },
             ];
             let otherwise = if rng.ratio(1, 2) {
-                vec![Act::Put {
+                vec![TxnStep::Put {
                     key: "k3".into(),
                     value: value(id, 2),
                 }]
@@ -156,7 +156,7 @@ fn random_history(rng: &mut SeededStream) -> Vec<CompletedOp> {
 
 /// Returns whether the generic search finds a linearization.
 pub(super) fn has_generic_order(ops: &[CompletedOp]) -> bool {
-    Case::new(&Store, store_calls(ops))
+    ErasedHistory::new(&Store, store_calls(ops))
         .decide(false, &mut unlimited)
         .is_linearizable()
 }
@@ -227,7 +227,7 @@ fn verify_proof(ops: &[CompletedOp], none: &OutOfModel) -> Result<(), String> {
 ///
 /// # Errors
 /// If the engines disagree. The message contains their results and the history.
-pub fn differential(rng: &mut SeededStream) -> Result<Round, String> {
+pub fn differential(rng: &mut SeededStream) -> Result<DifferentialResult, String> {
     let ops = random_history(rng);
     let none = OutOfModel::default();
     let found = search(&ops, &none, false, &mut unlimited);
@@ -254,7 +254,7 @@ pub fn differential(rng: &mut SeededStream) -> Result<Round, String> {
         .filter(|op| op.output().is_some_and(|o| modified(&op.ask, o)))
         .count() as u64;
     let last = ops.iter().filter_map(|op| op.position).max().unwrap_or(1);
-    Ok(Round {
+    Ok(DifferentialResult {
         legal,
         quickly: quickly != Err(ReplayFailure::Unsure),
         gaps: last.saturating_sub(claimed + 1),

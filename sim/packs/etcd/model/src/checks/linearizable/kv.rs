@@ -8,14 +8,16 @@ use super::{
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{CompletedOp, OpId};
-use squall_linear::{CallId, Case, Counterexample, Decision, Found, Judged, Options};
+use squall_linear::{
+    CallId, CheckResult, Counterexample, Decision, ErasedHistory, HistoryVerdict, Options,
+};
 
 /// Checks key-value operations for linearizability as one store, using revisions if every response
 /// has one.
-pub fn judge_kv(ops: &[CompletedOp], options: &mut Options<'_>) -> Judged {
+pub fn check_kv(ops: &[CompletedOp], options: &mut Options<'_>) -> CheckResult {
     let out_of_model = OutOfModel::of(ops);
     let modelled = out_of_model.modelled_ops(ops);
-    let result = |verdict| Judged {
+    let result = |verdict| CheckResult {
         calls: modelled.len(),
         keys: 1,
         verdict,
@@ -28,16 +30,16 @@ pub fn judge_kv(ops: &[CompletedOp], options: &mut Options<'_>) -> Judged {
         let found = match revision::check_history(&modelled, &out_of_model, &mut *options.watchdog)
         {
             Ok(fills) if options.order => {
-                (options.found)(&result(Found::Linearizable(vec![])));
+                (options.found)(&result(HistoryVerdict::Linearizable(vec![])));
                 let order = revision::order(&modelled, &fills)
                     .iter()
                     .map(|id| CallId(id.0))
                     .collect();
-                Found::Linearizable(vec![(None, order)])
+                HistoryVerdict::Linearizable(vec![(None, order)])
             }
-            Ok(_) => Found::Linearizable(vec![]),
-            Err(CheckFailure::Unknown(why)) => Found::Unknown(why),
-            Err(CheckFailure::Invalid(conflict)) => Found::Not(explain(
+            Ok(_) => HistoryVerdict::Linearizable(vec![]),
+            Err(CheckFailure::Unknown(why)) => HistoryVerdict::Unknown(why),
+            Err(CheckFailure::Invalid(conflict)) => HistoryVerdict::Not(explain(
                 &modelled,
                 &out_of_model,
                 *conflict,
@@ -47,18 +49,20 @@ pub fn judge_kv(ops: &[CompletedOp], options: &mut Options<'_>) -> Judged {
         };
         return result(found);
     }
-    let case = Case::new(&Store, store_calls(&modelled));
+    let case = ErasedHistory::new(&Store, store_calls(&modelled));
     result(match case.decide(options.order, &mut *options.watchdog) {
-        Decision::Linearizable(order) => Found::Linearizable(vec![(None, order)]),
+        Decision::Linearizable(order) => HistoryVerdict::Linearizable(vec![(None, order)]),
         Decision::Stuck(stuck) => {
-            (options.found)(&result(Found::Not(Box::new(case.ended(&stuck)))));
-            Found::Not(Box::new(case.explain(
+            (options.found)(&result(HistoryVerdict::Not(Box::new(
+                case.counterexample(&stuck),
+            ))));
+            HistoryVerdict::Not(Box::new(case.explain(
                 &stuck,
                 options.explain,
                 &mut *options.may_explain,
             )))
         }
-        Decision::Unknown { at, events } => Found::Unknown(format!(
+        Decision::Unknown { at, events } => HistoryVerdict::Unknown(format!(
             "everything before the return of call {at} is linearizable ({events} events)"
         )),
     })
@@ -69,7 +73,7 @@ fn explain(
     out_of_model: &OutOfModel,
     conflict: Contradiction,
     options: &mut Options<'_>,
-    result: &dyn Fn(Found) -> Judged,
+    result: &dyn Fn(HistoryVerdict) -> CheckResult,
 ) -> Box<Counterexample> {
     let call_id = |id: &OpId| CallId(id.0);
     let mut why = Box::new(Counterexample {
@@ -91,12 +95,12 @@ fn explain(
         surviving: vec![],
     });
     if options.explain != squall_linear::Effort::Nothing {
-        (options.found)(&result(Found::Not(why.clone())));
+        (options.found)(&result(HistoryVerdict::Not(why.clone())));
         let explanation = revision::explanation(ops, out_of_model, &conflict);
         (why.states, why.states_in_all) = (explanation.states, explanation.states_in_all);
         why.open = explanation.open.iter().map(call_id).collect();
         why.why.extend(explanation.why);
-        (options.found)(&result(Found::Not(why.clone())));
+        (options.found)(&result(HistoryVerdict::Not(why.clone())));
         let MinimalCore {
             calls,
             relaxed,
@@ -119,7 +123,7 @@ fn explain(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::generate::{Spec, generate};
+    use crate::checks::generate::{HistorySpec, generate};
     use crate::ops::{Entry, OpEnd, Output, View};
 
     #[test]
@@ -134,7 +138,7 @@ mod tests {
     }
 
     fn stop_at_each_poll(ops: u64, polls: u32) {
-        let spec = Spec {
+        let spec = HistorySpec {
             ops,
             clients: 10,
             keys: 10,
@@ -157,24 +161,28 @@ mod tests {
                 polled.set(polled.get() + 1);
                 polled.get() < n
             };
-            let found = |result: &Judged| reported = Some(matches!(result.verdict, Found::Not(_)));
-            let verdict = judge_kv(
+            let found = |result: &CheckResult| {
+                reported = Some(matches!(result.verdict, HistoryVerdict::Not(_)))
+            };
+            let verdict = check_kv(
                 ops,
                 &mut Options {
                     order: true,
-                    ..Options::with(request, request, found)
+                    ..Options::with_callbacks(request, request, found)
                 },
             )
             .verdict;
             (verdict, reported, polled.get())
         };
         let (unstopped, ..) = check(&good, u32::MAX);
-        assert!(matches!(unstopped, Found::Linearizable(orders) if !orders[0].1.is_empty()));
+        assert!(
+            matches!(unstopped, HistoryVerdict::Linearizable(orders) if !orders[0].1.is_empty())
+        );
         let (mut unknown, mut early) = (0, 0);
         for n in 1..polls {
             let (verdict, reported, polled) = check(&good, n);
             match verdict {
-                Found::Unknown(why) => {
+                HistoryVerdict::Unknown(why) => {
                     assert!(
                         reported.is_none()
                             && why.contains("every earlier response is linearizable"),
@@ -183,13 +191,13 @@ mod tests {
                     unknown += 1;
                 }
                 other => assert!(
-                    matches!(other, Found::Linearizable(_)) && reported == Some(false),
+                    matches!(other, HistoryVerdict::Linearizable(_)) && reported == Some(false),
                     "{n}, {polled}: {other:?}"
                 ),
             }
             match check(&bad, n) {
-                (Found::Unknown(_), reported, _) => assert_eq!(reported, None, "{n}"),
-                (Found::Not(why), reported, _) => {
+                (HistoryVerdict::Unknown(_), reported, _) => assert_eq!(reported, None, "{n}"),
+                (HistoryVerdict::Not(why), reported, _) => {
                     assert!(
                         reported == Some(true) && !why.why.is_empty() && !why.states.is_empty(),
                         "{n}: {why:?}"
@@ -219,7 +227,7 @@ mod tests {
     }
 
     fn valid_history(ops: u64) -> Vec<CompletedOp> {
-        let spec = Spec {
+        let spec = HistorySpec {
             ops,
             clients: 10,
             keys: 20,
@@ -241,7 +249,7 @@ mod tests {
             panic!()
         };
         *value = Some("unwritten".into());
-        let Found::Not(why) = judge_kv(&bad, &mut Options::default()).verdict else {
+        let HistoryVerdict::Not(why) = check_kv(&bad, &mut Options::default()).verdict else {
             panic!("the violation was not found")
         };
         assert_eq!(
@@ -263,7 +271,7 @@ mod tests {
         let mut never = kvs[0].clone();
         never.key = "kz".into();
         kvs.push(never);
-        let Found::Not(why) = judge_kv(&bad, &mut Options::default()).verdict else {
+        let HistoryVerdict::Not(why) = check_kv(&bad, &mut Options::default()).verdict else {
             panic!("the violation was not found")
         };
         assert_eq!(

@@ -5,7 +5,7 @@
 //! respects real time exactly if no operation's revision is below its floor, and no write's
 //! revision equals its floor.
 
-use crate::ops::{Act, CompletedOp, Op, OpEnd, Output};
+use crate::ops::{CompletedOp, Op, OpEnd, Output, TxnStep};
 use hashbrown::{HashTable, hash_table::Entry};
 use rustc_hash::FxHasher;
 use std::hash::Hasher;
@@ -299,7 +299,7 @@ impl Log {
 
     fn steps(
         &mut self,
-        acts: &[Act],
+        acts: &[TxnStep],
         results: &[Output],
         has_results: bool,
     ) -> Result<Vec<Step>, DoesNotFit> {
@@ -310,31 +310,31 @@ impl Log {
         for (i, act) in acts.iter().enumerate() {
             let key = self.key(act.key())?;
             let step = match (act, results.get(i)) {
-                (Act::Get { .. }, Some(Output::Got { value })) => Step {
+                (TxnStep::Get { .. }, Some(Output::Got { value })) => Step {
                     kind: Kind::Get,
                     key,
                     value: NONE,
                     result: self.value(value.as_deref())?,
                 },
-                (Act::Get { .. }, None) => Step {
+                (TxnStep::Get { .. }, None) => Step {
                     kind: Kind::Get,
                     key,
                     value: NONE,
                     result: NONE,
                 },
-                (Act::Put { value, .. }, Some(Output::Done) | None) => Step {
+                (TxnStep::Put { value, .. }, Some(Output::Done) | None) => Step {
                     kind: Kind::Put,
                     key,
                     value: self.value(Some(value))?,
                     result: NONE,
                 },
-                (Act::Delete { .. }, Some(Output::Deleted { count })) => Step {
+                (TxnStep::Delete { .. }, Some(Output::Deleted { count })) => Step {
                     kind: Kind::Delete,
                     key,
                     value: NONE,
                     result: u32::try_from(*count).map_err(|_| DoesNotFit)?,
                 },
-                (Act::Delete { .. }, None) => Step {
+                (TxnStep::Delete { .. }, None) => Step {
                     kind: Kind::Delete,
                     key,
                     value: NONE,

@@ -10,7 +10,7 @@
 //! revision 6 or 7.
 
 use super::store::{State, modified};
-use crate::ops::{Act, Changes as _, CompletedOp, Op, Output};
+use crate::ops::{Changes as _, CompletedOp, Op, Output, TxnStep};
 use squall_collections::{Lookup, LookupSet};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -125,13 +125,13 @@ impl<'o> Lookahead<'o> {
                         continue;
                     }
                     match (step, result) {
-                        (Act::Get { key }, Output::Got { value }) => {
+                        (TxnStep::Get { key }, Output::Got { value }) => {
                             self.record_value(key, at, value.as_deref())
                         }
-                        (Act::Delete { key }, Output::Deleted { count: 0 }) => {
+                        (TxnStep::Delete { key }, Output::Deleted { count: 0 }) => {
                             self.record(key, at, Seen::Absent)
                         }
-                        (Act::Delete { key }, Output::Deleted { .. }) => {
+                        (TxnStep::Delete { key }, Output::Deleted { .. }) => {
                             self.record(key, at, Seen::Present)
                         }
                         _ => {}

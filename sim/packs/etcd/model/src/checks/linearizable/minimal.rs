@@ -15,7 +15,7 @@ use super::{
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Changes as _, CompletedOp, Op, OpEnd, OpId, Output};
 use squall_collections::LookupSet;
-use squall_linear::{CallId, Progress, Surviving, frontier::Watchdog};
+use squall_linear::{CallId, PartialLinearization, Progress, frontier::Watchdog};
 use std::collections::BTreeSet;
 
 /// The work limits for a minimization.
@@ -58,7 +58,7 @@ pub(super) struct MinimalCore {
     /// Whether the minimization finished, so that no single call can be removed.
     pub(super) one_minimal: bool,
     /// A linearization of all calls except the last, if there is one.
-    pub(super) surviving: Option<Surviving>,
+    pub(super) surviving: Option<PartialLinearization>,
 }
 
 /// Finds a small non-linearizable subset of `ops`, starting from the `conflicting` operations.
@@ -249,7 +249,7 @@ impl SubsetChecker<'_, '_> {
 
     /// Returns the revision order of `kept` without the call that returned last, if those calls are
     /// linearizable.
-    fn surviving(&mut self, kept: &[usize]) -> Option<Surviving> {
+    fn surviving(&mut self, kept: &[usize]) -> Option<PartialLinearization> {
         let last = kept.iter().copied().max_by_key(|i| self.ops[*i].ended_at)?;
         let others: Vec<usize> = kept.iter().copied().filter(|i| *i != last).collect();
         if others.is_empty() || self.budget.operations == 0 {
@@ -267,7 +267,7 @@ impl SubsetChecker<'_, '_> {
             .into_iter()
             .map(|id| CallId(id.0))
             .collect();
-        Some(Surviving {
+        Some(PartialLinearization {
             order,
             leaves: format!("revision {revision}"),
         })

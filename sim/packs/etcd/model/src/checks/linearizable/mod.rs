@@ -33,8 +33,9 @@ mod reader;
 mod revision;
 mod store;
 
-pub use differential::{Round, differential};
-pub use kv::judge_kv;
+pub use crate::compat::checks_linearizable::*;
+pub use differential::{DifferentialResult, differential};
+pub use kv::check_kv;
 pub use reader::{Columns, read_columns};
 pub use store::{State as StoreState, Store};
 
@@ -45,8 +46,9 @@ use crate::ops::{Answer, CompletedOp, Op, OpEnd, OpId, Output, View};
 use minimal::{Effort, MinimalCore, minimize};
 use revision::{CheckFailure, Contradiction};
 use squall_linear::{
-    Call, CallId, CallOf, Case, Counterexample, Decision, Opaque, Progress, RawCall, RawEnd,
-    RawHistory, Register, RegisterAnswer, RegisterAsk, Stuck, Value, unlimited,
+    Call, CallId, CallOf, Counterexample, Decision, ErasedHistory, NotLinearizable, Opaque,
+    Progress, RawCall, RawHistory, RawOutcome, Register, RegisterOp, RegisterResponse, Value,
+    unlimited,
 };
 use std::collections::BTreeMap;
 
@@ -76,9 +78,13 @@ fn check(view: &View<'_>) -> Verdict {
     let all = view.ops();
     let out_of_model = OutOfModel::in_view(view);
     let mut ops = out_of_model.modelled_ops(all);
-    if !view.as_of().is_empty() {
+    if !view.historical_reads().is_empty() {
         let ops = ops.to_mut();
-        ops.extend(out_of_model.modelled_ops(view.as_of()).into_owned());
+        ops.extend(
+            out_of_model
+                .modelled_ops(view.historical_reads())
+                .into_owned(),
+        );
         ops.sort_by_key(|op| op.invoked_at);
     }
     let spans_keys = |op: &CompletedOp| {
@@ -141,7 +147,7 @@ fn minimized_witness(
 
 /// Converts operations to the input of the generic models. A get, put or cas becomes a register's
 /// read, write or cas.
-pub fn raw(ops: &[CompletedOp]) -> RawHistory {
+pub fn raw_history(ops: &[CompletedOp]) -> RawHistory {
     let held = |value: &Option<String>| value.as_deref().map_or(Value::Nil, Value::text);
     let call = |op: &CompletedOp| {
         let (kind, key, input) = match &op.ask {
@@ -156,12 +162,12 @@ pub fn raw(ops: &[CompletedOp]) -> RawHistory {
             other => (other.verb(), None, Value::text(&other.to_string())),
         };
         let end = match &op.end {
-            OpEnd::Open => RawEnd::Unknown,
-            OpEnd::Fail(_) => RawEnd::Failed(None),
-            OpEnd::Ok(_, Output::Got { value }) => RawEnd::Ok(Some(held(value))),
-            OpEnd::Ok(_, Output::Swapped { yes }) => RawEnd::Ok(Some(Value::Bool(*yes))),
-            OpEnd::Ok(_, Output::Done) => RawEnd::Ok(None),
-            OpEnd::Ok(_, output) => RawEnd::Ok(Some(Value::text(&output.to_string()))),
+            OpEnd::Open => RawOutcome::Unknown,
+            OpEnd::Fail(_) => RawOutcome::Failed(None),
+            OpEnd::Ok(_, Output::Got { value }) => RawOutcome::Ok(Some(held(value))),
+            OpEnd::Ok(_, Output::Swapped { yes }) => RawOutcome::Ok(Some(Value::Bool(*yes))),
+            OpEnd::Ok(_, Output::Done) => RawOutcome::Ok(None),
+            OpEnd::Ok(_, output) => RawOutcome::Ok(Some(Value::text(&output.to_string()))),
         };
         let ended = match op.end {
             OpEnd::Ok(at, _) | OpEnd::Fail(at) => at.0,
@@ -192,7 +198,7 @@ fn in_bounds(progress: Progress) -> bool {
 
 /// Checks the whole store as one object, for multi-key operations without revisions.
 fn check_store(ops: &[CompletedOp]) -> Verdict {
-    let case = Case::new(&Store, store_calls(ops));
+    let case = ErasedHistory::new(&Store, store_calls(ops));
     match case.decide(false, &mut in_bounds) {
         Decision::Linearizable(_) => Verdict::Valid,
         Decision::Unknown { at, .. } => Verdict::Unknown(format!(
@@ -223,7 +229,7 @@ fn check_keys(ops: &[CompletedOp]) -> Verdict {
                 op.output().map(|output| register_response(&op.ask, output)),
             )
         });
-        let case = Case::new(&register, calls);
+        let case = ErasedHistory::new(&register, calls);
         match case.decide(false, &mut in_bounds) {
             Decision::Linearizable(_) => {}
             Decision::Unknown { .. } => {
@@ -248,13 +254,13 @@ fn value(held: Option<&str>) -> Value {
 }
 
 /// Converts a single-key operation to a register request.
-fn register_request(op: &Op) -> RegisterAsk<Value> {
+fn register_request(op: &Op) -> RegisterOp<Value> {
     match op {
-        Op::Get { .. } => RegisterAsk::Read,
-        Op::Put { value, .. } => RegisterAsk::Write(Value::text(value)),
+        Op::Get { .. } => RegisterOp::Read,
+        Op::Put { value, .. } => RegisterOp::Write(Value::text(value)),
         Op::Cas {
             expect, value: to, ..
-        } => RegisterAsk::Cas {
+        } => RegisterOp::Cas {
             from: value(expect.as_deref()),
             to: Value::text(to),
         },
@@ -277,11 +283,11 @@ fn register_request(op: &Op) -> RegisterAsk<Value> {
 
 /// Converts a response to a register response. One that no register can return becomes a mismatched
 /// response, which the search rejects.
-fn register_response(request: &Op, output: &Output) -> RegisterAnswer<Value> {
+fn register_response(request: &Op, output: &Output) -> RegisterResponse<Value> {
     match output {
-        Output::Got { value: held } => RegisterAnswer::Holds(value(held.as_deref())),
-        Output::Done => RegisterAnswer::Written,
-        Output::Swapped { yes } => RegisterAnswer::Swapped(*yes),
+        Output::Got { value: held } => RegisterResponse::Holds(value(held.as_deref())),
+        Output::Done => RegisterResponse::Written,
+        Output::Swapped { yes } => RegisterResponse::Swapped(*yes),
         Output::Deleted { .. }
         | Output::Ranged { .. }
         | Output::Txn { .. }
@@ -298,11 +304,11 @@ fn register_response(request: &Op, output: &Output) -> RegisterAnswer<Value> {
 }
 
 /// Returns a register response that is never valid for `request`.
-fn mismatched_response(request: &Op) -> RegisterAnswer<Value> {
+fn mismatched_response(request: &Op) -> RegisterResponse<Value> {
     if matches!(request, Op::Get { .. }) {
-        RegisterAnswer::Written
+        RegisterResponse::Written
     } else {
-        RegisterAnswer::Holds(Value::Nil)
+        RegisterResponse::Holds(Value::Nil)
     }
 }
 
@@ -343,7 +349,7 @@ fn store_calls(ops: &[CompletedOp]) -> Vec<CallOf<Store>> {
     })
 }
 
-fn counterexample(case: &Case<'_>, stuck: &Stuck<Opaque>) -> Counterexample {
+fn counterexample(case: &ErasedHistory<'_>, stuck: &NotLinearizable<Opaque>) -> Counterexample {
     case.explain(stuck, squall_linear::Effort::Bounded, &mut unlimited)
 }
 
@@ -574,7 +580,7 @@ mod tests {
             if let Verdict::Invalid(witness) = &verdict {
                 witness.kind.to_string()
             } else {
-                verdict.word().to_string()
+                verdict.as_str().to_string()
             }
         };
         let remove = || {

@@ -416,8 +416,8 @@ mod tests {
     use squall_history::{View, write_jsonl};
     use squall_judge::check_all;
 
-    fn spec(seed: u64, unknown_per_mille: u64) -> generate::Spec {
-        generate::Spec {
+    fn spec(seed: u64, unknown_per_mille: u64) -> generate::HistorySpec {
+        generate::HistorySpec {
             ops: 2_000,
             clients: 7,
             keys: 9,

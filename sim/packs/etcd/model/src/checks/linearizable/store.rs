@@ -16,8 +16,8 @@
 //! The revision in a response is the store's revision after the call. For a historical read, this
 //! model checks only that revision and not the keys.
 
-use crate::ops::{Act, Answer, KeyValue, Op, Output};
-use squall_linear::{Model, Nature};
+use crate::ops::{Answer, KeyValue, Op, Output, TxnStep};
+use squall_linear::{Model, OpKind};
 use std::{collections::BTreeMap, ops::Bound, sync::Arc};
 
 /// The store at one revision. Clones share their key and value strings.
@@ -106,7 +106,7 @@ impl State {
                 panic!("`{op}` is not a key-value operation")
             }
             Op::Put { key, value } => self.apply_step(
-                &Act::Put {
+                &TxnStep::Put {
                     key: key.clone(),
                     value: value.clone(),
                 },
@@ -114,13 +114,13 @@ impl State {
                 &mut changed,
             ),
             Op::Delete { key } => {
-                self.apply_step(&Act::Delete { key: key.clone() }, next, &mut changed)
+                self.apply_step(&TxnStep::Delete { key: key.clone() }, next, &mut changed)
             }
             Op::Cas { key, expect, value } => {
                 let yes = self.get(key) == expect.as_deref();
                 if yes {
                     self.apply_step(
-                        &Act::Put {
+                        &TxnStep::Put {
                             key: key.clone(),
                             value: value.clone(),
                         },
@@ -154,18 +154,18 @@ impl State {
         output
     }
 
-    fn apply_step(&mut self, step: &Act, revision: u64, changed: &mut bool) -> Output {
+    fn apply_step(&mut self, step: &TxnStep, revision: u64, changed: &mut bool) -> Output {
         match step {
-            Act::Get { key } => Output::Got {
+            TxnStep::Get { key } => Output::Got {
                 value: self.get(key).map(str::to_string),
             },
-            Act::Put { key, value } => {
+            TxnStep::Put { key, value } => {
                 self.keys
                     .insert(key.as_str().into(), (value.as_str().into(), revision));
                 *changed = true;
                 Output::Done
             }
-            Act::Delete { key } => {
+            TxnStep::Delete { key } => {
                 let gone = self.keys.remove(key.as_str()).is_some();
                 *changed |= gone;
                 Output::Deleted {
@@ -223,7 +223,16 @@ impl Model for Store {
     type Input = Op;
     type Output = Answer;
 
+    // Programs written for earlier releases may call the next two methods by their old names.
     fn may_lose_hope(&self) -> bool {
+        self.can_prune()
+    }
+
+    fn nature(&self, input: &Op, response: Option<&Answer>) -> OpKind {
+        self.op_kind(input, response)
+    }
+
+    fn can_prune(&self) -> bool {
         false
     }
 
@@ -241,15 +250,15 @@ impl Model for Store {
         is_valid.then_some(after)
     }
 
-    fn nature(&self, input: &Op, response: Option<&Answer>) -> Nature {
+    fn op_kind(&self, input: &Op, response: Option<&Answer>) -> OpKind {
         let changes = match response {
             None => input.may_write(),
             Some(response) => modified(input, &response.output),
         };
         if changes {
-            Nature::Changes
+            OpKind::Changes
         } else {
-            Nature::Observes
+            OpKind::Observes
         }
     }
 

@@ -4,8 +4,8 @@ use super::queue::violation;
 use crate::{
     checks::Witness,
     ops::{
-        CompletedOp, EntryKind, LeaseId, LeaseOp, LeaseOutput, LineOp, LineOutput, Op, OpEnd,
-        Output, View, work_key,
+        CompletedOp, EntryKind, LeaseId, LeaseOp, LeaseOutput, Op, OpEnd, Output, View,
+        WaitQueueOp, WaitQueueOutput, work_key,
     },
 };
 use squall_collections::Lookup;
@@ -18,12 +18,12 @@ pub(super) fn lost_work(view: &View<'_>, ops: &[CompletedOp]) -> Option<Witness>
         .find(|(_, e)| e.what == EntryKind::FinalReads)?;
     let mut works: Lookup<String, Vec<(&CompletedOp, &str)>> = Lookup::default();
     for op in ops {
-        let Op::Line(LineOp::Work { name, value, .. }) = &op.ask else {
+        let Op::Line(WaitQueueOp::Work { name, value, .. }) = &op.ask else {
             continue;
         };
         if !matches!(
             op.end,
-            OpEnd::Fail(_) | OpEnd::Ok(_, Output::Line(LineOutput::Worked { yes: false }))
+            OpEnd::Fail(_) | OpEnd::Ok(_, Output::Line(WaitQueueOutput::Worked { yes: false }))
         ) {
             works.entry(work_key(name)).or_default().push((op, value));
         }
@@ -78,7 +78,7 @@ pub(super) fn lost_ticket(ops: &[CompletedOp]) -> Option<Witness> {
                 Some(Output::Lease(LeaseOutput::Left { ttl, .. })),
             ) if *ttl >= 0 => _ = alive.insert(*lease, op),
             (
-                Op::Line(LineOp::Release {
+                Op::Line(WaitQueueOp::Release {
                     name,
                     place: ticket,
                     ..
@@ -89,7 +89,7 @@ pub(super) fn lost_ticket(ops: &[CompletedOp]) -> Option<Witness> {
                     .entry((name, ticket.lease))
                     .or_insert(op.invoked_at)
             }
-            (Op::Line(LineOp::Acquire { name, lease, .. }), None) => {
+            (Op::Line(WaitQueueOp::Acquire { name, lease, .. }), None) => {
                 _ = doubtful.entry((name, *lease)).or_insert(op.invoked_at)
             }
             _ => {}
@@ -97,13 +97,13 @@ pub(super) fn lost_ticket(ops: &[CompletedOp]) -> Option<Witness> {
     }
     ops.iter().find_map(|op| {
         let (
-            Op::Line(LineOp::Work {
+            Op::Line(WaitQueueOp::Work {
                 name,
                 place: ticket,
                 fenced: true,
                 ..
             }),
-            OpEnd::Ok(at, Output::Line(LineOutput::Worked { yes: false })),
+            OpEnd::Ok(at, Output::Line(WaitQueueOutput::Worked { yes: false })),
         ) = (&op.ask, &op.end)
         else {
             return None;

@@ -38,7 +38,9 @@ mod observers;
 mod queue;
 
 use crate::checks::{Checker, Verdict, applies, check_each_shard};
-use crate::ops::{Led, LineOp, LineOutput, Op, OpEnd, OpId, Output, SimTime, StreamEvent, View};
+use crate::ops::{
+    LeaderInfo, Op, OpEnd, OpId, Output, SimTime, StreamEvent, View, WaitQueueOp, WaitQueueOutput,
+};
 use losses::{lost_ticket, lost_work};
 use observers::{check_no_skipped_leader, check_observed_order};
 use queue::{LockQueue, TokenUse};
@@ -51,7 +53,11 @@ pub(crate) const CHECKER: Checker = Checker {
     prefix: true,
     about: "a lock or an election has one holder at a time, and writes happen in the order of \
         their fencing tokens",
-    applies: &|view| applies(view, |view| view.asks().any(|op| matches!(op, Op::Line(_)))),
+    applies: &|view| {
+        applies(view, |view| {
+            view.requests().any(|op| matches!(op, Op::Line(_)))
+        })
+    },
     check: &|view| check_each_shard(view, check),
 };
 
@@ -62,7 +68,7 @@ fn check(view: &View<'_>) -> Verdict {
     for op in ops {
         let Op::Line(request) = &op.ask else { continue };
         let queue = queues.entry(request.name()).or_default();
-        if let LineOp::Observe { name, .. } = request {
+        if let WaitQueueOp::Observe { name, .. } = request {
             observing.insert(op.id, name);
         }
         let (OpEnd::Ok(at, Output::Line(output)), returned_at) = (&op.end, op.ended_at) else {
@@ -76,50 +82,50 @@ fn check(view: &View<'_>) -> Verdict {
             at: *at,
         };
         match (request, output) {
-            (_, LineOutput::Held { place: ticket }) => {
+            (_, WaitQueueOutput::Held { place: ticket }) => {
                 queue
                     .held
                     .push((usage(ticket.token), op.position, ticket.key.clone()))
             }
-            (LineOp::Work { place: ticket, .. }, LineOutput::Worked { yes: true }) => {
+            (WaitQueueOp::Work { place: ticket, .. }, WaitQueueOutput::Worked { yes: true }) => {
                 // The `revisions` checker detects two writes with the same revision.
                 _ = op
                     .position
                     .map(|revision| queue.work.insert(revision, usage(ticket.token)));
             }
-            (LineOp::Proclaim { place: ticket, .. }, LineOutput::Proclaimed) => {
+            (WaitQueueOp::Proclaim { place: ticket, .. }, WaitQueueOutput::Proclaimed) => {
                 _ = op
                     .position
                     .map(|revision| queue.work.insert(revision, usage(ticket.token)));
             }
             (
-                LineOp::Work {
+                WaitQueueOp::Work {
                     place: ticket,
                     fenced: true,
                     ..
                 },
-                LineOutput::Worked { yes: false },
+                WaitQueueOutput::Worked { yes: false },
             ) => {
                 queue
                     .rejected
                     .entry(ticket.token)
                     .or_insert_with(|| usage(ticket.token));
             }
-            (LineOp::Release { place: ticket, .. }, LineOutput::Released) => {
+            (WaitQueueOp::Release { place: ticket, .. }, WaitQueueOutput::Released) => {
                 queue
                     .released
                     .entry(ticket.token)
                     .or_insert_with(|| usage(ticket.token));
             }
-            (_, LineOutput::Led { leader: Some(led) }) => queue.leaders.push(usage(led.token)),
+            (_, WaitQueueOutput::Led { leader: Some(led) }) => queue.leaders.push(usage(led.token)),
             _ => {}
         }
     }
-    let mut observed: BTreeMap<OpId, Vec<(SimTime, &Led)>> = BTreeMap::new();
+    let mut observed: BTreeMap<OpId, Vec<(SimTime, &LeaderInfo)>> = BTreeMap::new();
     // The positions at which an observe stream was reopened. It may have missed leaders there.
     let mut restarts: LookupSet<(OpId, usize)> = LookupSet::default();
     let invocations: Lookup<OpId, usize> = ops.iter().map(|op| (op.id, op.invoked_at)).collect();
-    for (returned_at, t, op, event) in view.heard() {
+    for (returned_at, t, op, event) in view.stream_events() {
         if *event == StreamEvent::Observing {
             restarts.insert((op, observed.get(&op).map_or(0, Vec::len)));
         }
@@ -151,8 +157,8 @@ fn check(view: &View<'_>) -> Verdict {
 mod tests {
     use super::*;
     use crate::ops::{
-        ClientId, Entry, EntryKind, LeaseId, LeaseOp, LeaseOutput, LineKind, Observation, Ticket,
-        work_key,
+        ClientId, Entry, EntryKind, LeaseId, LeaseOp, LeaseOutput, Observation, Ticket,
+        WaitQueueKind, work_key,
     };
 
     /// Checks a script. Steps such as `hold 5@7` (token 5 is granted at revision 7), `work 5@9`,
@@ -183,7 +189,7 @@ mod tests {
                 token,
                 lease: LeaseId(token as i64),
             };
-            let (kind, name) = (LineKind::Election, "l".to_string());
+            let (kind, name) = (WaitQueueKind::Election, "l".to_string());
             next += 1;
             let completed = |request, output, revision: u64| {
                 let op = OpId(next);
@@ -203,7 +209,7 @@ mod tests {
             let kinds = match words[..] {
                 ["hold", w] => {
                     let (token, revision) = split(w);
-                    let request = LineOp::Acquire {
+                    let request = WaitQueueOp::Acquire {
                         kind,
                         name,
                         lease: LeaseId(1),
@@ -212,7 +218,7 @@ mod tests {
                     };
                     completed(
                         request,
-                        LineOutput::Held {
+                        WaitQueueOutput::Held {
                             place: ticket(token),
                         },
                         revision,
@@ -220,61 +226,61 @@ mod tests {
                 }
                 ["work", w] => {
                     let (token, revision) = split(w);
-                    let request = LineOp::Work {
+                    let request = WaitQueueOp::Work {
                         name,
                         place: ticket(token),
                         value: "v".into(),
                         fenced: true,
                     };
-                    completed(request, LineOutput::Worked { yes: true }, revision)
+                    completed(request, WaitQueueOutput::Worked { yes: true }, revision)
                 }
                 ["rejected", w] => {
                     let (token, revision) = split(w);
-                    let request = LineOp::Work {
+                    let request = WaitQueueOp::Work {
                         name,
                         place: ticket(token),
                         value: "v".into(),
                         fenced: true,
                     };
-                    completed(request, LineOutput::Worked { yes: false }, revision)
+                    completed(request, WaitQueueOutput::Worked { yes: false }, revision)
                 }
                 ["proclaim", w] => {
                     let (token, revision) = split(w);
-                    let request = LineOp::Proclaim {
+                    let request = WaitQueueOp::Proclaim {
                         name,
                         place: ticket(token),
                         value: "v".into(),
                     };
-                    completed(request, LineOutput::Proclaimed, revision)
+                    completed(request, WaitQueueOutput::Proclaimed, revision)
                 }
                 ["unfenced", w] => {
                     let (token, revision) = split(w);
-                    let request = LineOp::Work {
+                    let request = WaitQueueOp::Work {
                         name,
                         place: ticket(token),
                         value: "v".into(),
                         fenced: false,
                     };
-                    completed(request, LineOutput::Worked { yes: true }, revision)
+                    completed(request, WaitQueueOutput::Worked { yes: true }, revision)
                 }
                 ["work", w, value] => {
                     let (token, revision) = split(w);
-                    let request = LineOp::Work {
+                    let request = WaitQueueOp::Work {
                         name,
                         place: ticket(token),
                         value: value.into(),
                         fenced: true,
                     };
-                    completed(request, LineOutput::Worked { yes: true }, revision)
+                    completed(request, WaitQueueOutput::Worked { yes: true }, revision)
                 }
                 ["try", w, value] => {
-                    let request = LineOp::Work {
+                    let request = WaitQueueOp::Work {
                         name,
                         place: ticket(split(w).0),
                         value: value.into(),
                         fenced: true,
                     };
-                    completed(request, LineOutput::Observed, 0)[..1].to_vec()
+                    completed(request, WaitQueueOutput::Observed, 0)[..1].to_vec()
                 }
                 ["finals"] => vec![EntryKind::FinalReads],
                 ["read", value] => {
@@ -318,25 +324,25 @@ mod tests {
                     ]
                 }
                 ["release", w] => completed(
-                    LineOp::Release {
+                    WaitQueueOp::Release {
                         kind,
                         name,
                         place: ticket(split(w).0),
                     },
-                    LineOutput::Released,
+                    WaitQueueOutput::Released,
                     0,
                 ),
                 ["lead", w] => {
                     let token = split(w).0;
-                    let led = Led {
+                    let led = LeaderInfo {
                         key: format!("l/{token}"),
                         token,
                         value: token.to_string(),
                         revision: token,
                     };
                     completed(
-                        LineOp::Leader { name },
-                        LineOutput::Led { leader: Some(led) },
+                        WaitQueueOp::Leader { name },
+                        WaitQueueOutput::Led { leader: Some(led) },
                         0,
                     )
                 }
@@ -359,7 +365,7 @@ mod tests {
                     }]
                 }
                 ["watch", op] => {
-                    let request = Op::Line(LineOp::Observe { name, lasts_ms: 1 });
+                    let request = Op::Line(WaitQueueOp::Observe { name, lasts_ms: 1 });
                     vec![EntryKind::Invoke {
                         client: ClientId(2),
                         op: OpId(op.parse().unwrap()),
@@ -368,7 +374,7 @@ mod tests {
                 }
                 ["see", op, w] => {
                     let (token, revision) = split(w);
-                    let leader = Led {
+                    let leader = LeaderInfo {
                         key: format!("l/{token}"),
                         token,
                         value: token.to_string(),
@@ -388,7 +394,7 @@ mod tests {
         }
         match check(&View::new(&history)) {
             Verdict::Invalid(witness) => witness.kind,
-            other => other.word(),
+            other => other.as_str(),
         }
     }
 
@@ -516,8 +522,8 @@ mod tests {
     #[test]
     fn detects_two_holders_of_one_token() {
         let hold = |op, key: &str| {
-            let request = LineOp::Acquire {
-                kind: LineKind::Lock,
+            let request = WaitQueueOp::Acquire {
+                kind: WaitQueueKind::Lock,
                 name: "l".into(),
                 lease: LeaseId(1),
                 value: String::new(),
@@ -528,7 +534,7 @@ mod tests {
                 token: 5,
                 lease: LeaseId(1),
             };
-            let output = Output::Line(LineOutput::Held { place });
+            let output = Output::Line(WaitQueueOutput::Held { place });
             [
                 EntryKind::Invoke {
                     client: ClientId(1),
@@ -552,9 +558,12 @@ mod tests {
                 })
                 .collect()
         };
-        assert_eq!(check(&View::new(&history(["l/1", "l/1"]))).word(), "valid");
         assert_eq!(
-            check(&View::new(&history(["l/1", "l/2"]))).word(),
+            check(&View::new(&history(["l/1", "l/1"]))).as_str(),
+            "valid"
+        );
+        assert_eq!(
+            check(&View::new(&history(["l/1", "l/2"]))).as_str(),
             "invalid"
         );
     }

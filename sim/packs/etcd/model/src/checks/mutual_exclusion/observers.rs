@@ -3,7 +3,10 @@
 use super::queue::violation;
 use crate::{
     checks::Witness,
-    ops::{CompletedOp, Led, LineOp, LineOutput, Observation, Op, OpId, Output, SimTime, View},
+    ops::{
+        CompletedOp, LeaderInfo, Observation, Op, OpId, Output, SimTime, View, WaitQueueOp,
+        WaitQueueOutput,
+    },
 };
 use squall_collections::{Lookup, LookupSet};
 use std::{collections::BTreeMap, time::Duration};
@@ -12,7 +15,7 @@ use std::{collections::BTreeMap, time::Duration};
 pub(super) fn check_observed_order(
     ops: &[CompletedOp],
     observing: &BTreeMap<OpId, &str>,
-    observed: &BTreeMap<OpId, Vec<(SimTime, &Led)>>,
+    observed: &BTreeMap<OpId, Vec<(SimTime, &LeaderInfo)>>,
 ) -> Option<Witness> {
     for (op, leaders) in observed {
         let name = observing.get(op)?;
@@ -33,7 +36,8 @@ pub(super) fn check_observed_order(
         .iter()
         .filter_map(|op| match &op.ask {
             Op::Line(
-                LineOp::Acquire { name, value, .. } | LineOp::Proclaim { name, value, .. },
+                WaitQueueOp::Acquire { name, value, .. }
+                | WaitQueueOp::Proclaim { name, value, .. },
             ) => Some((name.as_str(), value.as_str())),
             _ => None,
         })
@@ -56,7 +60,7 @@ pub(super) fn check_observed_order(
 }
 
 /// Formats a leader for a witness.
-fn show(led: &Led) -> String {
+fn show(led: &LeaderInfo) -> String {
     format!(
         "`{}` (token {}, revision {})",
         led.value, led.token, led.revision
@@ -74,7 +78,7 @@ pub(super) fn check_no_skipped_leader(
     view: &View<'_>,
     ops: &[CompletedOp],
     observing: &BTreeMap<OpId, &str>,
-    observed: &BTreeMap<OpId, Vec<(SimTime, &Led)>>,
+    observed: &BTreeMap<OpId, Vec<(SimTime, &LeaderInfo)>>,
     restarts: &LookupSet<(OpId, usize)>,
 ) -> Option<Witness> {
     struct Announcement<'o> {
@@ -94,23 +98,23 @@ pub(super) fn check_no_skipped_leader(
         };
         let (token, revision, value) = match (request, output) {
             (
-                LineOp::Proclaim {
+                WaitQueueOp::Proclaim {
                     place: ticket,
                     value,
                     ..
                 },
-                LineOutput::Proclaimed,
+                WaitQueueOutput::Proclaimed,
             ) => (ticket.token, op.position, value.as_str()),
-            (LineOp::Acquire { value, .. }, LineOutput::Held { place: ticket }) => {
+            (WaitQueueOp::Acquire { value, .. }, WaitQueueOutput::Held { place: ticket }) => {
                 (ticket.token, None, value.as_str())
             }
             (
-                LineOp::Work {
+                WaitQueueOp::Work {
                     place: ticket,
                     fenced: true,
                     ..
                 },
-                LineOutput::Worked { yes: true },
+                WaitQueueOutput::Worked { yes: true },
             ) => {
                 led.entry((request.name(), ticket.token))
                     .and_modify(|at| *at = op.invoked.max(*at))

@@ -30,9 +30,9 @@ use crate::checks::{Checker, Verdict};
 use node::{Log, NodeState, Removed};
 use squall_collections::Lookup;
 use squall_history::{
-    BootData, DiskHealth, EntryKind, LogMark, NodeId, Observation, Role, SimTime, View,
+    BootData, DiskHealth, EntryKind, LogEntryMeta, NodeId, Observation, Role, SimTime, View,
 };
-use squall_judge::ByIndex;
+use squall_judge::LogIndexMap;
 use std::{collections::BTreeMap, time::Duration};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -68,7 +68,7 @@ fn check_group(view: &View<'_>, group: u64) -> Option<Verdict> {
             format!("group {group}: {summary}")
         }
     };
-    for (at, node, observation) in view.observations_of(group) {
+    for (at, node, observation) in view.group_observations(group) {
         raft.now = at;
         if let Err((kind, summary)) = raft.observe(node, observation) {
             return Some(Verdict::invalid(kind, at, named(summary)));
@@ -96,7 +96,7 @@ fn unresolved_truncation(view: &View<'_>, raft: &Raft) -> Option<(SimTime, Strin
     let end = view
         .entries()
         .last()
-        .filter(|_| view.ended())
+        .filter(|_| view.is_complete())
         .map(|(_, e)| e.t)?;
     let pending = |state: &NodeState| {
         let since = state
@@ -122,11 +122,11 @@ struct Raft {
     leaders: Lookup<u64, NodeId>,
     nodes: BTreeMap<NodeId, NodeState>,
     /// Every log entry that any node reported, by term and then by index.
-    entries: Lookup<u64, ByIndex<FirstSeenEntry>>,
+    entries: Lookup<u64, LogIndexMap<FirstSeenEntry>>,
     /// The voter sets of each membership entry, by index and term.
     memberships: BTreeMap<(u64, u64), Vec<Vec<u64>>>,
     /// For each committed index, the entry's term and the first node that committed it.
-    committed: ByIndex<(u64, NodeId)>,
+    committed: LogIndexMap<(u64, NodeId)>,
     /// The time of the current observation.
     now: SimTime,
 }
@@ -182,7 +182,7 @@ impl Raft {
                 let node = self.nodes.entry(id).or_default();
                 (node.needless_since, node.needless_truncation) =
                     (needless.as_ref().map(|_| now), needless);
-                let committed = |LogMark(index, term, _)| {
+                let committed = |LogEntryMeta(index, term, _)| {
                     Some((
                         index,
                         *self.committed.get(index).filter(|first| first.0 == term)?,
@@ -327,7 +327,7 @@ impl Raft {
         Ok(())
     }
 
-    fn append(&mut self, id: NodeId, entries: &[LogMark]) -> Result<(), Violation> {
+    fn append(&mut self, id: NodeId, entries: &[LogEntryMeta]) -> Result<(), Violation> {
         let node = self.nodes.entry(id).or_default();
         if let Some(removed) = node.removed.take() {
             return Err(("committed-truncated", removed.text));
@@ -384,7 +384,7 @@ impl Raft {
         let following = entries
             .last()
             .and_then(|last| log.at(last.0.saturating_add(1)));
-        for LogMark(index, term, hash) in entries.iter().copied().chain(following) {
+        for LogEntryMeta(index, term, hash) in entries.iter().copied().chain(following) {
             let before = index.checked_sub(1).and_then(|i| log.term_at(i));
             let known = self.entries.entry(term).or_default().get_or_insert(
                 index,

@@ -1,20 +1,20 @@
 //! The Raft state of one node, rebuilt from its observations.
 
 use super::Violation;
-use squall_history::{LogMark, NodeId, SimTime};
-use squall_judge::ByIndex;
+use squall_history::{LogEntryMeta, NodeId, SimTime};
+use squall_judge::LogIndexMap;
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
 /// A node's log, rebuilt from its observations.
 #[derive(Default)]
 pub(super) struct Log {
-    entries: ByIndex<LogMark>,
+    entries: LogIndexMap<LogEntryMeta>,
     /// The index and the term of the last entry that was purged from the start of the log.
     purged: Option<(u64, u64)>,
 }
 
 impl Log {
-    pub(super) fn put(&mut self, mark: LogMark) {
+    pub(super) fn put(&mut self, mark: LogEntryMeta) {
         *self.entries.get_or_insert(mark.0, mark) = mark;
     }
 
@@ -26,7 +26,7 @@ impl Log {
             .max(self.purged.map(|(upto, _)| upto))
     }
 
-    pub(super) fn at(&self, index: u64) -> Option<LogMark> {
+    pub(super) fn at(&self, index: u64) -> Option<LogEntryMeta> {
         self.entries.get(index).copied()
     }
 
@@ -44,7 +44,7 @@ impl Log {
         self.purged.is_some_and(|(upto, _)| upto >= index) || self.term_at(index) == Some(term)
     }
 
-    pub(super) fn from(&self, index: u64) -> impl Iterator<Item = LogMark> + '_ {
+    pub(super) fn from(&self, index: u64) -> impl Iterator<Item = LogEntryMeta> + '_ {
         self.entries.values_from(index).copied()
     }
 
@@ -178,7 +178,7 @@ impl NodeState {
         {
             return Ok(());
         }
-        let kept = |index: u64, mark: &LogMark| {
+        let kept = |index: u64, mark: &LogEntryMeta| {
             self.log.purged.is_some_and(|(purged, _)| index <= purged)
                 || self.log.term_at(index) == Some(mark.1)
         };
@@ -186,7 +186,7 @@ impl NodeState {
             .from(0)
             .take_while(|mark| mark.0 <= *upto)
             .find(|mark| !kept(mark.0, mark));
-        let Some(mark @ LogMark(index, ..)) = lost else {
+        let Some(mark @ LogEntryMeta(index, ..)) = lost else {
             return Ok(());
         };
         let now = self

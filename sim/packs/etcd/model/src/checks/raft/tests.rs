@@ -75,7 +75,7 @@ fn verdict(script: &str) -> String {
                 entries: words[2..]
                     .iter()
                     .map(|w| pair(w))
-                    .map(|(i, t, h)| LogMark(i, t, h))
+                    .map(|(i, t, h)| LogEntryMeta(i, t, h))
                     .collect(),
             },
             ["cut", after] => Observation::Truncate {
@@ -137,7 +137,7 @@ fn verdict(script: &str) -> String {
     }
     match check(&View::new(&history)) {
         Verdict::Invalid(witness) => witness.kind.to_string(),
-        other => other.word().to_string(),
+        other => other.as_str().to_string(),
     }
 }
 

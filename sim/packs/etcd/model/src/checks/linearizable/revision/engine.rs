@@ -425,7 +425,7 @@ impl<'o> Engine<'o> {
                 then, otherwise, ..
             } => {
                 for step in then.iter_mut().chain(otherwise) {
-                    if let crate::ops::Act::Put { value, .. } = step {
+                    if let crate::ops::TxnStep::Put { value, .. } = step {
                         blur(value);
                     }
                 }

@@ -16,7 +16,7 @@
 //! is sound.
 
 use super::{candidate::Slot, state::SearchState};
-use crate::ops::{Act, Changes as _, CompletedOp, Op};
+use crate::ops::{Changes as _, CompletedOp, Op, TxnStep};
 use squall_collections::Lookup;
 use std::{collections::BTreeMap, ops::Range};
 
@@ -86,7 +86,7 @@ pub(super) fn writes_of(op: &Op, succeeded: bool) -> BTreeMap<&str, Option<&str>
     };
     steps
         .iter()
-        .filter_map(|step| Some((step.key(), Act::leaves(step)?)))
+        .filter_map(|step| Some((step.key(), TxnStep::written_value(step)?)))
         .collect()
 }
 

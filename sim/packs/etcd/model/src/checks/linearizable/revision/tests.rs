@@ -8,7 +8,7 @@ use super::{
     },
     *,
 };
-use crate::ops::{Act, ClientId, Compare, KeyValue, SeededStream, stream};
+use crate::ops::{ClientId, Compare, KeyValue, SeededStream, TxnStep, stream};
 use squall_linear::unlimited;
 
 /// Calls `round` with each seed below `seeds`, on all cores.
@@ -211,7 +211,7 @@ fn each_kind_of_violation_is_named() {
         let kind = if let Verdict::Invalid(witness) = &found {
             witness.kind
         } else {
-            found.word()
+            found.as_str()
         };
         assert_eq!(kind, expect, "case {i}: {found:?}");
     }
@@ -359,14 +359,14 @@ fn stall(rng: &mut SeededStream) -> Vec<CompletedOp> {
                             holds: some,
                         }],
                         then: vec![
-                            Act::Put {
+                            TxnStep::Put {
                                 key: key(rng),
                                 value: value(id, 1),
                             },
-                            Act::Delete { key: key(rng) },
+                            TxnStep::Delete { key: key(rng) },
                         ],
                         otherwise: if rng.ratio(1, 2) {
-                            vec![Act::Put {
+                            vec![TxnStep::Put {
                                 key: key(rng),
                                 value: value(id, 2),
                             }]
@@ -652,28 +652,28 @@ fn stale_conditional_writes(
             }
             _ => {
                 let compare: Vec<Compare> = (0..=rng.below(2)).map(|_| compare(rng)).collect();
-                let mut then = vec![Act::Put {
+                let mut then = vec![TxnStep::Put {
                     key: compare[0].key.clone(),
                     value: value(id, 1),
                 }];
                 match rng.below(3) {
                     0 => {
-                        then[0] = Act::Delete {
+                        then[0] = TxnStep::Delete {
                             key: compare[0].key.clone(),
                         }
                     }
                     1 => {}
-                    _ => then.push(Act::Put {
+                    _ => then.push(TxnStep::Put {
                         key: key(rng),
                         value: value(id, 2),
                     }),
                 }
-                then.push(Act::Put {
+                then.push(TxnStep::Put {
                     key: key(rng),
                     value: value(id, 3),
                 });
                 let otherwise = if rng.ratio(1, 2) {
-                    vec![Act::Put {
+                    vec![TxnStep::Put {
                         key: key(rng),
                         value: value(id, 9),
                     }]

@@ -1,15 +1,15 @@
 //! Armed failpoints, and those that were hit.
 
 use crate::ids::HostId;
-use squall_effect::Armed;
+use squall_effect::ArmedFailpoint;
 use squall_history::FaultRef;
 use std::sync::Arc;
 use tokio::sync::Notify;
 
 /// An armed failpoint, with counts of how often it was reached and how often it triggered.
-pub(crate) struct ArmedFailpoint {
+pub(crate) struct FailpointState {
     pub(crate) fault: FaultRef,
-    pub(crate) armed: Armed,
+    pub(crate) armed: ArmedFailpoint,
     pub(crate) passes: u32,
     pub(crate) hits: u32,
     /// Wakes the tasks that are delayed at the failpoint when it is disarmed.
@@ -17,11 +17,11 @@ pub(crate) struct ArmedFailpoint {
 }
 
 /// A record of a failpoint that triggered.
-pub struct Hit {
+pub struct FailpointHit {
     /// The host on which the failpoint triggered.
     pub host: HostId,
     /// The fault that armed the failpoint.
     pub fault: FaultRef,
     /// The failpoint's settings, including any later restart.
-    pub armed: Armed,
+    pub armed: ArmedFailpoint,
 }

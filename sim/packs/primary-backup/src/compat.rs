@@ -1,0 +1,5 @@
+//! Deprecated names from earlier releases.
+
+#[deprecated(note = "renamed to `TicketOp`")]
+#[doc(hidden)]
+pub use crate::TicketOp as Ask;
