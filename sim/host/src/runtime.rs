@@ -117,7 +117,7 @@ async fn stop_if_dead() {
 /// use squall_machine::{Machine, MachineConfig};
 /// use std::time::Duration;
 ///
-/// Machine::run(MachineConfig::bare(7), |machine| async move {
+/// Machine::run(MachineConfig::minimal(7), |machine| async move {
 ///     machine.boot(machine.node(NodeId(1)), |_| {
 ///         squall_host::run(async {
 ///             tokio::time::sleep(Duration::from_secs(60)).await;

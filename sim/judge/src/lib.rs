@@ -11,7 +11,7 @@
 //!
 //! ```
 //! use squall_history::{Entry, EntryKind, NodeId, Observation, SimTime, View};
-//! use squall_judge::{Checker, Verdict, judge};
+//! use squall_judge::{Checker, Verdict, check_history};
 //!
 //! fn check_no_stops(view: &View<'_>) -> Verdict {
 //!     for (at, node, observation) in view.observations() {
@@ -33,7 +33,7 @@
 //!
 //! let stop = EntryKind::Node { node: NodeId(1), saw: Observation::Stopped };
 //! let history = [stop, EntryKind::End].map(|what| Entry { t: SimTime(5), what });
-//! let results = judge(&history, &[], CHECKERS);
+//! let results = check_history(&history, &[], CHECKERS);
 //! assert_eq!(results.violated(), ["no-stops"]);
 //! ```
 

@@ -114,8 +114,8 @@ const WIDTH_PER_VISIT: usize = 32;
 /// # Examples
 /// ```
 /// use squall_linear::{
-///     HistoryVerdict, Options, RawCall, RawOutcome, Register, RegisterOp, RegisterResponse, Value, bad_input,
-///     formats, judge,
+///     HistoryVerdict, Options, RawCall, RawOutcome, Register, RegisterOp, RegisterResponse,
+///     Value, bad_input, check_history, formats,
 /// };
 ///
 /// let file = "
@@ -137,7 +137,7 @@ const WIDTH_PER_VISIT: usize = 32;
 ///     ("look", RawOutcome::Unknown) => Ok(None),
 ///     _ => bad_input(call, "set or look"),
 /// };
-/// let result = judge(models, parse, true, &history, &mut Options::default())?;
+/// let result = check_history(models, parse, true, &history, &mut Options::default())?;
 /// assert!(matches!(result.verdict, HistoryVerdict::Not(_)));
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```

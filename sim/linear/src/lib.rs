@@ -41,7 +41,7 @@
 //! | Check a parsed history with a built-in model | [`MODELS`] |
 //! | Check a parsed history with your own model | [`check_history()`] |
 //! | Check transactions at an isolation level | [`txn::check`] |
-//! | Draw calls as a text timeline | [`lanes()`] |
+//! | Draw calls as a text timeline | [`draw_calls`] |
 //!
 //! # Guarantees
 //!

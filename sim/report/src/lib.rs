@@ -10,7 +10,7 @@
 //!
 //! ```
 //! use squall_history::{Entry, EntryKind, NodeId, Observation, SimTime, digest_of};
-//! use squall_judge::judge;
+//! use squall_judge::check_history;
 //! use squall_report::{Format, PlanInfo, RunReport};
 //!
 //! let panic = EntryKind::Node {
@@ -18,7 +18,7 @@
 //!     saw: Observation::Panicked { message: "the log has a gap".into() },
 //! };
 //! let history = [panic, EntryKind::End].map(|what| Entry { t: SimTime(5_000), what });
-//! let results = judge(&history, &[], &[]);
+//! let results = check_history(&history, &[], &[]);
 //!
 //! let plan = PlanInfo { scenario: "demo", seed: "7", nodes: 1, sometimes: &[], canary: None };
 //! let report = RunReport::of(&plan, results, &digest_of(&history));

@@ -12,7 +12,7 @@
 //!
 //! ```
 //! use squall_env::Env;
-//! use squall_history::{Answer, Dialect, Op, Outcome};
+//! use squall_history::{Codec, Op, OpResponse, Outcome};
 //! use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack, SimEnv};
 //! use squall_scenario::{Capabilities, Vocabulary, workloads::WorkloadKind};
 //! use std::{sync::Arc, time::Duration};
@@ -43,8 +43,8 @@
 //!         &[]
 //!     }
 //!
-//!     fn dialect(&self) -> Dialect {
-//!         Dialect::UNTYPED
+//!     fn dialect(&self) -> Codec {
+//!         Codec::UNTYPED
 //!     }
 //!
 //!     fn boot(&self, _node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
@@ -62,7 +62,7 @@
 //!     fn call<'a>(&'a mut self, _op: &'a Op) -> BoxFuture<'a, Outcome> {
 //!         Box::pin(async {
 //!             SimEnv::sleep(Duration::from_millis(10)).await;
-//!             Outcome::Ok(Answer { output: "done", position: None }).untyped()
+//!             Outcome::Ok(OpResponse { output: "done", position: None }).untyped()
 //!         })
 //!     }
 //! }

@@ -85,7 +85,8 @@ pub trait Pack: Send + Sync {
     /// Returns the kinds of workload that scenarios can use with this system.
     fn workloads(&self) -> &'static [WorkloadKind];
 
-    /// Returns the system's own checkers. They run in addition to [`squall_judge::GENERAL`].
+    /// Returns the system's own checkers. They run in addition to
+    /// [`squall_judge::GENERIC_CHECKERS`].
     fn checkers(&self) -> &'static [Checker];
 
     /// Returns the codec that decodes the system's operations, results and stream events from a

@@ -46,7 +46,7 @@ pub struct TraceEvent {
     pub about: String,
     /// The content in readable form.
     pub text: String,
-    /// The index of the event that caused this one, as set by [`linked`](crate::linked).
+    /// The index of the event that caused this one, as set by [`crate::link_causes`].
     pub because: Option<usize>,
 }
 

@@ -25,7 +25,7 @@
 //! the `compact` module.
 //!
 //! The search is exact and has no hidden limits, so it takes exponential time if there are many
-//! indeterminate calls. [`judge`](crate::judge()) therefore also runs two approximations, each of
+//! indeterminate calls. [`crate::check_history`] therefore also runs two approximations, each of
 //! which can prove one verdict. A *beam search* (the `beam` module) finds linearizations. A
 //! *relaxed search* lets indeterminate calls take effect any number of times, so it need not count
 //! them; if it finds no linearization, there is none.

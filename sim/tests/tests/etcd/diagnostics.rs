@@ -1185,7 +1185,7 @@ fn corpus_covers_every_diagnostic_message() {
     }
     // These describe value types in the reference manual and are not diagnostics.
     missing.retain(|m| !m.ends_with("a list, each") && !m.ends_with("weights of"));
-    // These need a system with fewer features. sim/scenario/src/possible.rs tests them.
+    // These need a system with fewer features. sim/scenario/src/reachability.rs tests them.
     missing.retain(|m| !m.contains("this system does not support `"));
     // The YAML parser reports an incomplete document before the tree can.
     missing.retain(|m| !m.contains("a value is missing here"));
