@@ -57,13 +57,13 @@ impl<E: Env> Nodes<E> {
         self.channels[self.current].with_sent_flag(self.sent.clone())
     }
 
-    /// Starts a new attempt. Requests on channels returned earlier, such as background renewals,
-    /// are not part of it.
+    /// Starts a new attempt, which has not sent anything yet. Requests on channels that were
+    /// returned earlier, such as background renewals, do not count as sent by the new attempt.
     pub(crate) fn begin_attempt(&mut self) {
         self.sent = Arc::default();
     }
 
-    /// Whether the current attempt has sent a request.
+    /// Returns whether the current attempt has sent a request.
     pub(crate) fn has_sent(&self) -> bool {
         self.sent.load(Ordering::Relaxed)
     }

@@ -27,8 +27,8 @@ pub trait Stub<E: Env>: Send + 'static {
     /// Returns the statuses with which the service rejects a request before it has any effect.
     fn refusals(&self) -> &RejectionRules;
 
-    /// Sends the operation to the [current node](Nodes::current). The attempt must end within
-    /// `left`.
+    /// Sends the operation to the [current node](Nodes::current). `left` is the remaining time,
+    /// within which the attempt must complete.
     fn attempt(
         &mut self,
         nodes: &Nodes<E>,
@@ -36,13 +36,13 @@ pub trait Stub<E: Env>: Send + 'static {
         left: Duration,
     ) -> impl Future<Output = Result<OpResponse<Self::Answer>, Status>> + Send;
 
-    /// Converts a rejection to a failure whose code checkers and events can match. The default code
-    /// is the name of the gRPC code.
+    /// Converts the status of a rejected request to a [`Failure`], whose code checkers and events
+    /// can match on. By default, that code is the name of the gRPC status code.
     fn failure(&self, status: &Status) -> Failure {
         status_to_failure(status)
     }
 
-    /// Called after the client's last operation.
+    /// Releases the stub's resources. It is called after the client's last operation.
     fn close(&mut self) {}
 }
 
@@ -193,7 +193,9 @@ impl<E: Env, S: Stub<E>> Attempt for Call<'_, E, S> {
 
 impl<E: Env, S: Stub<E>> Client for Retrying<E, S> {
     fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome> {
-        let request: &S::Ask = op.get().expect("the operation belongs to this service");
+        let request: &S::Ask = op
+            .get()
+            .expect("the operation must have this stub's request type");
         Box::pin(async move {
             match self.execute(request).await {
                 Ok(answer) => Outcome::Ok(answer).untyped(),
@@ -226,7 +228,7 @@ mod tests {
         everywhere: |status| status.message() == "test: unhealthy",
     };
 
-    /// An operation that is a write if the field is true.
+    /// A test operation. The field is true for a write and false for a read.
     #[derive(Clone, Debug, PartialEq, Serialize)]
     struct TestOp(bool);
 
@@ -246,8 +248,8 @@ mod tests {
         }
     }
 
-    /// Returns prepared results in order, repeating the last, and records the nodes that it
-    /// contacted.
+    /// A stub that returns prepared results in order, repeating the last one, and records which
+    /// nodes it was asked to contact.
     struct ScriptedStub {
         responses: Vec<Result<u8, Status>>,
         contacted: Vec<usize>,
@@ -283,7 +285,7 @@ mod tests {
         }
     }
 
-    /// A client of three nodes that are never dialled.
+    /// Returns a client for three nodes, to which it never opens a connection.
     fn client(
         ordinal: u32,
         op_timeout: Duration,
@@ -399,7 +401,8 @@ mod tests {
         assert_eq!(client.nodes.position(), 2);
     }
 
-    /// Sends `requests` requests to a server that hangs up, then fails to connect.
+    /// A stub whose attempt sends `requests` requests to a server that hangs up, and then fails to
+    /// connect.
     struct Resending {
         requests: u32,
     }

@@ -13,7 +13,7 @@ pub use crate::compat::conformance::*;
 /// The network and addresses that a network test case uses.
 #[derive(Clone)]
 pub struct NetFixture<N> {
-    /// The network of both ends.
+    /// The network that both the client and the server of the test case use.
     pub net: N,
     /// An address that is free to listen on.
     pub addr: SocketAddr,

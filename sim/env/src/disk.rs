@@ -68,7 +68,7 @@ impl Mapped {
 /// An open file. Offsets and lengths are in bytes.
 #[allow(
     clippy::len_without_is_empty,
-    reason = "a file's length is a system call, not a container's property"
+    reason = "`len` is a system call, and a file is not a collection"
 )]
 pub trait File: Send + Sync + 'static {
     /// Reads `len` bytes from `offset`, or fewer at the end of the file.
@@ -88,7 +88,8 @@ pub trait File: Send + Sync + 'static {
     /// space.
     fn allocate(&self, len: u64) -> impl Future<Output = io::Result<()>> + Send;
 
-    /// Makes every completed write durable, with the length needed to read it back.
+    /// Makes every completed write durable, along with the file length needed to read the data
+    /// back.
     fn sync_data(&self) -> impl Future<Output = io::Result<()>> + Send;
 
     /// Returns the file's length.

@@ -1,8 +1,8 @@
-//! Faults at the ends of HTTP/2 connections, such as a server that drains its connections, or a
-//! client that cancels its calls or stops reading.
+//! Faults on the client or server side of HTTP/2 connections, such as a server that drains its
+//! connections, or a client that cancels its calls or stops reading.
 //!
-//! A process's HTTP/2 implementation registers its connections and calls here, and polls them for
-//! faults.
+//! A process's HTTP/2 implementation adds each connection and call to the [`Http2`] registry, and
+//! polls the returned registration to learn of faults.
 
 use crate::LocalInstant;
 use std::{
@@ -21,9 +21,9 @@ struct State {
     last_id: u64,
     /// The connections that the host has accepted.
     accepted: BTreeMap<u64, Entry>,
-    /// The calls that the host has made, until their responses have been read.
+    /// The host's outgoing calls. A call stays registered until its response has been read.
     calls: BTreeMap<u64, Entry>,
-    /// The stream limit of each active fault that sets one.
+    /// The limit on concurrent streams from each active fault that sets such a limit.
     limits: Vec<u32>,
     /// The number of faults that stop the host from reading responses.
     read_stops: u32,
@@ -103,12 +103,12 @@ impl Http2 {
         }
     }
 
-    /// Registers a connection that was accepted at `now`.
+    /// Adds a connection that the host accepted at `now` to the registry.
     pub fn register_connection(self: &Arc<Self>, now: LocalInstant) -> Http2Registration {
         self.register(now, false)
     }
 
-    /// Registers a call that was made at `now`.
+    /// Adds an outgoing call that the host started at `now` to the registry.
     pub fn register_call(self: &Arc<Self>, now: LocalInstant) -> Http2Registration {
         self.register(now, true)
     }
@@ -121,7 +121,7 @@ impl Http2 {
         count
     }
 
-    /// Cancels all calls, and returns their number.
+    /// Cancels all of the host's outgoing calls, and returns how many were cancelled.
     pub fn cancel(&self) -> usize {
         let calls: Vec<_> = self
             .lock()
@@ -157,8 +157,8 @@ impl Http2 {
         wake(wakers);
     }
 
-    /// Stops the host from reading responses. Calls are counted, so each must be reverted
-    /// separately.
+    /// Stops the host from reading responses. Each call to this method must be reverted by its own
+    /// [`Http2::resume_reading`].
     pub fn stop_reading(&self) {
         self.lock().read_stops += 1;
     }

@@ -98,8 +98,8 @@ pub trait Env: Sized + Send + Sync + 'static {
         F: Future + Send + 'static,
         F::Output: Send + 'static;
 
-    /// Returns a new random number generator. In a simulation it is seeded from the node's own
-    /// stream.
+    /// Returns a new random number generator. In a simulation, it is seeded from the node's own
+    /// random stream.
     fn rng() -> rand_chacha::ChaCha8Rng;
 
     /// Returns whether a planted bug is enabled. Outside a simulation this is a constant `false`,

@@ -69,7 +69,7 @@ impl Env for TokioEnv {
 
     #[allow(
         clippy::disallowed_methods,
-        reason = "the one place that wraps the real wall clock"
+        reason = "this is the only place that may read the real wall clock"
     )]
     fn wall_now() -> WallTime {
         let since = std::time::SystemTime::now()
@@ -85,7 +85,7 @@ impl Env for TokioEnv {
 
     #[allow(
         clippy::disallowed_methods,
-        reason = "the one place that wraps tokio's tasks"
+        reason = "this is the only place that may spawn tokio tasks"
     )]
     fn spawn<F>(future: F) -> RealJoin<F::Output>
     where
@@ -101,11 +101,12 @@ impl Env for TokioEnv {
     }
 }
 
-/// The size of the accept queue, which the kernel may reduce. A client that finds the queue full
-/// retries after a second. With the usual 128, that happens whenever many clients connect at once.
+/// The size of a listener's accept queue, which the kernel may reduce. It is large because a client
+/// that finds the queue full retries only after a second. With the usual size of 128, that happens
+/// whenever many clients connect at once.
 const BACKLOG: u32 = 4096;
 
-/// Kernel TCP.
+/// The [`Net`] implementation that uses the kernel's TCP sockets.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RealNet;
 
@@ -202,7 +203,8 @@ impl RealDisk {
     }
 }
 
-/// Creates a directory and its parents, and syncs the entry of each in its own parent.
+/// Creates a directory and its missing parents, and makes each of them durable by syncing the
+/// directory that contains it.
 fn create_dir_durably(path: &Path) -> io::Result<()> {
     fs::create_dir_all(path)?;
     let mut at = path.canonicalize()?;
@@ -310,7 +312,7 @@ const INLINE_WRITE_MAX: usize = 64 << 10;
 pub struct RealFile {
     file: Arc<fs::File>,
     end: Arc<Mutex<u64>>,
-    /// The path by which it was opened.
+    /// The path with which the file was opened.
     path: PathBuf,
 }
 

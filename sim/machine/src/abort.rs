@@ -12,13 +12,13 @@ pub enum AbortKind {
     NoProgress,
 }
 
-/// A run that the simulator could not continue. This is not a verdict on the service.
+/// The reason why the simulator could not continue a run. This is not a verdict on the service.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Abort {
     /// The class of the abort.
     pub kind: AbortKind,
-    /// The host, the cause and the fix.
+    /// The error message, which names the host, the cause and the fix.
     pub message: String,
 }
 
@@ -36,8 +36,8 @@ thread_local! {
     static LAST: RefCell<Option<Abort>> = const { RefCell::new(None) };
 }
 
-/// Takes the abort of the last run that this thread started, or returns `None` if that run was not
-/// aborted. The run's own error holds the same message as a `String`.
+/// Takes the [`Abort`] of the last run that this thread started, or returns `None` if that run was
+/// not aborted. The error that the run returned holds the same message as a `String`.
 pub fn take_abort() -> Option<Abort> {
     LAST.take()
 }

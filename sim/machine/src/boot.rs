@@ -34,7 +34,7 @@ impl Boot {
         }
     }
 
-    /// Returns whether the process may still have effects.
+    /// Returns whether the process is alive, that is, has not been marked as dead.
     #[inline]
     pub(crate) fn is_alive(&self) -> bool {
         self.alive.load(Ordering::Relaxed)
@@ -50,7 +50,7 @@ impl Boot {
         *self.rng.lock().expect("this mutex is never poisoned") = rng;
     }
 
-    /// Returns a new generator, seeded from the process's stream.
+    /// Returns a new random number generator, seeded from the process's random stream.
     pub(crate) fn fork_rng(&self) -> rand_chacha::ChaCha8Rng {
         self.rng
             .lock()

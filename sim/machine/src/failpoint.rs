@@ -59,8 +59,8 @@ impl Machine {
 }
 
 impl Process {
-    /// Handles this process reaching `point`. If the failpoint triggers, returns its action and a
-    /// `Notify` that fires when it is disarmed.
+    /// Records that this process has reached the failpoint `point`. If the failpoint triggers,
+    /// returns its action and a `Notify` that fires when the failpoint is disarmed.
     pub(crate) fn hit_failpoint(&self, point: Failpoint) -> Option<(FailpointAction, Arc<Notify>)> {
         if !self.is_alive() {
             return None;

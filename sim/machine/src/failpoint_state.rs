@@ -1,4 +1,4 @@
-//! Armed failpoints, and those that were hit.
+//! The state of armed failpoints, and records of the failpoints that triggered.
 
 use crate::ids::HostId;
 use squall_effect::ArmedFailpoint;
@@ -22,6 +22,7 @@ pub struct FailpointHit {
     pub host: HostId,
     /// The fault that armed the failpoint.
     pub fault: FaultRef,
-    /// The failpoint's settings, including any later restart.
+    /// The settings with which the failpoint was armed, including whether the process is restarted
+    /// afterwards.
     pub armed: ArmedFailpoint,
 }

@@ -164,8 +164,8 @@ impl Machine {
         self.lock().1.hosts[host.0].disk.unsynced_files()
     }
 
-    /// Corrupts a file on a host's disk and returns a description, or `None` if there was nothing
-    /// to corrupt.
+    /// Corrupts a file on a host's disk and returns a description of the damage, or `None` if there
+    /// was nothing to corrupt.
     pub fn damage_disk(&self, host: HostId, damage: &Damage) -> Option<String> {
         // Reverting writes later would also revert the damage.
         self.finish_blocking_syncs(host);

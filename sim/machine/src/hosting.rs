@@ -10,17 +10,19 @@ use std::{
     time::Duration,
 };
 
-/// Sets up the calling thread, calls its argument once, and undoes the setup.
+/// A function that wraps the work of a thread. It must set up the calling thread, call its argument
+/// once, and then undo the setup.
 pub type ThreadWrapper = fn(&mut dyn FnMut());
 
 static WRAPPER: OnceLock<ThreadWrapper> = OnceLock::new();
 
-/// Wraps every thread that runs simulated code from now on. Only the first call has an effect.
+/// Sets the wrapper for every thread that runs simulated code from now on. Only the first call has
+/// an effect.
 pub fn set_thread_wrapper(wrapper: ThreadWrapper) {
     _ = WRAPPER.set(wrapper);
 }
 
-/// Runs `work` in the wrapper, if there is one.
+/// Runs `work` inside the installed [`ThreadWrapper`], or directly if none is installed.
 pub(crate) fn wrapped(work: impl FnOnce()) {
     let mut work = Some(work);
     let mut once = || work.take().into_iter().for_each(|work| work());
@@ -68,7 +70,7 @@ impl Process {
         );
     }
 
-    /// Ends the current process as a panic with this message does.
+    /// Ends the current process as if it had panicked with `message`.
     pub fn crash(message: String) {
         let Some(process) = live_process() else {
             return;
@@ -107,7 +109,10 @@ impl Process {
     /// Aborts the run as unsupported and blocks this thread forever, for code that can neither
     /// return nor unwind. It does not allocate. Outside a simulated process it returns without
     /// effect.
-    #[allow(clippy::disallowed_methods, reason = "the simulation is over")]
+    #[allow(
+        clippy::disallowed_methods,
+        reason = "the run is aborted, so a real sleep cannot affect it"
+    )]
     pub fn abandon(reason: Cow<'static, str>) {
         let Some(process) = Process::try_current() else {
             return;

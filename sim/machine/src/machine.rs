@@ -44,8 +44,8 @@ pub struct MachineConfig {
     pub bugs: BTreeSet<String>,
     /// Enables HTTP/2 faults, by tracking each host's HTTP/2 connections and calls.
     pub http2: bool,
-    /// A time and a seed. At that time, all random streams are restarted from that seed. The run is
-    /// unchanged until then.
+    /// An optional time at which all random streams are reseeded, and the seed to use. The run is
+    /// unchanged until that time.
     pub drawn_anew: Option<(SimTime, u64)>,
 }
 
@@ -101,8 +101,8 @@ pub struct Machine {
     pub(crate) config: MachineConfig,
     pub(crate) madsim: madsim::runtime::Handle,
     pub(crate) progress: Arc<Progress>,
-    /// A spin lock, because locking std's mutex costs three times as much. It has no poisoning, so
-    /// `poisoned` provides that.
+    /// The machine's mutable state. This is a spin lock, because locking std's mutex costs three
+    /// times as much. A spin lock has no poisoning, so the `poisoned` field implements that.
     state: Mutex<State>,
     /// The message of a panic that happened while the lock was held. That is a bug in the machine,
     /// not in the calling process.
@@ -187,11 +187,12 @@ impl Machine {
         }
     }
 
-    /// Ends the run without a result if the machine itself has panicked.
+    /// Panics, ending the run without a result, if an earlier panic happened while the machine's
+    /// lock was held.
     #[inline]
     pub(crate) fn assert_not_poisoned(&self) {
         if let Some(message) = self.poisoned.get() {
-            panic!("under the machine's lock: {message}");
+            panic!("the simulator panicked under the machine's lock: {message}");
         }
     }
 
@@ -266,12 +267,13 @@ impl State {
         let powered = self.net.nics[host].powered;
         assert!(
             running == Some(incarnation) && powered,
-            "boot {incarnation} of {} does I/O, but the host runs {running:?} (powered: {powered})",
+            "incarnation {incarnation} of {} attempted I/O, but the running incarnation is \
+             {running:?} (host powered: {powered})",
             self.hosts[host].label
         );
     }
 
-    /// Restarts all random streams from the pending seed, if its time has come.
+    /// Reseeds all random streams if a reseed is scheduled for `now` or earlier.
     pub(crate) fn reseed_if_due(&mut self, now: SimTime) {
         let Some((_, seed)) = self.pending_reseed.take_if(|(from, _)| *from <= now) else {
             return;

@@ -29,12 +29,13 @@ thread_local! {
     /// needs no destructor, which would slow down every access.
     static CURRENT: ManuallyDrop<RefCell<Option<Arc<Process>>>> =
         const { ManuallyDrop::new(RefCell::new(None)) };
-    /// The message of the last panic inside a process, for the entry that records it.
+    /// The message of the last panic inside a process, saved until the panic is recorded in the
+    /// history.
     static LAST_PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// True once any machine in this OS process has had a planted bug. Most never do, and a service
-/// checks for bugs many times per request.
+/// True once any machine in this OS process has enabled a planted bug. This makes bug checks cheap
+/// in the usual case of no bugs, which matters because a service checks many times per request.
 static ANY_BUG: AtomicBool = AtomicBool::new(false);
 
 /// A simulated process: one boot of a host.
@@ -83,7 +84,8 @@ impl Process {
         &self.boot.signals
     }
 
-    /// Marks the process as dead, so that it has no further effects before its crash event runs.
+    /// Marks the process as dead, so that it has no effects between now and when its crash event is
+    /// handled.
     pub(crate) fn mark_dead(&self) {
         self.boot.mark_dead();
     }
@@ -171,7 +173,7 @@ fn exchange(other: &mut Option<Arc<Process>>) {
     CURRENT.with(|current| std::mem::swap(&mut *current.borrow_mut(), other));
 }
 
-/// Restores the process that was current before, when dropped.
+/// A guard that, when dropped, makes the previously current process current again.
 pub(crate) struct Entered(Option<Arc<Process>>);
 
 impl Drop for Entered {

@@ -18,14 +18,16 @@ use std::{
     time::Duration,
 };
 
-/// The clock is sampled once in this many polls.
+/// The number of task polls between two samples of the simulated clock.
 const SAMPLE: u64 = 64;
-/// Polls alone advance the clock by under 100 ns each. If more than this passes between two
-/// samples, the machine has waited for something.
+/// The minimum simulated time between two clock samples that shows that the machine has waited for
+/// something. Polls alone advance the clock by less than 100 ns each.
 const WAITED: Duration = Duration::from_micros(32);
-/// The number of polls without a wait that count as one second of the watchdog's limit.
+/// The number of consecutive polls that tasks may make without waiting for simulated time, per
+/// second of the watchdog's limit.
 const POLLS_PER_SECOND: f64 = 100_000.0;
-/// The number of final samples whose hosts are named in the error message.
+/// The number of clock samples, just before a busy run is aborted, whose hosts are named in the
+/// error message.
 const NAMED_SAMPLES: u64 = 256;
 const NO_HOST: usize = usize::MAX;
 
@@ -40,12 +42,13 @@ pub(crate) struct Progress {
     /// The `/proc` directories of the run's threads.
     threads: Mutex<Vec<PathBuf>>,
     abort: OnceLock<Abort>,
-    /// Set by a thread that cannot continue, possibly in a signal handler that must not allocate.
+    /// The reason given by a thread that cannot continue. The thread may set it in a signal
+    /// handler, which must not allocate.
     abandoned: OnceLock<Cow<'static, str>>,
     body: Mutex<Option<Waker>>,
 }
 
-/// The samples since the machine last waited.
+/// A summary of the clock samples taken since the machine last waited for simulated time to pass.
 #[derive(Default)]
 struct Busy {
     sampled_at: SimTime,
@@ -58,8 +61,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Progress {
-    /// Creates the state for a run. `limit` is the watchdog's limit, and `None` disables the
-    /// detection.
+    /// Creates the progress state for a run. `limit` is the watchdog's time limit. `None` disables
+    /// the detection of tasks that stay busy while no simulated time passes.
     pub(crate) fn new(nodes: u32, limit: Option<Duration>) -> Progress {
         Progress {
             nodes,
@@ -135,7 +138,8 @@ impl Progress {
         )
     }
 
-    /// Ends the run once the current poll returns. The first reason is kept.
+    /// Aborts the run once the current poll returns. If this is called more than once, the first
+    /// reason is kept.
     pub(crate) fn abort(&self, kind: AbortKind, message: String) {
         _ = self.abort.set(Abort { kind, message });
         let body = lock(&self.body).take();
@@ -158,7 +162,7 @@ impl Progress {
         self.abandoned.get().map(AsRef::as_ref)
     }
 
-    /// Counts the calling thread as one of the run's.
+    /// Adds the calling thread to the run's threads, which the watchdog monitors.
     pub(crate) fn add_thread(&self) {
         lock(&self.threads).extend(
             std::fs::read_link("/proc/thread-self")

@@ -17,8 +17,9 @@ use std::{cmp::Reverse, collections::BinaryHeap, task::Waker};
 pub(crate) struct Key(u128);
 
 impl Key {
-    /// The width of the slot index. The time fills the upper half of a key, and the sequence number
-    /// and the slot share the lower half, so that comparing keys needs no branch.
+    /// The number of bits of a key that hold the slot index. The time fills the upper half of a
+    /// key, and the sequence number and the slot share the lower half, so that comparing keys needs
+    /// no branch.
     const SLOT_BITS: u32 = 24;
 
     fn new(at: SimTime, sequence: u64, slot: usize) -> Key {
@@ -44,17 +45,17 @@ impl Key {
     }
 }
 
-/// An event in the queue. In a connection, `end` is 0 for the side that connected and 1 for the
-/// side that accepted.
+/// An event in the machine's queue. In the variants for connections, `end` is 0 for the side that
+/// connected and 1 for the side that accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TimerEvent {
-    /// A node-local timer.
+    /// A timer on a node's own clock is due.
     Timer(TimerId),
     /// Segments sent by `end` reach the other end's host.
     Arrival { conn: ConnId, end: usize },
-    /// `end` retransmits what was not delivered.
+    /// The connection's side `end` retransmits the segments that were not delivered.
     Retransmit { conn: ConnId, end: usize },
-    /// `end` probes for an acknowledgement that was lost.
+    /// The connection's side `end` probes for an acknowledgement that was lost.
     AckProbe { conn: ConnId, end: usize },
     /// The keepalive timer of `end` is due.
     Keepalive { conn: ConnId, end: usize },
@@ -87,7 +88,8 @@ pub(crate) struct Queue {
     now: SimTime,
     /// The key of the latest event that fired.
     last_fired: Option<Key>,
-    /// The time that the pump's timer is set to, if it is set.
+    /// The deadline of the timer on which the pump task sleeps until the next event, if that timer
+    /// is set.
     armed: Option<SimTime>,
     pump: Option<Waker>,
 }
@@ -172,7 +174,8 @@ impl Queue {
         }
     }
 
-    /// Returns the time to set the pump's timer to, or `None` if the timer need not change.
+    /// Returns the new deadline for the timer of the pump task, which handles events, or `None` if
+    /// the timer need not change.
     #[inline]
     pub(crate) fn rearm(&mut self, now: SimTime, pump: &Waker) -> Option<SimTime> {
         self.pump.get_or_insert_with(|| pump.clone());

@@ -245,7 +245,7 @@ impl State {
             TimerEvent::Keepalive { conn, end } => self.traffic().keepalive_due(now, conn, end),
             TimerEvent::Synced { host, ticket } => self.sync_completed(now, host, ticket),
             TimerEvent::Crash { .. } => {
-                unreachable!("the pump handles crashes outside of the lock")
+                unreachable!("crash events must be handled without holding the machine's lock")
             }
         }
     }

@@ -9,7 +9,7 @@ use crate::{
 use squall_history::{DiskHealth, Observation, SimTime};
 
 impl State {
-    /// Completes a sync, and sends the output that waited for it.
+    /// Completes a sync, and sends the network output that was held back until then.
     pub(crate) fn sync_completed(&mut self, now: SimTime, host: usize, ticket: u64) {
         let disk = &mut self.hosts[host].disk;
         let (damaged, failed) = (disk.sync_done(ticket), disk.has_failed(ticket));
@@ -29,8 +29,8 @@ impl State {
         }
     }
 
-    /// Undoes what the host's process did after starting a blocking sync that is still in flight:
-    /// it dies inside that call.
+    /// Undoes what the host's process did after starting a blocking sync that is still in flight,
+    /// as if the process had died inside that sync.
     pub(crate) fn interrupt_blocking_syncs(&mut self, host: usize) {
         self.hosts[host]
             .disk
@@ -40,8 +40,8 @@ impl State {
 }
 
 impl Machine {
-    /// Completes the host's blocking syncs now. An exit, a panic or a failpoint that follows them
-    /// in program order must not undo them.
+    /// Completes the host's blocking syncs immediately. Call this before an exit, a panic or a
+    /// failpoint: those come after the syncs in program order, so they must not undo the syncs.
     pub(crate) fn finish_blocking_syncs(&self, host: HostId) {
         let (now, mut guard) = self.lock();
         let state = &mut *guard;

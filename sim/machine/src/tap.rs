@@ -17,8 +17,8 @@ pub enum WireEvent<'b> {
     Arrived(usize),
     /// Delivery failed, and the data in flight will be retransmitted.
     HeldUp,
-    /// This end will send no more. It holds `None` for an orderly close, or the error that ended
-    /// the connection.
+    /// This end of the connection will send no more data. The value is `None` for an orderly close,
+    /// or the error that ended the connection.
     Closed(Option<io::ErrorKind>),
 }
 
@@ -29,11 +29,12 @@ pub struct Wire<'b> {
     pub at: SimTime,
     /// The connection's id, which is unique within a machine.
     pub conn: u64,
-    /// The end at which the event happened: 0 connected, and 1 accepted.
+    /// The end of the connection at which the event happened: 0 is the side that connected, and 1
+    /// is the side that accepted.
     pub end: usize,
-    /// The host of that end.
+    /// The host on which the event happened.
     pub from: HostId,
-    /// The host of the other end.
+    /// The host at the other end of the connection.
     pub to: HostId,
     /// The event.
     pub what: WireEvent<'b>,

@@ -1,8 +1,8 @@
-//! Detects a run whose thread never returns from a poll. It runs on the thread that started the
-//! run.
+//! The watchdog, which detects a run that is stuck inside a single poll. The watchdog executes on
+//! the thread that started the run.
 //!
-//! It measures CPU time and counts samples instead of reading a clock, so a loaded or suspended
-//! machine or a debugger does not trigger it.
+//! It measures CPU time and counts samples instead of reading a clock, so that a loaded or
+//! suspended computer or a debugger does not trigger it.
 
 use crate::{
     abort::{Abort, AbortKind},
@@ -19,7 +19,8 @@ const DEFAULT_LIMIT: Duration = Duration::from_secs(5);
 const TICK: Duration = Duration::from_millis(100);
 /// The unit of CPU times in `/proc`.
 const CLOCK_TICK: Duration = Duration::from_millis(10);
-/// Code outside of tasks, such as hashing the final state, gets this many times the limit.
+/// The factor by which the watchdog's limit is multiplied for code that runs outside of tasks, such
+/// as hashing the final state.
 const OUTSIDE_FACTOR: u32 = 4;
 
 /// Returns the CPU time that one poll may take, from `SQUALL_WATCHDOG`. `None` disables the
@@ -43,8 +44,8 @@ pub(crate) fn limit() -> Result<Option<Duration>, String> {
     }
 }
 
-/// Waits until the sender of `finished` is dropped. Returns an error if the run's thread will never
-/// get there.
+/// Waits until the run's thread drops the sender of `finished`. Returns an error if that thread is
+/// stuck and will never finish.
 pub(crate) fn supervise(
     progress: &Progress,
     finished: &Receiver<()>,
@@ -88,11 +89,11 @@ pub(crate) fn supervise(
     Ok(())
 }
 
-/// A poll that has lasted for more than one tick.
+/// A poll that has lasted for more than one [`TICK`] of the watchdog.
 struct Stall {
     position: (u64, Option<usize>),
     cpu_at_start: Option<Duration>,
-    /// The time spent in ticks at which every thread was asleep.
+    /// The total duration of the watchdog ticks at which all other threads were asleep.
     blocked: Duration,
 }
 
@@ -129,7 +130,8 @@ impl Stall {
     }
 }
 
-/// Returns whether a thread sleeps, and its CPU time.
+/// Returns whether a thread is asleep, and the CPU time that it has used. `thread` is its directory
+/// in `/proc`.
 fn status(thread: &Path) -> Option<(bool, Duration)> {
     let stat = fs::read_to_string(thread.join("stat")).ok()?;
     // Skip the thread's name, which may contain anything. Field 0 is then the state, and fields 11
@@ -142,8 +144,9 @@ fn status(thread: &Path) -> Option<(bool, Duration)> {
     ))
 }
 
-/// Returns whether all other threads sleep. A running one may be a checker that the run waits for,
-/// and one that writes waits for a pager.
+/// Returns whether all other threads of this OS process are asleep. A running thread may be a
+/// checker that the run is waiting for. A thread that is blocked in a write does not count as
+/// asleep, because it may be waiting for a pager such as `less`.
 fn all_threads_sleep() -> Option<bool> {
     const WRITE_SYSCALLS: [&str; 2] = ["1", "20"];
     let own = fs::read_link("/proc/thread-self").ok()?;

@@ -77,11 +77,12 @@ pub(crate) fn status_of(error: &h2::Error) -> Status {
     Status::new(code, format!("h2 protocol error: {error}"))
 }
 
-/// The body that this end sends.
+/// The request or response body that this side of the call sends.
 pub(crate) struct Outgoing {
     body: Body,
     stream: SendStream<Bytes>,
-    /// The next chunk, held back until it is known whether it is the last.
+    /// The next chunk of data. It is held back until we know whether it is the last chunk of the
+    /// body.
     chunk: Option<Bytes>,
     /// True until the first chunk is sent. That chunk does not wait for capacity, because h2
     /// buffers it.
@@ -148,7 +149,7 @@ impl Outgoing {
         }
     }
 
-    /// Ends a response with this status instead of the rest of its body.
+    /// Ends a response early, sending `status` in place of the rest of its body.
     pub(crate) fn fail(&mut self, status: &Status) {
         let mut trailers = http::HeaderMap::new();
         if status.add_header(&mut trailers).is_err() || self.stream.send_trailers(trailers).is_err()

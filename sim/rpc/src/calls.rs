@@ -41,7 +41,7 @@ pub(crate) struct ObservedCall {
     observer: Arc<dyn CallObserver>,
     method: String,
     is_finished: bool,
-    /// Set when the deadline expires while the response is being sent.
+    /// A flag that is set if the call's deadline expires while the response is being sent.
     pub(crate) expired: Arc<AtomicBool>,
 }
 
@@ -90,7 +90,7 @@ impl Drop for ObservedCall {
     }
 }
 
-/// A response body that reports the status in its trailers.
+/// A response body that reports the gRPC status from its trailers to the observer.
 struct ObservedBody {
     body: Body,
     call: ObservedCall,

@@ -47,7 +47,7 @@ pub struct Channel<E: Env> {
     http2: Option<Arc<Http2>>,
     /// A header that this handle adds to every request, in addition to the one in the options.
     header: Option<(http::HeaderName, http::HeaderValue)>,
-    /// Set when this handle or a clone of it passes a request to a connection.
+    /// A flag that is set when this handle, or a clone of it, passes a request to a connection.
     sent: Option<Arc<AtomicBool>>,
 }
 

@@ -110,7 +110,7 @@ impl RequestSender {
 /// The body of a response.
 pub(crate) struct ResponseBody {
     body: Incoming,
-    /// Dropping this cancels the upload of the request body.
+    /// A guard for the upload of the request body. Dropping it cancels the upload.
     _uploading: Option<oneshot::Sender<Infallible>>,
 }
 

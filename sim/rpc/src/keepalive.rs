@@ -19,13 +19,14 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 /// A stream that records when it last received data.
 pub(crate) struct ActivityStream<E, S> {
     stream: S,
-    /// The time in nanoseconds on the node's monotonic clock.
+    /// The time at which data was last received, in nanoseconds on the node's monotonic clock.
     last_received: Arc<AtomicU64>,
     env: PhantomData<fn() -> E>,
 }
 
 impl<E: Env, S> ActivityStream<E, S> {
-    /// Wraps `stream`, and also returns the shared time at which it last received data.
+    /// Wraps `stream`. Also returns a shared value that holds the time at which the stream last
+    /// received data.
     pub(crate) fn new(stream: S) -> (Self, Arc<AtomicU64>) {
         let at = Arc::new(AtomicU64::new(E::now().0));
         (

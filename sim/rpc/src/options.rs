@@ -8,8 +8,9 @@ use std::{io, time::Duration};
 /// gRPC's default.
 const USER_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Limits how long the kernel retransmits. Linux's default is 15 minutes, and it continues after
-/// the socket is closed.
+/// Sets the TCP user timeout of `stream`, which limits how long the kernel retransmits
+/// unacknowledged data. By default, Linux retransmits for 15 minutes, even after the socket is
+/// closed.
 pub(crate) fn set_user_timeout<N: Net>(
     stream: &N::Stream,
     ping_timeout: Duration,

@@ -49,7 +49,8 @@ pub struct RejectionRules {
     /// The codes and message prefixes of permanent rejections. The request was not proposed, and a
     /// retry would be rejected too.
     pub for_good: &'static [(Code, &'static str)],
-    /// The prefix of the service's own messages. Any other message comes from a library.
+    /// The prefix of the status messages that the service itself produces. A message without this
+    /// prefix is assumed to come from a library.
     pub own: &'static str,
     /// Returns whether a status shows that the node is up and that any other node would respond in
     /// the same way.

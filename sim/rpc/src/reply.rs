@@ -16,10 +16,12 @@ type FrameResult = Result<Frame<Bytes>, Status>;
 
 /// The body of a response. It fails if the call's deadline passes or a fault cancels the call.
 pub struct Reply<E: Env> {
-    /// `None` after the call is aborted. Dropping the body resets the stream.
+    /// The underlying body, or `None` once the call has been aborted. Dropping the body resets the
+    /// stream.
     body: Option<ResponseBody>,
     deadline: Option<LocalInstant>,
-    /// The deadline's timer, which starts when the body first has to wait.
+    /// The timer for the call's deadline. It is created the first time that the body has to wait
+    /// for data.
     timer: Option<E::Sleep>,
     call: Option<Http2Registration>,
 }

@@ -32,8 +32,9 @@ const STREAM_WINDOW: u32 = 1 << 20;
 const CONNECTION_WINDOW: u32 = 4 << 20;
 /// The maximum total size of a request's headers, in bytes.
 const HEADERS_MAX: u32 = 16 << 10;
-/// The limit on pending reset streams. After a heal, many cancelled calls arrive at once, and h2's
-/// default of 20 would close the connection with ENHANCE_YOUR_CALM.
+/// The maximum number of pending reset streams on one connection. When a partition heals, many
+/// cancelled calls arrive at once, and h2's default of 20 would close the connection with
+/// ENHANCE_YOUR_CALM.
 const CANCELLED_MAX: usize = 4096;
 
 /// Serves the calls of one connection until it closes.

@@ -8,7 +8,8 @@ use std::{collections::BTreeMap, time::Duration};
 
 /// A scheduled action.
 pub(crate) enum Action {
-    /// Starts a fault. The party is the subject of the event that triggered it, if any.
+    /// Starts a fault. If an event triggered the fault, the [`Party`] is the node or client that
+    /// the event concerns.
     Fire(PlannedFault, Option<Party>),
     /// Applies a later effect of a fault that has already started.
     FollowUp(Firing, FaultRef, Effect),
@@ -18,9 +19,9 @@ pub(crate) enum Action {
 struct Waiting {
     fault: PlannedFault,
     wait: PlannedTrigger,
-    /// The number of matching events since the last firing.
+    /// The number of matching events since the fault last fired.
     seen: u32,
-    /// The number of remaining firings.
+    /// The number of times that the fault may still fire.
     left: u32,
     /// The earliest time for the next firing, so that the fault never overlaps itself.
     free_at: SimTime,
@@ -82,12 +83,12 @@ impl Agenda {
         self.actions.first_key_value().map(|((at, _), _)| *at)
     }
 
-    /// Returns the events that faults are waiting for.
+    /// Returns the events that can trigger the waiting faults.
     pub(crate) fn awaited(&self) -> impl Iterator<Item = Event> + '_ {
         self.waiting.iter().map(|waiting| waiting.wait.event)
     }
 
-    /// Counts an event, and schedules the faults that it triggers.
+    /// Counts an occurrence of `event`, and schedules the faults that it triggers.
     pub(crate) fn on_event(&mut self, at: SimTime, event: Event, subject: Option<Party>) {
         let within = |span: &Span| SimTime(0) + span.min <= at && at < SimTime(0) + span.max;
         let mut due = Vec::new();

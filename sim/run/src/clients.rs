@@ -9,7 +9,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-/// The clients of a run, each on a host of its own.
+/// The clients of a run. Each client runs on its own host.
 pub(crate) struct Clients {
     context: Arc<RunContext>,
     driver: OnceLock<Driver<SimEnv>>,

@@ -12,7 +12,7 @@ pub(crate) struct RunContext {
     pub(crate) machine: Arc<Machine>,
     pub(crate) recorder: Arc<Recorder>,
     pub(crate) plan: Plan,
-    /// The target that faults must not affect.
+    /// The host or link that is exempt from faults in this run, if any.
     pub(crate) spared: Option<Exemption>,
 }
 

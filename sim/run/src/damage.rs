@@ -11,8 +11,8 @@ use std::{
 pub(crate) struct Damage {
     context: Arc<RunContext>,
     membership: Arc<Membership>,
-    /// For each node whose disk has ever had an error fault, the number of such faults that are
-    /// active.
+    /// The number of active faults that make a disk return errors, for each node that has ever had
+    /// such a fault.
     failing: Mutex<BTreeMap<NodeId, u32>>,
     /// The nodes whose disk is or may be damaged.
     damaged: Mutex<BTreeSet<NodeId>>,
@@ -69,7 +69,8 @@ impl Damage {
         }
     }
 
-    /// Records the end of all error faults, and returns every node that has had one.
+    /// Records the end of all faults that make disks return errors, and returns every node that has
+    /// ever had such a fault.
     pub(crate) fn clear_error_faults(&self) -> Vec<NodeId> {
         let failing = std::mem::take(&mut *self.failing());
         failing
@@ -79,7 +80,8 @@ impl Damage {
         failing.into_keys().collect()
     }
 
-    /// Counts the node's disk against the budget, although it may not have lost data yet.
+    /// Counts the node's disk against the damage budget, although the disk may not have lost data
+    /// yet.
     pub(crate) fn mark_possibly_damaged(&self, node: NodeId) {
         self.damaged().insert(node);
     }
@@ -95,13 +97,13 @@ impl Damage {
         self.damaged().contains(&node)
     }
 
-    /// Returns whether the budget allows damaging this node's disk.
+    /// Returns whether the damage budget allows damaging this node's disk.
     pub(crate) fn may_destroy(&self, node: NodeId) -> bool {
         self.context.plan.allow_data_loss
             || self.with_budget(|budget| budget.may_destroy(node.0.into()))
     }
 
-    /// Returns whether the budget allows removing this member.
+    /// Returns whether the damage budget allows removing this node from the cluster.
     pub(crate) fn may_shrink(&self, node: NodeId) -> bool {
         self.context.plan.allow_data_loss
             || self.with_budget(|budget| budget.may_shrink(node.0.into()))

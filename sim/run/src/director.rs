@@ -57,7 +57,7 @@ pub struct Run {
 pub enum RunError {
     /// The plan enables a planted bug that the pack does not have.
     NoSuchBug {
-        /// The name in the plan.
+        /// The unknown bug name that the plan uses.
         name: String,
         /// The names of the pack's bugs.
         known: Vec<&'static str>,
@@ -478,7 +478,8 @@ impl Director {
         }
     }
 
-    /// Returns the client options for before and after the heal.
+    /// Returns two sets of client options: the first applies before the heal, and the second after
+    /// it.
     fn client_options(&self) -> [ClientOptions; 2] {
         let plan = &self.context.plan;
         [plan.client_options.clone(), timeouts::healed_clients(plan)]

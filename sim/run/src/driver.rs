@@ -26,7 +26,8 @@ use tokio::sync::Notify;
 /// The main future of one client.
 type ClientFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// The clients of a run. It is generic over the environment, so it can also record a real cluster.
+/// The runner of a run's clients, which records their operations. It is generic over the
+/// environment, so it can also drive the clients of a real cluster.
 pub struct Driver<E: Env> {
     shared: Arc<Shared>,
     env: PhantomData<fn() -> E>,
@@ -150,21 +151,21 @@ impl<E: Env> Driver<E> {
         ))
     }
 
-    /// Starts the recovery phase. Each client sends operations promptly, regardless of its pace,
-    /// until one succeeds.
+    /// Starts the recovery phase. Each client then ignores its workload's pacing and sends
+    /// operations promptly until one succeeds.
     pub(crate) fn begin_recovery(&self, healed: SimTime) {
         self.shared.lock().healed = Some(healed);
         self.shared.wake_clients.notify_waiters();
     }
 
-    /// Makes clients probe the service after a blocking operation that did not succeed. Without
-    /// that, an outage looks like a long wait.
+    /// Makes each client test the service with a read whenever a blocking operation, such as a lock
+    /// wait, does not succeed. Otherwise an outage would look like a long wait.
     pub(crate) fn probe_after_waits(&self) {
         self.shared.lock().probes_after_waits = true;
     }
 
-    /// Returns whether every client was served after the heal, and a write succeeded if the
-    /// workloads write.
+    /// Returns whether the service has recovered: every client has had an operation succeed since
+    /// the heal, and so has at least one write if the workloads include writes.
     pub(crate) fn has_recovered(&self) -> bool {
         let progress = self.shared.lock();
         progress.all_served() && !progress.awaits_write()
@@ -196,7 +197,7 @@ impl<E: Env> Driver<E> {
         self.shared.changed.notified()
     }
 
-    /// Returns the final reads for the operations so far.
+    /// Returns the final reads that verify the operations performed so far.
     pub(crate) fn final_read_plan(&self) -> FinalReadPlan {
         FinalReadPlan::new(&*self.shared.lock().final_reads)
     }
@@ -248,7 +249,8 @@ impl<E: Env> Driver<E> {
         }
     }
 
-    /// Performs the final reads for all operations so far, retrying failed reads for `within`.
+    /// Performs the final reads that verify all operations so far, retrying failed reads for up to
+    /// `within`.
     pub fn run_final_reads(&self, within: Duration) -> impl Future<Output = ()> + Send + use<E> {
         let deadline = self.shared.history.now() + within;
         self.final_reads(self.final_read_plan(), deadline, 1)

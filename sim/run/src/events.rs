@@ -9,7 +9,7 @@ use squall_history::{
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) struct EventDeriver {
-    /// The deriver of the service's own events.
+    /// The detector of the events that are specific to the service.
     service: Box<dyn ServiceEvents>,
     leader: Option<NodeId>,
     leaders: u64,
@@ -17,7 +17,7 @@ pub(crate) struct EventDeriver {
     /// The log index and the members of the latest reported membership.
     members: Option<(u64, BTreeSet<NodeId>)>,
     voters: BTreeSet<NodeId>,
-    /// The latest reported membership of each additional replica group.
+    /// The latest reported membership of each replica group other than the first.
     group_members: BTreeMap<u64, (u64, BTreeSet<NodeId>)>,
     configurations: Configurations,
     in_flight: Lookup<OpId, ClientId>,
@@ -25,11 +25,13 @@ pub(crate) struct EventDeriver {
     in_final_reads: bool,
     /// The indexes of the membership entries in each node's log.
     membership_indexes: BTreeMap<NodeId, BTreeSet<u64>>,
-    /// For each shard that has moved, its latest reported epoch and whether it has arrived.
+    /// For each shard that has moved between replica groups, its latest reported epoch and whether
+    /// it has arrived at its new group.
     shards: BTreeMap<u64, (u64, bool)>,
 }
 
-/// An event, its subject, and whether to record it in the history.
+/// An event derived from a history entry, the node or client that it concerns, and whether to
+/// record it in the history.
 pub(crate) struct DerivedEvent {
     pub(crate) event: Event,
     pub(crate) subject: Option<Party>,
@@ -182,7 +184,8 @@ impl EventDeriver {
         all
     }
 
-    /// Returns the service-independent event for an entry, with its node.
+    /// Returns the service-independent event that a history entry implies, if any, and the node
+    /// that the event concerns.
     fn general_event(
         &mut self,
         what: &EntryKind,
@@ -273,13 +276,13 @@ impl EventDeriver {
         &self.voters
     }
 
-    /// Returns the configurations that are in force or may come into force.
+    /// Returns the cluster's membership configurations that are active or may become active.
     pub(crate) fn configurations(&self) -> &Configurations {
         &self.configurations
     }
 
-    /// Applies a reported membership. Several nodes report each one, and only the first report
-    /// counts.
+    /// Updates the tracked membership from a node's report. Several nodes report each membership,
+    /// and only the first report counts.
     fn update_members(
         &mut self,
         index: u64,

@@ -72,8 +72,8 @@ impl<'r> Faults<'r> {
         Firing(self.firings)
     }
 
-    /// Applies an effect, unless the overrides spare its target or [`FaultHolds::should_apply`]
-    /// rejects it.
+    /// Applies an effect, unless its target is exempt from faults in this run or
+    /// [`FaultHolds::should_apply`] rejects it.
     fn perform(&mut self, firing: Firing, fault: &FaultRef, effect: Effect) {
         let context = &self.interpreter.context;
         let Some(effect) = context

@@ -1,4 +1,5 @@
-//! The heal, which ends all faults and restarts all nodes, or all but a minority.
+//! The heal: the step of a run that ends all faults and restarts the stopped nodes, except possibly
+//! a minority that stays down.
 //!
 //! A node that exits after the heal because of an injected error is restarted too.
 
@@ -17,7 +18,7 @@ const EXIT_WAIT: Duration = Duration::from_millis(50);
 
 pub(crate) struct Healer<'r> {
     interpreter: &'r Interpreter,
-    /// The time of the latest exit after the heal that an injected error caused.
+    /// The last time after the heal at which a node exited because of an injected error.
     late_error: Mutex<Option<SimTime>>,
 }
 
@@ -118,7 +119,8 @@ impl<'r> Healer<'r> {
         context.now()
     }
 
-    /// Asserts that the heal has left no fault on the load, a client or a started node.
+    /// Asserts that, after the heal, no fault affects the request rate, any client or any started
+    /// node.
     fn assert_no_faults(&self) {
         let Interpreter {
             context,
@@ -149,8 +151,8 @@ impl<'r> Healer<'r> {
         last.map_or(healed, |at| at.max(healed)) + self.interpreter.context.plan.liveness.within
     }
 
-    /// Runs `meanwhile`, and restarts any node that exits because of an injected error. However
-    /// late the node reacts to the error, its exit is part of the fault.
+    /// Runs `meanwhile`, and restarts any node that exits during that time because of an injected
+    /// error. Such an exit counts as part of the fault, no matter how late it happens.
     pub(crate) async fn with_restarts(&self, meanwhile: impl Future<Output = ()>) {
         let Interpreter {
             context,

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Firing(pub(crate) u64);
 
-/// Returns the party whose process this effect stops.
+/// Returns the node or client whose process this effect stops, if any.
 pub(crate) fn stopped_party(effect: &Effect) -> Option<Party> {
     match effect {
         Effect::Kill { node, .. } | Effect::Stop { node, .. } | Effect::Wipe { node } => {
@@ -20,7 +20,7 @@ pub(crate) fn stopped_party(effect: &Effect) -> Option<Party> {
     }
 }
 
-/// Returns the party whose process this effect starts.
+/// Returns the node or client whose process this effect starts, if any.
 pub(crate) fn started_party(effect: &Effect) -> Option<Party> {
     match effect {
         Effect::Boot { node } => Some(Party::Node(*node)),
@@ -29,17 +29,19 @@ pub(crate) fn started_party(effect: &Effect) -> Option<Party> {
     }
 }
 
-/// The state that each active firing holds on nodes and clients.
+/// A record of which fault firings currently keep each node or client down, paused or signalled.
 #[derive(Default)]
 pub(crate) struct FaultHolds {
-    /// Nodes and clients that are down, and the firings that will start them.
+    /// The nodes and clients that are down, each with the fault firings that will restart it.
     down: BTreeMap<Party, BTreeSet<Firing>>,
-    /// The paused processes, each with its incarnation, because a pause ends with its process.
+    /// The paused processes, each with the firing that paused it and its incarnation number. The
+    /// number is needed because a pause does not carry over to a restarted process.
     paused: Vec<(Firing, Party, u32)>,
     /// The processes that were sent a termination signal, each with its incarnation. The same
     /// firing kills the process if it outlives its grace period.
     signalled: Vec<(Firing, Party, Option<u32>)>,
-    /// The reverting effects to skip, because the damage budget prevented the fault.
+    /// The effects that would revert a fault that the damage budget prevented. They must be skipped
+    /// too.
     skipped: Vec<(Firing, Effect)>,
 }
 

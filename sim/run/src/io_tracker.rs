@@ -13,23 +13,24 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
-/// Recorded at the end of a run for each node that was restarted and never read its disk
-/// afterwards.
+/// An event that is recorded at the end of a run for each node that was restarted and never read
+/// its disk afterwards.
 pub static RESTART_WITHOUT_DISK_READ: EventKind = EventKind {
     name: "restart-without-disk-read",
     subject: Some(EventSubject::Node),
     about: "a restarted node never read its disk",
 };
 
-/// Recorded at the end of a run with several nodes if none of them received data from another.
+/// An event that is recorded at the end of a run with several nodes if no node received data from
+/// another node.
 pub static NO_PEER_MESSAGES: EventKind = EventKind {
     name: "no-peer-messages",
     subject: None,
     about: "the nodes exchanged no messages",
 };
 
-/// Recorded with [`NO_PEER_MESSAGES`] if clients chose nodes themselves, and so may have carried
-/// data between them.
+/// An event that is recorded along with [`NO_PEER_MESSAGES`] if a client sent data to a node other
+/// than its assigned target. Clients may then have carried data between the nodes.
 pub static CLIENT_SIDE_ROUTING: EventKind = EventKind {
     name: "client-side-routing",
     subject: None,
@@ -50,7 +51,7 @@ struct IoState {
 
 pub(crate) struct IoTracker {
     nodes: u32,
-    /// The tap of a trace or a capture, which receives everything too.
+    /// The tap of a trace or a packet capture, to which all events are forwarded.
     next: Option<Arc<dyn Tap>>,
     seen: Mutex<IoState>,
 }

@@ -22,7 +22,7 @@ impl LoadFactor {
         self.changes.notify_waiters();
     }
 
-    /// Reverts one [`push`](Self::push) of this factor.
+    /// Reverts one earlier [`push`](Self::push) of the same `times`.
     pub(crate) fn remove(&self, times: u32) {
         let mut all = self.lock();
         if let Some(at) = all.iter().position(|other| *other == times) {

@@ -47,9 +47,10 @@ pub(crate) struct Membership {
     pack: Arc<dyn Pack>,
     /// The cluster's initial nodes.
     founders: BTreeMap<NodeId, SocketAddr>,
-    /// The initial nodes and the reserve nodes.
+    /// The addresses of the initial nodes and of the reserve nodes, which may join the cluster
+    /// later.
     hosts: BTreeMap<NodeId, SocketAddr>,
-    /// The number of reserve nodes that have been started.
+    /// The number of nodes that have been started to join the cluster during the run.
     joined: AtomicU32,
     /// The nodes whose removal has been requested.
     leaving: Mutex<BTreeSet<NodeId>>,
@@ -85,7 +86,7 @@ impl Membership {
         self.leaving.lock().expect("this mutex is never poisoned")
     }
 
-    /// Returns the address of every node, including the reserve nodes.
+    /// Returns the address of every node, including those that may join the cluster later.
     pub(crate) fn hosts(&self) -> &BTreeMap<NodeId, SocketAddr> {
         &self.hosts
     }
@@ -168,7 +169,7 @@ impl Membership {
         self.leaving().iter().map(|id| u64::from(id.0)).collect()
     }
 
-    /// Starts the next reserve node, and requests that the cluster add it.
+    /// Starts a new node on the next reserved host, and requests that the cluster add it.
     pub(crate) fn grow(&self, fault: &FaultRef) {
         let joined = self.joined.load(Ordering::Relaxed) as usize;
         let Some((&node, _)) = self.hosts.iter().nth(self.founders.len() + joined) else {
@@ -193,8 +194,8 @@ impl Membership {
         self.request_change(fault, node, Admin::RemoveMember { node });
     }
 
-    /// Sends a request concerning the node `about` to the leader, or else to any other running
-    /// member, which forwards it.
+    /// Sends a membership change for the node `about` to the leader. If there is no leader to send
+    /// it to, any other running member receives the request and forwards it.
     fn request_change(&self, fault: &FaultRef, about: NodeId, request: Admin) {
         let machine = &self.context.machine;
         let up = |id: &NodeId| *id != about && machine.is_running(machine.node(*id));

@@ -26,7 +26,7 @@ impl OpQueue {
         }))
     }
 
-    /// Returns the next operation and its pace, without removing it.
+    /// Returns the next operation and its timing, without removing the operation from the queue.
     pub(crate) fn peek(&mut self) -> Option<(OpTiming, Op)> {
         if self.peek.is_none() {
             self.peek = self.source.next();

@@ -6,9 +6,10 @@ use squall_history::SimTime;
 /// Changes to apply to a run of a plan. The run is identical until the first override takes effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Overrides {
-    /// A time, and a timing seed to use from that time on.
+    /// An optional time at which the machine's random streams are reseeded, and the timing seed to
+    /// use from then on.
     pub drawn_anew: Option<(SimTime, u64)>,
-    /// The target that faults must not affect.
+    /// The host or link to exempt from faults, if any.
     pub spared: Option<Exemption>,
     /// The time at which all clients are killed permanently. Their operations in flight end as
     /// unknown.

@@ -13,7 +13,7 @@ pub(crate) fn faster(pace: OpTiming, times: u32) -> OpTiming {
 }
 
 /// Returns the time at which an operation is due. `begun` is when the client first started.
-/// `started` and `ended` refer to its previous operation.
+/// `started` and `ended` are when the client's previous operation started and ended.
 pub(crate) fn due(
     pace: OpTiming,
     begun: LocalInstant,

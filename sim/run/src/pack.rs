@@ -99,9 +99,9 @@ pub trait Pack: Send + Sync {
         &[]
     }
 
-    /// Describes the fault target for the client that holds an exclusive resource, such as a lock.
-    /// Returns `None` if the system has no such resource. [`ServiceEvents::holder`] identifies that
-    /// client during a run.
+    /// Returns a description of the fault target that selects the client holding an exclusive
+    /// resource, such as a lock, or `None` if the system has no such resource.
+    /// [`ServiceEvents::holder`] identifies that client during a run.
     fn holder(&self) -> Option<&'static HolderTarget> {
         None
     }
@@ -137,8 +137,8 @@ pub trait Pack: Send + Sync {
     }
 
     /// Returns a function that converts a history to the generic form that the service-independent
-    /// linearizability models read. That function returns `None` if the operations have no such
-    /// form, as the default always does.
+    /// linearizability models read. That function returns `None` if the operations cannot be
+    /// converted. The default function always returns `None`.
     fn calls(&self) -> fn(&View<'_>) -> Option<RawHistory> {
         |_| None
     }
@@ -149,14 +149,15 @@ pub trait Pack: Send + Sync {
         |_| vec![]
     }
 
-    /// Returns one plain sentence that states the rule broken by a violation, for reports.
-    /// `checker` is the checker's name, and `kind` is the kind of its witness. With `None`, reports
+    /// Returns a plain sentence for reports that states which rule a violation breaks. `checker` is
+    /// the checker's name, and `kind` is the kind of its witness. If this returns `None`, reports
     /// use the checker's description.
     fn rule(&self, _checker: &str, _kind: &str) -> Option<&'static str> {
         None
     }
 
-    /// Returns the system's own model of all its operations, for `squall check --model`.
+    /// Returns the system's own linearizability model, which covers all of its operations, for
+    /// `squall check --model`.
     fn model(&self) -> Option<&'static PackModel> {
         None
     }
@@ -446,8 +447,8 @@ impl StreamSink {
         }
     }
 
-    /// Records a stream event, such as a watch notification, for the operation in flight. In a run,
-    /// events between operations are dropped.
+    /// Records a stream event, such as a watch notification, for the operation in flight. During a
+    /// run, the event is dropped if the client has no operation in flight.
     pub fn record_event(&self, event: StreamEvent) {
         (self.record_event)(event);
     }

@@ -13,7 +13,7 @@ use std::{
 };
 use tokio::sync::Notify;
 
-/// The time by which a client may exceed its timeout before its operation is abandoned.
+/// The extra time that an operation may run past the client's timeout before it is abandoned.
 const TIMEOUT_SLACK: Duration = Duration::from_secs(4);
 
 pub(crate) struct Progress {
@@ -28,7 +28,8 @@ pub(crate) struct Progress {
     /// For each client, when its last successful operation was invoked.
     pub(crate) served: BTreeMap<ClientId, SimTime>,
     pub(crate) writes: WriteRecovery,
-    /// True if a client probes the service after a blocking operation that did not succeed.
+    /// True if a client tests the service with a read whenever a blocking operation, such as a lock
+    /// wait, does not succeed.
     pub(crate) probes_after_waits: bool,
     /// Each client's operation in flight.
     pub(crate) in_flight: BTreeMap<ClientId, (OpId, Op)>,
@@ -43,7 +44,8 @@ impl Progress {
         })
     }
 
-    /// Returns whether the run is waiting only for a successful write.
+    /// Returns whether every client has been served since the heal, so that recovery now only
+    /// requires a write to succeed.
     pub(crate) fn awaits_write(&self) -> bool {
         self.healed
             .is_some_and(|healed| self.writes.is_pending(healed))

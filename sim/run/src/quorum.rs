@@ -24,7 +24,8 @@ struct ActiveFaults {
     /// The number of effects applied so far.
     changes: u64,
     cuts: Vec<Link>,
-    /// The paused parties, each with its incarnation, because a pause ends with its process.
+    /// The paused nodes and clients, each with its incarnation number. The number is needed because
+    /// a pause does not carry over to a restarted process.
     paused: Vec<(Party, Option<u32>)>,
     full: Vec<NodeId>,
     drifting: BTreeSet<Party>,
@@ -38,7 +39,8 @@ fn remove_one<T: PartialEq>(from: &mut Vec<T>, item: &T) {
     }
 }
 
-/// The state of the cluster. A period lasts while this stays the same.
+/// A snapshot of a cluster that has a healthy quorum. A healthy period lasts for as long as
+/// successive snapshots are equal.
 #[derive(PartialEq)]
 struct Snapshot {
     changes: u64,
@@ -56,7 +58,8 @@ impl QuorumMonitor {
         self.0.lock().expect("this mutex is never poisoned")
     }
 
-    /// Updates the active faults with an effect. `result` is `None` if it is not known yet.
+    /// Updates the active faults after an effect has been applied. `result` is `None` if the
+    /// effect's result is not known yet.
     pub(crate) fn applied(
         &self,
         context: &RunContext,
@@ -139,7 +142,8 @@ impl QuorumMonitor {
         }
     }
 
-    /// Records periods until it is dropped. Returns at once if the plan has no `quorum_writes`.
+    /// Records the periods with a healthy quorum until this future is dropped. Returns at once if
+    /// the plan has no `quorum_writes`.
     pub(crate) async fn record_periods(
         &self,
         context: &RunContext,
@@ -186,7 +190,8 @@ impl QuorumMonitor {
         }
     }
 
-    /// Returns `None` if there is no connected, healthy quorum, or if something is degraded.
+    /// Returns a snapshot of the cluster and its quorum, or `None` if there is no connected,
+    /// healthy quorum or if a link, disk or process is degraded.
     fn snapshot(
         &self,
         context: &RunContext,

@@ -45,17 +45,19 @@ pub enum MonitorSchedule {
 struct Monitor {
     should_continue: ContinueFn,
     schedule: MonitorSchedule,
-    /// The number of entries already passed to the callback. It is called again at `next` entries.
+    /// The number of history entries already passed to the callback. The next call happens when the
+    /// history has `next` entries.
     seen: usize,
     next: usize,
 }
 
 impl Monitor {
-    /// The number of entries at which the callback is first called.
+    /// The history length at which the callback is first called.
     const FIRST: usize = 256;
 
-    /// Returns the history length for the next call. With growth of an eighth per call, rechecking
-    /// the whole history each time costs about nine times as much as one check.
+    /// Returns the history length at which to call the callback next. The history grows by an
+    /// eighth between calls, so rechecking all of it on every call costs about nine times as much
+    /// in total as checking it once.
     fn next_check(entries: usize) -> usize {
         entries + (entries / 8).max(Monitor::FIRST / 2)
     }
@@ -71,7 +73,7 @@ impl Monitor {
     }
 }
 
-/// An occurrence of an event that a fault waits for.
+/// An occurrence of an event that can trigger a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct AwaitedEvent {
     pub(crate) at: SimTime,
@@ -82,14 +84,14 @@ pub(crate) struct AwaitedEvent {
 struct RecorderState {
     history: History,
     events: EventDeriver,
-    /// The events that faults wait for. Their occurrences queue up in `unseen`.
+    /// The events that can trigger faults. Their occurrences are queued in `unseen`.
     awaited: BTreeSet<Event>,
     unseen: VecDeque<AwaitedEvent>,
     event_waker: Option<Waker>,
     /// The hosts whose process exited because of an injected error.
     fault_exits: VecDeque<HostId>,
     fault_exit_waker: Option<Waker>,
-    /// A panic in a part of the harness, if there was one.
+    /// The message of a panic in the harness itself, if there was one.
     harness_failure: Option<String>,
     overflowed: bool,
     /// The callback that may stop the run early.
@@ -112,8 +114,8 @@ pub(crate) struct Recorded {
 pub(crate) struct Recorder {
     nodes: u32,
     tap: Option<Arc<dyn Tap>>,
-    /// Present if [`Pack::tracks_io`](crate::Pack::tracks_io) is true. The tracker is then also the
-    /// tap.
+    /// The tracker of messages and disk reads, if [`Pack::tracks_io`](crate::Pack::tracks_io) is
+    /// true. It then also serves as the machine's tap.
     pub(crate) io: Option<Arc<IoTracker>>,
     state: Mutex<RecorderState>,
 }
@@ -204,7 +206,8 @@ impl Recorder {
         self.lock().awaited = events;
     }
 
-    /// Waits for the next awaited event, or returns `None` at the time `until`.
+    /// Waits for the next occurrence of an event set with [`Recorder::await_events`]. Returns
+    /// `None` if there is none by the time `until`.
     pub(crate) async fn next_event(
         &self,
         machine: &Machine,
@@ -262,8 +265,8 @@ impl Recorder {
         self.lock().events.voters().clone()
     }
 
-    /// Returns the configurations that are in force or may come into force. Before the first
-    /// report, that is `founders`.
+    /// Returns the cluster's membership configurations that are active or may become active. Until
+    /// a node reports one, the only configuration is `founders`, the initial nodes.
     pub(crate) fn configurations(&self, founders: &Voters) -> BTreeSet<Configuration> {
         self.lock().events.configurations().possible(founders)
     }

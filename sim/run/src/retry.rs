@@ -47,7 +47,8 @@ pub struct RetryPolicy {
     pub timeout: Duration,
     /// The maximum number of attempts after the first, or `None` for no limit.
     pub retries: Option<u32>,
-    /// Whether the operation may change state. If so, an unknown result is never retried.
+    /// Whether the operation may change state. If so, it is not retried after an attempt whose
+    /// result is unknown.
     pub may_write: bool,
 }
 

@@ -1,5 +1,5 @@
-//! The traits with which a pack follows a run: one detects its events, and one chooses its final
-//! reads.
+//! The traits through which a pack observes a run. [`ServiceEvents`] detects the service's own
+//! events, and [`FinalReads`] chooses the final reads.
 
 use squall_history::{ClientId, EntryKind, Event, Op, OpResponse};
 use std::time::Duration;
@@ -43,9 +43,9 @@ pub trait FinalReads: Send {
         Duration::ZERO
     }
 
-    /// Returns a write that a healthy service accepts in any state. It is invoked after the heal if
-    /// the workloads offer no write in time. `attempt` counts from 1, so that each probe can write
-    /// a unique value.
+    /// Returns a write that a healthy service accepts in any state. The run performs this write
+    /// after the heal if the workloads do not generate a write in time. `attempt` counts from 1, so
+    /// that each such write can use a unique value.
     fn write_probe(&self, _attempt: u64) -> Option<Op> {
         None
     }
@@ -86,7 +86,7 @@ pub(crate) struct FinalReadPlan {
 }
 
 impl FinalReadPlan {
-    /// Captures the current state of the tracker.
+    /// Creates a plan from the reads and polls that `final_reads` currently returns.
     pub(crate) fn new(final_reads: &dyn FinalReads) -> FinalReadPlan {
         FinalReadPlan {
             reads: final_reads.reads(),
@@ -95,7 +95,8 @@ impl FinalReadPlan {
         }
     }
 
-    /// Returns the minimum number of operations needed.
+    /// Returns the minimum number of operations that the plan takes: one for each read and each
+    /// poll.
     pub(crate) fn count(&self) -> u32 {
         (self.reads.len() + self.polls.len()) as u32
     }

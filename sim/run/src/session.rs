@@ -12,10 +12,10 @@ use squall_scenario::workloads::OpTiming;
 use std::{marker::PhantomData, pin::pin, sync::Arc, time::Duration};
 use tokio::sync::Notify;
 
-/// The pause between two probes.
+/// The pause between two probes, which are operations that test whether the service responds.
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 
-/// One client.
+/// The state of one client, which performs its workload's operations and records their outcomes.
 pub(crate) struct Session<E: Env> {
     pub(crate) shared: Arc<Shared>,
     id: ClientId,
@@ -46,7 +46,7 @@ impl<E: Env> Session<E> {
         self.shared.lock().healed.is_some()
     }
 
-    /// Performs the operations in `queue` at their pace, until the load is stopped.
+    /// Performs the operations in `queue`, each at its scheduled time, until the load is stopped.
     pub(crate) async fn run(self, queue: SharedOpQueue) {
         let lock = || queue.lock().expect("this mutex is never poisoned");
         let mut must_reconnect =
@@ -125,8 +125,8 @@ impl<E: Env> Session<E> {
         self.shared.changed.notify_one();
     }
 
-    /// Returns the write to perform before `next`, if the run is waiting for a write and `next` is
-    /// unlikely to provide it.
+    /// Returns an extra write to perform before the operation `next`, if recovery still requires a
+    /// successful write and `next` is unlikely to be one.
     fn write_probe(&self, next: &Op, last_failed: bool) -> Option<Op> {
         let progress = &mut *self.shared.lock();
         if !progress.awaits_write() || (next.is_plain_write() && !last_failed) {

@@ -4,8 +4,8 @@
 use squall_scenario::{ClientOptions, Plan};
 use std::time::Duration;
 
-/// The number of one-way trips of the slowest operation on a new connection. It connects, opens a
-/// session and writes, each through a follower.
+/// The number of one-way network trips that the slowest operation needs on a new connection. That
+/// operation connects, opens a session and writes, all through a follower.
 const TRIPS: u32 = 16;
 
 /// The number of disk syncs that the slowest operation may wait for, including those queued ahead
@@ -23,8 +23,8 @@ fn slowest_operation(plan: &Plan) -> Duration {
     latency * TRIPS + plan.cluster.disk.sync.0.max * SYNCS
 }
 
-/// Returns the client options for after the heal. A long `clients.timeout` is kept as far as it
-/// leaves time to retry within `liveness.within`.
+/// Returns the client options that apply after the heal. A long `clients.timeout` is honoured up to
+/// a third of `liveness.within`, which leaves time for retries.
 pub(crate) fn healed_clients(plan: &Plan) -> ClientOptions {
     let options = ClientOptions::after_heal(&plan.cluster.network, plan.prompt.as_ref());
     let requested = plan.client_options.timeout.min(plan.liveness.within / 3);

@@ -27,7 +27,7 @@ pub struct Trace {
 struct TraceState {
     /// For each connection, its connecting and accepting parties and their messages.
     dialogues: BTreeMap<u64, ([Party; 2], ConnectionDecoder)>,
-    /// Syncs, timers and logs.
+    /// The recorded events other than messages: syncs, timers and log lines.
     others: Vec<TraceEvent>,
     /// The index in `others` of each sync in flight, by host and ticket.
     syncs: BTreeMap<(HostId, u64), usize>,

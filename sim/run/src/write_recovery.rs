@@ -9,12 +9,15 @@ use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub(crate) struct WriteRecovery {
-    /// Clients that have invoked a write and still have operations left, and whether any of their
-    /// writes was a plain one.
+    /// The clients that have invoked a write and still have operations left. The value is true if
+    /// any of the client's writes was a plain write, which neither blocks nor changes the
+    /// membership.
     writers: BTreeMap<ClientId, bool>,
-    /// The most recently invoked plain write, unless it succeeded.
+    /// The most recently invoked plain (non-blocking, non-membership) write, or `None` if that
+    /// write succeeded.
     unacknowledged: Option<OpId>,
-    /// The latest invocation time of a successful plain write.
+    /// The latest time at which a plain (non-blocking, non-membership) write that later succeeded
+    /// was invoked.
     acknowledged: Option<SimTime>,
     probes: u64,
     probe_in_flight: bool,
@@ -43,8 +46,9 @@ impl WriteRecovery {
         self.writers.remove(&client);
     }
 
-    /// Returns whether a write is still needed. Scripts whose last write succeeded need none,
-    /// because it could overwrite the state that they set up.
+    /// Returns whether a write must still succeed to show that the service has recovered since
+    /// `healed`. No write is needed after a scripted workload whose last write succeeded, because
+    /// an extra write could overwrite the state that the script set up.
     pub(crate) fn is_pending(&self, healed: SimTime) -> bool {
         let expected = match self.pack_has_no_probe {
             true => self.writers.values().any(|plain| *plain),
@@ -53,7 +57,8 @@ impl WriteRecovery {
         expected && self.acknowledged.is_none_or(|at| at < healed)
     }
 
-    /// Returns the next write probe, or `None` if another one is in flight or the pack has none.
+    /// Returns the next extra write that tests whether the service has recovered, or `None` if such
+    /// a write is already in flight or the pack does not provide one.
     pub(crate) fn begin_probe(&mut self, pack: &dyn FinalReads) -> Option<Op> {
         if self.probe_in_flight || self.pack_has_no_probe {
             return None;

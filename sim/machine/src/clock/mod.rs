@@ -84,7 +84,8 @@ impl Clock {
 }
 
 impl Clock {
-    /// Applies `change` at `now`. Returns true if the host's timers must be re-armed.
+    /// Applies `change` to the clocks at time `now`. Returns true if the host's timers must be
+    /// rescheduled.
     pub(crate) fn change(&mut self, now: SimTime, change: ClockChange) -> bool {
         match change {
             ClockChange::Rate(ppm) => {

@@ -19,7 +19,8 @@ impl DiskState {
         self.inode(inode).truncate(len);
     }
 
-    /// Starts a new layer in the file, and returns the target for a sync of everything before it.
+    /// Starts a sync of the file `inode`, and returns a target that covers all changes to the file
+    /// so far. Later changes go into a new layer of unsynced sectors.
     pub(super) fn file_target(&mut self, inode: u64) -> SyncTarget {
         if let Some(blocking) = self.blocking.back_mut() {
             blocking.undo.push((inode, Undo::SyncBegan));
@@ -38,13 +39,14 @@ impl DiskState {
         }
     }
 
-    /// Returns whether the process is running ahead of a blocking sync.
+    /// Returns whether the process has continued past a blocking sync that is still in flight.
     pub(crate) fn has_blocking_syncs(&self) -> bool {
         !self.blocking.is_empty()
     }
 
-    /// Records that the process runs ahead of this sync. Returns false if it is already ahead of a
-    /// later one, which covers it.
+    /// Records that the process continues past the blocking sync `ticket` before that sync
+    /// completes. Returns false if the process has already continued past a later sync, which
+    /// covers this one.
     pub(super) fn block_on(&mut self, ticket: u64) -> bool {
         let is_latest = self.blocking.back().is_none_or(|last| last.ticket < ticket);
         if is_latest {
@@ -58,8 +60,8 @@ impl DiskState {
         is_latest
     }
 
-    /// If this completed sync is the oldest blocking one, makes the changes that followed it final
-    /// and returns true.
+    /// Handles the completion of the sync `ticket`. If it is the oldest blocking sync, the changes
+    /// made after it can no longer be reverted, and this returns true.
     pub(crate) fn unblock(&mut self, ticket: u64) -> bool {
         let was_blocking = self
             .blocking
@@ -71,8 +73,8 @@ impl DiskState {
         was_blocking
     }
 
-    /// Removes the syncs up to the last blocking one from the event queue, and returns their
-    /// tickets in order.
+    /// Cancels the completion events of all syncs up to and including the last blocking sync, and
+    /// returns the tickets of those syncs in order.
     pub(crate) fn unschedule_blocking(&mut self, queue: &mut Queue) -> Vec<u64> {
         let Some(last) = self.blocking.back() else {
             return Vec::new();

@@ -22,7 +22,8 @@ impl SimDir {
         }
     }
 
-    /// Makes the directory's entries durable. Its own entry needs a sync of its parent.
+    /// Makes the directory's entries durable. To make the directory itself durable, sync its
+    /// parent.
     ///
     /// # Errors
     /// If a fault makes the sync fail.

@@ -131,8 +131,8 @@ fn start_sync(
     (ticket, at)
 }
 
-/// A sync that blocks the calling thread. The caller waits until [`BlockingSync::completes_at`] if
-/// it can, and then finishes it.
+/// A sync that blocks the calling thread. The caller should wait until
+/// [`BlockingSync::completes_at`] if it can, and then call [`BlockingSync::finish`].
 #[must_use = "the sync's result comes from `finish`"]
 pub struct BlockingSync {
     process: Arc<Process>,
@@ -219,8 +219,8 @@ pub(super) fn on_disk<T>(
     act(now, &mut state, process.host)
 }
 
-/// A future that completes with a sync. It never completes after the process dies or the host loses
-/// power.
+/// A future that waits for a sync to complete. It stays pending forever if the process dies or the
+/// host loses power.
 pub(super) struct SyncFuture {
     process: Arc<Process>,
     ticket: u64,

@@ -5,7 +5,7 @@ use squall_effect::PowerLoss;
 use squall_history::SeededStream;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The contents of a sector before its first change in a layer.
+/// The contents that a sector had before it was first changed in a [`Layer`].
 struct OldSector {
     bytes: Vec<u8>,
     /// True if only a truncation changed the sector. Truncations are atomic, so such sectors are
@@ -27,7 +27,8 @@ pub(super) enum Undo {
         len: usize,
         /// The bytes that were overwritten or cut off, and their offset.
         bytes: (usize, Vec<u8>),
-        /// For each affected sector, its `by_truncate` flag if it was already dirty.
+        /// The index of each affected sector, with its previous `by_truncate` flag, or `None` if
+        /// the sector was not dirty.
         sectors: Vec<(usize, Option<bool>)>,
     },
     /// The start of a sync.
@@ -37,7 +38,8 @@ pub(super) enum Undo {
 #[derive(Default)]
 pub(crate) struct Inode {
     data: Vec<u8>,
-    /// The layers that syncs in flight will make durable, oldest first, with their numbers.
+    /// The layers of changed sectors that the syncs in flight will make durable, oldest first, each
+    /// with its layer number.
     syncing: Vec<(u64, Layer)>,
     unsynced: Layer,
     layers: u64,
@@ -45,8 +47,9 @@ pub(crate) struct Inode {
     /// they are rewritten (Rebello et al., ATC 2020, "Can applications recover from fsync
     /// failures?").
     failed: Layer,
-    /// The old contents of sectors whose write was misdirected. `stray` holds the written data, by
-    /// the sector where it landed. Both become visible when the cache is lost.
+    /// The old contents of sectors whose write landed at the wrong position on the disk. `stray`
+    /// holds the written data, keyed by the sector where it landed. Both become visible when the
+    /// page cache is lost.
     misplaced: Layer,
     stray: BTreeMap<usize, Vec<u8>>,
     /// The number of open handles.
@@ -139,7 +142,7 @@ impl Inode {
                 self.unsynced = self
                     .syncing
                     .pop()
-                    .expect("the reverted sync is in flight")
+                    .expect("the sync to revert must be in flight")
                     .1
             }
             Undo::Data {
@@ -156,7 +159,7 @@ impl Inode {
                             self.unsynced
                                 .before
                                 .get_mut(&n)
-                                .expect("the sector is still dirty")
+                                .expect("the sector to revert must still be dirty")
                                 .by_truncate = flag
                         }
                     }
@@ -165,7 +168,8 @@ impl Inode {
         }
     }
 
-    /// Starts a sync that covers all changes so far, and returns the number of its layer.
+    /// Starts a sync that covers all changes so far, and returns the number of the [`Layer`] that
+    /// holds the newly covered changes.
     pub(crate) fn begin_sync(&mut self) -> u64 {
         self.layers += 1;
         self.syncing
@@ -215,8 +219,8 @@ impl Inode {
         }
     }
 
-    /// Completes the sync of `layer`, but writes its data `distance` sectors further on, wrapping
-    /// around within the file. Returns false if no data was misdirected.
+    /// Completes the sync of `layer`, but writes its data `distance` sectors past the correct
+    /// position, wrapping around within the file. Returns false if no data was misdirected.
     pub(crate) fn misdirect_sync(&mut self, layer: u64, distance: usize) -> bool {
         let sectors = self.data.len().div_ceil(SECTOR);
         let covered = self.take_covered(layer);

@@ -56,7 +56,8 @@ enum SyncTarget {
         inode: u64,
         layer: u64,
     },
-    /// A directory, and the number of the last name change that the sync covers.
+    /// A sync of the directory `dir`. `upto` is the sequence number of the last change to the
+    /// directory tree that the sync covers.
     Dir {
         dir: u64,
         upto: u64,
@@ -69,10 +70,11 @@ struct PendingSync {
     done: bool,
     /// The fault that makes the sync fail, and its error.
     failure: Option<(DiskChange, Errno)>,
-    /// The time of the request. The device starts on it at `started_at`, after earlier syncs.
+    /// The time at which the sync was requested. The device starts the sync at `started_at`, once
+    /// earlier syncs have completed.
     requested_at: SimTime,
     started_at: SimTime,
-    /// The latency on a healthy disk. Each fault in `extra_latencies` adds to it.
+    /// The sync's latency on a healthy disk. Each fault in `extra_latencies` adds to it.
     base_latency: Duration,
     extra_latencies: Vec<(DiskChange, Duration)>,
     /// The sync's completion event in the event queue.
@@ -93,8 +95,8 @@ impl PendingSync {
 /// A blocking sync in flight, and what the process did to the disk after starting it.
 struct Blocking {
     ticket: u64,
-    /// The number of name changes, and the next ticket, when the process began to run ahead of the
-    /// sync.
+    /// The number of changes to the directory tree at the time when the process continued past this
+    /// sync. `next_ticket` is the disk's next sync ticket at that time.
     changes: u64,
     next_ticket: u64,
     /// The undo records of later changes to files, oldest first.
@@ -105,7 +107,8 @@ struct Blocking {
 pub(crate) struct DiskState {
     profile: DiskProfile,
     rng: SeededStream,
-    /// The active faults. They use `fault_rng`, so they do not shift the normal latencies.
+    /// The disk's active faults. They draw random numbers from `fault_rng`, so that they do not
+    /// change the sequence of normal latencies.
     faults: Vec<DiskChange>,
     fault_rng: SeededStream,
     /// The number of bytes that can still be allocated. Only used while a fault limits the space.
@@ -180,8 +183,8 @@ impl DiskState {
             .is_some_and(|sync| sync.failure.is_some())
     }
 
-    /// Starts a sync. Returns its ticket and its completion time, which the end of a fault may
-    /// bring forward.
+    /// Starts a sync, and returns its ticket (the sync's id) and its expected completion time. The
+    /// sync may complete earlier if a fault that delays it ends.
     fn sync_start(&mut self, now: SimTime, target: SyncTarget) -> (u64, SimTime) {
         let base_latency = self
             .rng
@@ -340,7 +343,8 @@ impl DiskState {
         hit.then(|| self.fault_rng.in_range(1..=16) as usize)
     }
 
-    /// Drops the files that have no open handle and no name, durable or not.
+    /// Deletes the files that have no open handle and no directory entry, whether durable or
+    /// pending.
     fn drop_unreachable_inodes(&mut self) {
         let named = self.names.inodes();
         self.inodes
@@ -373,7 +377,8 @@ impl DiskState {
 }
 
 impl DiskState {
-    /// Corrupts one file and returns a description, or `None` if there was nothing to corrupt.
+    /// Corrupts one file and returns a description of the damage, or `None` if there was nothing to
+    /// corrupt.
     pub(crate) fn damage(&mut self, damage: &Damage) -> Option<String> {
         let (Damage::Flip { files, .. } | Damage::Cut { files, .. }) = damage;
         let mut candidates = self.names.current.files();

@@ -31,18 +31,20 @@ struct Change {
     to: Option<Entry>,
     /// The directory that this change removes or replaces.
     removes_dir: Option<u64>,
-    /// Directories whose entries must be durable first, so that moving a durable node cannot make
-    /// it unreachable.
+    /// The directories whose entries must become durable before this change does, so that moving a
+    /// durable file or directory cannot make it unreachable.
     needs_dirs: Vec<u64>,
 }
 
-/// The tree that processes see, the tree on the device, and the changes between them.
+/// The directory tree as processes see it, the durable tree on the device, and the pending changes
+/// that separate the two.
 #[derive(Default)]
 pub(super) struct Names {
     pub(super) current: Tree,
     pub(super) durable: Tree,
     pending: Vec<Change>,
-    /// The number of changes so far, which is also the ordinal of the latest one.
+    /// The number of changes to the directory tree so far, which is also the sequence number of the
+    /// latest change.
     pub(super) changes: u64,
     last_dir: u64,
 }
@@ -177,7 +179,7 @@ impl Names {
         self.pending.push(change);
     }
 
-    /// Creates an entry for a new node.
+    /// Creates a directory entry at `path` for a new file or directory.
     pub(super) fn link(&mut self, path: &str, node: Node) -> io::Result<()> {
         if self.current.get(path).is_ok() {
             return Err(error(ErrorKind::AlreadyExists, path));
@@ -214,8 +216,8 @@ impl Names {
         Ok(())
     }
 
-    /// Checks that `node` may be removed or replaced by an operation on a directory (`is_dir`) or
-    /// on a file.
+    /// Checks that `node` may be removed or replaced. It must be an empty directory if `is_dir` is
+    /// true, and a file otherwise.
     fn check_removable(&self, node: Node, is_dir: bool, path: &str) -> io::Result<()> {
         match (node, is_dir) {
             (Node::File(_), true) => Err(error(ErrorKind::NotADirectory, path)),
@@ -227,7 +229,8 @@ impl Names {
         }
     }
 
-    /// Removes an empty directory (`is_dir`) or a file, and returns it.
+    /// Removes the entry at `path` and returns its node, which must be an empty directory if
+    /// `is_dir` is true, and a file otherwise.
     pub(super) fn remove(&mut self, path: &str, is_dir: bool) -> io::Result<Node> {
         let node = self.current.get(path)?;
         self.check_removable(node, is_dir, path)?;
@@ -272,8 +275,8 @@ impl Names {
         Ok(replaced)
     }
 
-    /// Completes a sync of `dir` that began after change number `upto`. A rename belongs to its
-    /// target's directory.
+    /// Completes a sync of `dir`, making its changes durable up to change number `upto`. A rename
+    /// counts as a change to the destination directory.
     pub(super) fn synced(&mut self, dir: u64, upto: u64) {
         assert!(
             upto <= self.changes,
@@ -339,8 +342,8 @@ impl Names {
         self.pending.len()
     }
 
-    /// Keeps the first `kept` pending changes and loses the others. A lost directory takes its
-    /// contents with it.
+    /// Applies a power loss, which keeps the first `kept` pending changes and discards the others.
+    /// If a directory is lost, so are its contents.
     pub(super) fn power_loss(&mut self, kept: usize) {
         for change in self.pending.drain(..).take(kept) {
             self.durable.apply(&change);

@@ -1,4 +1,4 @@
-//! A connection: two ends, two pipes, and the segments in them.
+//! The state of a TCP connection: its two ends, and the segments that each end has sent.
 
 use super::{ORPHAN_TIMEOUT, RETRANSMIT_TIMEOUT, WINDOW};
 use crate::queue::Key;
@@ -56,7 +56,8 @@ pub(super) struct Pipe {
     pub(super) delivered: u64,
     /// Bytes written and not yet both read and acknowledged.
     pub(super) unacked: usize,
-    /// Bytes that the peer has read while its acknowledgements could not get through.
+    /// The number of bytes that the peer has read but could not acknowledge, because its
+    /// acknowledgements did not get through.
     pub(super) unreported: usize,
     pub(super) last_arrival: SimTime,
     pub(super) fin_queued: bool,
@@ -68,7 +69,7 @@ pub(super) struct Pipe {
 pub(super) struct Stall {
     pub(super) since: SimTime,
     pub(super) rto: Duration,
-    /// `None` while a retransmission is in flight.
+    /// The scheduled retransmission event, or `None` while a retransmission is in flight.
     pub(super) retry: Option<Key>,
 }
 
@@ -111,14 +112,14 @@ pub(super) struct End {
     pub(super) consumed: usize,
     pub(super) fin_received: bool,
     pub(super) error: Option<io::ErrorKind>,
-    /// Linux returns a socket's error once. Later reads see end-of-file, and later writes
-    /// `BrokenPipe`.
+    /// True once a read or a write has returned the socket's error. As on Linux, the error is
+    /// returned only once: later reads see end-of-file, and later writes fail with `BrokenPipe`.
     error_reported: bool,
     /// True if `connect` or `accept` has handed this end to its process.
     pub(super) is_owned: bool,
     /// True if the process has shut down its writing side.
     pub(super) is_shut_down: bool,
-    /// Bytes written that wait for a blocking sync to complete.
+    /// The number of written bytes that are held back until a blocking sync completes.
     pub(super) held: usize,
     pub(super) user_timeout: Option<Duration>,
     pub(super) keepalive: Option<Probing>,
@@ -191,7 +192,7 @@ impl End {
     }
 }
 
-/// A connection. End 0 connected, and end 1 accepted.
+/// A TCP connection. End 0 is the side that connected, and end 1 is the side that accepted.
 pub(super) struct Conn {
     pub(super) ends: [End; 2],
 }

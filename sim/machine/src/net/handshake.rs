@@ -15,7 +15,7 @@ use std::{
     time::Duration,
 };
 
-/// The first SYN retry comes after one second, then two, then four (RFC 6298, section 5.7).
+/// The delay before the first SYN retry. It doubles with each retry (RFC 6298, section 5.7).
 const SYN_RTO: Duration = Duration::from_secs(1);
 
 impl Traffic<'_> {
@@ -246,7 +246,7 @@ impl Traffic<'_> {
             Some(listening) if open && listening.incarnation == incarnation => {
                 assert!(
                     listening.ready.len() < BACKLOG,
-                    "{id:?} joins the full accept queue of {addr}"
+                    "cannot add {id:?} to the accept queue of {addr}: it is full"
                 );
                 listening.ready.push_back(id);
                 std::mem::take(&mut listening.waiters)

@@ -9,7 +9,8 @@ use crate::ids::ConnId;
 use squall_history::SimTime;
 
 impl Traffic<'_> {
-    /// Performs an output of a process on `host`, or holds it if the process is in a blocking sync.
+    /// Performs a network [`Output`] of the process on `host`, or holds it back if that process is
+    /// in a blocking sync.
     #[inline]
     pub(super) fn output(
         &mut self,
@@ -21,7 +22,10 @@ impl Traffic<'_> {
     ) {
         let Some(ticket) = self.net.nics[host].blocked_on else {
             let held = self.net.nics[host].held.len();
-            assert!(held == 0, "output on {id:?} overtakes {held} held outputs");
+            assert!(
+                held == 0,
+                "output on {id:?} would be sent before {held} earlier outputs that are held back"
+            );
             return match output {
                 Output::Send(body) => self.send(now, id, end, body),
                 Output::Close => self.close(now, id, end),
@@ -35,12 +39,12 @@ impl Traffic<'_> {
             .push_back((ticket, id, end, output));
     }
 
-    /// Holds the host's further output until the sync with this ticket completes.
+    /// Holds back the host's further network output until the sync with this ticket completes.
     pub(crate) fn hold_output(&mut self, host: usize, ticket: u64) {
         self.net.nics[host].blocked_on = Some(ticket);
     }
 
-    /// Performs the output that waited for the sync with this ticket.
+    /// Sends the network output that was held back until the sync with this ticket completed.
     pub(crate) fn release_output(&mut self, now: SimTime, host: usize, ticket: u64) {
         self.net.nics[host]
             .blocked_on
@@ -62,7 +66,8 @@ impl Traffic<'_> {
         }
     }
 
-    /// Discards the host's held output, because its process died before producing it.
+    /// Discards the host's held network output. The process died inside a blocking sync, so a real
+    /// process would never have sent that output.
     pub(crate) fn discard_output(&mut self, host: usize) {
         self.net.nics[host].blocked_on = None;
         self.net.nics[host].held.clear();

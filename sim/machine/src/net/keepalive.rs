@@ -10,7 +10,7 @@ use squall_history::SimTime;
 use std::io;
 
 impl Traffic<'_> {
-    /// Enables or disables keepalive on one end.
+    /// Enables or disables TCP keepalive on one end of a connection.
     pub(super) fn set_keepalive(
         &mut self,
         now: SimTime,
@@ -37,8 +37,8 @@ impl Traffic<'_> {
         });
     }
 
-    /// Handles the keepalive timer of one end. Like acknowledgements, probes take no time but need
-    /// both links.
+    /// Handles the expiry of the keepalive timer at one end of a connection. Probes take no
+    /// simulated time, but only succeed if neither direction of the link is cut.
     pub(crate) fn keepalive_due(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;

@@ -4,12 +4,12 @@ use squall_effect::{LinkChange, Probability};
 use squall_history::{SeededStream, SimTime};
 use std::time::Duration;
 
-/// Random loss stops delaying a segment once its retransmission timeout reaches this value, so loss
-/// alone never ends a connection.
+/// The retransmission timeout at which random loss stops delaying a segment. This cap ensures that
+/// loss alone never makes a connection fail.
 const LOSS_RTO_MAX: Duration = Duration::from_secs(20);
 
-/// Returns true with the given probability. It consumes part of `entropy` and leaves the remainder
-/// uniformly distributed.
+/// Returns true with the given probability, using `entropy` as the random value. `entropy` is
+/// updated so that it stays uniformly distributed and can be used again.
 fn occurs(probability: Probability, entropy: &mut u64) -> bool {
     let wide = u128::from(*entropy) * u128::from(probability.denominator);
     *entropy = wide as u64;

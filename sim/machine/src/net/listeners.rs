@@ -11,7 +11,8 @@ use std::{
 pub(super) struct Listening {
     pub(super) incarnation: u32,
     pub(super) ready: VecDeque<ConnId>,
-    /// The tasks in `accept`, by waiter number.
+    /// The wakers of the tasks that wait in `accept`, keyed by a number that identifies each
+    /// waiter.
     pub(super) waiters: BTreeMap<u64, Waker>,
 }
 

@@ -53,8 +53,8 @@ pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(127);
 /// `tcp_retries2` = 15).
 pub const RETRANSMIT_TIMEOUT: Duration = Duration::from_millis(924_600);
 
-/// The replacement for [`RETRANSMIT_TIMEOUT`] on a socket that its process has closed (Linux:
-/// `tcp_orphan_retries`, effectively 8).
+/// The time for which data may stay unacknowledged on a socket that its process has closed. It
+/// applies instead of [`RETRANSMIT_TIMEOUT`] (Linux: `tcp_orphan_retries`, effectively 8).
 const ORPHAN_TIMEOUT: Duration = Duration::from_millis(102_200);
 
 /// The user timeout (RFC 5482) that gRPC sets by default. A socket has none until

@@ -22,7 +22,7 @@ use std::{
     time::Duration,
 };
 
-/// An action of a process on a connection that its peer can observe.
+/// An action that a process takes on a connection and that the peer can observe.
 pub(super) enum Output {
     Send(Body),
     Close,
@@ -63,9 +63,10 @@ pub(crate) struct Nic {
     pub(crate) powered: bool,
     /// The next ephemeral port to assign.
     next_port: u16,
-    /// The ticket of the last blocking sync in flight on this host.
+    /// The ticket of the latest blocking sync that is in flight on this host, if any.
     pub(super) blocked_on: Option<u64>,
-    /// Output that waits for a blocking sync: the sync's ticket, the connection and its end.
+    /// The network output that is held back until a blocking sync completes. Each element holds the
+    /// sync's ticket, the connection, the sending end and the output.
     pub(super) held: VecDeque<(u64, ConnId, usize, Output)>,
 }
 
@@ -97,8 +98,8 @@ impl Nic {
 /// The label of the random stream that selects requests to duplicate.
 const DUPLICATE_LABEL: &str = "requests that are sent twice";
 
-/// Returns the random stream of the link for each ordered pair of hosts, with a flag that is true
-/// for a loopback link.
+/// Returns a random stream for each directed link between two hosts, paired with a flag that is
+/// true for a loopback link.
 fn link_rngs(seed: u64, nics: &[Nic]) -> impl Iterator<Item = (bool, SeededStream)> {
     let rng = move |from: &Nic, to: &Nic| {
         (
@@ -267,8 +268,8 @@ impl Network {
         }
     }
 
-    /// Asserts that the count of cut links is right, and that no socket is left after all hosts
-    /// have lost power.
+    /// Asserts that the cached count of cut links is correct, and that no sockets remain. Call this
+    /// after all hosts have lost power.
     pub(crate) fn audit_powered_off(&self) {
         let cuts = self.links.iter().filter(|link| link.is_cut()).count();
         assert!(

@@ -25,7 +25,7 @@ use std::{
 };
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// The kernel stores a user timeout as an `int` of milliseconds.
+/// The maximum TCP user timeout. The kernel stores the timeout as an `int` of milliseconds.
 const USER_TIMEOUT_MAX: Duration = Duration::from_millis(i32::MAX as u64);
 
 /// The network of a process's host.
@@ -166,10 +166,12 @@ pub struct SimListener {
     next_waiter: AtomicU64,
 }
 
-/// The waiter number that all callers of [`SimListener::poll_accept`] share.
+/// The key in the listener's table of waiting tasks that all callers of
+/// [`SimListener::poll_accept`] share.
 const POLLING_WAITER: u64 = 0;
 
-/// A task in [`SimListener::accept_shared`]. Dropping it removes the task's waker.
+/// The registration of a task that waits in [`SimListener::accept_shared`]. Dropping it removes the
+/// task's waker.
 struct Waiter<'l>(&'l SimListener, u64);
 
 impl Drop for Waiter<'_> {

@@ -114,9 +114,9 @@ impl Traffic<'_> {
         }
     }
 
-    /// Ends the sockets of a dead process. After a power loss they are silent. Otherwise the kernel
-    /// closes them as `close` would: it delivers what was written and then FIN, or resets a
-    /// connection that has unread data or was never accepted.
+    /// Closes the sockets of a dead process. After a power loss, the peers are not notified.
+    /// Otherwise the kernel acts as on `close`: it delivers what was written and then FIN, or
+    /// resets a connection that has unread data or was never accepted.
     pub(crate) fn close_process_sockets(
         &mut self,
         now: SimTime,

@@ -19,7 +19,8 @@ use crate::{
 use squall_history::SimTime;
 use std::io;
 
-/// The panic message for a connection that is missing although `route` has just found it.
+/// The panic message for when a connection is missing, even though [`Traffic::route`] has just
+/// found it.
 pub(super) const ROUTED: &str = "a connection with a route must exist";
 
 /// The network together with the event queue in which it schedules its events.
@@ -290,8 +291,8 @@ impl Traffic<'_> {
         }
     }
 
-    /// Delivers the receiver's acknowledgement to `end`, or starts probing if the reverse link is
-    /// cut.
+    /// Delivers the receiver's acknowledgement to the sender `end`. If the reverse link is cut, the
+    /// sender instead starts to probe for the lost acknowledgement.
     fn acknowledge(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
@@ -368,8 +369,8 @@ impl Traffic<'_> {
         }
     }
 
-    /// Reopens `end`'s window after its peer has read `read` bytes. This is deferred while
-    /// acknowledgements cannot get through.
+    /// Frees `read` bytes of the send window of `end`, because its peer has read them. This is
+    /// deferred while acknowledgements cannot get through.
     pub(super) fn window_opens(&mut self, now: SimTime, id: ConnId, end: usize, read: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
@@ -381,8 +382,8 @@ impl Traffic<'_> {
         let undelivered = (sender.pipe.written - sender.pipe.delivered) as usize;
         assert!(
             read + undelivered <= unread,
-            "{read} bytes were read from end {end} of {id:?}, but of its {unread} unread bytes \
-             {undelivered} have not arrived"
+            "the peer read {read} bytes from end {end} of {id:?}, which is more than were \
+             available: {unread} were unread, and {undelivered} of those had not arrived"
         );
         if cut || sender.pipe.ack_stall.is_some() {
             sender.pipe.unreported += read;
@@ -394,7 +395,7 @@ impl Traffic<'_> {
         }
     }
 
-    /// Brings forward the segments in flight on the selected links, so that they arrive within the
+    /// Reschedules the segments in flight on the selected links, so that they arrive within the
     /// links' current maximum latency. Call this when the fault that delayed them has ended.
     pub(crate) fn expedite(&mut self, now: SimTime, is_selected: impl Fn(usize, usize) -> bool) {
         let ids: Vec<ConnId> = self.net.conns.iter().map(|(id, _)| id).collect();

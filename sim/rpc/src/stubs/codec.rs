@@ -17,14 +17,15 @@ use tonic::{
 
 /// The initial buffer size in bytes. The buffer grows for larger messages.
 const BUFFER_SIZE: usize = 1 << 10;
-/// Small messages are sent together, up to this number of bytes. It is tonic's default.
+/// The number of bytes up to which small messages are batched before they are sent. This is tonic's
+/// default.
 const YIELD_THRESHOLD: usize = 32 << 10;
 
 /// The future of a call in progress.
 pub type CallFuture<'a, A> = BoxFuture<'a, Result<Response<A>, Status>>;
 
-/// A stream of any type. With a bare `BoxStream`, rustc cannot prove that tonic's futures are
-/// `Send`.
+/// A type-erased stream of messages. The newtype is needed because, with a bare `BoxStream`, rustc
+/// cannot prove that tonic's futures are `Send`.
 pub(super) struct Messages<T>(pub(super) BoxStream<'static, T>);
 
 impl<T> Stream for Messages<T> {

@@ -190,7 +190,8 @@ fn grpc<M: Send + 'static>(codec: BytesCodec<M>, limit: usize) -> Grpc<BytesCode
     Grpc::new(codec).max_decoding_message_size(limit)
 }
 
-/// A method in the form that tonic calls, with the service's type erased.
+/// A handler for one gRPC method, in the form that tonic expects and with the service's type
+/// erased.
 struct Handler<Q, A>(Arc<dyn Fn(Request<Q>) -> CallFuture<'static, A> + Send + Sync>);
 
 impl<In: Send + 'static, Out: 'static> Handler<In, Out> {
