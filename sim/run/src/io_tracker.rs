@@ -34,7 +34,7 @@ pub static NO_PEER_MESSAGES: EventKind = EventKind {
 pub static CLIENT_SIDE_ROUTING: EventKind = EventKind {
     name: "client-side-routing",
     subject: None,
-    about: "a client sent data to a node other than the one it was given",
+    about: "a client sent data to a node other than its assigned target",
 };
 
 #[derive(Default)]
