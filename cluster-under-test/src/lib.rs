@@ -69,7 +69,7 @@ pub mod pb {
     pub mod grpc {
         /// The `grpc.health` package.
         pub mod health {
-            /// Version 1.
+            /// Version 1 of gRPC's health protocol.
             pub mod v1 {
                 include!("../proto/generated/grpc.health.v1.rs");
             }
@@ -89,7 +89,7 @@ pub mod pb {
         pub mod internal {
             include!("../proto/generated/squall.internal.rs");
         }
-        /// RPCs between members other than Raft's, such as forwarded requests.
+        /// The RPCs between members that are not part of Raft, such as forwarded client requests.
         pub mod peer {
             include!("../proto/generated/squall.peer.rs");
         }

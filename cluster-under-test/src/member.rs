@@ -95,14 +95,14 @@ macro_rules! by_group {
 
 pub(crate) use by_group;
 
-/// Returns the timeout for one round trip to a peer. It follows the election timeout, which
-/// operators raise on slow links.
+/// Returns the timeout for one round trip to a peer. It is derived from the election timeout,
+/// because operators raise that timeout on slow links.
 pub(crate) fn round_trip_timeout(election_timeout: Duration) -> Duration {
     election_timeout.max(Duration::from_secs(1))
 }
 
-/// Returns the options for a channel to another member. `round_trip` limits dials and pings, and
-/// `deadline` is the default for calls.
+/// Returns the options for a channel to another member. `round_trip` is the timeout for connecting
+/// and for pings, and `deadline` is the default timeout for calls.
 pub(crate) fn channel_options(
     cluster_id: u64,
     round_trip: Duration,
@@ -170,7 +170,8 @@ pub(crate) fn peer_addr(urls: &str) -> Option<SocketAddr> {
 
 /// A member's peer URLs, as stored in the Raft membership.
 ///
-/// Cloning is cheap, because openraft clones the leader's URLs at every step of a follower.
+/// This type is designed to be cheap to clone, because on a follower openraft clones the leader's
+/// URLs at every step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerUrls(std::sync::Arc<(String, Option<SocketAddr>)>);
 

@@ -80,7 +80,8 @@ impl<Q, A> Multiplexer<Q, A> {
 
     /// Sends a request and waits for its response. The caller must apply a deadline.
     ///
-    /// If no stream is open, calls `open` with the requests for a new one.
+    /// If no gRPC stream is open, calls `open`, which must open one and send the given requests
+    /// over it.
     pub(crate) async fn call(
         &self,
         request: Q,

@@ -36,7 +36,7 @@ pub trait Observer: Send + Sync + 'static {
     fn role(&self, term: u64, role: RaftRole, leader: Option<u64>);
     /// Called when entries are appended to the log, and at startup with the recovered entries.
     fn appended(&self, entries: &[LogMark]);
-    /// Called when the log is durable up to `index`, before Raft acts on that.
+    /// Called when the log is durable up to `index`, before Raft is notified of the sync.
     fn synced(&self, index: u64);
     /// Called right after [`Observer::appended`] for each membership entry. `voters` has one set
     /// for each configuration, so two during a joint change.

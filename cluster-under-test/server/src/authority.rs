@@ -112,7 +112,8 @@ impl AuthorityRewriter {
         (self.is_done, self.ready_bytes) = (true, self.buffer.len());
     }
 
-    /// Removes and returns up to `max` bytes that are ready.
+    /// Removes and returns up to `max` bytes from the part of the buffer that is ready to be passed
+    /// on.
     pub(crate) fn drain(&mut self, max: usize) -> std::vec::Drain<'_, u8> {
         let count = max.min(self.ready_bytes);
         self.ready_bytes -= count;
@@ -253,8 +254,8 @@ mod tests {
         .concat()
     }
 
-    /// Feeds `sent` to a rewriter in chunks of `piece` bytes. Returns the output, and whether the
-    /// rewriter was still scanning at the end.
+    /// Feeds the bytes `sent` to a rewriter in chunks of `piece` bytes. Returns the output, and
+    /// whether the rewriter was still scanning for `:authority` headers at the end.
     fn run_rewriter(sent: &[u8], piece: usize) -> (Vec<u8>, bool) {
         let (mut rewriter, mut output) = (AuthorityRewriter::default(), Vec::new());
         for piece in sent.chunks(piece) {

@@ -22,7 +22,8 @@ pub(crate) type Accepted = (ServerStream, SocketAddr);
 
 /// A server for connections that do not use HTTP/2.
 pub(crate) trait Http1Handler: Send + Sync + 'static {
-    /// Serves a connection until it closes, and marks `slot` as busy during each request.
+    /// Serves a connection until it closes. During each request, marks `slot` as busy so that the
+    /// connection is not evicted.
     fn serve(
         self: Arc<Self>,
         stream: ServerStream,
@@ -75,7 +76,8 @@ impl ProtocolDemux {
         }
     }
 
-    /// Returns the next HTTP/2 connection, dispatching any others in the meantime.
+    /// Waits for the next HTTP/2 connection and returns it. Connections that use another protocol
+    /// are passed to the HTTP/1.1 handler in the meantime.
     pub(crate) async fn accept(&mut self, listener: &mut RealListener) -> io::Result<Accepted> {
         loop {
             tokio::select! {
@@ -94,8 +96,9 @@ impl ProtocolDemux {
         }
     }
 
-    /// Spawns a task that detects the connection's protocol and routes it. Drops the connection if
-    /// all slots are busy.
+    /// Spawns a task that detects the connection's protocol and passes it to the matching server.
+    /// Drops the connection if the connection limit is reached and no idle connection can be
+    /// evicted.
     fn dispatch(&self, plain: TcpStream, peer: SocketAddr) {
         let Some(slot) = self.slots.acquire() else {
             return;

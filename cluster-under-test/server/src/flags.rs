@@ -210,7 +210,8 @@ fn hash_id(parts: &[&str]) -> u64 {
 }
 
 impl Flags {
-    /// Completes URLs given as `host:port`, with a deprecation warning.
+    /// Adds a scheme to any URL in `given` that is only `host:port`, and logs a deprecation warning
+    /// for `flag` if there was one.
     fn urls(&self, flag: &str, given: &str) -> String {
         let urls = with_scheme(given, self.scheme());
         if urls != given {

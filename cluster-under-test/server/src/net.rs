@@ -58,7 +58,8 @@ impl Env for ServerEnv {
 #[derive(Clone, Default)]
 pub struct ServerNet {
     tls: Option<Arc<Tls>>,
-    /// The client address, and the demultiplexer that the first listener on that address takes.
+    /// The address to listen on for clients, and the protocol demultiplexer for that address. The
+    /// first listener that is bound to the address takes the demultiplexer out of the mutex.
     demux: Option<(SocketAddr, Arc<Mutex<Option<ProtocolDemux>>>)>,
     /// If set, `connect` ignores its address and sends an in-memory connection to this process's
     /// own listener.

@@ -16,13 +16,14 @@ pub(crate) struct ConnectionSlots {
 #[derive(Default)]
 struct SlotsState {
     last_ticket: u64,
-    /// The eviction signals of idle slots. Tickets increase, so the first entry has been idle
-    /// longest.
+    /// The signals that evict idle connections, keyed by an increasing number. The first entry
+    /// therefore belongs to the connection that has been idle longest.
     idle: BTreeMap<u64, Arc<Notify>>,
     busy: usize,
 }
 
-/// One connection's slot. It counts as idle unless a [`BusyGuard`] exists for it.
+/// One connection's share of the connection limit. The connection counts as idle unless a
+/// [`BusyGuard`] exists for this slot.
 pub(crate) struct Slot {
     slots: Arc<ConnectionSlots>,
     ticket: Mutex<u64>,

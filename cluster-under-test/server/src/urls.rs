@@ -1,4 +1,5 @@
-//! Member URLs given as `host:port`, a deprecated spelling that release 1657bdb accepted.
+//! Handles member URLs that are given as `host:port` without a scheme. This form is deprecated, but
+//! release 1657bdb accepted it.
 
 /// Prefixes `scheme` (such as `http://`) to each URL of a comma-separated list that has none.
 pub(crate) fn with_scheme(urls: &str, scheme: &str) -> String {

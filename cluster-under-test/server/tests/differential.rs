@@ -33,7 +33,8 @@ use tokio::sync::mpsc;
 use tonic::{Status, Streaming};
 use tower::Service as _;
 
-/// A cluster under comparison, with its channels and watch stream.
+/// One of the two clusters being compared (etcd or `squall-node`), with its channels and watch
+/// stream.
 struct Server {
     name: &'static str,
     /// The nodes' client addresses. Requests go to each in turn.
@@ -44,7 +45,7 @@ struct Server {
 }
 
 struct WatchStream {
-    /// The node that serves this stream.
+    /// The channel to the node that serves this watch stream.
     node: Channel<TokioEnv>,
     requests: mpsc::Sender<pb::WatchRequest>,
     responses: Streaming<pb::WatchResponse>,

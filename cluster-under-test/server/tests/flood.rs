@@ -22,15 +22,16 @@ use tokio::{
     sync::Mutex,
 };
 
-/// Oversized requests are sent in pieces of this many bytes.
+/// The size in bytes of the pieces in which oversized requests are sent.
 const KEY_BYTES: usize = 16 << 10;
 
 /// The timeout of a normal request. It is shorter than the 30 s after which the server drops slow
 /// clients, so a request that is stuck behind them fails the test.
 const HANG_TIMEOUT: Duration = Duration::from_secs(25);
 
-/// Returns the memory limit in MB: 50 for the node, 22 KB for each connection, 64 for large
-/// requests, as much again while their buffers grow, and 100 that the allocator retains.
+/// Returns the node's memory limit in MB with `idle` idle connections. The limit is the sum of 50
+/// MB for the node itself, 22 KB per connection, 64 MB for buffering large requests, another 64 MB
+/// while those buffers grow, and 100 MB that the allocator retains.
 fn megabytes_max(idle: usize) -> u64 {
     50 + 22 * idle as u64 / 1000 + 2 * 64 + 100
 }
@@ -68,12 +69,12 @@ async fn send_request(stream: &mut TcpStream, request: &[u8]) -> io::Result<Stri
     Ok(text.split(' ').nth(1).unwrap_or_default().to_string())
 }
 
-/// Counts of the responses that the bad clients received.
+/// Counts of the responses that the misbehaving clients received.
 #[derive(Default)]
 struct Rejections {
     too_large: AtomicU64,
     malformed: AtomicU64,
-    /// Malformed requests that got a status other than 400.
+    /// The number of malformed requests that got an HTTP status other than 400.
     unexpected: AtomicU64,
 }
 
@@ -159,8 +160,9 @@ async fn bad_client(addr: SocketAddr, number: usize, rejections: Arc<Rejections>
     }
 }
 
-/// Sends `requests` requests, and continues until the server has rejected both kinds of bad
-/// request. Every request must succeed.
+/// Runs a well-behaved client, and asserts that each of its requests succeeds. Sends at least
+/// `requests` requests, and continues until the server has rejected both a malformed and an
+/// oversized request from the misbehaving clients.
 async fn normal_client<F>(
     name: &str,
     requests: usize,
@@ -234,8 +236,8 @@ async fn full_normal_clients_are_served_during_flood() {
     flood(10_000, 50).await;
 }
 
-/// Opens `idle` connections and starts a tenth as many bad clients, while four normal clients send
-/// at least `requests` requests each.
+/// Opens `idle` idle connections and starts `idle / 10` misbehaving clients. Meanwhile, four
+/// well-behaved clients send at least `requests` requests each.
 async fn flood(idle: usize, requests: usize) {
     allow_connections(idle);
     let cluster = Cluster::start(1);
@@ -325,8 +327,8 @@ async fn a_node_survives_running_out_of_files() {
     out_of_files(Duration::ZERO).await;
 }
 
-/// `squall_rpc::serve` gives up on a listener that fails for 5 s. Running out of files must not
-/// count as such a failure.
+/// Checks that a node keeps running when it runs out of file descriptors. `squall_rpc::serve` gives
+/// up on a listener that fails for 5 s, and this condition must not count as such a failure.
 #[tokio::test]
 #[ignore = "exhaustive; CI runs it"]
 async fn full_a_node_survives_running_out_of_files() {

@@ -11,8 +11,8 @@ use std::{
     time::Duration,
 };
 
-/// Sends a request, and returns the status and the body. A watch never ends, so it is read until it
-/// has been silent for a second.
+/// Sends an HTTP request, and returns the response's status and body. A watch response never ends,
+/// so it is read until no data has arrived for a second.
 fn send_raw(addr: SocketAddr, request: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(addr).unwrap();
     stream

@@ -38,7 +38,7 @@ struct JsonResponse {
     values: Vec<Value>,
 }
 
-/// A cluster under comparison, with its open connections.
+/// One of the two clusters being compared (etcd or `squall-node`), with its open connections.
 struct Server {
     name: &'static str,
     /// The nodes' client addresses. Requests go to each in turn.
@@ -353,7 +353,7 @@ fn message(pool: &DescriptorPool, name: &str, bytes: &[u8]) -> DynamicMessage {
 }
 
 /// The size limit of a streaming request's body. Over HTTP/1.1, etcd stops reading the body once it
-/// starts to respond, so the body must fit into its first read.
+/// starts to respond, so the whole body must arrive in etcd's first read.
 const STREAM_BODY_BYTES_MAX: usize = 512;
 
 /// The two servers, the request generator and the differences found so far.
@@ -457,7 +457,7 @@ impl Comparison {
     }
 
     /// Opens a stream with the same random watches on both servers. The final watch is on the key
-    /// `last`, which is written to mark the end.
+    /// `last`. The test later writes that key to mark the end of the events.
     async fn watch(&mut self, last: &str) -> (WatchStream, WatchStream) {
         use pb::watch_request::RequestUnion::{CreateRequest, ProgressRequest};
         self.generator.forget_watches();

@@ -314,8 +314,9 @@ async fn leader_first(cluster: &Cluster, running: &[usize]) -> Vec<(usize, u64)>
     ids.into_iter().map(|(_, i, id)| (i, id)).collect()
 }
 
-/// Removes member `id` through node `via`, and asserts that the response no longer lists it. etcd
-/// 3.4 and 3.5 respond likewise, and their removed member exits with code 0.
+/// Removes member `id` through node `via`, and asserts that the response no longer lists that
+/// member. etcd 3.4 and 3.5 respond in the same way, and a member that they remove exits with code
+/// 0.
 async fn remove_member(cluster: &Cluster, via: usize, id: u64) {
     let endpoints = &[cluster.clients[via]];
     let removed = retry(endpoints, |channel| async move {
@@ -539,8 +540,9 @@ async fn shard_move_under_load_survives_death_of_source_leader() {
     );
 }
 
-/// Checks only the lower bound on a lease's lifetime, which machine load cannot break. The etcd
-/// pack's `leases.rs` tests the upper bound in simulated time.
+/// Checks that a lease expires, and not before its TTL has passed. It does not check how late the
+/// lease expires, because that depends on machine load. The etcd pack's `leases.rs` tests that in
+/// simulated time.
 #[tokio::test]
 async fn a_lease_expires_by_itself_and_never_early() {
     let cluster = Cluster::start(1);

@@ -15,7 +15,7 @@ use tokio::{
     sync::mpsc,
 };
 
-/// Copies bytes, each `delay` after it arrived.
+/// Copies bytes from `from` to `to`, writing each chunk `delay` after it was read.
 async fn copy_delayed(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: Duration) {
     let (sender, mut chunks) = mpsc::unbounded_channel();
     let read = async move {

@@ -80,7 +80,7 @@ struct Page {
     content: Content,
 }
 
-/// A file, as an iterator of its pages.
+/// A bbolt database file, represented as an iterator that generates its pages.
 pub(crate) struct File {
     /// The buckets, followed by the root bucket that lists them.
     buckets: Vec<Box<dyn Entries>>,
@@ -141,8 +141,8 @@ impl Plan {
 impl File {
     /// The page size in bytes.
     pub(crate) const PAGE: u64 = PAGE as u64;
-    /// The length of a file with etcd's ten buckets, all empty: one page each, the root and two
-    /// meta pages.
+    /// The length in bytes of a file in which all ten of etcd's buckets are empty: one page per
+    /// bucket, one root page and two meta pages.
     pub(crate) const EMPTY: u64 = 13 * Self::PAGE;
 
     /// Plans a file with these buckets, which must be sorted by name.
@@ -178,8 +178,8 @@ impl File {
         self.end * PAGE as u64
     }
 
-    /// Builds a meta page. bbolt has two, so that one is intact while the other is written, and
-    /// uses the newer one.
+    /// Builds a meta page. A bbolt file has two meta pages, so that one stays intact while the
+    /// other is written. bbolt reads the newer of the two.
     fn meta(&self, number: u64) -> Vec<u8> {
         let mut page = header(number, META, 0);
         [MAGIC, VERSION, PAGE as u32, 0]
@@ -280,7 +280,7 @@ mod tests {
 
     type Pairs = Vec<(Vec<u8>, Vec<u8>)>;
 
-    /// An independent reader of the bbolt format, which counts the visits to each page.
+    /// An independent reader of the bbolt format, which also counts how often each page is read.
     struct Reader {
         file: Vec<u8>,
         visits: Vec<usize>,

@@ -14,7 +14,8 @@ use bolt::{Entries, File};
 use bytes::Bytes;
 use prost::Message;
 
-/// etcd's `leasepb.Lease` without the remaining TTL, so a restore renews the lease.
+/// etcd's `leasepb.Lease` message, without the field for the remaining TTL. A restored lease
+/// therefore starts with its full TTL.
 #[derive(Clone, PartialEq, Message)]
 struct Lease {
     #[prost(int64, tag = "1")]
@@ -27,7 +28,8 @@ struct Lease {
 struct History(Vec<(Bytes, Version)>);
 
 impl History {
-    /// Returns a version as etcd stores it. A deletion has only its key.
+    /// Returns the key version at `index` as the `KeyValue` that etcd stores. For a deletion, only
+    /// the key is set.
     fn key_value(&self, index: usize) -> KeyValue {
         let (key, version) = &self.0[index];
         if version.value.is_some() {
@@ -76,7 +78,8 @@ fn revision_key(revision: i64, sub: u32) -> Vec<u8> {
     .concat()
 }
 
-/// A point-in-time copy of a store. Taking it is quick, and the slower sorting happens later.
+/// A point-in-time copy of a store. Making the copy is quick, because the slower work of sorting
+/// its versions is done later.
 pub(crate) struct Backup {
     history: Vec<(Bytes, Version)>,
     leases: Vec<Lease>,
@@ -109,7 +112,8 @@ impl Backup {
         File::EMPTY + (store.size() as u64).next_multiple_of(File::PAGE)
     }
 
-    /// Plans the bbolt file.
+    /// Converts the backup to a bbolt file. This only computes the layout; pages are generated on
+    /// demand.
     pub(crate) fn into_file(self) -> File {
         File::new(self.buckets())
     }

@@ -9,7 +9,8 @@ use crate::pb::{
     internal::{self, MemberInfo, applied},
 };
 
-/// The result of a command, without a response header, and the store's revision afterwards.
+/// The result of applying a command to the store, together with the store's revision afterwards.
+/// The response in it has no header.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Applied {
     /// The response, or the reason that the command had no effect.
@@ -31,11 +32,13 @@ pub enum AppliedResponse {
     Compact(CompactionResponse),
     /// The response to a lease grant.
     LeaseGrant(LeaseGrantResponse),
-    /// The response to a lease revocation or expiry. Lease and slot steps also return this.
+    /// The response to a lease revocation or expiry. It is also returned for the internal steps of
+    /// cross-group leases and slot moves.
     LeaseRevoke(LeaseRevokeResponse),
     /// A member's attributes after an update.
     Member(MemberInfo),
-    /// The id of a session that was opened or joined.
+    /// The id of a client session that this Raft group has opened, or has added after another group
+    /// opened it.
     SessionOpen(u64),
 }
 

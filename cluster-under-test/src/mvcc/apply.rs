@@ -14,7 +14,8 @@ pub fn apply<E: Env>(store: &mut Store, request: &command::Request, term: u64) -
     apply_with_grants::<E>(store, request, &[], term)
 }
 
-/// Like [`apply`], but puts require their leases to have the given grant numbers.
+/// Like [`apply`], but a put with a lease succeeds only if the lease has the grant number that
+/// `expected_grants` lists for it. Grant numbers distinguish leases that reuse an id.
 pub(super) fn apply_with_grants<E: Env>(
     store: &mut Store,
     request: &command::Request,

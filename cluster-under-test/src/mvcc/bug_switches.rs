@@ -7,29 +7,30 @@ use squall_env::Env;
 
 /// The planted bugs that affect one command.
 pub(super) struct Bugs {
-    /// Compares see the transaction's own first write.
+    /// If true, a transaction's comparisons are evaluated after its first write.
     pub(super) not_atomic: bool,
-    /// Each write in a transaction gets its own revision.
+    /// If true, each write in a transaction gets its own revision.
     pub(super) revision_per_op: bool,
-    /// The number of revisions by which compaction overshoots.
+    /// The number of revisions by which compaction goes past the requested revision.
     pub(super) compact_beyond: i64,
-    /// A recreated key keeps its old create revision.
+    /// If true, a key that is deleted and created again keeps its old create revision.
     pub(super) created_survives: bool,
-    /// Compares against a non-zero create revision always succeed.
+    /// If true, comparisons against a non-zero create revision always succeed.
     pub(super) no_fencing: bool,
-    /// A lease's keys are deleted one per revision.
+    /// If true, a lease's keys are deleted in separate revisions instead of atomically.
     pub(super) lease_keys_one_by_one: bool,
-    /// Puts are skipped, because of the current reading of the local clock.
+    /// If true, this command's puts are skipped. The value depends on the node's local clock, so
+    /// replicas diverge.
     pub(super) by_local_clock: bool,
-    /// A range deletion includes `range_end`.
+    /// If true, a range deletion also deletes the key at `range_end`.
     pub(super) delete_includes_end: bool,
-    /// Reads of past revisions in a transaction return current data.
+    /// If true, reads of past revisions in a transaction return current data.
     pub(super) reads_now: bool,
-    /// Overwriting a key with the same lease detaches it.
+    /// If true, overwriting a key with the same lease detaches the key from that lease.
     pub(super) overwrite_detaches: bool,
-    /// A lease expiry applies regardless of its term.
+    /// If true, a lease expiry is applied even if it was decided in an earlier Raft term.
     pub(super) expire_in_any_term: bool,
-    /// Cached session responses do not move with their slot.
+    /// If true, the cached responses of client sessions stay behind when their slot moves.
     pub(super) sessions_stay: bool,
 }
 

@@ -3,7 +3,8 @@
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 
-/// The changed keys of a store from some revision on, with one entry for each version.
+/// An index of the keys that each revision of a store changed, with one entry for each key version.
+/// It covers the revisions that have not been compacted.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct ChangeIndex {
     /// The revision and key of each change, ordered by revision and then by write order.
@@ -71,8 +72,8 @@ impl ChangeIndex {
             .shrink_to(self.changes.len() + self.changes.len() / 8 + 16);
     }
 
-    /// Retains the changes whose keys satisfy `keep`. Calls `moved(revision, old, new, key)` for
-    /// each one whose position within its revision changes.
+    /// Retains only the changes whose keys satisfy `keep`. For each retained change whose position
+    /// within its revision shifts, calls `moved(revision, old_position, new_position, key)`.
     pub(super) fn retain(
         &mut self,
         keep: impl Fn(&Bytes) -> bool,

@@ -214,7 +214,8 @@ fn check_op(op: &RequestOp, ops_left: usize, depth_left: usize) -> Result<(), Re
     }
 }
 
-/// The writes that a branch may perform, on any path through it.
+/// The writes that one branch of a transaction may perform, including those in both branches of its
+/// nested transactions.
 #[derive(Default)]
 struct Writes {
     puts: BTreeSet<Bytes>,
@@ -238,11 +239,12 @@ fn in_range(key: &[u8], start: &[u8], end: &[u8]) -> bool {
     }
 }
 
-/// Checks that no path puts a key twice, or both puts and deletes it.
+/// Checks that no possible execution of a transaction branch puts a key twice, or both puts and
+/// deletes it.
 ///
-/// The two branches of a nested transaction are exclusive, so they may put the same keys. Like
-/// etcd's `checkIntervals`, this accepts a put in a nested transaction followed by a deletion in a
-/// later sibling.
+/// Only one branch of a nested transaction runs, so its two branches may put the same keys. Like
+/// etcd's `checkIntervals`, this accepts a put in one nested transaction followed by a deletion in
+/// a later one.
 fn check_duplicate_writes(ops: &[RequestOp]) -> Result<Writes, RequestError> {
     let requests = || ops.iter().filter_map(|op| op.request.as_ref());
     let mut all = Writes::default();

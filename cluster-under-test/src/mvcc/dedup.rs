@@ -1,4 +1,5 @@
-//! Applies a command at most once per session request, and only if its slot is served here.
+//! Applies commands to the store, deduplicating retries within a client session and rejecting
+//! commands for slots that this store does not serve.
 
 use super::{Applied, RequestError, Store, apply::apply_with_grants, planted};
 use crate::{Bug, pb::internal, slot::Slot};
@@ -74,7 +75,8 @@ mod tests {
         }
     }
 
-    /// Puts `value` at key `k` as the given request of a session, and returns the revision.
+    /// Puts `value` at the key `k`, as request number `sequence` of `session`. Returns the
+    /// resulting revision.
     fn put(
         store: &mut Store,
         value: &str,

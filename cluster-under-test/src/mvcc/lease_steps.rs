@@ -1,4 +1,5 @@
-//! Applies the steps of leases whose keys are in other Raft groups ([`super::remote_leases`]).
+//! Applies the steps of the protocol for leases whose keys are in other Raft groups (see
+//! [`super::remote_leases`]).
 
 use super::{RequestError, store::Lease, write_batch::WriteBatch};
 use crate::pb::{
@@ -34,7 +35,8 @@ impl WriteBatch<'_> {
         Ok(LeaseRevokeResponse::default())
     }
 
-    /// Allows keys in this store to be attached to the lease. Returns false if the grant has ended.
+    /// Allows keys in this store to be attached to lease `id` with grant number `grant`. Returns
+    /// false if that lease has already been revoked or has expired.
     pub(super) fn attach(&mut self, id: i64, grant: u64, ttl: i64) -> Result<bool, RequestError> {
         let local_grant = self.store.leases.get(&id).map(|lease| lease.grant);
         if local_grant < Some(grant) && !self.store.remote_leases.has_ended(grant) {
@@ -53,7 +55,8 @@ impl WriteBatch<'_> {
         Ok(local_grant == Some(grant))
     }
 
-    /// Marks a grant as ended in this store, and deletes its keys if it has any.
+    /// Records that lease `id` with grant number `grant` has been revoked or has expired, and
+    /// deletes any keys that it has in this store.
     fn end_grant(&mut self, id: i64, grant: u64) -> Result<(), RequestError> {
         self.store.remote_leases.end(grant);
         match self.store.leases.get(&id) {

@@ -40,14 +40,16 @@ pub(super) fn range_ignoring_revision(
     range(store, &current)
 }
 
-/// Returns whether a compare tests a fencing token, which `no-fencing` always accepts.
+/// Returns whether a comparison tests a fencing token, that is, a non-zero create revision. With
+/// the planted bug `no-fencing`, such comparisons always succeed.
 pub(super) fn is_fencing_compare(compare: &Compare) -> bool {
     compare.target() == CompareTarget::Create
         && !matches!(compare.target_union, Some(TargetUnion::CreateRevision(0)))
 }
 
-/// Returns whether a slot was frozen at the end of `mark`'s epoch. `shard-handoff-loses` still
-/// accepts writes to such a slot.
+/// Returns whether the slot in `mark` has been frozen for the move that directly follows `mark`'s
+/// epoch. With the planted bug `shard-handoff-loses`, the store still accepts writes to such a
+/// slot.
 pub(super) fn is_just_frozen(store: &Store, mark: &SlotMark) -> bool {
     store.slot_state(Slot(mark.slot as u16)) == (mark.epoch + 1, false)
 }

@@ -5,11 +5,11 @@ use crate::slot::{SLOTS, Slot, initial_owner};
 use std::collections::BTreeMap;
 
 impl Slots {
-    /// Starts moves until the slot counts of groups 1 to `last_group` differ by at most one.
-    /// Applies to group 0 only.
+    /// Starts slot moves so that the slot counts of Raft groups 1 to `last_group` will differ by at
+    /// most one. Only group 0's store calls this.
     ///
     /// This runs once per membership change, so a manually moved slot stays in place until the next
-    /// one.
+    /// membership change.
     pub(super) fn rebalance(&mut self, last_group: u64, membership_index: u64) {
         if membership_index <= self.rebalanced_at {
             return;

@@ -5,9 +5,9 @@
 //!   revoke or expiry (group 0) ──► end (each noted group) ──► ended (group 0)
 //! ```
 //!
-//! Group 0 notes a data group before the lease's first key is put there, so that revocation reaches
-//! every key. A data group remembers ended grants, so it rejects a late attach, and with it any
-//! late put.
+//! Before a lease's first key is put in a data group, group 0 records that group, so that
+//! revocation reaches every key. A data group remembers the grant numbers of leases that have
+//! ended, so it rejects a late attempt to attach such a lease, and therefore any late put.
 
 use crate::pb::internal;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,12 +15,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A store's state for leases that span several groups.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct RemoteLeases {
-    /// The groups in which each live grant may have keys. Group 0 only.
+    /// The data groups in which each live lease may have keys, by grant number. Used only in group
+    /// 0.
     key_groups: BTreeMap<u64, BTreeSet<u64>>,
-    /// The ended grants that may still have keys, each with its lease id and those groups. Group 0
-    /// only.
+    /// The revoked leases that may still have keys in data groups. Maps the grant number to the
+    /// lease id and those groups. Used only in group 0.
     ending: BTreeMap<u64, (i64, BTreeSet<u64>)>,
-    /// The grants that have ended. Data groups only.
+    /// The grant numbers of the leases that have been revoked or have expired. Used only in data
+    /// groups.
     ended: BTreeSet<u64>,
 }
 
@@ -33,22 +35,25 @@ impl RemoteLeases {
         }
     }
 
-    /// Records in group 0 that a grant may have keys in `group`.
+    /// Records in group 0 that the lease with grant number `grant` may have keys in `group`.
     pub(super) fn note(&mut self, grant: u64, group: u64) {
         self.key_groups.entry(grant).or_default().insert(group);
     }
 
-    /// Records in group 0 that a revoked grant has no keys left in any group.
+    /// Records in group 0 that the revoked lease with grant number `grant` has no keys left in any
+    /// group.
     pub(super) fn finish_ending(&mut self, grant: u64) {
         self.ending.remove(&grant);
     }
 
-    /// Records in a data group that a grant has ended.
+    /// Records in a data group that the lease with grant number `grant` has been revoked or has
+    /// expired.
     pub(super) fn end(&mut self, grant: u64) {
         self.ended.insert(grant);
     }
 
-    /// Returns whether this data group has recorded the end of a grant.
+    /// Returns whether this data group has recorded that the lease with grant number `grant` was
+    /// revoked or has expired.
     pub(super) fn has_ended(&self, grant: u64) -> bool {
         self.ended.contains(&grant)
     }

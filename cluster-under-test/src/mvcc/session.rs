@@ -23,7 +23,8 @@ pub(super) const RESPONSES_MAX: usize = 128;
 struct Session {
     /// The value of [`Sessions::uses`] when this session was last used.
     last_used: u64,
-    /// The client no longer needs the responses to requests below this sequence number.
+    /// The sequence number below which the client has acknowledged all responses, so that they need
+    /// not be cached.
     acknowledged: u64,
     /// The cached responses, by sequence number.
     responses: BTreeMap<u64, CachedResponse>,
@@ -34,7 +35,7 @@ struct Session {
 struct CachedResponse {
     /// The encoded `internal::Applied`.
     applied: Bytes,
-    /// The slot of the request's keys, if the command named one.
+    /// The slot of the request's keys, if the command specified a slot.
     slot: Option<Slot>,
 }
 
@@ -72,14 +73,16 @@ pub(super) struct Sessions {
 }
 
 impl Sessions {
-    /// Opens a session and returns its id. Evicts sessions beyond `max_sessions`.
+    /// Opens a session and returns its id. If there are then more than `max_sessions` sessions,
+    /// evicts the least recently used ones.
     pub(super) fn open(&mut self, max_sessions: u64) -> u64 {
         self.opened += 1;
         self.join(self.opened, max_sessions);
         self.opened
     }
 
-    /// Adds a session that another group has opened. Evicts sessions beyond `max_sessions`.
+    /// Adds a session that another Raft group has opened. If there are then more than
+    /// `max_sessions` sessions, evicts the least recently used ones.
     pub(super) fn join(&mut self, id: u64, max_sessions: u64) {
         self.uses += 1;
         self.opened = self.opened.max(id);

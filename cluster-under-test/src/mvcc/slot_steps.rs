@@ -27,10 +27,11 @@ use crate::{
 };
 use std::collections::BTreeSet;
 
-/// The approximate number of key and value bytes in one piece, which must fit in a command.
+/// The approximate maximum size of the keys and values in one piece of a moving slot, in bytes.
+/// Each piece must fit in one command.
 const PIECE_BYTES: usize = 1 << 20;
 
-/// A builder that splits a slot into pieces small enough for one command each.
+/// A builder that splits the data of a moving slot into pieces, each small enough for one command.
 struct Pieces {
     all: Vec<SlotPiece>,
     bytes: usize,
@@ -50,19 +51,19 @@ impl Pieces {
 }
 
 impl Store {
-    /// Returns the owning group and the epoch of a slot, if it has ever moved. Only group 0 has
-    /// this.
+    /// Returns the Raft group that owns a slot and the slot's epoch, or `None` if the slot has
+    /// never moved. Only group 0's store tracks owners.
     pub fn owner(&self, slot: Slot) -> Option<(u64, u64)> {
         self.slots.owners.get(&slot.0).copied()
     }
 
-    /// Returns the moves in progress. Only group 0 has these.
+    /// Returns the slot moves in progress. Only group 0's store tracks moves.
     pub fn moves(&self) -> impl Iterator<Item = Move> {
         self.slots.moves.values().copied()
     }
 
-    /// Returns the log index of the membership change that last triggered a rebalance. Only group 0
-    /// has this.
+    /// Returns the log index of the membership change that last triggered a rebalance of slots.
+    /// Only group 0's store tracks this index.
     pub fn rebalanced_at(&self) -> u64 {
         self.slots.rebalanced_at
     }
@@ -72,8 +73,8 @@ impl Store {
         self.slots.serves(mark)
     }
 
-    /// Returns the epoch in which a slot last arrived or left, and whether it is here. A slot that
-    /// has done neither yields `(FIRST_EPOCH, true)`.
+    /// Returns the epoch in which a slot last moved into or out of this store, and whether the slot
+    /// is now in this store. Returns `(FIRST_EPOCH, true)` if the slot has never moved in or out.
     pub fn slot_state(&self, slot: Slot) -> (u64, bool) {
         self.slots
             .states
@@ -100,7 +101,7 @@ impl Store {
             .collect()
     }
 
-    /// Returns a counter that increases whenever a slot arrives or leaves.
+    /// Returns a counter that increases whenever a slot moves into or out of this store.
     pub fn slot_changes(&self) -> u64 {
         self.slots.changes()
     }
@@ -151,8 +152,8 @@ impl Store {
         hash
     }
 
-    /// Splits a slot into pieces for its new owner. Returns `None` unless the slot is frozen for
-    /// the move with this epoch.
+    /// Splits a slot's data into pieces to send to its new owner. Returns `None` unless the slot
+    /// has been frozen in this store for the move that begins `epoch`.
     pub fn export(&self, slot: Slot, epoch: u64) -> Option<Vec<SlotPiece>> {
         self.slots
             .states

@@ -20,31 +20,33 @@ pub struct Move {
     pub to: u64,
     /// The epoch that begins with this move.
     pub epoch: u64,
-    /// True once the target serves the slot, and only the source's copy remains to be deleted.
+    /// True once the target group serves the slot, so that the only remaining step is to delete the
+    /// source group's copy.
     pub installed: bool,
 }
 
-/// A data group's state for a slot that has arrived or left.
+/// A data group's state for a slot that has moved into or out of the group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct SlotState {
     pub(super) epoch: u64,
     pub(super) here: bool,
     /// The slot's compaction revision.
     pub(super) floor: i64,
-    /// The revision at which the slot left. Meaningful only if `here` is false.
+    /// The revision at which the slot moved out of this group. Meaningful only if `here` is false.
     pub(super) left_at: i64,
 }
 
-/// The slot state of one store.
+/// One store's record of the slots that have moved or are moving between Raft groups.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Slots {
     /// The owning group and the epoch of each slot that has ever moved. Group 0 only.
     pub(super) owners: BTreeMap<u16, (u64, u64)>,
     /// The moves in progress. Group 0 only.
     pub(super) moves: BTreeMap<u16, Move>,
-    /// The slots that have arrived or left. Data groups only.
+    /// The state of each slot that has moved into or out of this group. Used only in data groups.
     pub(super) states: BTreeMap<u16, SlotState>,
-    /// The epoch of each incoming slot, and its pieces received so far.
+    /// For each slot that is moving into this group, the epoch of the move and the pieces of data
+    /// received so far.
     pub(super) incoming: BTreeMap<u16, (u64, Vec<SlotPiece>)>,
     /// The log index of the membership change that last triggered a rebalance. Group 0 only.
     pub(super) rebalanced_at: u64,
@@ -59,7 +61,7 @@ impl Slots {
         }
     }
 
-    /// Returns a counter that increases whenever a slot arrives or leaves.
+    /// Returns a counter that increases whenever a slot moves into or out of this store.
     pub(super) fn changes(&self) -> u64 {
         self.states
             .values()

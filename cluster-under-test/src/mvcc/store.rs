@@ -42,7 +42,8 @@ pub struct KeyChange<'s> {
     pub key: &'s Bytes,
     /// The version that the change wrote.
     pub version: &'s Version,
-    /// The live version before that revision, unless there was none or it was compacted.
+    /// The key's version just before this change's revision, or `None` if the key did not exist
+    /// then or that version was compacted.
     pub before: Option<&'s Version>,
 }
 
@@ -114,8 +115,8 @@ impl Store {
         &self.leases
     }
 
-    /// Returns the number of leases ever granted. Any change to the set of leases changes this
-    /// number or the number of live leases.
+    /// Returns the number of leases ever granted. Together with the number of live leases, it can
+    /// be used to detect any change to the set of leases.
     pub fn grants(&self) -> u64 {
         self.grants
     }
@@ -251,7 +252,8 @@ impl Store {
         live(self.keys.get(key)?, revision)
     }
 
-    /// Returns the last version of a key that has a value, even if the key was deleted later.
+    /// Returns the version written by the most recent put of a key, even if the key was deleted
+    /// later.
     pub(super) fn last_put(&self, key: &[u8]) -> Option<&Version> {
         self.keys.get(key)?.iter().rfind(|v| v.value.is_some())
     }
@@ -285,7 +287,8 @@ impl Store {
         self.append(key, version);
     }
 
-    /// Adds a version that is newer than all others of its key, and assigns its `sub`.
+    /// Adds a version that is newer than all other versions of its key, and sets its position
+    /// within its revision (`sub`).
     pub(super) fn append(&mut self, key: Bytes, mut version: Version) {
         // A new key is copied, because it is a slice that would keep its whole request alive.
         let mut entry = match self.keys.entry(key) {
@@ -438,8 +441,8 @@ fn live(versions: &[Version], revision: i64) -> Option<&Version> {
         .filter(|v| v.value.is_some())
 }
 
-/// Returns the leading versions that satisfy `is_old_enough`. Tests the newest first, because most
-/// requests read the current revision.
+/// Returns the leading versions that satisfy `is_old_enough`. Checks the newest version before
+/// searching, because most requests read the current revision.
 fn prefix(versions: &[Version], is_old_enough: impl Fn(&Version) -> bool) -> &[Version] {
     if versions.last().is_some_and(&is_old_enough) {
         versions

@@ -14,8 +14,8 @@ use crate::pb::etcdserverpb::{
 use std::cmp::Ordering;
 
 impl WriteBatch<'_> {
-    /// Evaluates a transaction's compares, then runs the chosen operations in order at one
-    /// revision.
+    /// Evaluates a transaction's comparisons, then runs the operations of the chosen branch in
+    /// order. All writes share one revision.
     pub(super) fn txn(&mut self, txn: &TxnRequest) -> Result<TxnResponse, RequestError> {
         if self.bugs.not_atomic {
             planted::apply_first_write(self, txn)?;
@@ -48,8 +48,9 @@ impl WriteBatch<'_> {
         })
     }
 
-    /// Evaluates the compares against the state before the transaction, and appends the result of
-    /// each transaction on the chosen path to `path`, outermost first.
+    /// Evaluates a transaction's comparisons against the state before the transaction, and returns
+    /// whether they all hold. Appends that result to `path`, followed by the results for the nested
+    /// transactions in the chosen branch.
     fn choose_branches(&self, txn: &TxnRequest, path: &mut Vec<bool>) -> bool {
         let succeeded = txn.compare.iter().all(|c| self.compare(c));
         path.push(succeeded);
@@ -65,7 +66,7 @@ impl WriteBatch<'_> {
         succeeded
     }
 
-    /// Calls `check` on each operation of the chosen path, in execution order.
+    /// Calls `check` on each operation that the transaction will execute, in execution order.
     fn check_path<'t>(
         &self,
         txn: &'t TxnRequest,
@@ -89,10 +90,10 @@ impl WriteBatch<'_> {
         Ok(())
     }
 
-    /// Validates a put, or records a deletion in `deleted`.
+    /// If `request` is a put, validates it. If it is a deletion, adds it to `deleted`.
     ///
-    /// Tracking deletions catches an update of a key that the transaction itself deletes, which
-    /// etcd detects too late.
+    /// The deletions are tracked in order to reject a put that needs an existing key which the same
+    /// transaction has deleted. etcd detects that case too late.
     fn check_put<'t>(
         &self,
         request: &'t Request,

@@ -18,7 +18,8 @@ pub(super) struct WriteBatch<'s> {
     pub(super) revision: i64,
     pub(super) changed: bool,
     pub(super) bugs: Bugs,
-    /// The grant number that each lease must have. A lease that is not listed may have any.
+    /// The grant number that each lease must have for a put to use it. A lease that is not listed
+    /// may have any grant number.
     pub(super) expected_grants: &'s [LeaseMeant],
 }
 
@@ -178,8 +179,9 @@ impl WriteBatch<'_> {
         Ok(LeaseRevokeResponse { header: None })
     }
 
-    /// Revokes an expired lease, if the expiry is for the current grant and was logged in the term
-    /// that decided it. A later leader resets all deadlines.
+    /// Revokes an expired lease. Fails unless `expiry` has the lease's current grant number and was
+    /// logged in the same term in which the leader found the lease expired. The term matters
+    /// because a new leader resets all lease deadlines.
     pub(super) fn expire(
         &mut self,
         expiry: &LeaseExpiry,

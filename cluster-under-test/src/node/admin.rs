@@ -65,7 +65,8 @@ impl<E: Env> Admin<E> {
 
     /// Starts moving the shard that contains `key` to the Raft group `to`.
     ///
-    /// Without `key`, `seed` selects a non-empty shard. Without `to`, it selects another group.
+    /// If `key` is `None`, `seed` selects a non-empty shard. If `to` is `None`, `seed` selects a
+    /// group other than the shard's current owner.
     pub async fn move_shard(
         &self,
         key: Option<&[u8]>,

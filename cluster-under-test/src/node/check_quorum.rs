@@ -1,10 +1,11 @@
-//! Silences a leader that has lost its quorum.
+//! Stops the heartbeats of a leader that has lost its quorum.
 //!
 //! A follower that receives heartbeats rejects every candidate. A leader that reaches only that
-//! follower would therefore block a connected quorum for as long as the partition lasts (openraft
-//! issue 2080). openraft's `quorum_loss_probe_interval` alternates between silence and heartbeats,
-//! which delays recovery by up to a whole period. Instead, the leader stays silent and probes with
-//! requests that do not renew a follower's lease. It resumes as soon as a quorum responds.
+//! follower would therefore prevent a connected quorum from electing a new leader for as long as
+//! the partition lasts (openraft issue 2080). openraft's `quorum_loss_probe_interval` alternately
+//! stops and resumes heartbeats, which delays recovery by up to a whole period. Here, the leader
+//! instead stops its heartbeats and probes its peers with requests that do not renew a follower's
+//! lease. It resumes heartbeats as soon as a quorum responds.
 
 use crate::{Bug, service::Replica};
 use futures_util::FutureExt;
@@ -13,7 +14,8 @@ use squall_env::{Env, LocalInstant};
 /// Decides whether the leader of one group, in one term, may send heartbeats.
 pub(super) struct CheckQuorum<E: Env> {
     term: u64,
-    /// The time at which the leader was elected, or a probe last succeeded.
+    /// The time at which the leader was elected or, if later, at which a probe for a quorum last
+    /// succeeded.
     confirmed: LocalInstant,
     probe: Option<E::JoinHandle<bool>>,
 }
@@ -31,7 +33,8 @@ impl<E: Env> CheckQuorum<E> {
         self.term
     }
 
-    /// Returns whether to send heartbeats now. While it returns false, a probe is running.
+    /// Returns whether the leader may send heartbeats now. If not, starts a background probe for a
+    /// quorum, unless one is already running.
     pub(super) fn allows_heartbeats(&mut self, replica: &Replica<E>) -> bool {
         if let Some(result) = self
             .probe

@@ -33,7 +33,8 @@ pub struct NodeConfig {
     pub heartbeat: Duration,
     /// The lower bound of the random election timeout.
     pub election_timeout_min: Duration,
-    /// The upper bound of the random election timeout, which is also the leader's lease.
+    /// The upper bound of the random election timeout. It is also the duration of the leader's
+    /// lease.
     pub election_timeout_max: Duration,
     /// If true, the election timeout starts at the last heartbeat, as in etcd. If false, it starts
     /// when the leader's lease expires, as in openraft.
@@ -42,7 +43,8 @@ pub struct NodeConfig {
     pub pre_vote: bool,
     /// The number of applied entries between snapshots.
     pub snapshot_every: u64,
-    /// The number of entries to retain before a snapshot, for followers that lag slightly.
+    /// The number of log entries to retain although a snapshot covers them, so that slightly
+    /// lagging followers do not need the snapshot.
     pub keep_entries: u64,
     /// The maximum time that the node spends on a client request.
     pub request_timeout: Duration,
@@ -53,7 +55,8 @@ pub struct NodeConfig {
     pub segment_bytes: u64,
     /// The interval between progress notifications for idle watches that request them.
     pub watch_progress_every: Duration,
-    /// The interval at which a leader checks for expired leases: 500 ms or a fraction of that.
+    /// The interval at which a leader checks for expired leases. It should be 500 ms or divide 500
+    /// ms evenly.
     pub lease_check: Duration,
     /// The interval of automatic compaction and the number of revisions to keep. `None` disables
     /// it.
@@ -108,7 +111,8 @@ impl NodeConfig {
         }
     }
 
-    /// Returns this node's election window, for use with `from_last_heartbeat`.
+    /// Returns the time window in which this node starts an election after the last heartbeat. Used
+    /// if `from_last_heartbeat` is set.
     fn election_window(&self) -> ElectionWindow {
         // A joining member does not know its position among the members.
         match self
@@ -209,8 +213,9 @@ struct ElectionWindow {
 }
 
 impl ElectionWindow {
-    /// Returns a separate window for each founding member, because simultaneous candidates may
-    /// split the vote. The gap after each window gives the others time to learn of an election.
+    /// Returns the election window of the founding member at `position` among `members` members.
+    /// The windows do not overlap, because simultaneous candidates may split the vote. A gap after
+    /// each window gives the other members time to learn of an election.
     fn staggered(position: usize, members: usize) -> ElectionWindow {
         let spacing = 0.3 / members.max(4) as f64;
         let min = 1.0 + spacing * position as f64;

@@ -11,7 +11,8 @@ use std::time::Duration;
 /// The interval at which a leader with a full disk looks for a successor.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Runs until Raft stops. `timeout` limits each transfer.
+/// Transfers leadership to another member whenever this node leads and its disk is full. Runs until
+/// Raft stops. `timeout` is the time limit for each transfer.
 pub(super) async fn transfer_when_full<E: Env>(replica: Replica<E>, timeout: Duration) {
     while replica.is_running() && !E::bug(Bug::FullLeaderStays) {
         replica.space.until_full().await;
@@ -25,8 +26,8 @@ pub(super) async fn transfer_when_full<E: Env>(replica: Replica<E>, timeout: Dur
     }
 }
 
-/// Returns an up-to-date voter with space, provided that a majority has space. Otherwise no leader
-/// could commit anything.
+/// Returns an up-to-date voter with free disk space, to take over leadership. Returns `None` unless
+/// a majority of voters has free space, because otherwise no leader could commit anything.
 async fn successor<E: Env>(replica: &Replica<E>) -> Option<u64> {
     let voters: Vec<u64> = replica
         .machine

@@ -16,8 +16,8 @@ const GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 /// Waits until every Raft group has removed this node, and returns the node's id.
 ///
-/// Group 0 removes it first, and the leaders of the other groups then do the same. Meanwhile this
-/// node keeps serving those groups, and tries to transfer away any leadership.
+/// Group 0 removes the node first, and the leaders of the other groups then do the same. Meanwhile
+/// the node keeps serving those groups, and tries to transfer leadership of any that it leads.
 pub(super) async fn wait_for_removal<E: Env>(
     replicas: Vec<Replica<E>>,
     transfer_timeout: Duration,
@@ -57,7 +57,8 @@ async fn wait_for_group_removal<E: Env>(replica: Replica<E>) -> u64 {
     replica.id
 }
 
-/// Waits until this node applies its own removal. Only the leader and some followers get that far.
+/// Waits until this node applies the log entry that removes it. A removed leader applies that
+/// entry, but a removed follower may never do so.
 async fn removal_applied<E: Env>(replica: &Replica<E>) {
     let mut progress = replica.machine.membership_changes();
     let mut was_member = false;
@@ -82,8 +83,9 @@ async fn removal_applied<E: Env>(replica: &Replica<E>) {
 /// Waits until a peer reports a membership without this node.
 ///
 /// A leader stops replicating to a member that it removes, so that member often never receives the
-/// entry, especially if it was down. A member without a leader therefore polls its peers. They
-/// confirm the membership with a quorum, so absence from it proves the removal.
+/// removal entry, especially if it was down. A member without a leader therefore polls its peers.
+/// The peers confirm the membership with a quorum, so a reported membership without this node
+/// proves that it was removed.
 async fn removal_reported_by_peers<E: Env>(replica: &Replica<E>) {
     loop {
         E::sleep(replica.election_timeout).await;

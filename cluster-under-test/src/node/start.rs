@@ -51,8 +51,8 @@ pub(super) async fn is_empty<E: Env>(disk: &E::Disk) -> Result<bool, StartError>
     Ok(stored.is_none() && Wal::<E>::is_new(disk).await.map_err(WalError::Io)?)
 }
 
-/// Returns whether this member is a voter, or has acknowledged anything to the leader. Waits for a
-/// response from a leader that a quorum confirms.
+/// Asks the peers whether this member should already have data, because it is a voter or has
+/// acknowledged log entries. Waits until a leader responds whose leadership a quorum has confirmed.
 ///
 /// The peers are polled concurrently, because some may be down or still starting. `others` must not
 /// be empty.

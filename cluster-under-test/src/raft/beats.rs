@@ -23,15 +23,18 @@ use std::{
 };
 use tonic::{Request, Status, Streaming};
 
-/// The number of times to yield to other tasks, so that they can add to a batch before it is sent.
+/// The number of times to yield to other tasks before sending a batch of heartbeats, so that those
+/// tasks can add to the batch.
 const BATCH_YIELDS: usize = 4;
 
-/// Returns the number of yields per batch. A node with one group has nothing to wait for.
+/// Returns how many times to yield to other tasks before sending a batch of heartbeats. This is 0
+/// on a node with one Raft group, where no other group could add to the batch.
 fn batch_yields(groups: u64) -> usize {
     if groups > 1 { BATCH_YIELDS } else { 0 }
 }
 
-/// The state that a member reports in response to a beat without an append.
+/// The state that a member reports in response to a status probe, which is a beat that carries no
+/// append request.
 pub(super) trait PeerStatus {
     /// Returns the highest term in which the member has voted.
     fn vote_term(&self) -> u64;
@@ -39,10 +42,11 @@ pub(super) trait PeerStatus {
     fn is_disk_full(&self) -> bool;
 }
 
-/// The maximum number of one peer's beats that are handled concurrently.
+/// The maximum number of heartbeats and status probes from one peer that are handled concurrently.
 const CONCURRENCY_MAX: usize = 64;
 
-/// The client for beats to one peer. All groups of a node share it.
+/// The client that sends heartbeats and status probes to one peer. All Raft groups of a node share
+/// it.
 pub(super) struct BeatClient<E: Env> {
     client: RaftClient<Channel<E>>,
     multiplexer: Multiplexer<pb::Beat, pb::AppendReply>,
@@ -76,7 +80,8 @@ impl<E: Env> BeatClient<E> {
         .await
     }
 
-    /// Returns whether the peer has space for this group's log. The caller must apply a deadline.
+    /// Returns whether the peer has disk space for the log of `group`. The caller must apply a
+    /// deadline.
     pub(super) async fn has_space(&self, group: u64) -> Result<bool, Status> {
         Ok(!self
             .call(pb::Beat {
@@ -115,7 +120,8 @@ impl<E: Env> BeatClient<E> {
     }
 }
 
-/// Opens a stream, and sends beats and delivers their replies until the stream ends.
+/// Opens a `Beat` stream to the peer. Until the stream ends, sends heartbeats and status probes
+/// over it and delivers the replies to their callers.
 async fn drive_stream<E: Env>(
     mut client: RaftClient<Channel<E>>,
     multiplexer: Multiplexer<pb::Beat, pb::AppendReply>,
@@ -148,7 +154,8 @@ async fn drive_stream<E: Env>(
     multiplexer.fail_all(&error);
 }
 
-/// Handles a peer's beats for all groups. A beat that fails gets no reply.
+/// Handles a peer's heartbeats and status probes for all Raft groups. If handling one of them
+/// fails, no reply is sent for it.
 pub(super) fn serve_beats<S: raft_server::Raft + PeerStatus>(
     groups: ByGroup<S>,
     beats: Streaming<pb::Beats>,
@@ -193,8 +200,8 @@ pub(super) fn serve_beats<S: raft_server::Raft + PeerStatus>(
     )
 }
 
-/// Batches items into messages. After the first item of a batch, yields `yields` times to collect
-/// more.
+/// Batches the items of `from` into messages. After receiving the first item of a batch, yields to
+/// other tasks `yields` times so that more items can arrive.
 fn batched<S, M>(
     from: S,
     yields: usize,

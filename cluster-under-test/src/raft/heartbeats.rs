@@ -37,10 +37,10 @@ struct InFlight {
 pub(super) struct Heartbeats<E: Env> {
     stream: Arc<BeatClient<E>>,
     group: u64,
-    /// Responses to heartbeats older than this are ignored.
+    /// The maximum age of a heartbeat whose response is still accepted.
     max_age: Duration,
-    /// Oldest first. The mutex is never locked: it makes the futures `Sync`, which openraft
-    /// requires of a client.
+    /// The heartbeats that have no response yet, oldest first. The mutex is never locked. It exists
+    /// only to make the futures `Sync`, which openraft requires of a client.
     in_flight: Mutex<VecDeque<InFlight>>,
 }
 
@@ -54,8 +54,8 @@ impl<E: Env> Heartbeats<E> {
         }
     }
 
-    /// Sends a heartbeat and waits up to `limit` for its response. If that is late, returns the
-    /// newest response to an earlier heartbeat.
+    /// Sends a heartbeat and waits up to `limit` for its response. If the response does not arrive
+    /// in time, returns the newest response to an earlier heartbeat instead.
     pub(super) async fn send(
         &mut self,
         request: pb::AppendRequest,
@@ -89,8 +89,8 @@ impl<E: Env> Heartbeats<E> {
     }
 }
 
-/// Moves the newest usable response into `newest`. Ready once the last heartbeat has its own
-/// response.
+/// Polls the heartbeats in flight, and stores the newest usable response in `newest`. Returns
+/// `Ready` once the most recent heartbeat has received its response.
 fn poll_responses(
     in_flight: &mut VecDeque<InFlight>,
     prev_log_id: Option<pb::LogId>,
@@ -126,8 +126,9 @@ mod tests {
     use super::*;
     use std::{future, task::Waker};
 
-    /// Polls heartbeats given as (index of the previous entry, response so far). Returns the
-    /// result, and how many stay in flight.
+    /// Runs `poll_responses` on test heartbeats, each given as (index of the previous log entry,
+    /// response if one has arrived). Returns the newest usable response, and the number of
+    /// heartbeats still in flight.
     fn poll(heartbeats: &[(u64, Option<Outcome>)]) -> (Option<Outcome>, usize) {
         let log_id = |index| {
             Some(pb::LogId {

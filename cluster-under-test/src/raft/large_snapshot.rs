@@ -20,10 +20,10 @@ const VERSIONS_TAG: u8 = 6 << 3 | 2;
 
 /// A snapshot and its layout in the file.
 pub(super) struct LargeSnapshot {
-    /// The encoding of all fields except the versions.
+    /// The protobuf encoding of all snapshot fields except the key versions.
     rest: Vec<u8>,
     versions: Vec<internal::Version>,
-    /// The file offset at which each version ends.
+    /// The file offset at which each encoded key version ends.
     ends: Vec<u64>,
     checksum: u32,
     /// The mapped file of the previous snapshot, which holds many of the values. Its pages are

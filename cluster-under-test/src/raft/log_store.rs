@@ -40,15 +40,15 @@ pub(crate) struct LogStore<E: Env> {
     committed: Option<LogId<E>>,
     /// The extra file that the planted bug `committed-id-first` writes.
     commit_file: Option<CommitFile<E>>,
-    /// The index after which the log was truncated in memory only. The truncation reaches the disk
-    /// with the next append or purge.
+    /// A truncation that has been applied in memory but not yet on disk, given as the index of the
+    /// last entry to keep. It is written to disk with the next append or purge.
     pending_truncation: Option<Option<u64>>,
     observer: Arc<dyn Observer>,
     /// The state machine, which knows the latest durable snapshot.
     machine: Option<StateMachine<E>>,
 }
 
-/// The interval at which an append checks whether the snapshot before it is durable.
+/// The polling interval while an append waits for the preceding snapshot to become durable.
 const SNAPSHOT_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Reports the membership entries among `entries` to the observer.
@@ -175,11 +175,11 @@ impl<E: Env> LogStore<E> {
         self.machine = Some(machine);
     }
 
-    /// If appending at `first` would leave a gap in the log, waits for a durable snapshot that
-    /// covers the gap, and purges up to it.
+    /// If appending at index `first` would leave a gap in the log, waits for a durable snapshot
+    /// that covers the gap, and purges the log up to that snapshot.
     ///
-    /// openraft treats a snapshot as committed when it starts to install it, and appends the
-    /// entries that follow. Those must not be acknowledged while the gap exists.
+    /// openraft treats a snapshot as committed as soon as installation starts, and appends the
+    /// entries that follow it. Those entries must not be acknowledged while the gap exists.
     async fn wait_for_covering_snapshot(&mut self, first: u64) -> Result<(), io::Error> {
         let end = locked(&self.cache).last().map_or(0, |id| id.index + 1);
         if first <= end {

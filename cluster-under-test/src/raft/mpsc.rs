@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 /// The channel type to plug into openraft's runtime.
 pub struct TokioMpsc;
 
-/// The sending half. The channel closes when the last one is dropped.
+/// The sending half of the channel. The channel closes when the last sender is dropped.
 pub struct Sender<T>(mpsc::Sender<T>);
 
 /// A sender that does not keep the channel open.

@@ -56,10 +56,11 @@ const NO_TIMEOUT: Duration = Duration::from_secs(86_400);
 pub(crate) struct Connections<E: Env> {
     net: E::Net,
     cluster_id: u64,
-    /// The channels, keyed by address because a member's address can change. The flag marks the
-    /// separate channels of the planted bug `rpc-without-deadline`.
+    /// The channels to peers, keyed by address because a member's address can change. The `bool` in
+    /// the key is true for the separate channels that the planted bug `rpc-without-deadline` uses.
     channels: Mutex<BTreeMap<(SocketAddr, bool), Channel<E>>>,
-    /// The channels for duplicated requests. They are dialled on first use.
+    /// The channels over which a simulation sends duplicates of requests. They connect on first
+    /// use.
     duplicate_channels: Mutex<BTreeMap<SocketAddr, Channel<E>>>,
     /// The stream that carries the heartbeats of all groups to each peer.
     beats: Mutex<BTreeMap<SocketAddr, Arc<BeatClient<E>>>>,
@@ -100,8 +101,8 @@ impl<E: Env> Connections<E> {
             .clone()
     }
 
-    /// Returns whether a member of this group has not voted in any term after `term`. The caller
-    /// must apply a deadline.
+    /// Returns true if the member at `addr` has not voted in any term after `term` in this Raft
+    /// group. The caller must apply a deadline.
     pub(crate) async fn confirms_term(
         &self,
         addr: SocketAddr,
@@ -111,8 +112,8 @@ impl<E: Env> Connections<E> {
         self.beats(addr).confirms_term(group, term).await
     }
 
-    /// Returns whether a member of this group has space for its log. The caller must apply a
-    /// deadline.
+    /// Returns whether the member at `addr` has disk space for the log of `group`. The caller must
+    /// apply a deadline.
     pub(crate) async fn has_space(&self, addr: SocketAddr, group: u64) -> Result<bool, Status> {
         self.beats(addr).has_space(group).await
     }
@@ -145,7 +146,8 @@ pub(crate) struct NetworkFactory<E: Env> {
     pub(crate) group: u64,
     /// The time to wait for an append's response before abandoning the stream.
     pub(crate) append_timeout: Duration,
-    /// The maximum delay of a commit index update to a peer that is not waiting for it.
+    /// The maximum time for which a commit index update may be delayed, if the peer has not
+    /// requested immediate updates.
     pub(crate) commit_delay: Duration,
     pub(crate) announced_commit: AnnouncedCommit,
 }
@@ -211,7 +213,8 @@ struct PeerState<E: Env> {
     announced_commit: AnnouncedCommit,
     /// The maximum number of append requests in flight.
     pipeline_depth: usize,
-    /// Present if this client sends heartbeats, and nothing else.
+    /// The heartbeats in flight. This is `Some` only for a client that is dedicated to sending
+    /// heartbeats.
     heartbeats: Option<Heartbeats<E>>,
     /// True if the last snapshot transfer did not succeed. Only a planted bug reads this.
     snapshot_failed: bool,

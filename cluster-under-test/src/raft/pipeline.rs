@@ -39,8 +39,8 @@ pub(super) struct Pipeline<E: Env, S> {
     pub(super) stream: Option<AppendStream>,
     /// The send time of each request in flight, oldest first.
     pub(super) sent_at: VecDeque<LocalInstant>,
-    /// A request that only updates the commit index, and the time at which to send it. It is
-    /// dropped if a request with entries comes first.
+    /// A deferred request that only updates the commit index, and the time at which to send it. It
+    /// is dropped if a request with entries is sent before then.
     pub(super) deferred: Option<(AppendEntriesRequest<Types<E>>, LocalInstant)>,
     /// True if the peer's last response requested immediate commit index updates.
     pub(super) peer_awaits_commit: bool,
@@ -148,8 +148,8 @@ where
         }
     }
 
-    /// Returns whether `request` may be deferred. The commit of a membership change is never
-    /// deferred, so that a removed member learns of it.
+    /// Returns whether sending `request` may be delayed. The request that commits a membership
+    /// change is never delayed, so that a removed member learns of its removal.
     fn can_defer(&self, request: &AppendEntriesRequest<Types<E>>) -> bool {
         request.entries.is_empty() && !self.peer_awaits_commit && !self.sent_membership
     }
@@ -229,7 +229,8 @@ where
 
 /// Sleeps until `deadline`, or forever if it is `None`.
 ///
-/// Most deadlines never fire, so an earlier `timer` is reused, and reset only if it fires too soon.
+/// Most deadlines are never reached. So if `timer` is already set to an earlier time, it is reused,
+/// and is reset only if it fires before `deadline`.
 async fn sleep_until<E: Env>(
     timer: &mut Option<(LocalInstant, E::Sleep)>,
     deadline: Option<LocalInstant>,

@@ -25,7 +25,8 @@ use squall_env::{Disk, Env, File as _, OpenMode};
 use std::io;
 use tonic::Status;
 
-/// Implements `candidate-lies`: claims a last log entry that no voter can beat.
+/// Implements `candidate-lies`: makes a vote request claim a log that is more up to date than any
+/// voter's.
 pub(super) fn overstate_log<E: Env>(request: &mut VoteRequest<Types<E>>) {
     if let Some(last) = &mut request.last_log_id {
         last.leader_id.term = request.vote.leader_id.term;
@@ -105,7 +106,8 @@ pub(super) fn is_at_snapshot<E: Env>(machine: &StateMachine<E>, state: &AppliedS
     state.recent.is_empty() && machine.durable_snapshot() == state.last_applied
 }
 
-/// Implements `diverged-but-ready`: applies a command that the caller then applies again.
+/// Implements `diverged-but-ready`: applies a command one extra time, before the caller applies it
+/// normally.
 pub(super) fn apply_extra_time<E: Env>(
     state: &mut AppliedState<E>,
     command: &internal::Command,

@@ -14,7 +14,8 @@ use std::sync::Arc;
 pub(super) struct ProgressNotifier {
     sender: OrderedSender<()>,
     receiver: OrderedReceiver<()>,
-    /// Each urgent subscriber holds a clone, so the reference count tracks them.
+    /// A reference-counted token that counts the subscribers which need immediate commit index
+    /// updates. Each such subscriber holds a clone.
     urgent: Arc<()>,
 }
 
@@ -63,8 +64,8 @@ pub(crate) struct Progress {
 }
 
 impl Progress {
-    /// Waits until more has been applied since the last call. Fails once the state machine is
-    /// dropped.
+    /// Waits until more log entries have been applied since the last call. Fails once the state
+    /// machine is dropped.
     pub(crate) async fn changed(&mut self) -> Result<(), RecvError> {
         self.receiver.changed().await
     }

@@ -1,7 +1,8 @@
-//! A cache of the latest changes, which serves slightly lagging watches even across a compaction.
+//! A cache of the store's latest changes. It lets slightly lagging watches continue even after
+//! their revisions have been compacted.
 //!
-//! Previous values from before the compaction are withheld. That matches etcd, and a restarted node
-//! whose cache is empty.
+//! The cache omits a key's previous value from changes at or before the compaction revision. This
+//! matches the behaviour of etcd, and of a restarted node whose cache is empty.
 
 use crate::mvcc::{KeyChange, Store, Version};
 use bytes::Bytes;
@@ -29,10 +30,10 @@ impl Change {
     }
 }
 
-/// The latest changes of a store, in whole revisions.
+/// A cache of a store's latest changes. Each revision is cached either completely or not at all.
 pub(crate) struct RecentChanges {
-    /// The changes, oldest first. They are boxed because the ring may have twice the needed
-    /// capacity, and is copied when it grows.
+    /// The changes, oldest first. They are boxed to keep the `VecDeque` small, because it may have
+    /// twice the needed capacity and is copied when it grows.
     changes: VecDeque<Box<Change>>,
     bytes: usize,
     /// The first revision whose changes are all cached.
@@ -84,10 +85,10 @@ impl RecentChanges {
         }
     }
 
-    /// Visits every change from revision `from` on, in order, until `visit` breaks.
+    /// Calls `visit` for every change from revision `from` on, in order, until it returns `Break`.
     ///
-    /// `floor` is the compaction revision of the keys of interest. Returns `Err(floor)` if changes
-    /// may be missing.
+    /// `floor` is the compaction revision of the keys that the caller reads. Returns `Err(floor)`
+    /// if `from` has been compacted and is not in the cache.
     pub(crate) fn visit(
         &self,
         store: &Store,

@@ -43,7 +43,8 @@ use std::{
 /// The delay before retrying a snapshot write when the disk is full.
 const SPACE_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The number of values to relocate to a mapped file before yielding to other tasks.
+/// The number of store values to replace with slices of a memory-mapped snapshot file before
+/// yielding to other tasks.
 const VALUES_PER_BATCH: usize = 1024;
 
 struct Shared<E: Env> {
@@ -181,8 +182,8 @@ impl<E: Env> StateMachine<E> {
             .and_then(|current| current.meta.last_log_id)
     }
 
-    /// Points the store's values into a large snapshot's mapped file, so that the operating system
-    /// can reclaim their memory.
+    /// Replaces the store's values with slices of a large snapshot's memory-mapped file, so that
+    /// the operating system can reclaim their memory.
     async fn map_values_from_file(
         &self,
         meta: &SnapshotMeta<E>,

@@ -36,7 +36,8 @@ impl<E: Env> Clone for Duplicator<E> {
 }
 
 impl<E: Env> Duplicator<E> {
-    /// Sends a duplicate in the background if the `Env` injects one, and ignores the response.
+    /// Sends a duplicate of a request in the background if the `Env` injects that fault. The
+    /// response to the duplicate is ignored.
     pub(super) fn maybe_send<F>(&self, send: impl FnOnce(RaftClient<Channel<E>>) -> F)
     where
         F: Future + Send + 'static,
@@ -47,7 +48,7 @@ impl<E: Env> Duplicator<E> {
         }
     }
 
-    /// Sends a duplicate append if the `Env` injects one.
+    /// Sends a duplicate of an append request if the `Env` injects that fault.
     pub(super) fn maybe_append(&self, rpc: impl FnOnce() -> pb::AppendRequest, limit: Duration) {
         self.maybe_send(|mut client| {
             let rpc = rpc();

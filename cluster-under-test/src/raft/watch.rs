@@ -27,7 +27,7 @@ struct State {
     wakers: Vec<(u64, Option<Waker>)>,
 }
 
-/// The wakers of one notification. There are usually only a few.
+/// The wakers to wake for one notification. There are usually only a few.
 type Woken = SmallVec<[Waker; 4]>;
 
 impl State {
@@ -45,7 +45,8 @@ impl State {
 struct Shared<T> {
     value: RwLock<T>,
     state: Mutex<State>,
-    /// The number of times that the wakers were taken. Written only under the lock.
+    /// The number of times that the registered wakers have been removed in order to wake them.
+    /// Written only while `state` is locked.
     wake_count: AtomicU64,
 }
 
@@ -97,7 +98,7 @@ impl<T> Shared<T> {
     }
 }
 
-/// The sending half. The channel closes when the last one is dropped.
+/// The sending half of the watch channel. The channel closes when the last sender is dropped.
 pub struct OrderedSender<T>(Arc<Shared<T>>);
 
 impl<T> Clone for OrderedSender<T> {
@@ -128,8 +129,9 @@ pub struct OrderedReceiver<T> {
 }
 
 impl<T> OrderedReceiver<T> {
-    /// Returns whether this task's waker is still registered, so that nothing has changed. This is
-    /// the common case, because a task waits for several things at once.
+    /// Returns whether this task's waker is still registered, which implies that the channel has
+    /// not changed. This is the common case, because a task that waits for several things is often
+    /// woken by one of the others.
     fn is_registered(&self, cx: &Context<'_>) -> bool {
         self.registered_at == Some(self.shared.wake_count.load(Ordering::Acquire))
             && self.waker.will_wake(cx.waker())

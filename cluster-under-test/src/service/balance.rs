@@ -19,25 +19,26 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// The number of consecutive checks that must show the same leaders before a transfer.
 const STABLE_CHECKS: usize = 6;
 
-/// A group's leader and its number of slots.
+/// The id of a Raft group's leader, and the number of slots that the group owns.
 type GroupLoad = (u64, usize);
 
-/// Returns the next group to transfer and its new leader, or `None` if no transfer helps. Members
-/// with the same inputs get the same result.
+/// Returns the next Raft group whose leadership should be transferred, and its new leader. Returns
+/// `None` if no transfer would improve the balance. The result is deterministic, so members with
+/// the same inputs agree on it.
 fn next_transfer(groups: &[GroupLoad], voters: &[u64]) -> Option<(usize, u64)> {
     let mut loads: BTreeMap<u64, usize> = voters.iter().map(|voter| (*voter, 0)).collect();
     for (leader, slots) in groups {
         *loads.get_mut(leader)? += slots;
     }
     let least = voters.iter().copied().min_by_key(|voter| loads[voter])?;
-    let max_sessions = voters
+    let busiest = voters
         .iter()
         .copied()
         .rev()
         .max_by_key(|voter| loads[voter])?;
     // Transfer only if that lowers the higher load, which guarantees termination.
     let gains = |(leader, slots): &GroupLoad| {
-        *leader == max_sessions && *slots > 0 && loads[&least] + slots < loads[&max_sessions]
+        *leader == busiest && *slots > 0 && loads[&least] + slots < loads[&busiest]
     };
     groups.iter().position(gains).map(|group| (group, least))
 }
@@ -80,8 +81,8 @@ impl<E: Env> Shards<E> {
         }
     }
 
-    /// Returns the load of each group and the voters. Returns `None` if a group has no leader or
-    /// the membership is changing.
+    /// Returns the leader and slot count of each Raft group, and the ids of the cluster's voters.
+    /// Returns `None` if a group has no leader or the membership is changing.
     fn loads(&self) -> Option<(Vec<GroupLoad>, Vec<u64>)> {
         let state = self.first().machine.state();
         let membership = state.membership.membership();
@@ -105,8 +106,8 @@ impl<E: Env> Shards<E> {
         Some((loads.collect::<Option<_>>().filter(|_| is_settled)?, voters))
     }
 
-    /// Proposes a slot rebalance if the membership has changed since the last one and all groups
-    /// have adopted it. Runs on the leader of group 0.
+    /// Proposes a slot rebalance if the membership has changed since the last rebalance and all
+    /// Raft groups have adopted the new membership. Runs on the leader of group 0.
     async fn rebalance_slots(&self, members: &Members<E>) {
         let changed_at = {
             let state = self.first().machine.state();
@@ -135,7 +136,8 @@ impl<E: Env> Shards<E> {
 mod tests {
     use super::*;
 
-    /// Applies transfers until none helps. Returns each group's leader and the number of transfers.
+    /// Transfers leadership repeatedly until no transfer improves the balance. Returns each group's
+    /// leader and the number of transfers.
     fn settle(mut groups: Vec<GroupLoad>, voters: &[u64]) -> (Vec<u64>, usize) {
         let mut steps = 0;
         while let Some((group, to)) = next_transfer(&groups, voters) {

@@ -1,8 +1,8 @@
 //! etcd's Cluster service, which adds, promotes, updates and removes members through openraft.
 //!
 //! A new voter starts as a learner, and the leader promotes it once it has caught up. So unlike in
-//! etcd, adding a member that is not running never costs the quorum. `MemberList` shows it as etcd
-//! would: as a voter that has not started.
+//! etcd, adding a member that is not running never causes a loss of quorum. `MemberList` shows such
+//! a member as etcd would: as a voter that has not started.
 
 use super::{
     Shards,
@@ -91,8 +91,9 @@ fn check_peer_urls(urls: &[String]) -> Result<(), LeaderError> {
     })
 }
 
-/// Turns "not leader" into an unknown outcome. A voter change has two steps, and leadership may
-/// have been lost between them.
+/// Converts a "not leader" error into one that means that the change may or may not have been
+/// applied. Changing the voters takes two steps, and this node may have lost leadership between
+/// them.
 fn maybe_applied(error: LeaderError) -> LeaderError {
     match error {
         LeaderError::NotLeader(_) => LeaderError::Status(leader_changed()),
@@ -381,7 +382,7 @@ impl<E: Env> Members<E> {
             && wanted.is_none_or(|voters| voters.contains(&self.replica.id))
     }
 
-    /// Runs a membership change, and retries while another one is in progress.
+    /// Runs a membership change, and retries it while another membership change is in progress.
     async fn apply_change<F: Future<Output = ChangeResult<E>>>(
         &self,
         id: u64,
@@ -508,7 +509,8 @@ impl<E: Env> Members<E> {
         }
     }
 
-    /// Waits until this member's name has been published. etcd serves no requests before that.
+    /// Waits until this member's name has been published to the cluster. etcd serves no requests
+    /// until then.
     async fn wait_published(&self) {
         let mut progress = self.replica.machine.progress();
         let is_published = || {

@@ -37,8 +37,8 @@ impl<E: Env> Replica<E> {
         })
     }
 
-    /// Waits until `index` is applied on this node. Passes the leader's commit `notice`, if any, to
-    /// Raft to speed that up.
+    /// Waits until `index` is applied on this node. If the leader sent a commit `notice`, passes it
+    /// to Raft so that the entry is applied sooner.
     pub(super) async fn wait_applied(
         &self,
         index: u64,

@@ -155,7 +155,8 @@ impl<E: Env> election_server::Election for ElectionService<E> {
 /// The delay before retrying a failed route lookup.
 const RETRY_INTERVAL: Duration = Duration::from_millis(300);
 
-/// The state of an `Observe` stream, which reports every leader and proclamation in order.
+/// The state of an `Observe` stream, which reports, in order, every new leader of an election and
+/// every value that a leader proclaims.
 struct LeaderObserver<E: Env> {
     shards: Shards<E>,
     slot: Option<Slot>,
@@ -194,7 +195,8 @@ impl<E: Env> LeaderObserver<E> {
         }
     }
 
-    /// Updates the route if the election's slot has moved. The slot's history moves with it.
+    /// Updates the route if the election's slot has moved to another Raft group. No changes are
+    /// missed, because the slot's history moves with it.
     async fn reroute(&mut self) {
         while self
             .route
@@ -214,8 +216,8 @@ impl<E: Env> LeaderObserver<E> {
         }
     }
 
-    /// Queues the changes since the last call. If those are compacted, restarts from the current
-    /// leader.
+    /// Queues the leader changes and proclamations since the last call. If their revisions have
+    /// been compacted, restarts from the current leader.
     fn collect_changes(&mut self) {
         let LeaderObserver {
             prefix,
@@ -285,7 +287,8 @@ mod planted {
         ResignResponse { header }
     }
 
-    /// Implements `observe-polls`: sleeps, and then reports only the current leader, if it differs.
+    /// Implements `observe-polls`: sleeps, and then reports only the current leader, if it has
+    /// changed.
     pub(super) async fn poll_leader<E: Env>(observer: &mut LeaderObserver<E>) {
         observer.seen = None;
         E::sleep(Duration::from_millis(300)).await;

@@ -26,7 +26,7 @@ use squall_rpc::Channel;
 use std::{future::ready, net::SocketAddr, time::Duration};
 use tonic::{Code, Status, Streaming};
 
-/// The maximum number of one member's forwarded requests that are handled concurrently.
+/// The maximum number of forwarded requests from one member that are handled concurrently.
 const CONCURRENCY_MAX: usize = 4096;
 
 /// Returns the error for a response that does not match its request.
@@ -172,7 +172,8 @@ impl<E: Env> Replica<E> {
     }
 }
 
-/// Opens a stream, and sends requests and delivers their responses until the stream ends.
+/// Opens a stream to the leader. Until the stream ends, sends forwarded requests over it and
+/// delivers the responses to their callers.
 async fn drive_stream<E: Env>(
     mut peer: PeerClient<Channel<E>>,
     forwarder: Forwarder,

@@ -43,8 +43,8 @@ impl<E: Env> Replica<E> {
         )
     }
 
-    /// Returns whether every other member has acknowledged a request sent within this time. False
-    /// if there are no other members.
+    /// Returns whether every other member has acknowledged a request that was sent at most `within`
+    /// ago. Returns false if there are no other members.
     pub(crate) fn is_acked_by_all(&self, within: Duration) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -61,7 +61,8 @@ impl<E: Env> Replica<E> {
         others > 0 && last_contact == others
     }
 
-    /// Returns whether a quorum has acknowledged a request that this leader sent within this time.
+    /// Returns whether a quorum has acknowledged a request that this leader sent at most `within`
+    /// ago.
     pub(crate) fn has_quorum_contact(&self, within: Duration) -> bool {
         self.raft
             .metrics()
@@ -93,8 +94,9 @@ impl<E: Env> Replica<E> {
         self.raft.server_metrics().borrow_watched().current_leader
     }
 
-    /// Returns the leader to report to clients. This is `None` after two election timeouts without
-    /// contact with the leader or, on the leader, with a quorum.
+    /// Returns the leader to report to clients. A follower returns `None` after two election
+    /// timeouts without contact with the leader. The leader returns `None` after two election
+    /// timeouts without contact with a quorum.
     pub(crate) fn reported_leader(&self) -> Option<u64> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();

@@ -6,13 +6,13 @@
 //!   expiry        ──► the leader proposes a revocation, which takes effect through the log
 //! ```
 //!
-//! A lease never expires early. A keep-alive counts from its arrival, and succeeds only after a
-//! read barrier confirms that this node was still the leader. Any later leader therefore starts
-//! later, and resets every lease to its full TTL. The leader also adds 10 % to each TTL, in case
-//! its clock runs fast.
+//! A lease never expires early. A keep-alive restarts the TTL from the time of its arrival, and
+//! succeeds only after a read barrier confirms that this node was still the leader. Any later
+//! leader therefore takes over after that time, and resets every lease to its full TTL. The leader
+//! also adds 10 % to each TTL, in case its clock runs fast.
 //!
-//! A lease may expire late: by the time without a leader, plus two check intervals. One check
-//! notices the new lease, and another its expiry.
+//! A lease may expire late, by the time spent without a leader plus two check intervals: one check
+//! notices the new lease, and another notices its expiry.
 //!
 //! As in etcd, the minimum TTL is 1.5 election timeouts. Followers forward renewals and TTL queries
 //! to the leader.
@@ -61,7 +61,8 @@ struct Deadlines {
     expires_at: BTreeMap<Grant, LocalInstant>,
     /// The leases whose expiry has been proposed. They can no longer be renewed.
     expiring: BTreeSet<Grant>,
-    /// The store's grant count and lease count at the last sync, used to detect changes.
+    /// The store's number of leases ever granted and of live leases when the deadlines were last
+    /// updated. A difference shows that the set of leases has changed.
     store_version: Option<(u64, usize)>,
 }
 
@@ -100,8 +101,8 @@ fn padded_ttl(ttl: i64) -> Duration {
     Duration::from_secs(u64::try_from(ttl).unwrap_or(0)) * 11 / 10
 }
 
-/// Returns the time for lease deadlines. It is monotonic, unless a planted bug selects the wall
-/// clock.
+/// Returns the current time for computing lease deadlines. It uses the monotonic clock, unless a
+/// planted bug selects the wall clock.
 fn now<E: Env>() -> LocalInstant {
     match E::bug(Bug::LeaseByWallClock) {
         true => LocalInstant(E::wall_now().0.unsigned_abs()),
@@ -125,8 +126,9 @@ impl<E: Env> Lessor<E> {
         self.deadlines.lock().expect("mutex poisoned")
     }
 
-    /// Updates the deadlines to match the store. New leases get their full TTL, and so do all
-    /// leases in a new term. Fails if a later term has been seen.
+    /// Updates the lease deadlines to match the leases in the store. A new lease gets its full TTL,
+    /// and in a new term every lease does. Fails if the deadlines already belong to a later term
+    /// than `term`.
     fn sync_with_store(&self, deadlines: &mut Deadlines, term: u64) -> Result<(), Status> {
         if term < deadlines.term {
             return Err(leader_changed());
@@ -215,10 +217,10 @@ impl<E: Env> Lessor<E> {
         }
     }
 
-    /// Proposes a lease's expiry, and then deletes its keys in other groups.
+    /// Proposes a lease's expiry, and then deletes its keys in other Raft groups.
     ///
     /// The lease stays in `expiring` until the outcome is certain, because the proposal may still
-    /// take effect. In a later term it cannot.
+    /// take effect. The proposal cannot take effect in a later term.
     async fn expire(self, (id, grant): Grant, term: u64) {
         let expiry = internal::LeaseExpiry { id, grant, term };
         let command = internal::Command {
@@ -321,8 +323,8 @@ impl<E: Env> Lessor<E> {
         })
     }
 
-    /// Returns all lease ids. The leader orders them by deadline, as etcd's does. Other nodes have
-    /// no deadlines, and order them by id.
+    /// Returns all lease ids. On the leader they are ordered by deadline, as in etcd. Other nodes
+    /// track no deadlines, and order them by id.
     fn lease_ids(&self) -> Vec<i64> {
         if let Some(term) = self.replica.leader_term() {
             let mut deadlines = self.deadlines();

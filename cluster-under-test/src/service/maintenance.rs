@@ -119,11 +119,11 @@ pub(crate) async fn move_leader<E: Env>(
         .map_err(late)
 }
 
-/// Makes the leader step down if it is still stuck in a transfer after twice `time_limit`.
+/// Makes the leader step down if its leadership transfer has not finished after twice `time_limit`.
 ///
 /// During a transfer, openraft serves no requests and sends no heartbeats until the next term. If
-/// the target has lost its vote and this node is the only voter, no other node can start that term.
-/// So this node starts it, by acting as if the target had requested its vote.
+/// the target is no longer a voter and this node is the only voter, no other node can start that
+/// term. So this node starts the term, by acting as if the target had requested its vote.
 async fn step_down_if_stuck<E: Env>(replica: Replica<E>, term: u64, to: u64, time_limit: Duration) {
     E::sleep(2 * time_limit).await;
     if replica.leader_term() == Some(term) {

@@ -12,7 +12,8 @@ use tonic::Status;
 /// The interval at which a group's leader compares its membership with group 0's.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// For each member: its comma-separated peer URLs, and whether it is a voter or awaits promotion.
+/// A map from each member's id to its comma-separated peer URLs and a flag. The flag is true if the
+/// member is a voter or is waiting to be promoted to one.
 type MemberMap = BTreeMap<u64, (String, bool)>;
 
 /// Returns the membership that this replica has applied, or `None` during a joint change.

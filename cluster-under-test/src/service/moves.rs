@@ -22,7 +22,7 @@ use std::{
 };
 use tonic::Status;
 
-/// The interval at which the leader checks for moves that no task is driving.
+/// The interval at which the leader checks for pending slot moves that no task is working on.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 impl<E: Env> Shards<E> {
@@ -198,7 +198,7 @@ impl<E: Env> Shards<E> {
         self.step(0, step(Step::Collected, None)).await
     }
 
-    /// Passes a failpoint, then fails if this node no longer leads group 0.
+    /// Triggers the failpoint `at`, then returns an error if this node no longer leads group 0.
     async fn checkpoint(&self, at: Failpoint) -> Result<(), Status> {
         E::failpoint(at)
             .await

@@ -68,7 +68,8 @@ pub(super) fn unconfirmed_read_index<E: Env>(replica: &Replica<E>) -> Option<u64
     })
 }
 
-/// Implements `serializable-header-late`: returns a header with the revision of a moment later.
+/// Implements `serializable-header-late`: waits 2 ms and then builds the response header, whose
+/// revision may therefore be later than that of the read.
 pub(super) async fn late_header<E: Env>(replica: &Replica<E>) -> Option<ResponseHeader> {
     E::sleep(Duration::from_millis(2)).await;
     replica.header_now()
@@ -79,10 +80,10 @@ pub(super) fn per_member_name(name: &[u8], member: u64) -> Bytes {
     [name, format!("/{member}").as_bytes()].concat().into()
 }
 
-/// Implements `campaign-watches-one`: returns whether a ticket's original predecessor is still
-/// queued, ignoring all earlier tickets.
+/// Implements `campaign-watches-one`: returns whether the waiter that was originally just ahead of
+/// this one is still queued. All other earlier waiters are ignored.
 ///
-/// `older` has the create revisions of the tickets ahead. The first call sets `predecessor`.
+/// `older` holds the create revisions of the waiters ahead. The first call sets `predecessor`.
 pub(super) fn predecessor_remains(older: &[i64], predecessor: &mut Option<i64>) -> bool {
     older.contains(predecessor.get_or_insert(older.iter().copied().max().unwrap_or(0)))
 }

@@ -1,11 +1,13 @@
 //! The ReadIndex protocol for linearizable reads (Ongaro's Raft thesis, 6.4).
 //!
-//! A deposed leader must not serve reads. So after a read begins, a majority must confirm that it
-//! has not voted in a later term. The leader counts, and so does the member that forwarded the
-//! read, so a forwarded read in a three-member cluster needs no further messages.
+//! A deposed leader must not serve reads. So after a read begins, a majority of members must
+//! confirm that they have not voted in a later term. The leader and the member that forwarded the
+//! read both count towards that majority, so a forwarded read in a three-member cluster needs no
+//! further messages.
 //!
-//! openraft's own implementation sends a heartbeat to every member for each read, through both Raft
-//! cores. It also trusts responses from before the read (the planted bug `stale-contact`).
+//! openraft's own implementation sends a heartbeat to every member for each read, through the Raft
+//! cores of both sender and receiver. It also trusts responses from before the read (the planted
+//! bug `stale-contact`).
 
 use super::{
     Replica, planted,
@@ -26,7 +28,8 @@ struct Quorum {
 }
 
 impl Quorum {
-    /// Returns the minimum number of further confirmations needed.
+    /// Returns the minimum number of members that must still confirm the leader's term to form a
+    /// quorum.
     fn missing(&self) -> usize {
         let missing = |set: &BTreeSet<u64>| {
             (set.len() / 2 + 1).saturating_sub(set.intersection(&self.confirmed).count())
@@ -96,10 +99,11 @@ impl<E: Env> Replica<E> {
             .map(|()| index)
     }
 
-    /// Checks for a quorum without sending heartbeats, as the leader of `term`.
+    /// Checks, without sending heartbeats, whether this leader of `term` can reach a quorum.
     ///
-    /// Returns true if a majority responds in time, or if a member has voted in a later term.
-    /// Heartbeats then cannot block an election, and their responses make this node step down.
+    /// Returns true if a majority responds in time. Also returns true if a member has voted in a
+    /// later term: in that case heartbeats cannot block an election, and their responses make this
+    /// node step down.
     pub(crate) async fn probe_quorum(&self, term: u64) -> bool {
         let (mut quorum, others) = self.voters();
         quorum.confirmed.insert(self.id);
@@ -111,7 +115,8 @@ impl<E: Env> Replica<E> {
         .is_ok()
     }
 
-    /// Returns whether another voter responds in time and has space for its log.
+    /// Returns whether the voter `member` responds in time and reports that it has disk space for
+    /// its log.
     pub(crate) async fn has_space(&self, member: u64) -> bool {
         let Some((_, addr)) = self.voters().1.into_iter().find(|(id, _)| *id == member) else {
             return false;
@@ -126,10 +131,11 @@ impl<E: Env> Replica<E> {
         )
     }
 
-    /// Collects confirmations of `term` until there is a quorum.
+    /// Asks other voters to confirm that they have not voted in a term after `term`, until a quorum
+    /// has done so.
     ///
-    /// Contacts only as many members as needed at first, then as many again after a delay, and then
-    /// all.
+    /// At first it contacts only as many members as the quorum needs. After a delay it contacts as
+    /// many more as are still needed, and after another delay all the rest.
     async fn confirm_term(
         &self,
         term: u64,
@@ -191,8 +197,8 @@ impl<E: Env> Replica<E> {
         }
     }
 
-    /// Returns an empty quorum for the latest logged membership, and the addresses of the other
-    /// voters.
+    /// Returns a `Quorum` with no confirmations for the latest membership in the log, and the ids
+    /// and addresses of the other voters.
     fn voters(&self) -> (Quorum, Vec<(u64, SocketAddr)>) {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();

@@ -40,8 +40,8 @@ use tonic::Status;
 /// The maximum request size: 1.5 MiB, the default of etcd's `--max-request-bytes`.
 pub(crate) const REQUEST_BYTES_MAX: usize = 3 << 19;
 
-/// The initial delay before retrying at the leader. It doubles up to eight times this value, and a
-/// leader change cuts it short.
+/// The initial delay before retrying an operation that needs the leader. The delay doubles on each
+/// retry, up to eight times this value. A leader change ends the wait early.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The connections to other members, by address. The groups of a node share them.
@@ -63,7 +63,7 @@ pub(crate) struct ReplicaInner<E: Env> {
     pub(crate) space: Arc<LogSpace<E>>,
     pub(crate) log: LogReader<E>,
     pub(crate) connections: Arc<Connections<E>>,
-    /// The members that did not respond to their last request to confirm the term.
+    /// The members that did not respond when this leader last asked them to confirm its term.
     pub(crate) unresponsive: Mutex<BTreeSet<u64>>,
     /// The highest commit index that this node has sent as leader.
     pub(crate) announced_commit: AnnouncedCommit,

@@ -21,7 +21,7 @@ fn has_header(headers: &http::HeaderMap) -> bool {
     headers.get(&HEADER).is_some_and(|value| value == "true")
 }
 
-/// Returns a guard that rejects calls that require a leader while there is none.
+/// Returns a guard that rejects calls with `hasleader: true` metadata while there is no leader.
 pub(crate) fn require_leader_guard<E: Env>(
     replica: &Replica<E>,
 ) -> impl Fn(&http::HeaderMap) -> Result<(), Status> + use<E> {

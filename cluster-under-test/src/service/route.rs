@@ -76,9 +76,11 @@ impl<E: Env> Shards<E> {
         initial_owner(slot, self.groups.len() as u64 - 1)
     }
 
-    /// Like [`Self::route`], but refreshes group 0 first if the client knows a later epoch.
+    /// Like [`Self::route`], but first brings this node's copy of group 0 up to date if the client
+    /// requires a later epoch than this node knows.
     ///
     /// # Errors
+    ///
     /// Fails if the client requires an epoch other than the current one.
     async fn checked_route(&self, target: ShardTarget) -> Result<Route<E>, Status> {
         let mut route = self.route(target.slot);
@@ -120,8 +122,9 @@ impl<E: Env> Shards<E> {
         }
     }
 
-    /// Refreshes group 0 after a group has rejected a slot. Sleeps briefly if the route is
-    /// unchanged, because the slot is still moving.
+    /// Brings this node's copy of group 0, which records slot owners, up to date after a group has
+    /// rejected a request for a slot. If the route is unchanged, the slot is still moving, so this
+    /// sleeps briefly.
     pub(crate) async fn refresh_route(
         &self,
         slot: Option<Slot>,

@@ -16,9 +16,10 @@ const HEADER: &str = "squall-session";
 /// [`HEADER`] in parsed form, because a lookup by string would parse it on every request.
 static NAME: http::HeaderName = http::HeaderName::from_static(HEADER);
 
-/// Returns the metadata key and value that make a request number `sequence` of `session`.
+/// Returns the metadata key and value that mark a request as number `sequence` in `session`.
 ///
-/// The client acknowledges all responses below `answered`. See `proto/session.proto`.
+/// The metadata also acknowledges all responses with a sequence number below `answered`. See
+/// `proto/session.proto`.
 pub fn session_header(
     session: u64,
     sequence: u64,

@@ -35,7 +35,7 @@ pub(crate) const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 /// The response to an applied request, and a header with its revision.
 pub(crate) type Applied = (AppliedResponse, Option<ResponseHeader>);
 
-/// The group that owns a request's keys.
+/// The destination of a request: the Raft group that owns its keys.
 pub(crate) struct Route<E: Env> {
     pub(crate) replica: Replica<E>,
     /// The keys' slot and the epoch in which that group owns it, or `None` if routing does not
@@ -248,7 +248,8 @@ impl<E: Env> Shards<E> {
         Ok((is_attached || self.lease_step(replica, step(Step::Attach)).await?).then_some(grant))
     }
 
-    /// Replicates a lease step. Returns false if the lease does not exist.
+    /// Replicates one step of the cross-group lease protocol. Returns false if the lease does not
+    /// exist.
     pub(super) async fn lease_step(
         &self,
         replica: &Replica<E>,
@@ -261,8 +262,8 @@ impl<E: Env> Shards<E> {
         }
     }
 
-    /// Deletes a revoked lease's keys in `groups`, then records that in group 0. This is
-    /// idempotent.
+    /// Deletes a revoked lease's keys in `groups`, then records in group 0 that the lease has no
+    /// keys left. This is idempotent.
     pub(crate) async fn end_lease(
         &self,
         id: i64,
@@ -291,7 +292,8 @@ impl<E: Env> Shards<E> {
             .map(drop)
     }
 
-    /// Calls [`Self::end_lease`] for every revoked grant of this lease id.
+    /// Calls [`Self::end_lease`] for every revoked lease with this id that may still have keys.
+    /// There can be several, because ids can be reused.
     pub(crate) async fn delete_lease_keys(&self, lease: i64) -> Result<(), Status> {
         for (id, grant, groups) in self.ending_leases() {
             if id == lease {
@@ -330,8 +332,8 @@ impl<E: Env> Shards<E> {
         }
     }
 
-    /// Collects a lease's keys from one group after another. Returns `None` if a concurrent slot
-    /// move may have hidden some.
+    /// Collects a lease's keys from each Raft group in turn. Returns `None` if some keys may have
+    /// been missed because a slot moved in the meantime.
     async fn try_lease_keys(
         &self,
         id: i64,
@@ -394,8 +396,8 @@ impl<E: Env> Shards<E> {
         Ok(Some(found.into_keys().collect()))
     }
 
-    /// Opens a session in group 0, which assigns its id, and then in each data group, which caches
-    /// its own responses.
+    /// Opens a client session, first in group 0, which assigns the session id, and then in each
+    /// data group. Each group caches the responses to the requests that it applies.
     pub(crate) async fn open_session(&self, max_sessions: u64) -> Result<u64, Status> {
         let session = match self
             .first()

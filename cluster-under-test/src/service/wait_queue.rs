@@ -25,7 +25,8 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tonic::{Code, Status};
 
-/// The TTL in seconds of the lease that is granted to a caller without one, as in etcd's sessions.
+/// The TTL in seconds of the lease that is granted automatically if a caller supplies no lease. It
+/// matches the default of etcd's sessions.
 const SESSION_TTL: i64 = 60;
 
 /// The delay before retrying a failed resignation or route lookup.
@@ -40,7 +41,7 @@ pub(crate) struct Ticket {
     pub(crate) lease: i64,
     /// The header of the transaction that created or found the key.
     pub(crate) header: Option<ResponseHeader>,
-    /// A header with a revision at which the ticket was at the head.
+    /// A response header whose revision is one at which this ticket was first in its queue.
     pub(crate) acquired: Option<ResponseHeader>,
 }
 
@@ -93,7 +94,7 @@ pub(crate) fn as_unknown(status: Status) -> Status {
     }
 }
 
-/// One node's access to the wait queues.
+/// One node's handle to the wait queues of locks and elections.
 pub(crate) struct WaitQueues<E: Env> {
     pub(crate) lessor: Lessor<E>,
 }
@@ -169,7 +170,8 @@ impl<E: Env> WaitQueues<E> {
             .map_err(|_| Status::unavailable("etcdserver: server stopped"))?
     }
 
-    /// Creates a ticket. As in etcd's recipe, a lease that already has one keeps its position.
+    /// Adds a ticket to a queue. As in etcd's client recipe, if the lease already has a ticket in
+    /// the queue, that ticket keeps its position.
     async fn enqueue(
         &self,
         name: &[u8],
@@ -251,7 +253,8 @@ impl<E: Env> WaitQueues<E> {
         Ok(header.filter(|_| response.succeeded))
     }
 
-    /// Waits until the ticket is at the head, and returns a header with a revision at which it was.
+    /// Waits until the ticket is first in its queue. Returns a response header whose revision is
+    /// one at which the ticket was first.
     async fn wait_for_head(
         &self,
         prefix: &Bytes,
@@ -348,8 +351,8 @@ impl<E: Env> WaitQueues<E> {
         Ok(self.txn(txn).await?.1)
     }
 
-    /// Removes the ticket of a caller that is gone, and retries until it is certainly deleted. An
-    /// abandoned ticket would block the queue for as long as its lease lives.
+    /// Removes the ticket of a caller that has stopped waiting, and retries until the ticket is
+    /// certainly deleted. Otherwise the ticket would block the queue until its lease ends.
     async fn abandon(&self, ticket: &Ticket) {
         let shards = &self.lessor.shards;
         // This cannot fail, because the key was routed when it was created.

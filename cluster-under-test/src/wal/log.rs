@@ -21,7 +21,7 @@ use std::{
 };
 use tokio::sync::{mpsc, oneshot};
 
-/// The maximum encoded size of a segment's head record.
+/// The maximum encoded size of a segment's first record (its head), in bytes.
 const HEAD_BYTES_MAX: u64 = 256;
 
 /// The state recovered by replaying the log at startup.
@@ -69,14 +69,15 @@ pub(crate) enum OnFlushed {
 
 struct Flush<F> {
     file: Arc<F>,
-    /// The segment length that this sync makes durable. It is stored in `durable` afterwards.
+    /// The number of bytes of the segment that this sync makes durable. The value is stored in
+    /// `durable` after the sync.
     upto: u64,
     durable: Arc<AtomicU64>,
     on_flushed: OnFlushed,
 }
 
-/// A segment whose head is written. It gets its final name once the previous segment and the head
-/// are durable.
+/// A new log segment whose head record has been written. The file is renamed to its final name once
+/// that record and the previous segment are durable.
 struct NewSegment<F> {
     previous: Option<Arc<F>>,
     file: Arc<F>,
@@ -100,7 +101,7 @@ pub(crate) struct Wal<E: Env> {
     disk: E::Disk,
     file: Arc<<E::Disk as Disk>::File>,
     segments: VecDeque<Segment>,
-    /// The bytes of records in the current segment, at most `capacity`.
+    /// The total size of the records in the current segment, in bytes. It never exceeds `capacity`.
     len: u64,
     capacity: u64,
     /// The number of bytes of the current segment that are known to be durable.
@@ -260,7 +261,7 @@ impl<E: Env> Wal<E> {
         self.space.clone()
     }
 
-    /// Writes the head of a new, empty segment that does not have its final name yet.
+    /// Writes the head record of a new, empty segment whose file still has a temporary name.
     async fn begin_segment(&mut self, sequence: u64, bytes: u64) -> io::Result<()> {
         self.segments.push_back(Segment {
             sequence,
@@ -283,7 +284,7 @@ impl<E: Env> Wal<E> {
     }
 
     /// Begins a new segment with space for `at_least` bytes of records. Does not wait for a sync,
-    /// because the flusher keeps the order.
+    /// because the flusher task syncs the segments in order.
     async fn rotate(&mut self, at_least: u64) -> io::Result<()> {
         let next = self.segments.back().map_or(1, |s| s.sequence + 1);
         let bytes = self
@@ -458,7 +459,8 @@ async fn sync<E: Env>(file: &<E::Disk as Disk>::File) -> io::Result<()> {
     E::failpoint(Failpoint::AfterLogSync).await
 }
 
-/// Syncs the previous segment, then the new segment's head, then gives the new one its final name.
+/// Syncs the previous segment, then syncs the new segment's head record, and then renames the new
+/// segment to its final name.
 async fn activate_segment<E: Env>(
     disk: &E::Disk,
     space: &SegmentAllocator<<E::Disk as Disk>::File>,

@@ -1,4 +1,5 @@
-//! The write-ahead log: vote and entries in one sequence of checksummed records, in segments.
+//! The write-ahead log. It stores Raft votes and log entries as one sequence of checksummed
+//! records, split into segment files.
 //!
 //! ```text
 //!   wal/0000000000000001.log   [head][vote][entry][entry][committed][truncate][entry] ...

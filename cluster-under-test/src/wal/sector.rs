@@ -13,7 +13,7 @@ pub(super) const SECTOR: usize = 512;
 
 const GUARD: usize = 4;
 
-/// The number of stream bytes in a sector.
+/// The number of bytes of record data in a sector, excluding the guard at its end.
 const PAYLOAD: usize = SECTOR - GUARD;
 
 fn guard(sequence: u64, sector: u64) -> [u8; GUARD] {
@@ -38,18 +38,18 @@ pub(super) fn file_offset(at: u64) -> u64 {
     at / payload * SECTOR as u64 + at % payload
 }
 
-/// Returns the number of stream bytes that fit in a file of this length.
+/// Returns the number of bytes of record data that fit in a file of `file` bytes.
 pub(super) fn stream_capacity(file: u64) -> u64 {
     file / SECTOR as u64 * PAYLOAD as u64
 }
 
-/// Returns the file length needed for this many stream bytes.
+/// Returns the file length needed to hold `stream` bytes of record data.
 pub(super) fn file_len_for(stream: u64) -> u64 {
     stream.div_ceil(PAYLOAD as u64) * SECTOR as u64
 }
 
-/// Inserts guards into `bytes`, which start at stream offset `at`. The result belongs at
-/// `file_offset(at)`.
+/// Inserts sector guards into `bytes`, which start at offset `at` in the record stream. The result
+/// must be written at `file_offset(at)`.
 pub(super) fn add_guards(sequence: u64, at: u64, bytes: &[u8]) -> Vec<u8> {
     let mut wrapped = Vec::with_capacity(bytes.len() + (bytes.len() / PAYLOAD + 1) * GUARD);
     let (mut at, mut rest) = (at as usize, bytes);
@@ -73,7 +73,7 @@ pub(super) enum Guard {
     Complete,
     /// The sector is partly filled or torn.
     Partial,
-    /// The sector belongs elsewhere or is damaged.
+    /// The sector was written to the wrong position, or is damaged.
     Foreign,
 }
 

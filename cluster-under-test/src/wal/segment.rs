@@ -109,8 +109,9 @@ pub(super) fn scan(
     }
 }
 
-/// Returns whether the broken record at `at` shows no sign of tearing. If its length is unreadable,
-/// examines the rest of the stream instead.
+/// Returns whether the invalid record at `at` was written completely, which indicates corruption
+/// rather than a torn write. If the record's length is unreadable, examines the rest of the stream
+/// instead.
 fn was_written_whole(stream: &[u8], guards: &[Guard], at: usize) -> bool {
     let whole_up_to = |end: usize| {
         guards[sector_of(at)..sector_of(end - 1).max(sector_of(at))]
@@ -292,8 +293,8 @@ mod tests {
         }
     }
 
-    /// Writes the sectors of the last record to the wrong position, leaving the right one
-    /// unchanged.
+    /// Simulates a misdirected write: the sectors of the last record land at the wrong position,
+    /// and the intended position stays unchanged.
     #[test]
     fn misdirected_write_is_rejected_or_harmless() {
         let mut rng = TestRng(2);

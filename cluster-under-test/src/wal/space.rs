@@ -22,14 +22,14 @@ pub(super) const SPACE_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 pub(crate) struct SegmentAllocator<F> {
     pub(super) segment_bytes: u64,
     spare: Mutex<Option<F>>,
-    /// Mirrors `spare.is_some()`, so that it can be read without the lock.
+    /// A copy of `spare.is_some()` that can be read without taking the lock.
     has_spare: AtomicBool,
     remaining: AtomicU64,
     full: AtomicBool,
     /// True once the log is dropped and needs no more files.
     closed: AtomicBool,
     spare_wanted: Notify,
-    /// Notified whenever a reservation fails.
+    /// Notified whenever preallocating a segment file fails.
     became_full: Notify,
 }
 
@@ -91,7 +91,8 @@ impl<F: File> SegmentAllocator<F> {
         !self.full.load(Ordering::Relaxed) || remaining >= self.segment_bytes / 4 + 2 * bytes as u64
     }
 
-    /// Returns whether the next segment cannot be reserved. The current one may still have space.
+    /// Returns whether the disk is too full to preallocate the next segment. The current segment
+    /// may still have space.
     pub(crate) fn is_full(&self) -> bool {
         self.full.load(Ordering::Relaxed)
     }
@@ -146,7 +147,8 @@ impl<F: File> SegmentAllocator<F> {
         sync_dir::<E>(disk, DIR).await
     }
 
-    /// Allocates a new spare file whenever the last one is taken, and retries on failure.
+    /// Allocates a new spare segment file whenever the previous spare is taken, and retries on
+    /// failure.
     pub(super) async fn maintain_spare<E: Env>(&self, disk: E::Disk)
     where
         E::Disk: Disk<File = F>,

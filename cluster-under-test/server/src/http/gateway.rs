@@ -52,8 +52,8 @@ fn error_response(status: &Status) -> HttpResponse {
 
 /// Returns the request stream of a client-streaming call: `first`, then the messages in `rest`.
 ///
-/// With `keep_open`, which watches need, the stream stays open after the HTTP body ends. It always
-/// ends once `response_dropped` resolves.
+/// If `keep_open` is true, the stream stays open after the HTTP body ends, as watches require. In
+/// either case, the stream ends once `response_dropped` resolves.
 fn request_stream(
     first: Option<DynamicMessage>,
     mut rest: RequestReader,

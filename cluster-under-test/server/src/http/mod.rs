@@ -42,13 +42,13 @@ type HttpResponse = Response<UnsyncBoxBody<Bytes, Infallible>>;
 /// The time limit for receiving a request's headers. It also closes idle connections.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The time limit for each gRPC call that a probe makes.
+/// The time limit for each gRPC call that a health probe makes.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The HTTP/2 flow-control window, which limits the data buffered for a client that does not read.
 ///
-/// The HTTP/2 library treats many small unread messages as an attack, because of their per-message
-/// overhead. This window is too small to hold that many.
+/// The HTTP/2 library treats a large number of small unread messages as an attack, because of their
+/// per-message overhead. This window is small enough that they never reach that number.
 const WINDOW_BYTES: u32 = 64 << 10;
 
 /// The size limit of a connection's read buffer, and therefore of a request's headers.
@@ -72,7 +72,8 @@ pub(crate) struct HttpServer {
     in_process_net: ServerNet,
     pool: DescriptorPool,
     metrics: Arc<Metrics>,
-    /// The bytes that large requests may buffer in total, as one permit for each byte.
+    /// The memory budget that all large requests share for buffering. One permit stands for one
+    /// byte.
     buffer_budget: Arc<Semaphore>,
 }
 
@@ -94,7 +95,8 @@ fn text_response(status: StatusCode, body: &'static str) -> HttpResponse {
     full_response(status, "text/plain; charset=utf-8", body)
 }
 
-/// Builds an internal request for a probe. It is excluded from the call metrics.
+/// Builds an internal gRPC request for a health probe. The request is excluded from the call
+/// metrics.
 fn probe_request<T>(message: T) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
     request.set_timeout(PROBE_TIMEOUT);
@@ -118,8 +120,8 @@ impl HttpServer {
 
     /// Returns a new channel to the gRPC services.
     ///
-    /// Each request gets its own, because clients that disconnect or stop reading could break a
-    /// shared connection for all the others.
+    /// Each HTTP request gets its own channel, because a client that disconnects or stops reading
+    /// could break a shared connection for all other clients.
     fn channel(&self) -> Channel<ServerEnv> {
         let options = ChannelOptions {
             default_deadline: None,

@@ -17,7 +17,8 @@ const JSON_BYTES_MAX: u64 = 4 << 20;
 /// The number of bytes that each request may buffer without using the shared budget.
 const FREE_BUFFER_BYTES: usize = 16 << 10;
 
-/// The budget that all incomplete messages share for their bytes beyond [`FREE_BUFFER_BYTES`].
+/// The total number of bytes that all partly received messages may buffer, not counting the first
+/// [`FREE_BUFFER_BYTES`] of each.
 pub(super) const SHARED_BUFFER_BYTES: usize = 64 << 20;
 
 /// The time limit for receiving a message, measured from its first byte.

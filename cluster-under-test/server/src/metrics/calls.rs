@@ -8,7 +8,8 @@ use squall_rpc::CallObserver;
 use std::collections::BTreeMap;
 use tonic::Code;
 
-/// The header that marks a probe's internal calls, which are not counted.
+/// The header that marks the internal gRPC calls of health probes. The metrics do not count those
+/// calls.
 pub(crate) const PROBE_HEADER: &str = "squall-probe";
 
 /// A gRPC method whose calls are counted.
@@ -18,7 +19,8 @@ struct Method {
     started: IntCounter,
 }
 
-/// The counters of client calls. Every etcd method is listed in `started` from startup.
+/// The counters of started and completed gRPC calls from clients. The `started` counter lists every
+/// etcd method, even before its first call.
 #[derive(Debug)]
 pub(super) struct CallMetrics {
     /// The counted methods, by `package.Service/Method`.

@@ -8,7 +8,8 @@ use rand_chacha::ChaCha8Rng;
 /// A JSON writer that randomizes field order, naming, whitespace and number formats.
 pub struct JsonWriter {
     pub rng: ChaCha8Rng,
-    /// The number of valid values to write before an invalid one.
+    /// The number of valid values to write before writing an invalid one, or `None` if all values
+    /// should be valid.
     invalid_after: Option<usize>,
     /// If true, uses encodings that protobuf's JSON mapping allows but etcd rejects.
     is_lenient: bool,

@@ -123,8 +123,8 @@ impl Cluster {
         Self::launch(nodes, extra, None)
     }
 
-    /// Starts nodes with default flags that dial each other at `relays`. The caller forwards each
-    /// relay to the address in `peers`.
+    /// Starts a cluster with default flags, whose nodes connect to each other through the addresses
+    /// in `relays`. The caller must forward each relay address to the matching address in `peers`.
     pub fn start_behind(relays: Vec<SocketAddr>) -> Cluster {
         Self::launch(relays.len(), &[], Some(relays))
     }

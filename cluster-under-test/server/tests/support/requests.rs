@@ -6,7 +6,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use squall_cluster::pb::{etcdserverpb as pb, v3electionpb as election, v3lockpb as lock};
 
-/// The prefix of all keys in tests with shards. It puts them into the same shard.
+/// The prefix of all keys in tests of a sharded cluster. The common prefix places all keys in the
+/// same shard.
 pub const TAG: &str = "{t}";
 
 /// A request to send to both servers.
@@ -49,8 +50,8 @@ impl EtcdRequest {
         }
     }
 
-    /// Replaces a request whose response may differ between nodes with one on which they must
-    /// agree.
+    /// Adapts this request for a multi-node cluster. If different nodes could respond to it
+    /// differently, returns a substitute request to which all nodes must give the same response.
     pub fn for_multiple_nodes(self) -> EtcdRequest {
         match self {
             EtcdRequest::Range(range) => EtcdRequest::Range(pb::RangeRequest {

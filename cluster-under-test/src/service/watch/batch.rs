@@ -4,7 +4,8 @@ use crate::{mvcc::KeyChange, pb::mvccpb::Event, service::replica::REQUEST_BYTES_
 use bytes::Bytes;
 use prost::Message as _;
 
-/// A batch is full once it has this many changes, or [`BYTES_MAX`] bytes of keys and values.
+/// The number of changes at which a batch of watch events is full. A batch is also full at
+/// [`BYTES_MAX`] bytes of keys and values.
 const CHANGES_MAX: usize = 1000;
 const BYTES_MAX: usize = 1 << 20;
 
@@ -25,7 +26,8 @@ pub(super) struct Batch {
 }
 
 impl Batch {
-    /// Returns whether `change` still belongs to this batch, and if so counts it as scanned.
+    /// Returns whether this batch has room for `change`, and if so counts the change as scanned. A
+    /// change in the same revision as the previous one always fits.
     pub(super) fn admits(&mut self, change: &KeyChange<'_>) -> bool {
         let revision = change.version.mod_revision;
         if revision != self.last_revision

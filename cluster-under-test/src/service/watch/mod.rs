@@ -4,14 +4,16 @@
 //!   apply ──► progress notification ──► each stream reads the changes after its own revision
 //! ```
 //!
-//! Events are not buffered. A stream remembers the last revision that it sent, and reads on when
-//! the client accepts more, so a slow client costs no memory. If that revision is compacted, its
-//! watches are cancelled with the compaction revision. A watch whose keys move to another Raft
-//! group is cancelled too, and the client resumes it without losing events.
+//! Events are not buffered. A stream remembers the last revision that it sent, and reads further
+//! changes from the store when the client accepts more, so a slow client costs no memory. If that
+//! revision is compacted, the stream's watches are cancelled with the compaction revision. A watch
+//! whose keys move to another Raft group is cancelled too, and the client resumes it without losing
+//! events.
 //!
-//! As in etcd, a stream's *synced* watches advance together. An *unsynced* watch first catches up
-//! on history alone. Responses contain whole revisions, unless the client accepts fragments. All
-//! events up to the revision in a response's header have been sent.
+//! As in etcd, the watches of a stream that have caught up (*synced* watches) advance together. An
+//! *unsynced* watch first catches up on past events separately. Responses contain whole revisions,
+//! unless the client accepts fragments. All events up to the revision in a response's header have
+//! been sent.
 
 mod batch;
 mod event_loop;
@@ -43,7 +45,8 @@ use watcher::WatchIndex;
 /// The default interval between progress notifications for an idle watch, as in etcd.
 pub(crate) const PROGRESS_INTERVAL: Duration = Duration::from_secs(600);
 
-/// The maximum number of one stream's requests that can wait for a read barrier concurrently.
+/// The maximum number of requests on one watch stream that can wait for a read barrier
+/// concurrently.
 const CONCURRENT_REQUESTS_MAX: usize = 64;
 
 /// The Watch service of one node. Clones share the same state.

@@ -16,7 +16,7 @@ use std::{collections::BTreeMap, ops::ControlFlow};
 const LAG_DROPPED: i64 = 10;
 
 impl<E: Env> StreamState<E> {
-    /// Queues the next responses. Returns whether there may be more.
+    /// Queues the next batch of watch responses. Returns whether another call may queue more.
     pub(super) fn queue_more(&mut self) -> bool {
         match self.unsynced.first() {
             Some(id) => self.catch_up(*id),
@@ -25,7 +25,7 @@ impl<E: Env> StreamState<E> {
         true
     }
 
-    /// Queues one batch of past events for an unsynced watch.
+    /// Queues one batch of past events for a watch that is still catching up.
     fn catch_up(&mut self, id: i64) {
         let watch = &self.watches[&id];
         let (mut events, mut batch, mut upto) = (Vec::new(), Batch::default(), self.sent_revision);
@@ -78,7 +78,8 @@ impl<E: Env> StreamState<E> {
         self.queue_events(id, events, upto);
     }
 
-    /// Queues one batch of new events for the synced watches. Returns false if nothing has changed.
+    /// Queues one batch of new events for the watches that have caught up. Returns false if the
+    /// store has no new changes.
     fn queue_new_events(&mut self) -> bool {
         let mut updates: BTreeMap<i64, Vec<Event>> = BTreeMap::new();
         let (mut batch, from) = (Batch::default(), self.sent_revision + 1);
@@ -142,7 +143,7 @@ impl<E: Env> StreamState<E> {
         true
     }
 
-    /// Queues events for one watch, under a header with revision `upto`.
+    /// Queues events for one watch, in a response whose header has revision `upto`.
     fn queue_events(&mut self, id: i64, events: Vec<Event>, upto: i64) {
         if events.is_empty() {
             return;
@@ -173,7 +174,8 @@ impl<E: Env> StreamState<E> {
         }
     }
 
-    /// Queues a progress notification for each idle, synced watch that requested them.
+    /// Queues a progress notification for each watch that requested them, has caught up and has
+    /// been idle.
     pub(super) fn notify_progress(&mut self) {
         self.next_progress_at = E::now() + self.progress_interval;
         let unresponsive = self

@@ -29,13 +29,14 @@ pub(super) struct StreamState<E: Env> {
     pub(super) requests: Option<RequestStream>,
     pub(super) progress: Progress,
     pub(super) watches: BTreeMap<i64, Watch>,
-    /// The index of the synced watches.
+    /// The watches that have caught up, indexed by the keys that they cover.
     pub(super) index: WatchIndex,
     /// The watches that have not caught up to `sent_revision`.
     pub(super) unsynced: BTreeSet<i64>,
     /// The revision up to which events have been queued for all synced watches.
     pub(super) sent_revision: i64,
-    /// The store's slot change counter when the watches were last checked for moved slots.
+    /// The value of the store's `slot_changes` counter when this stream last checked whether the
+    /// slots of its watches had moved.
     pub(super) slot_changes: u64,
     pub(super) next_id: i64,
     /// The revision that all watches must reach before pending progress requests get their
@@ -55,7 +56,7 @@ impl<E: Env> Drop for StreamState<E> {
 }
 
 impl<E: Env> StreamState<E> {
-    /// Queues a response under a header with `sent_revision`.
+    /// Queues a response, and sets the revision in its header to `sent_revision`.
     pub(super) fn enqueue(&mut self, response: WatchResponse) {
         let term = self.replica.machine.state().term();
         let header = self.replica.header(self.sent_revision, term);
@@ -75,11 +76,11 @@ impl<E: Env> StreamState<E> {
         true
     }
 
-    /// Cancels the watches whose keys have moved to another group.
+    /// Cancels the watches whose keys have moved to another Raft group.
     ///
-    /// Each response has the revision up to which the watch is complete. That is capped at the
-    /// revision at which the keys left, because later revisions here are unrelated to the new
-    /// group's.
+    /// Each cancellation carries the revision up to which the watch has received all events. That
+    /// revision is capped at the one at which the keys left this group, because this group's later
+    /// revisions are unrelated to those of the new group.
     pub(super) fn cancel_moved(&mut self) {
         let moved: Vec<(i64, i64)> = {
             let state = self.replica.machine.state();

@@ -21,7 +21,8 @@ pub(super) struct Watch {
     pub(super) prev_kv: bool,
     pub(super) progress_notify: bool,
     pub(super) fragment: bool,
-    /// The first revision that has not been sent. It is advanced only while the watch is unsynced.
+    /// The first revision whose events have not been sent. It is advanced only while the watch is
+    /// catching up on past events.
     pub(super) next: i64,
     /// The slot and epoch of the watched keys, or `None` if the cluster is not sharded.
     pub(super) mark: Option<SlotMark>,
@@ -39,8 +40,9 @@ impl Watch {
             }
     }
 
-    /// Returns this watch's event for a change, unless the change is too old or filtered out. A
-    /// planted bug sets `unfiltered`.
+    /// Returns this watch's event for a change, or `None` if the change is before the watch's next
+    /// revision or is excluded by its filters. If `unfiltered` is true, the filters are ignored;
+    /// only a planted bug sets it.
     pub(super) fn event(&self, change: &KeyChange<'_>, unfiltered: bool) -> Option<Event> {
         let deleted = change.version.value.is_none();
         if change.version.mod_revision < self.next
