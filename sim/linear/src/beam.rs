@@ -24,32 +24,35 @@ use crate::{
 use rustc_hash::FxHashMap;
 use std::collections::{BTreeSet, VecDeque};
 
-/// The initial and the maximum distance to backtrack after a failure, in events.
+/// The number of events by which the search first backtracks when a return leaves no configuration.
+/// The distance doubles with each failure, until it exceeds `BACKTRACK_MAX`.
 const BACKTRACK_MIN: usize = 16;
 const BACKTRACK_MAX: usize = 1 << 12;
 
-/// The minimum beam width among configurations that have used the same number of indeterminate
-/// calls.
+/// The minimum beam width for each group of configurations that have linearized the same number of
+/// indeterminate calls.
 const WIDTH_MIN: usize = 4;
 
-/// The number of visits, per unit of beam width, after which the search gives up on a failing
-/// return.
+/// The search gives up on a return that keeps failing once it has visited this many configurations,
+/// times the beam width, without making progress.
 const VISITS_PER_WIDTH: u64 = 1 << 10;
 
-/// The age in events below which every checkpoint is kept. Older ones are thinned out.
+/// The number of most recent events for which every checkpoint is kept. Older checkpoints are
+/// thinned out.
 const RECENT_EVENTS: usize = 64;
 
-/// The number of unused states to tolerate before collecting them.
+/// The number of unused interned states that may accumulate before they are freed.
 const UNUSED_STATES_MAX: usize = 1 << 12;
 
-/// The cached result of an illegal transition.
+/// The value in the transition cache that marks a call as illegal in a state.
 const ILLEGAL: u32 = u32::MAX;
 
-/// The result of one way to linearize the history so far.
+/// A configuration: the model state and the linearized calls that result from one way to linearize
+/// the history so far.
 #[derive(Clone)]
 struct Config {
     state: u32,
-    /// The slots of the open calls that have been linearized.
+    /// The open calls that have been linearized, as one bit for each call's slot.
     done: Bits,
     /// The number of linearized calls in each class of indeterminate calls, as an ID in
     /// `CountsTable`.
@@ -65,7 +68,8 @@ struct Checkpoint {
     open: Vec<u32>,
 }
 
-/// The classes of indeterminate calls that may take effect in a range of events.
+/// The classes (groups with equal inputs) of indeterminate calls that the search may linearize
+/// during a range of events.
 struct Allowed {
     from: usize,
     until: usize,
@@ -88,7 +92,7 @@ struct Search<'c, M: Model> {
     steps: Vec<(u32, u32)>,
     visits: u64,
     width: usize,
-    /// The number of interned states that triggers the next collection.
+    /// The number of interned states at which the unused ones are next freed.
     collect_at: usize,
 }
 
@@ -204,7 +208,7 @@ pub(crate) fn beam_search<M: Model>(
             open,
         } = checkpoints
             .pop()
-            .expect("this return has just added a checkpoint");
+            .expect("a checkpoint was pushed for the current return");
     }
     Decision::Linearizable(search.order(configs[0].last))
 }
@@ -345,7 +349,8 @@ impl<'c, M: Model> Search<'c, M> {
         config.last = self.steps.len() as u32 - 1;
     }
 
-    /// Processes an invocation: a read-only call is linearized at once wherever it is legal.
+    /// Processes the invocation of `call`. A read-only call is linearized immediately in every
+    /// configuration in which it is legal.
     fn invoked(&mut self, configs: &mut [Config], call: u32) {
         if self.observes[call as usize] {
             for config in configs {

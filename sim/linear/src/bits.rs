@@ -1,4 +1,4 @@
-//! Bit sets and counters that are cheap while small and have no size limit.
+//! Bit sets and counters that have no size limit, but do not allocate while they are small.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
@@ -70,7 +70,7 @@ impl Bits {
         }
     }
 
-    /// Sets the bits of `more` in the first word.
+    /// Inserts the members of `more`, a bit mask of the numbers 0 to 63.
     #[inline]
     pub(crate) fn insert_first_word(&mut self, more: u64) {
         self.first |= more;
@@ -100,7 +100,8 @@ impl Bits {
     }
 }
 
-/// Iterates over the indexes of the set bits in `word`, which is word number `at` of a bit set.
+/// Iterates over the members of a bit set that are stored in its 64-bit word number `at`, whose
+/// bits are `word`.
 pub(crate) fn ones(at: usize, mut word: u64) -> impl Iterator<Item = u32> {
     std::iter::from_fn(move || {
         let bit = (word != 0).then(|| at as u32 * 64 + word.trailing_zeros());
@@ -184,7 +185,8 @@ impl CountsTable {
         self.all[id as usize].0.iter().map(|(_, n)| n).sum()
     }
 
-    /// Writes the counts with this ID to `into`, indexed by class.
+    /// Expands the counts with this ID into the vector `into`, which gets one element for each
+    /// class.
     pub(crate) fn write_dense(&self, id: u32, classes: usize, into: &mut Vec<u32>) {
         into.clear();
         into.resize(classes, 0);
@@ -210,7 +212,8 @@ impl CountsTable {
         more
     }
 
-    /// Returns whether every count of `few` is at most the corresponding count of `many`.
+    /// Returns whether every count with the ID `few` is at most the corresponding count with the ID
+    /// `many`.
     #[inline]
     pub(crate) fn within(&self, few: u32, many: u32) -> bool {
         few == many

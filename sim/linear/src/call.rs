@@ -42,8 +42,8 @@ pub(crate) type Pair<I, O> = (Call<I, O>, Call<I, O>);
 pub struct SimplifiedHistory<I, O> {
     /// The remaining calls, possibly with narrower intervals.
     pub(crate) calls: Vec<Call<I, O>>,
-    /// Pairs of calls that were removed because they can be linearized back to back, where they
-    /// cancel out.
+    /// Pairs of an insertion and a removal that were left out of `calls`, because they can be
+    /// linearized back to back and then cancel out.
     pub(crate) pairs: Vec<Pair<I, O>>,
     /// The factor by which the positions in `calls` were multiplied.
     pub(crate) scale: usize,

@@ -31,18 +31,19 @@ pub struct Options<'w> {
     pub isolation: Isolation,
     /// The effort to spend on minimizing a counterexample.
     pub explain: Effort,
-    /// Polled during the search. Returning `false` stops it with an unknown verdict.
+    /// A callback that is polled during the search. If it returns `false`, the search stops with an
+    /// unknown verdict.
     pub watchdog: Box<dyn FnMut(Progress) -> bool + 'w>,
-    /// Polled while a counterexample is minimized. Returning `false` stops that, but does not
-    /// change the verdict.
+    /// A callback that is polled while a counterexample is minimized. If it returns `false`, the
+    /// minimization stops, but the verdict does not change.
     pub may_explain: Box<dyn FnMut(Progress) -> bool + 'w>,
-    /// Called with a violation as soon as it is found. Minimization comes afterwards and may take
-    /// longer than the search.
+    /// A callback that receives a violation as soon as it is found, before the counterexample is
+    /// minimized. Minimization may take longer than the search.
     pub found: Box<dyn FnMut(&CheckResult) + 'w>,
 }
 
 impl<'w> Options<'w> {
-    /// Creates options with these callbacks. The rest are the defaults, including
+    /// Creates options with the given callbacks. The other fields have their defaults, including
     /// [`NilReads::NilIsSeen`] and [`Effort::Bounded`].
     pub fn with_callbacks(
         watchdog: impl FnMut(Progress) -> bool + 'w,
@@ -79,18 +80,20 @@ struct KeySearch<'m> {
     beam_first: bool,
 }
 
-/// The number of visits that each key gets in the first round. Each later round allows eight times
-/// as many.
+/// The number of configurations that the search of each key may visit in the first round. Each
+/// later round allows eight times as many.
 const FIRST_BUDGET: u64 = 1 << 12;
-/// The number of visits in the first round if the history has only one key.
+/// The number of configurations that the search may visit in the first round if the history has
+/// only one key.
 const SINGLE_KEY_BUDGET: u64 = 1 << 15;
 
 /// The width of the beam search in the first round. Each later round quadruples it.
 const FIRST_WIDTH: usize = 256;
 
-/// The exact search gets `width / WIDTH_PER_VISIT` extra visits for each event that it processes.
-/// Without that allowance, a history would be restarted and handed to the slower searches only
-/// because it is long.
+/// The divisor that converts the beam width to an extra budget for the exact search, which may
+/// visit `width / WIDTH_PER_VISIT` more configurations for each event that it processes. Without
+/// that budget, a history would be restarted and passed to the slower searches only because it is
+/// long.
 const WIDTH_PER_VISIT: usize = 32;
 
 /// Checks whether a raw history is linearizable under a model.
@@ -501,7 +504,8 @@ fn check_keys<'m>(
     }))
 }
 
-/// Reports a violation that was found in a few parts of the state, then minimizes it.
+/// Reports a violation that was found in the history restricted to a few parts of the state, then
+/// returns the result with a minimized counterexample.
 fn report_refuted<'m>(
     model: &Erased<'m>,
     key: Option<Value>,
@@ -547,8 +551,9 @@ fn report_refuted<'m>(
     result(HistoryVerdict::Not(Box::new(counterexample)))
 }
 
-/// Searches under each model in turn, and returns a model's index with its decision. That is the
-/// first model under which the history is not refuted or, failing that, model 0.
+/// Searches the history under each model in turn. Returns the index and the decision of the first
+/// model under which it is not proven invalid, or those of model 0 if it is invalid under all of
+/// them.
 fn decide_any(
     models: &[Erased<'_>],
     calls: &[OpaqueCall],

@@ -1,4 +1,4 @@
-//! Code written for release 1657bdb, unchanged except for the path of its import.
+//! Tests that code written for release 1657bdb still works. Only its import path was changed.
 
 #![allow(deprecated, reason = "these tests exercise the deprecated interface")]
 

@@ -57,11 +57,11 @@ pub struct UnsupportedCall {
     pub what: String,
 }
 
-/// Rejects a call whose kind or input the model does not support. `expects` describes what it does
-/// support.
+/// Returns the error for a call whose kind or input the model does not support. `expects` describes
+/// the calls that the model supports.
 pub fn bad_input<T>(call: &RawCall, expects: &str) -> Result<T, UnsupportedCall> {
     let what = format!(
-        "with `{}`; this model takes {expects}",
+        "invoked with `{}`; this model takes {expects}",
         excerpt(&call.input.to_string())
     );
     Err(UnsupportedCall {
@@ -71,8 +71,8 @@ pub fn bad_input<T>(call: &RawCall, expects: &str) -> Result<T, UnsupportedCall>
     })
 }
 
-/// Rejects a call whose result the model does not support. `expects` describes what it does
-/// support.
+/// Returns the error for a call whose result the model does not support. `expects` describes the
+/// results that the model supports.
 pub fn bad_output<T>(call: &RawCall, expects: &str) -> Result<T, UnsupportedCall> {
     let outcome = match &call.end {
         RawOutcome::Ok(Some(value)) => format!("answered with `{}`", excerpt(&value.to_string())),

@@ -13,8 +13,8 @@ pub struct Progress {
     pub events: usize,
 }
 
-/// A callback that stops a search by returning `false`. It is polled every 256 visits and every
-/// 4,096 events.
+/// A callback that stops a search by returning `false`. It is polled after every 256 configurations
+/// visited and every 4,096 events processed.
 pub type Watchdog<'w> = &'w mut dyn FnMut(Progress) -> bool;
 
 /// A watchdog that never stops the search.
@@ -58,7 +58,8 @@ pub struct NotLinearizable<S> {
     /// For each of `states`, the calls in `open` that have taken effect on every path to that
     /// state.
     pub taken: Vec<Vec<CallId>>,
-    /// The last call to return among those whose responses were used to prune states, if there is
-    /// one. Calls invoked after both it and `call` have returned are irrelevant to the violation.
+    /// Of the calls whose responses the search used to prune states, the one that returns last, if
+    /// any. Calls invoked after both that call and `call` have returned are irrelevant to the
+    /// violation.
     pub ahead: Option<CallId>,
 }

@@ -88,8 +88,8 @@ pub(crate) type OpaqueCall = Call<Opaque, OpaqueOutput>;
 
 enum ModelRef<'m, M> {
     Owned(M),
-    /// A model that overrides none of the methods that take a whole history, so no typed copy of
-    /// the history is made for them.
+    /// A model that overrides none of the [`Model`] methods that take a whole history, so the calls
+    /// need not be converted back to its types for those methods.
     Plain(M),
     Borrowed(&'m M),
 }
@@ -106,7 +106,8 @@ impl<M> Deref for ModelRef<'_, M> {
 }
 
 impl<M: Model<Input: 'static, Output: 'static>> ModelRef<'_, M> {
-    /// Returns the calls to pass to a method that takes a whole history.
+    /// Converts `calls` back to the model's types, for the [`Model`] methods that take a whole
+    /// history. Returns an empty list for a `Plain` model.
     fn history(&self, calls: &[OpaqueCall]) -> Vec<CallOf<M>> {
         if matches!(self, ModelRef::Plain(_)) {
             vec![]
@@ -141,8 +142,8 @@ impl<'m> Erased<'m> {
     }
 }
 
-/// Shares recently used values, so that a long history with few distinct values needs few
-/// allocations.
+/// A cache of recently allocated values. Equal values share one `Rc`, so a long history with few
+/// distinct values needs few allocations.
 pub(crate) struct RecentValues<T>(Vec<Option<Rc<T>>>);
 
 impl<T: Eq + Hash + 'static> RecentValues<T> {
@@ -444,8 +445,8 @@ impl<'m> ErasedHistory<'m> {
         }
     }
 
-    /// Decides whether the history is linearizable. With `order`, the decision includes a
-    /// linearization.
+    /// Decides whether the history is linearizable. If `order` is true, a positive decision
+    /// includes a linearization.
     pub fn decide(&self, order: bool, watchdog: Watchdog<'_>) -> Decision<Opaque> {
         decide(&self.model, &self.calls, order, watchdog)
     }

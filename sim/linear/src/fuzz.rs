@@ -23,8 +23,9 @@ use std::sync::Arc;
 #[allow(deprecated)]
 pub use crate::compat::renamed::fuzz::*;
 
-/// The visit limit for the approximate searches. The relaxed search need not terminate, for example
-/// if it can repeat an enqueue forever.
+/// The maximum number of configurations that an approximate search may visit. A limit is needed
+/// because the relaxed search may not terminate, for example if it can repeat an indeterminate
+/// enqueue forever.
 const APPROXIMATE_VISITS_MAX: u64 = 1 << 10;
 
 /// A source of randomness: given `n`, it returns a number below `n`.
@@ -332,21 +333,32 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
     };
     let mismatch = |what: String| {
         Err(format!(
-            "by brute force, a linearization {}, but {what}:\n{}",
-            if legal { "exists" } else { "does not exist" },
+            "{what}; according to brute force, the history is {}:\n{}",
+            if legal {
+                "linearizable"
+            } else {
+                "not linearizable"
+            },
             show()
         ))
     };
     let mut counterexample = 0;
     match decide(model, calls, true, &mut unlimited) {
-        Decision::Unknown { .. } => return mismatch("the search gave up".into()),
-        Decision::Linearizable(_) if !legal => return mismatch("the search found one".into()),
+        Decision::Unknown { .. } => return mismatch("the exact search returned no verdict".into()),
+        Decision::Linearizable(_) if !legal => {
+            return mismatch("the exact search found a linearization".into());
+        }
         Decision::Stuck(stuck) if legal => {
-            return mismatch(format!("the search failed at call {}", stuck.call));
+            return mismatch(format!(
+                "the exact search reported a violation at call {}",
+                stuck.call
+            ));
         }
         Decision::Linearizable(order) => {
             if let Err(why) = replay(model, calls, &order) {
-                return mismatch(format!("the search found {order:?}, in which {why}"));
+                return mismatch(format!(
+                    "the exact search returned the invalid order {order:?} ({why})"
+                ));
             }
         }
         Decision::Stuck(_) => {
@@ -373,14 +385,14 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
         match decide_with(model, calls, true, strategy, watchdog) {
             Decision::Stuck(stuck) if legal => {
                 return mismatch(format!(
-                    "the {strategy:?} search failed at call {}",
+                    "the {strategy:?} search reported a violation at call {}",
                     stuck.call
                 ));
             }
             Decision::Linearizable(order) => {
                 if let Err(why) = replay(model, calls, &order) {
                     return mismatch(format!(
-                        "the {strategy:?} search found {order:?}, in which {why}"
+                        "the {strategy:?} search returned the invalid order {order:?} ({why})"
                     ));
                 }
             }
@@ -392,12 +404,14 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
             Decision::Linearizable(order) => {
                 let order = with_pairs(order, &simplified.calls, &simplified.pairs);
                 if let Err(why) = replay(model, calls, &order) {
-                    return mismatch(format!("simplifying gave {order:?}, in which {why}"));
+                    return mismatch(format!(
+                        "the simplified history gave the invalid order {order:?} ({why})"
+                    ));
                 }
             }
             Decision::Stuck(stuck) if legal => {
                 return mismatch(format!(
-                    "the simplified history failed at call {}",
+                    "the simplified history has a violation at call {}",
                     stuck.call
                 ));
             }
@@ -409,9 +423,15 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
         // construct one for a valid history.
         match replay(model, calls, &order) {
             Err(why) if legal => {
-                return mismatch(format!("the model built {order:?}, in which {why}"));
+                return mismatch(format!(
+                    "`construct_order` returned the invalid order {order:?} ({why})"
+                ));
             }
-            Ok(()) if !legal => return mismatch(format!("the model built {order:?}")),
+            Ok(()) if !legal => {
+                return mismatch(format!(
+                    "`construct_order` returned the valid order {order:?}"
+                ));
+            }
             _ => {}
         }
     }
@@ -437,7 +457,7 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
         let alone: Vec<OpaqueCall> = calls.iter().map(relaxed).collect();
         if legal || some_order_exists(model, &alone) {
             return mismatch(format!(
-                "the model wrongly refuted the calls {:?}: {}",
+                "the model wrongly reported a violation among the calls {:?} ({})",
                 found.calls, found.why
             ));
         }
@@ -447,7 +467,7 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
             .or_else(|| refute_by_pairs(model, calls, u64::MAX, &mut unlimited))
     {
         return mismatch(format!(
-            "the history restricted to {:?} has none",
+            "the history restricted to the parts {:?} is not linearizable",
             refuted.parts
         ));
     }
@@ -459,7 +479,8 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
             && !stays_linearizable(model, calls, |i| every > 1 && i % every == 0, dropped)
         {
             return mismatch(format!(
-                "none is left after dropping call {dropped} and relaxing one call in {every}"
+                "the history is not linearizable after removing call {dropped} and making one call \
+                 in {every} indeterminate"
             ));
         }
     }
@@ -485,7 +506,7 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
                 let states: Vec<String> =
                     states.iter().map(|state| model.show_state(state)).collect();
                 return mismatch(format!(
-                    "the suffix from position {position} has none from the state {}",
+                    "the suffix after position {position} is not linearizable from the state {}",
                     states.join(" or ")
                 ));
             }
@@ -512,7 +533,7 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
     if stuck == legal {
         return mismatch(format!(
             "the incremental checker found {}",
-            if stuck { "none" } else { "one" }
+            if stuck { "a violation" } else { "no violation" }
         ));
     }
     Ok(Round {

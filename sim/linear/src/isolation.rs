@@ -2,22 +2,23 @@
 
 use crate::call::CallId;
 
-/// An isolation level for [`Options`](crate::Options). [`txn::Level`](crate::txn::Level) has these
-/// and more.
+/// An isolation level for [`Options`](crate::Options). [`txn::Level`](crate::txn::Level) is a
+/// superset of these levels.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Isolation {
     /// Forbids dirty writes (G0).
     ReadUncommitted,
-    /// Also forbids dirty reads (G1).
+    /// Forbids dirty writes (G0) and dirty reads (G1).
     ReadCommitted,
-    /// Also forbids read skew and lost updates (G-single, G-nonadjacent).
+    /// Like `ReadCommitted`, but also forbids read skew and lost updates (G-single, G-nonadjacent).
     SnapshotIsolation,
-    /// Also forbids write skew (G2-item), so the transactions have a serial order.
+    /// Like `SnapshotIsolation`, but also forbids write skew (G2-item), so the transactions have a
+    /// serial order.
     Serializable,
-    /// The serial order respects the order of each process. For single reads and writes, this is
-    /// sequential consistency.
+    /// Serializable in an order that respects the order of each process's transactions. For single
+    /// reads and writes, this is sequential consistency.
     StrongSessionSerializable,
-    /// The serial order respects real time.
+    /// Serializable in an order that respects real time.
     #[default]
     StrictSerializable,
 }
@@ -50,9 +51,10 @@ impl Isolation {
 pub struct Anomaly {
     /// The anomaly's name, such as `G0`, `G1a` or `G-single-realtime`.
     pub kind: &'static str,
-    /// The explanation. A cycle has one line for each edge, followed by one for each inferred
-    /// version order that it relies on.
+    /// The lines of the explanation. For a dependency cycle there is one line for each edge,
+    /// followed by one for each inferred version order that the cycle relies on.
     pub steps: Vec<String>,
-    /// The transactions involved. Those of a cycle come first, in its order.
+    /// The transactions involved. If the anomaly is a cycle, its transactions come first, in cycle
+    /// order.
     pub calls: Vec<CallId>,
 }

@@ -31,8 +31,8 @@ pub struct Lanes {
 }
 
 impl Lanes {
-    /// Creates an empty timeline with `names` characters for each name and `columns` columns for
-    /// the time axis.
+    /// Creates an empty timeline. `names` is the width of the lane names in characters, and
+    /// `columns` is the width of the time axis.
     pub fn new(names: usize, columns: usize) -> Lanes {
         Lanes {
             names,
@@ -57,8 +57,8 @@ impl Lanes {
         usize::try_from(column).map_or(edge, |column| column.min(edge))
     }
 
-    /// Draws an interval between two columns. With `open`, it is dashed to show that its end is
-    /// unknown.
+    /// Draws an interval between two columns. If `open` is true, the line is dashed to show that
+    /// the interval's end is unknown.
     pub fn bar(&self, from: usize, to: usize, open: bool) -> String {
         let (line, end) = if open { ('┄', '┄') } else { ('─', '┤') };
         self.paint(from, to, |i| match i {
@@ -129,7 +129,8 @@ fn shortened(text: &str, width: usize) -> String {
     }
 }
 
-/// The maximum widths, in characters, of a call's description and of its process.
+/// The maximum width of a call's description, in characters. `PROCESS_WIDTH` is the same limit for
+/// the name of its process.
 const CALL_WIDTH: usize = 200;
 const PROCESS_WIDTH: usize = 40;
 

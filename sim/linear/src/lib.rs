@@ -61,7 +61,7 @@ mod brute_force;
 mod call;
 mod check;
 mod compact;
-#[deprecated(note = "the interface of release 1657bdb; use the items at the crate root")]
+#[deprecated(note = "this is the API of release 1657bdb; use the items at the crate root")]
 #[doc(hidden)]
 pub mod compat;
 #[cfg(test)]

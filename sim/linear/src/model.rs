@@ -11,7 +11,8 @@ use std::{collections::BTreeSet, hash::Hash};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpKind {
     /// The call is read-only: it changes nothing in *any* state in which it is legal. A write never
-    /// qualifies, even if the state already has its value. Marking one gives wrong verdicts.
+    /// qualifies, even if the state already has its value. Classifying a write as `Observes` gives
+    /// wrong verdicts.
     Observes,
     /// The call is legal in every state, and the new state does not depend on the old one, as for a
     /// write to a register.
@@ -24,13 +25,14 @@ pub enum OpKind {
     Changes,
 }
 
-/// A violation that a model found by its own reasoning. See [`Model::refute`].
+/// A linearizability violation that a model detected itself, without a search. See
+/// [`Model::refute`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refutation {
     /// The calls that are not linearizable whether or not the others took effect, in order of
     /// invocation.
     pub calls: Vec<CallId>,
-    /// The call among them whose response is impossible.
+    /// The call in `calls` whose response is impossible.
     pub call: CallId,
     /// A description of the possible states, such as "3 to 5". It may be empty.
     pub possible: String,
@@ -43,9 +45,11 @@ pub struct Refutation {
 /// The parts of a state that are likely to show a violation. See [`Model::suspects`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Suspects {
-    /// The sets of parts to search first.
+    /// The sets of state parts (see [`Model::parts`]) to which the history is restricted and
+    /// searched first.
     pub parts: Vec<Vec<Value>>,
-    /// Whether every single part must be searched too, because the model has not ruled them out.
+    /// Whether each individual part must also be searched, because the model has not ruled out a
+    /// violation outside `parts`.
     pub others: bool,
 }
 

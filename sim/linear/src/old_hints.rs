@@ -1,4 +1,5 @@
-//! Keeps the hint names of release 6ceb66f, such as `Model::nature`, working.
+//! Compatibility with the names that the hint methods had in release 6ceb66f, such as
+//! `Model::nature`.
 //!
 //! The checker calls only the current names. Each of them defaults to its former name, so a model
 //! may implement either one. The former name cannot also default to the current one, because the

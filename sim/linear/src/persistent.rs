@@ -32,9 +32,9 @@ const BASE_INVERSE: u64 = {
 pub struct Fifo {
     values: Queue<Value>,
     last: Option<Value>,
-    /// The sum of each value's hash times `BASE` to the power of its index.
+    /// The sum, over all values, of `hash(value) * BASE^index`.
     hash: u64,
-    /// `BASE` to the power of the length.
+    /// `BASE` raised to the length of the queue.
     power: u64,
 }
 

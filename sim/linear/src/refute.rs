@@ -12,22 +12,27 @@ use crate::{
 use rustc_hash::FxHashMap;
 use std::collections::BTreeSet;
 
-/// The number of calls below which a history is searched only as a whole.
+/// The minimum number of calls for which a history is also searched in parts. A shorter history is
+/// searched only as a whole.
 const FEW_CALLS: usize = 64;
 
-/// The visit budget for one restricted search, unless `VISITS_PER_CALL` allows more.
+/// The number of configurations that the search of one restricted history may visit, unless
+/// `VISITS_PER_CALL` allows more.
 const VISITS_MAX: u64 = 1 << 15;
 
-/// The visit budget for each call of a long restricted history.
+/// The number of configurations that the search of a long restricted history may visit for each of
+/// its calls.
 const VISITS_PER_CALL: u64 = 16;
 
 /// The maximum total number of calls over all restricted searches.
 const CALLS_MAX: usize = 8 << 20;
 
-/// The maximum number of parts for which every pair is tried.
+/// The maximum number of state parts for which the history is restricted to every pair of parts in
+/// turn.
 const PARTS_IN_PAIRS_MAX: usize = 12;
 
-/// The maximum number of suspects that a built-in model returns.
+/// The maximum number of suspected sets of parts that a built-in model returns from
+/// [`Model::suspects`].
 pub(crate) const SUSPECTS_MAX: usize = 16;
 
 /// A restricted history that is not linearizable: its parts, its calls and the violation.
@@ -39,8 +44,8 @@ pub(crate) struct Refuted<M: Model> {
     pub(crate) stuck: NotLinearizable<M::State>,
 }
 
-/// Looks for a few parts of the state whose history is not linearizable. Skips short histories.
-/// `None` proves nothing.
+/// Like [`refute_by_parts`], but returns `None` immediately if the history has fewer than
+/// `FEW_CALLS` calls.
 pub(crate) fn refute_long_history<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
@@ -53,7 +58,9 @@ pub(crate) fn refute_long_history<M: Model>(
     }
 }
 
-/// Tries the model's suspects and then each single part, regardless of the history's length.
+/// Looks for a violation in the history restricted to each of the model's
+/// [suspects](Model::suspects), and then to each single part of the state. `None` does not mean
+/// that the history is linearizable.
 pub(crate) fn refute_by_parts<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
@@ -62,7 +69,8 @@ pub(crate) fn refute_by_parts<M: Model>(
     refute_by_selection(model, calls, Selection::Each, watchdog)
 }
 
-/// Tries every pair of parts, with a budget of `visits` for each pair. `None` proves nothing.
+/// Looks for a violation in the history restricted to each pair of state parts, visiting at most
+/// `visits` configurations per pair. `None` does not mean that the history is linearizable.
 pub(crate) fn refute_by_pairs<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
@@ -72,12 +80,13 @@ pub(crate) fn refute_by_pairs<M: Model>(
     refute_by_selection(model, calls, Selection::Pairs(visits), watchdog)
 }
 
-/// The sets of parts to try.
+/// The sets of state parts to which the history is restricted in turn.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Selection {
-    /// The model's suspects, then each part alone.
+    /// Each set of parts that [`Model::suspects`] returns, then each single part.
     Each,
-    /// Every pair of parts, with this visit budget for each.
+    /// Every pair of parts. Holds the number of configurations that the search of each pair may
+    /// visit.
     Pairs(u64),
 }
 

@@ -13,7 +13,7 @@ use std::{
     sync::Arc,
 };
 
-/// The element that a collection removes next.
+/// The order in which a collection removes its elements: oldest first, newest first, or any order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RemovalOrder {
     Oldest,
@@ -30,7 +30,8 @@ pub(crate) enum CollectionEffect<'c> {
     RemovesUnknown,
 }
 
-/// The factor by which positions are multiplied to make space between them.
+/// The factor by which event positions are multiplied, so that new positions fit between the
+/// original ones.
 const SCALE: usize = 4;
 
 /// The number of insertions and removals of one value, and the index of the last call of each kind.
@@ -250,8 +251,8 @@ impl<I: Clone, O: Clone> SimplifiedHistory<I, O> {
 pub struct RemovalTimes(Arc<BTreeMap<Value, (usize, usize)>>);
 
 impl RemovalTimes {
-    /// Collects the removal times. A value that no call returned is never removed, unless an
-    /// indeterminate removal may have taken it; in that case it is omitted.
+    /// Collects the removal times of the values in `simplified`. A value that no removal returned
+    /// is recorded as never removed, or is omitted if an indeterminate removal may have taken it.
     pub(crate) fn new<I, O>(
         simplified: &SimplifiedHistory<I, O>,
         effect: impl Fn(&Call<I, O>) -> CollectionEffect<'_>,

@@ -1,9 +1,10 @@
 //! Records the steps of a search, so that it can return a linearization.
 
-/// The step index that stands for an empty or unrecorded order.
+/// The step index that marks a linearization with no steps, or one that is not being recorded.
 pub(crate) const NO_TRACE: u32 = u32::MAX;
 
-/// One linearized call, with the index of the previous step and the event being processed.
+/// One step of a linearization: the call, the index of the previous step, and the event that the
+/// search was processing when it linearized the call.
 struct Step {
     before: u32,
     call: u32,

@@ -77,23 +77,24 @@ pub(crate) fn require_success(history: &RawHistory, mut judged: CheckResult) -> 
     judged
 }
 
-/// The verdict on a file that was checked while it was read.
+/// The verdict on a history file that was checked as a stream, while it was being read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StreamingVerdict {
     /// The history is linearizable.
     Valid {
         /// The number of operations.
         ops: usize,
-        /// Whether the history has its end marker.
+        /// Whether the file has its end marker, which a truncated history lacks.
         ended: bool,
     },
     /// The watchdog stopped the check.
     Stopped {
         /// The number of operations.
         ops: usize,
-        /// The position in the service's own order up to which the history is linearizable.
+        /// The history is linearizable up to this position in the order in which the service
+        /// applied the operations.
         at: u64,
     },
-    /// The history needs the general checker.
+    /// The streaming check could not reach a verdict, so the general checker must be run.
     Undecided,
 }

@@ -1087,7 +1087,8 @@ fn decides_many_equivalent_concurrent_writes() {
     }
 }
 
-/// A search that restarted just because the history is long would take superlinear time.
+/// Checks that the search does not restart merely because the history is long, which would take
+/// superlinear time.
 #[test]
 fn a_long_easy_history_is_searched_once() {
     let calls = (0..34_000).map(|n| squall_linear::RawCall {

@@ -1,4 +1,4 @@
-//! Configurations whose bit sets are single machine words.
+//! The configurations of the compact search, in which each set of calls is a single `u64`.
 
 use super::transitions::WORD;
 use crate::bits::ones;
@@ -7,23 +7,24 @@ pub(super) const NO_INDEX: u32 = u32::MAX;
 
 #[derive(Clone, Copy)]
 pub(super) struct Config {
-    /// The slots of the linearized open calls.
+    /// The open calls that have been linearized, as one bit for each call's slot.
     pub(super) done: u64,
-    /// The slots of the open calls that may count either as overwritten unobserved or as not yet
-    /// linearized.
+    /// The slots of the open writes that may have been overwritten before any read observed them.
+    /// Each can count as linearized or not, whichever is needed later.
     pub(super) free: u64,
     /// The last step of this configuration's linearization, as an index into the trace.
     pub(super) trace: u32,
     /// The index of the previous configuration with the same state in its `ConfigSet`.
     pub(super) previous: u32,
     pub(super) state: u8,
-    /// Whether another configuration dominates this one.
+    /// Whether this configuration is redundant, because another one allows every continuation that
+    /// it does.
     pub(super) dominated: bool,
 }
 
 impl Config {
-    /// Returns whether `self` allows every continuation that `other` does. Both must have the same
-    /// state.
+    /// Returns whether `self` makes `other` redundant: every way to linearize the remaining calls
+    /// from `other` also works from `self`. Both must have the same state.
     #[inline]
     fn dominates(&self, other: &Config, observers: u64) -> bool {
         let differ = (self.done ^ other.done) | (self.free ^ other.free);
@@ -31,11 +32,11 @@ impl Config {
     }
 }
 
-/// A set of configurations in which none dominates another.
+/// A set of configurations in which none dominates another (allows all of its continuations).
 pub(super) struct ConfigSet {
     pub(super) all: Vec<Config>,
-    /// For each state, the index of its latest configuration. `states` is the mask of states that
-    /// have one.
+    /// For each state, the index in `all` of the configuration most recently added with that state.
+    /// An entry is valid only if the state's bit is set in `states`.
     last: [u32; WORD],
     states: u64,
 }
@@ -55,7 +56,8 @@ impl ConfigSet {
             .for_each(|state| self.last[state as usize] = NO_INDEX);
     }
 
-    /// Returns whether a member dominates `config`, and marks the members that `config` dominates.
+    /// Returns whether a configuration in the set dominates `config`, and marks those that `config`
+    /// dominates.
     #[inline]
     fn is_dominated(&mut self, config: &Config, observers: u64) -> bool {
         let mut at = self.last[config.state as usize];

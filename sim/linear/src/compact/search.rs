@@ -12,26 +12,28 @@ use crate::{
 };
 
 pub(super) struct Search {
-    /// The call in each slot, and the slot of each call.
+    /// The index of the open call in each slot. `slot_of` is the inverse mapping.
     call_in: [u32; WORD],
     slot_of: Vec<u8>,
-    /// Masks of slots: all open calls, the read-only ones, the overwriting ones, and those that are
-    /// illegal in some states.
+    /// The bit mask of the slots that hold an open call. The next three masks are its subsets: the
+    /// read-only calls, the overwriting calls, and the calls that are illegal in some states.
     open: u64,
     observers: u64,
     overwriters: u64,
     constrained: u64,
-    /// The transition cache, by state: the slots that are cached, the slots that are legal, and the
-    /// next state for each slot.
+    /// For each state, the mask of the slots whose transitions are cached. For those slots, `legal`
+    /// records whether the call is legal and `next` holds the resulting state.
     cached: [u64; WORD],
     legal: [u64; WORD],
     next: Box<[[u8; WORD]; WORD]>,
-    /// For each slot, the slots of the equivalent open calls that return earlier.
+    /// For each slot, the mask of the open calls that have the same input and output as its call
+    /// and return earlier.
     returns_earlier: [u64; WORD],
     /// For each slot with an overwriting call, the state that the call produces.
     overwrite_state: [u8; WORD],
     pub(super) all_constraints_invoked: bool,
-    /// Whether the first configuration is certain to extend to a full linearization.
+    /// Whether the first configuration of the frontier is certain to extend to a linearization of
+    /// the whole history.
     pub(super) will_succeed: bool,
     pub(super) trace: Trace,
     event: usize,
@@ -158,8 +160,8 @@ impl Search {
         Ok(())
     }
 
-    /// Frees the states that are not pinned, used by a configuration or produced by an open
-    /// overwrite, and evicts their cached transitions.
+    /// Frees unused states and evicts their cached transitions. A state is kept if it is in the
+    /// mask `pinned`, belongs to a configuration, or is the result of an open overwriting call.
     #[cold]
     fn collect_states(&mut self, transitions: &mut dyn Transitions, pinned: u64) {
         let all = self
@@ -443,15 +445,16 @@ impl Search {
         Ok(())
     }
 
-    /// Closes `slot` and reduces the frontier to one configuration that is certain to succeed.
+    /// Frees `slot` and replaces the frontier with `certain`, a configuration that is certain to
+    /// extend to a full linearization.
     fn succeed_with(&mut self, slot: u32, certain: Config) {
         self.close(slot);
         self.frontier = vec![certain];
         self.will_succeed = true;
     }
 
-    /// Processes a return once success is certain. All remaining calls are legal in every state, so
-    /// this only extends the linearization.
+    /// Processes a return after the history is already known to be linearizable. All remaining
+    /// calls are legal in every state, so this only extends the linearization.
     fn process_return_unchecked(
         &mut self,
         transitions: &mut dyn Transitions,

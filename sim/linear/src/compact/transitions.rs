@@ -7,7 +7,8 @@ use crate::{
 use rustc_hash::FxBuildHasher;
 use std::hash::BuildHasher;
 
-/// The maximum number of open calls, and of live states.
+/// The number of bits in a mask, and so the maximum number of calls that can be open, or states
+/// that can be in use, at one time.
 pub(super) const WORD: usize = 64;
 
 /// The reason why a search ended early.
@@ -21,7 +22,8 @@ pub(super) enum Halt {
     Full,
 }
 
-/// The effects of a history's calls on the model, without the model's types.
+/// The state transitions that a history's calls cause in the model. States and calls are passed as
+/// indexes, so the trait does not depend on the model's types.
 pub(super) trait Transitions {
     fn op_kind(&self, call: u32) -> OpKind;
     fn is_legal(&self, state: u8, call: u32) -> bool;

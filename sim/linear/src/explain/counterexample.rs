@@ -16,11 +16,11 @@ pub struct Counterexample {
     pub key: Option<Value>,
     /// The call whose return could not be linearized.
     pub call: CallId,
-    /// Up to ten of the states that were possible just before that return.
+    /// Up to ten of the states that were possible just before `call` returned.
     pub states: Vec<String>,
-    /// The total number of states that were possible.
+    /// The total number of states that were possible just before `call` returned.
     pub states_in_all: usize,
-    /// The other calls that were open at that return.
+    /// The other calls that were open when `call` returned.
     pub open: Vec<CallId>,
     /// For each of `states`, the reason why neither `call` nor another open call leads to a
     /// linearization.
@@ -31,7 +31,8 @@ pub struct Counterexample {
     /// Whether `minimal` is 1-minimal, meaning that no single call can be removed. It is `false` if
     /// the effort limit or the watchdog ended the minimization.
     pub one_minimal: bool,
-    /// The number of other calls for which the violation holds whether or not they took effect.
+    /// The number of calls outside `minimal` that are treated as indeterminate: the violation holds
+    /// whether or not they took effect.
     pub relaxed: usize,
     /// The parts of the state that `minimal` is restricted to. Empty if it covers the whole state.
     pub about: Vec<Value>,
@@ -40,8 +41,8 @@ pub struct Counterexample {
     pub looked_at: Vec<Value>,
     /// The possible states at the start of `minimal`. Empty if it starts from the initial state.
     pub from: Vec<String>,
-    /// The linearizations of `minimal` that explain every response but the last, one for each
-    /// resulting state.
+    /// The partial linearizations of `minimal` that explain every response before the failing one.
+    /// There is one for each state that they can lead to.
     pub surviving: Vec<PartialLinearization>,
 }
 
@@ -52,13 +53,14 @@ pub enum Effort {
     Nothing,
     /// A tenth of the budget of [`Effort::Bounded`], for models whose steps may be expensive.
     Brief,
-    /// A fixed number of visits that is enough for most histories. The result is deterministic.
+    /// Minimization may visit a fixed number of configurations, which is enough for most histories.
+    /// The result is deterministic.
     Bounded,
-    /// No limit other than the watchdog.
+    /// Minimization runs until it is complete or the watchdog stops it.
     Full,
 }
 
-/// The maximum number of open calls to describe for each state.
+/// The maximum number of open calls that a counterexample describes for each possible state.
 pub(super) const OPEN_MAX: usize = 12;
 
 impl Counterexample {

@@ -10,13 +10,16 @@ use crate::{
 };
 use std::collections::{BTreeSet, VecDeque};
 
-/// The maximum number of parts of the state to try individually.
+/// The maximum number of parts of the state (such as set members) that the minimizer tries, one at
+/// a time, to restrict the history to.
 const PARTS_MAX: usize = 256;
 
-/// The maximum number of earlier calls to add to a window as dependencies of the failing call.
+/// The maximum number of calls from before a window of the history that are added to the window
+/// because the failing call depends on them.
 const NEEDED_MAX: usize = 64;
 
-/// The maximum number of recent returns to try as the start of a suffix.
+/// The maximum number of recent returns that the minimizer tries as a later starting point for the
+/// history.
 const SUFFIXES_MAX: usize = 12;
 
 /// A subset of a history, as call indexes in order of invocation. The `kept` calls are unchanged,
@@ -40,11 +43,12 @@ pub(super) struct Minimizer<'m, 'w, M: Model> {
     pub(super) states: Vec<M::State>,
     /// The calls in order of invocation.
     pub(super) calls: Vec<CallOf<M>>,
-    /// The group of each call, if the model defines groups.
+    /// The group number of each call, if the model implements [`Model::groups`].
     pub(super) groups: Option<Vec<usize>>,
-    /// The total visit budget.
+    /// The total number of configurations that the minimizer's searches may visit.
     pub(super) visits: u64,
-    /// The remaining visit budget. It is set to 0 if the watchdog stops the minimization.
+    /// The number of configurations that the minimizer may still visit. It is set to 0 if the
+    /// watchdog stops the minimization.
     pub(super) visits_left: u64,
     pub(super) watchdog: Watchdog<'w>,
 }
@@ -259,8 +263,8 @@ impl<M: Model> Minimizer<'_, '_, M> {
         vec![]
     }
 
-    /// If `read` only observes, returns the index of the last call that changed the state and
-    /// returned before `read` was invoked.
+    /// Returns the index of the last call that changed the state and returned before `read` was
+    /// invoked. Returns `None` if there is none, or if `read` is not read-only.
     fn last_write_before(&self, read: CallId) -> Option<usize> {
         let read = self
             .calls
@@ -272,10 +276,12 @@ impl<M: Model> Minimizer<'_, '_, M> {
         writes.max_by_key(|i| self.calls[*i].returned)
     }
 
-    /// Returns the write that a stale read missed, if `subset` lacks it and stays invalid with it.
+    /// Returns the index of the write that the stale `read` failed to observe, if `subset` does not
+    /// keep that write and is still not linearizable with it.
     ///
-    /// That is the relaxed write that an earlier read observed or, if the read is alone in a
-    /// suffix, the last write before it.
+    /// If `subset` keeps an earlier read, the result is the write that this earlier read observed,
+    /// which `subset` treats as indeterminate. If `subset` keeps no earlier call and starts in the
+    /// middle of the history (`begins_later`), the result is the last write before `read`.
     pub(super) fn missed_write(
         &mut self,
         subset: &Subset,
@@ -316,7 +322,8 @@ impl<M: Model> Minimizer<'_, '_, M> {
             .max()
     }
 
-    /// Returns an invalid subset that is 1-minimal, unless the budget runs out first.
+    /// Returns a subset of the calls that is not linearizable and from which no single call can be
+    /// removed. If the budget runs out first, the subset may be larger.
     pub(super) fn minimize(&mut self, last: CallId) -> Subset {
         self.groups = self.model.groups(&self.calls);
         let mut subset = self.shortest_window(last);
@@ -338,8 +345,8 @@ impl<M: Model> Minimizer<'_, '_, M> {
         }
     }
 
-    /// Returns an invalid window of calls at the end of the history, doubling its size until one is
-    /// found. Falls back to all calls.
+    /// Returns a window of the last calls of the history that is not linearizable, doubling the
+    /// window's size until there is one. Falls back to all calls.
     pub(super) fn shortest_window(&mut self, last: CallId) -> Subset {
         let all = self.calls.len();
         let mut width = 8;
@@ -461,7 +468,8 @@ impl<M: Model> Minimizer<'_, '_, M> {
         }
     }
 
-    /// Tries to drop each run of `chunk` calls from `subset` or, failing that, to relax it.
+    /// Splits `subset` into groups of `chunk` consecutive calls, and tries to remove each group or,
+    /// failing that, to make its calls indeterminate. A change is kept if the subset stays invalid.
     pub(super) fn remove_chunks(&mut self, subset: &mut Subset, chunk: usize) {
         let mut at = 0;
         while at < subset.kept.len() && self.visits_left > 0 {

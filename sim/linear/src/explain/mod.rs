@@ -36,7 +36,7 @@ use minimizer::{Minimizer, Subset};
 pub use partial_linearization::PartialLinearization;
 use partial_linearization::surviving;
 
-/// The total visit budget of [`Effort::Bounded`].
+/// The total number of configurations that minimization may visit with [`Effort::Bounded`].
 const VISITS_MAX: u64 = 400_000;
 
 fn visits_of(effort: Effort) -> u64 {
@@ -48,11 +48,12 @@ fn visits_of(effort: Effort) -> u64 {
     }
 }
 
-/// The largest counterexample that is shown from the initial state. For a larger one, a suffix that
-/// starts from an intermediate state is tried.
+/// The maximum number of calls in a counterexample that is shown from the initial state. For a
+/// larger one, the minimizer tries to start from an intermediate state instead.
 const SHORT_COUNTEREXAMPLE_MAX: usize = 16;
 
-/// The history length above which minimization always starts by looking for a suffix.
+/// The maximum number of calls in a history that is minimized as a whole. For a longer history, the
+/// minimizer first looks for a short suffix that is still invalid.
 const MINIMIZE_WHOLE_MAX: usize = 1000;
 
 /// Describes the violation that [`decide`] found, and minimizes it with the given effort.
@@ -141,11 +142,11 @@ pub(crate) fn explain_from<M: Model>(
     }
 }
 
-/// Decides a history and minimizes its counterexample with [`Effort::Bounded`].
+/// Checks a history for linearizability and minimizes its counterexample with [`Effort::Bounded`].
 ///
 /// Returns the calls of the counterexample in order of invocation, the number of other calls that
-/// were made indeterminate, and whether it covers the whole state from the start of the history.
-/// The list is empty if the history is linearizable.
+/// were made indeterminate, and whether the counterexample covers the whole state from the start of
+/// the history. The list is empty if the history is linearizable.
 pub fn minimal_counterexample<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
@@ -177,7 +178,8 @@ struct MinimalCore {
     about: Vec<Value>,
     from: Vec<String>,
     surviving: Vec<PartialLinearization>,
-    /// `calls` and `relaxed` with the write that a stale read missed, if `calls` lacks it.
+    /// The values of `calls` and `relaxed` after adding the write that a stale read failed to
+    /// observe, if `calls` does not already contain that write.
     with_missed_write: Option<(Vec<CallId>, usize)>,
 }
 
@@ -277,8 +279,9 @@ fn minimal_core<M: Model>(
     }
 }
 
-/// Returns whether a valid history stays valid after relaxing the calls that `relaxed` selects and
-/// dropping the call `dropped`. The fuzzer uses this to test those reductions.
+/// Returns whether a linearizable history stays linearizable after the calls that `relaxed` selects
+/// are made indeterminate and the call `dropped` is removed with its dependents. The fuzzer uses
+/// this to test the minimizer's reductions.
 pub(crate) fn stays_linearizable<M: Model>(
     model: &M,
     calls: &[CallOf<M>],

@@ -19,7 +19,8 @@ pub struct PartialLinearization {
 /// The maximum number of states that a counterexample lists.
 pub(super) const STATES_MAX: usize = 10;
 
-/// The maximum number of calls, which is the width of `Candidate::done`.
+/// The maximum number of calls in a history whose partial linearizations are listed. It equals the
+/// number of bits in `Candidate::done`.
 const CALLS_MAX: usize = 128;
 
 #[derive(Clone)]
@@ -33,8 +34,8 @@ struct Candidate<S> {
 /// Returns a shortest partial linearization for each state that is possible just before the
 /// violation.
 ///
-/// Returns an empty list if the history is linearizable, has too many calls or needs more than
-/// `visits_max` visits.
+/// Returns an empty list if the history is linearizable or has too many calls, or if the search
+/// would visit more than `visits_max` candidates.
 pub(super) fn surviving<M: Model>(
     model: &M,
     initial_states: &[M::State],

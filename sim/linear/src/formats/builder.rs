@@ -22,12 +22,14 @@ use std::sync::Arc;
 pub(super) struct Builder {
     /// Whether values are `[key value]` pairs.
     independent: bool,
-    /// Whether each completion is a whole call.
+    /// Whether the history has no invocations, so that each completion event stands for a whole
+    /// call.
     completions_only: bool,
-    /// Whether an event with a `key` field is exempt from `independent`.
+    /// Whether the value of an event that has a `key` field is left as it is, even if `independent`
+    /// is set.
     key_field_wins: bool,
     calls: Vec<RawCall>,
-    /// The index of each process's open call.
+    /// For each process that has an open call, the index of that call in `calls`.
     open: HashMap<Value, usize, FxBuildHasher>,
     kinds: HashSet<Arc<str>, FxBuildHasher>,
     position: usize,
@@ -37,7 +39,8 @@ pub(super) struct Builder {
     pub(super) records: Records,
     /// The meaning of a read of nil, if the history declares it.
     pub(super) reads: Option<NilReads>,
-    /// Whether a client's invocation was read, and whether a completion without an open call was.
+    /// Whether any invocation by a client has been read. `saw_lone_completion` records whether any
+    /// completion had no matching invocation.
     pub(super) saw_invocation: bool,
     pub(super) saw_lone_completion: bool,
 }
@@ -82,7 +85,7 @@ impl Builder {
         event.key.take_if(|key| *key == Value::Nil);
         match event_type {
             Type::Invoke if self.completions_only => {
-                Err("an invocation follows a completion that has none".into())
+                Err("found an invocation, but an earlier completion had no invocation".into())
             }
             Type::Invoke => self.invoke(event, at),
             _ if self.completions_only => self.whole_call(event_type, event, at),
@@ -90,7 +93,7 @@ impl Builder {
         }
     }
 
-    /// Moves the key of `[key value]` into the event's key.
+    /// Splits a value of the form `[key value]` into the event's `key` and its actual value.
     fn split_key(&self, event_type: Type, event: &mut Event<'_>) -> Result<(), String> {
         if self.key_field_wins && event.key.as_ref().is_some_and(|key| *key != Value::Nil) {
             return Ok(());

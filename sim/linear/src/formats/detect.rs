@@ -3,7 +3,7 @@
 use super::line_shape::{Prefix, after_any_prefix, is_comment, logged_message, split_event, trim};
 use squall_input::lines;
 
-/// The number of bytes to examine at a line that may start EDN or JSON.
+/// The number of bytes that are examined to decide whether a line starts an EDN or JSON history.
 const LOOKAHEAD: usize = 512;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

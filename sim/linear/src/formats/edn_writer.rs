@@ -16,18 +16,21 @@ use std::{collections::BTreeMap, fmt::Write};
 /// The information that the output must preserve besides the calls.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Context<'p> {
-    /// The notation of the values, if they were read from a text.
+    /// The pool that records how each value was spelled in the source, if the history was parsed
+    /// from text.
     pub(super) pool: Option<&'p Pool>,
     /// The meaning of a read of nil.
     pub(super) reads: Option<NilReads>,
-    /// Whether the source had no invocations. Writing some would invent a real-time order.
+    /// Whether the source had no invocation events. The output then has none either, because they
+    /// would imply a real-time order that the source did not record.
     pub(super) completions_only: bool,
 }
 
 struct Writer<'p> {
     out: String,
     pool: Option<&'p Pool>,
-    /// A field that is yet to be added to the first event.
+    /// The `:squall/nil-is-seen` field to add to the first event. Empty once it is written, or if
+    /// it is not needed.
     declaration: &'static str,
 }
 
@@ -110,7 +113,8 @@ fn returns_nil(call: &RawCall) -> bool {
 }
 
 impl Writer<'_> {
-    /// Writes a completion as Jepsen would, with an `:output` for what its `:value` cannot express.
+    /// Writes a completion event in Jepsen's format. Adds an `:output` field if `:value` alone
+    /// cannot express the result.
     fn completion(&mut self, process: &Value, call: &RawCall, returned: bool) {
         let input = Some(&call.input);
         let (event_type, values) = match &call.end {
@@ -176,7 +180,8 @@ impl Writer<'_> {
         _ = writeln!(self.out, "{}}}", std::mem::take(&mut self.declaration));
     }
 
-    /// Writes a micro-operation. Elle requires its name to be a keyword, which JSON cannot express.
+    /// Writes one step of a transaction, such as `[:r :x 1]`. The step's name is always written as
+    /// a keyword, because Elle requires that and a JSON source has only strings.
     fn step(&mut self, step: &Value) {
         let words = if let Value::List(words) = step {
             &words[..]
@@ -192,7 +197,7 @@ impl Writer<'_> {
         self.sequence(&format!("[:{name} "), rest, Writer::value, "]");
     }
 
-    /// Writes a keyword, or a string if the name is not valid in one.
+    /// Writes `name` as an EDN keyword, or as a string if it is not a valid keyword.
     fn keyword(&mut self, name: &str) {
         if name.starts_with(char::is_alphabetic)
             && name

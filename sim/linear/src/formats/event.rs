@@ -15,7 +15,7 @@ pub(super) enum Type {
 }
 
 impl Type {
-    /// Parses a type without its colon, in any letter case.
+    /// Parses an event type such as `invoke`, given without a leading colon and in any letter case.
     pub(super) fn parse(word: &str) -> Option<Type> {
         let all = [
             ("invoke", Type::Invoke),
@@ -33,10 +33,11 @@ impl Type {
 #[derive(Default)]
 pub(super) struct Event<'t> {
     pub(super) process: Option<Value>,
-    /// The field `f` or `kind`.
+    /// The name of the operation, from the field `f` or `kind`.
     pub(super) kind: Option<Cow<'t, str>>,
     pub(super) key: Option<Value>,
-    /// As in Jepsen: an invocation's argument, and a completion's result or its argument again.
+    /// The field `value`, as Jepsen uses it. In an invocation it is the argument. In a completion
+    /// it is either the result or a copy of the argument.
     pub(super) value: Option<Value>,
     pub(super) input: Option<Value>,
     pub(super) output: Option<Value>,

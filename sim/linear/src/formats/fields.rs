@@ -1,7 +1,9 @@
-//! Decides whether an unrecognized field is metadata, or a value under the wrong name.
+//! Decides whether an unrecognized field of an event is metadata, or the event's value under the
+//! wrong name.
 //!
-//! Writers may omit a value that is nil, and may add fields of their own. So an event without a
-//! value is rejected only if it has a field that no comparable event has next to a value.
+//! Tools may omit a value that is nil, and may add custom fields. An event without a value is
+//! therefore rejected only if it has an unrecognized field that never occurs together with a value
+//! in a comparable event.
 
 use super::{event::Event, notes::remark, syntax::Error};
 use crate::raw::{Remark, Value};
@@ -21,7 +23,8 @@ const METADATA: &[&str] = &[
     "latency",
 ];
 
-/// Common names for a result. One of these next to a nil `value` is ambiguous.
+/// Field names that are commonly used for a result. A completion that has such a field and a nil or
+/// missing `value` is rejected as ambiguous.
 const RESULT_NAMES: &[&str] = &[
     "val", "values", "result", "results", "res", "ret", "retval", "return", "response", "out",
 ];
@@ -35,25 +38,28 @@ pub(super) fn is_metadata(name: &str) -> bool {
         .any(|known| known.eq_ignore_ascii_case(name))
 }
 
-/// The value that an event must carry.
+/// The kind of value that an event is expected to have: the call's argument or its result.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Needs {
     Argument,
     Result,
 }
 
-/// The events in which an unrecognized field has occurred. The arrays are indexed by [`Needs`].
+/// A record of whether an unrecognized field has occurred in events with and without a value. The
+/// arrays are indexed by [`Needs`].
 #[derive(Default)]
 struct Usage {
     with_value: [bool; 2],
-    /// The offset of the first event that has the field and no value.
+    /// The byte offset of the first event that has this unrecognized field but lacks its expected
+    /// value.
     without_value: [Option<usize>; 2],
 }
 
 #[derive(Default)]
 pub(super) struct Fields {
     usage: BTreeMap<String, Usage>,
-    /// The number of events with an unrecognized field, and the offset of the first.
+    /// The number of events with an unrecognized field, and the byte offset of the first such
+    /// event.
     events: Option<(u64, usize)>,
     any_value: bool,
     first_without_argument: Option<usize>,
@@ -68,7 +74,8 @@ fn misnamed(name: &str) -> String {
 }
 
 impl Fields {
-    /// Records an event's fields. Returns whether it lacks the value that it `needs`.
+    /// Records the unrecognized fields of the event at byte offset `at`. Returns whether the event
+    /// lacks the kind of value given by `needs`.
     pub(super) fn record(
         &mut self,
         event: &Event<'_>,
@@ -108,7 +115,10 @@ impl Fields {
             if !self.usage.contains_key(&**name) {
                 self.usage.insert(name.to_string(), Usage::default());
             }
-            let usage = self.usage.get_mut(&**name).expect("it was just inserted");
+            let usage = self
+                .usage
+                .get_mut(&**name)
+                .expect("the field was just inserted");
             match needs {
                 Some(needs) if has_value => usage.with_value[needs as usize] = true,
                 Some(needs) => _ = usage.without_value[needs as usize].get_or_insert(at),
@@ -118,8 +128,8 @@ impl Fields {
         Ok(needs.is_some() && !has_value)
     }
 
-    /// Rejects a value under the wrong name. Otherwise returns a remark that lists the ignored
-    /// fields, if there are any.
+    /// Returns an error if some event appears to have its value under the wrong field name.
+    /// Otherwise returns a remark that lists the ignored fields, if there are any.
     pub(super) fn finish(&self, text: &str) -> Result<Option<Remark>, Error> {
         let suspects = self.usage.iter().flat_map(|(name, usage)| {
             (0..2).filter_map(move |needs| {

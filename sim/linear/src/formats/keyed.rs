@@ -11,9 +11,9 @@ use crate::raw::{RawCall, RawOutcome, Remark, Value};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Evidence {
     None,
-    /// Every argument is a pair, but the pairs could be the values.
+    /// Every argument is a pair, but the pairs could be ordinary values instead of `[key value]`.
     Weak,
-    /// Every argument is a pair, even where the operation takes none.
+    /// Every argument is a pair, even for an operation such as `read` that takes no argument.
     Strong,
 }
 
@@ -39,7 +39,8 @@ pub(super) fn evidence(calls: &[RawCall]) -> Evidence {
     evidence
 }
 
-/// Returns a remark if the keys may have been misread.
+/// Returns a warning remark if the values look like `[key value]` pairs that were not split, or if
+/// only some successful calls have a key.
 pub(super) fn remark(calls: &[RawCall], evidence: Evidence) -> Option<Remark> {
     let count = |test: fn(&RawCall) -> bool| calls.iter().filter(|call| test(call)).count() as u64;
     let (count, what) = if evidence != Evidence::None {

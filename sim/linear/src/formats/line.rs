@@ -31,7 +31,7 @@ struct Lines<'t, 'a> {
     lossy: bool,
     pool: &'a mut Pool,
     builder: &'a mut Builder,
-    /// The offset up to which a value that spans several lines was read.
+    /// The byte offset at which the last multi-line value ended.
     consumed: usize,
 }
 
@@ -120,8 +120,8 @@ impl<'t> Lines<'t, '_> {
         )
     }
 
-    /// Adds an event, of which `rest` is the part after the type. Returns how to interpret a
-    /// following line that is not an event.
+    /// Parses an event and adds it to the history. `rest` is the text after the event's type.
+    /// Returns how to interpret the next line if that line is not an event.
     fn event(
         &mut self,
         process: &'t str,

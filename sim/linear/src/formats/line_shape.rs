@@ -15,7 +15,7 @@ const LOGGERS: &[&str] = &["util", "core", "print", "generator.interpreter"];
 /// The text that precedes each event on its line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Prefix {
-    /// Nothing, as in `history.txt`.
+    /// No prefix, as in `history.txt`.
     None,
     /// Anything that ends with the name of one of Jepsen's loggers.
     Logger,
@@ -23,7 +23,7 @@ pub(super) enum Prefix {
     Other,
 }
 
-/// Splits off the first word. It is empty if the text is blank.
+/// Splits `text` into its first word and the rest. The word is empty if `text` is blank.
 pub(super) fn word(text: &str) -> (&str, &str) {
     let text = text.trim_start();
     let ascii = text
@@ -37,7 +37,8 @@ pub(super) fn word(text: &str) -> (&str, &str) {
     )
 }
 
-/// Removes whitespace, byte order marks, DOS end-of-file marks and a final color reset.
+/// Trims a line of whitespace, byte order marks, DOS end-of-file marks and a trailing ANSI color
+/// reset.
 pub(super) fn trim(line: &str) -> &str {
     let line = line.trim_matches(|c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{1a}'));
     if !line.ends_with('m') {
@@ -61,7 +62,8 @@ fn event_type(word: &str) -> Option<Type> {
     Type::parse(word.strip_prefix(':')?)
 }
 
-/// If the text starts with `PROCESS :TYPE`, returns the two and the rest.
+/// If `text` starts with `PROCESS :TYPE`, returns the process, the event type and the remaining
+/// text.
 pub(super) fn split_event(text: &str) -> Option<(&str, Type, &str)> {
     let (process, rest) = word(text);
     let (second, rest) = word(rest);

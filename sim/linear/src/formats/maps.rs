@@ -52,14 +52,14 @@ impl Field {
     }
 }
 
-/// An event while its map is being read.
+/// An event whose EDN map or JSON object is still being parsed.
 #[derive(Default)]
 struct Partial<'t> {
     event: Event<'t>,
     event_type: Option<Cow<'t, str>>,
     /// The field `kind`, which names the operation unless there is an `f`.
     kind: Option<Cow<'t, str>>,
-    /// The [bits](Field::bit) of the fields so far.
+    /// The fields that have been read so far, as a mask of [`Field::bit`] values.
     seen: u16,
     /// The first field with an invalid value. That is an error only if the event turns out to need
     /// the field.
@@ -139,8 +139,8 @@ fn event(reader: &mut Reader<'_, '_>, builder: &mut Builder) -> Result<(), Error
         }
         if event.unknown.iter().any(|name| name == "squall_history") {
             return Err(in_event(
-                "this header of Squall's own format must start the file, with no comment or array \
-                 around it"
+                "the `squall_history` header must start the file, with no comment before it and no \
+             array around it"
                     .into(),
             ));
         }

@@ -40,9 +40,10 @@ use syntax::Reader;
 /// A history's file format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
-    /// A log whose events have a prefix: `INFO  jepsen.util - PROCESS :invoke|:ok|:fail|:info
-    /// :OPERATION VALUE`. A read of `nil` observed an empty register. With this old prefix, as in
-    /// Porcupine's test data, a bare `:fail :cas` observed a mismatch.
+    /// A Jepsen log, in which each event has a logger prefix: `INFO  jepsen.util - PROCESS
+    /// :invoke|:ok|:fail|:info :OPERATION VALUE`. A read of `nil` means that the register was
+    /// empty. With the old prefix shown here, which Porcupine's test data uses, a `:fail :cas`
+    /// without an error means that the comparison failed.
     JepsenLog,
     /// Jepsen's `history.txt`: `PROCESS :invoke|:ok|:fail|:info :OPERATION VALUE`.
     JepsenText,
@@ -56,7 +57,7 @@ pub enum Format {
 }
 
 impl Format {
-    /// The name that reports use.
+    /// Returns the format's name, as shown in reports.
     pub fn name(self) -> &'static str {
         match self {
             Format::JepsenLog => "jepsen-log",
@@ -116,7 +117,8 @@ pub enum ReadError {
     Unknown,
 }
 
-/// A history, with what a caller must know to check it soundly.
+/// A parsed history, together with the facts about its source that a caller needs in order to check
+/// it soundly.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Loaded {
@@ -126,18 +128,19 @@ pub struct Loaded {
     pub history: RawHistory,
     /// The meaning of a read of nil under the conventions of the format.
     pub reads: NilReads,
-    /// The text has no invocations, as Elle allows. The calls follow one another in file order,
-    /// which says nothing about real time, so they must not be checked for linearizability or
-    /// strict serializability.
+    /// Whether the text has only completions and no invocations, as Elle allows. The calls then
+    /// follow one another in file order, which says nothing about real time, so they must not be
+    /// checked for linearizability or strict serializability.
     pub completions_only: bool,
-    /// The values are almost certainly `[key value]` pairs, but [`ReadOptions::independent`] was
-    /// not set.
+    /// Whether the values are almost certainly `[key value]` pairs although
+    /// [`ReadOptions::independent`] was not set.
     pub looks_keyed: bool,
-    /// The text holds Porcupine's operation records. Each call has the kind `operation`, with the
-    /// record's `Input` and `Output`.
+    /// Whether the text holds Porcupine's operation records. Each call then has the kind
+    /// `operation`, with the record's `Input` and `Output`.
     pub has_records: bool,
-    /// Some number is not a 64-bit integer. It is a [`Value::Text`] in canonical notation, so it
-    /// has equality but no numeric order.
+    /// Whether the history has a number that is not a 64-bit integer. Such a number is stored as a
+    /// [`Value::Text`] in canonical notation, so it can be tested for equality but not ordered
+    /// numerically.
     pub has_decimals: bool,
 }
 
@@ -330,7 +333,8 @@ impl Source<'_> {
         })
     }
 
-    /// Reads the text once, up to the first error.
+    /// Makes one parsing pass over the text, stopping at the first error. Returns the builder with
+    /// the events read so far, and the outcome of the pass.
     fn pass(
         &self,
         layout: Layout,

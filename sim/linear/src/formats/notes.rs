@@ -18,7 +18,7 @@ pub(super) enum Note {
 }
 
 impl Note {
-    /// Returns the template for [`remark`].
+    /// Returns this note's message, as a template for [`remark`].
     fn text(self) -> &'static str {
         match self {
             Note::Nemesis => "nemesis <event was|events were> skipped",
@@ -34,15 +34,15 @@ impl Note {
                 "<line was|lines were> skipped as the continuation of an error message"
             }
             Note::EventOutsideLog => {
-                "<line that resembles an event was|lines that resemble events were> skipped for \
-                 having another prefix"
+                "<line that resembles an event was|lines that resemble events were> skipped because of \
+                 an unexpected log prefix"
             }
             Note::TextAfterResult => {
                 "`ok` <event has|events have> text after the value, which was ignored"
             }
             Note::FailedCasIsMismatch => {
                 "failed `cas` <call has no error, so it counts|calls have no error, so they \
-                 count> as an observed mismatch"
+                 count> as having found another value"
             }
             Note::MissingValueIsNil => "<event has|events have> no value, which was read as nil",
             Note::MissingResultIsUnknown => {
@@ -68,7 +68,7 @@ pub(super) fn remark(count: u64, template: &str, line: Option<usize>) -> Remark 
     }
 }
 
-/// The count and the first byte offset of each note.
+/// For each kind of note, the number of occurrences and the byte offset of the first.
 #[derive(Default)]
 pub(super) struct Notes(BTreeMap<Note, (u64, usize)>);
 

@@ -3,7 +3,8 @@
 //! They are compared as exact decimals and never converted to floating point, so two different
 //! numbers cannot become equal.
 
-/// Numbers with more zeros than this are written with an exponent.
+/// The maximum number of leading or trailing zeros that are written out in a decimal number. Beyond
+/// that, the number is written with an exponent.
 const ZEROS_MAX: i64 = 40;
 
 /// Returns whether a token starts like a number.

@@ -15,30 +15,33 @@ const RESERVED: &[&str] = &[
     "r", "w", "read", "write", "append", "from", "to", "amount", "empty", "key", "value",
 ];
 
-/// Strings up to this many bytes are shared.
+/// The maximum length, in bytes, of a string whose allocation is shared between equal values.
 const SHARED_STRING_MAX: usize = 16;
 
 pub(super) struct Pool {
-    /// The name of each atom, by its spelling. An atom is any text other than a string: a keyword,
-    /// symbol, character, tagged string or number. In a spelling, a string has its opening quote,
-    /// no escapes and no closing quote.
+    /// Maps the source spelling of each atom to its name, the text of its [`Value::Text`]. An atom
+    /// is any text other than a plain string: a keyword, symbol, character, tagged string or
+    /// number. A string inside a spelling is stored unescaped, with its opening quote but no
+    /// closing quote.
     names: HashMap<Box<str>, Arc<str>, FxBuildHasher>,
     /// The inverse of `names`.
     spellings: HashMap<Arc<str>, Box<str>, FxBuildHasher>,
-    /// The fingerprints of the strings so far.
+    /// The hashes of the strings that have been read so far.
     strings: Vec<u64>,
-    /// The fingerprints of all strings of the history. It is empty unless
-    /// [`Pool::separate_strings`] found a clash.
+    /// The hashes of all strings in the history. Empty unless [`Pool::separate_strings`] found a
+    /// string that equals the name of an atom.
     all_strings: HashSet<u64, FxBuildHasher>,
     /// Direct-mapped caches of recent values.
     recent_strings: Vec<Option<Arc<str>>>,
     recent_lists: Vec<Option<(u64, Arc<[Value]>)>>,
-    /// The `#` of each set and the tag of each tagged collection, by address. It is recorded only
-    /// for an export. The entry holds the value so that its address is not reused.
+    /// The text before the opening bracket of each set (`#`) and tagged collection (the tag), keyed
+    /// by the collection's address. It is recorded only when converting to EDN. Each entry also
+    /// holds the collection, so that its address is not reused.
     prefixes: Option<HashMap<usize, (Value, String), FxBuildHasher>>,
     /// The items of the collections that are being read, innermost last.
     pub(super) items: Vec<Value>,
-    /// The number of atoms and strings that were renamed.
+    /// The number of atoms and strings that were renamed to keep them distinct from another value
+    /// with the same text.
     pub(super) renamed: u64,
     /// Whether any number is not a 64-bit integer.
     pub(super) has_decimals: bool,
@@ -75,7 +78,8 @@ impl Pool {
         }
     }
 
-    /// Returns the atom with this spelling. It is called `name` unless another value has that name.
+    /// Returns the value for the atom (such as a keyword or symbol) with this source spelling. The
+    /// value's text is `name`, unless a different atom or string already uses that text.
     pub(super) fn atom(&mut self, spelling: &str, name: &str) -> Value {
         if let Some(name) = self.names.get(spelling) {
             return Value::Text(name.clone());
@@ -119,7 +123,7 @@ impl Pool {
         Value::Text(new)
     }
 
-    /// Makes a list of the [items](Pool::items) from index `from` on, and removes them.
+    /// Removes the elements of [`Pool::items`] from index `from` on, and returns them as a list.
     pub(super) fn list(&mut self, from: usize) -> Value {
         if self.prefixes.is_some() {
             return Value::List(self.items.drain(from..).collect());
@@ -163,8 +167,8 @@ impl Pool {
         self.spellings.get(name).map(|spelling| &**spelling)
     }
 
-    /// Checks whether a string equals the name of an atom. If so, it assigns new names, and the
-    /// text must be read again.
+    /// Renames the atoms if any of them has the same text as a string in the history. Returns
+    /// `true` in that case, and the caller must then parse the text again.
     pub(super) fn separate_strings(&mut self) -> bool {
         let names: HashSet<u64, FxBuildHasher> = self
             .spellings

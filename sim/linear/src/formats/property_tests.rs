@@ -201,7 +201,8 @@ fn round_trips(seeds: u64) {
     }
 }
 
-/// Returns, for each input and result, the index of the first one that equals it.
+/// Returns, for each input and result in the history, the index of the first input or result that
+/// is equal to it.
 fn equalities(history: &RawHistory) -> Vec<Option<usize>> {
     let results = history
         .calls

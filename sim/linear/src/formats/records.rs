@@ -8,7 +8,8 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// Records in file order. Unlike events, they are ordered by their times.
+/// Porcupine's operation records, stored in file order. Unlike for events, their real-time order
+/// comes from their timestamps.
 #[derive(Default)]
 pub(super) struct Records {
     calls: Vec<RawCall>,

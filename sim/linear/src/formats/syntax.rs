@@ -24,13 +24,13 @@ pub(super) struct Reader<'t, 'p> {
     pub(super) pool: &'p mut Pool,
 }
 
-/// The role of a byte outside strings.
+/// The lexical class of a byte that is not inside a string.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Class {
     Blank,
     /// A bracket, a quote or a semicolon, which ends a token.
     Delimiter,
-    /// Any other visible ASCII character.
+    /// A visible ASCII character that is not a delimiter or whitespace.
     Visible,
     /// A control character, or a byte of a multi-byte character.
     Other,
@@ -145,7 +145,8 @@ impl<'t, 'p> Reader<'t, 'p> {
         &self.text[start..self.at]
     }
 
-    /// Skips visible ASCII, and returns whether the token continues with another kind of byte.
+    /// Advances past the visible ASCII characters of a token. Returns whether the token continues
+    /// with a control character or a non-ASCII byte.
     #[inline]
     fn skip_visible(&mut self) -> bool {
         self.skip_class(Class::Visible)
@@ -264,8 +265,8 @@ impl<'t, 'p> Reader<'t, 'p> {
         Ok(())
     }
 
-    /// Reads one entry of a JSON object. JSON keys are always strings, so a key that spells an
-    /// integer canonically becomes that integer.
+    /// Reads one entry of a JSON object. JSON keys are always strings, so a key that is an integer
+    /// in canonical form, such as `"12"`, is converted to that integer.
     fn push_json_entry(&mut self) -> Result<(), Error> {
         let key = self.json_key()?;
         let key = key
@@ -385,8 +386,9 @@ impl<'t, 'p> Reader<'t, 'p> {
         }
     }
 
-    /// Returns the text from `start` on, unless it has an invisible character that would make it
-    /// differ from what it looks like.
+    /// Returns the token from byte offset `start` to the current position. Fails if the token has
+    /// an invisible character, which would make it differ from a token that looks the same, or
+    /// bytes that were not UTF-8.
     fn check_token(&self, start: usize) -> Result<&'t str, Error> {
         let token = &self.text[start..self.at];
         match token

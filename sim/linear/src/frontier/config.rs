@@ -1,4 +1,5 @@
-//! Configurations, and sets of them from which dominated ones are removed.
+//! The configurations of the general search, and sets of configurations that drop the redundant
+//! (dominated) ones.
 
 use crate::bits::{Bits, CountsTable};
 use hashbrown::HashMap;
@@ -10,14 +11,15 @@ pub(super) type FxMap<K, V> = HashMap<K, V, FxBuildHasher>;
 /// register with few distinct values.
 pub(super) const CACHED_STATES: usize = 14;
 
-/// The result of one way to linearize the history so far.
+/// A configuration: the model state and the linearized calls that result from one way to linearize
+/// the history so far.
 #[derive(Clone, Debug)]
 pub(super) struct Config {
     pub(super) state: u32,
-    /// The slots of the open calls that have been linearized.
+    /// The open calls that have been linearized, as one bit for each call's slot.
     pub(super) done: Bits,
-    /// The slots of the open calls that may count either as overwritten unobserved or as not yet
-    /// linearized.
+    /// The slots of the open writes that may have been overwritten before any read observed them.
+    /// Each can count as linearized or not, whichever is needed later.
     pub(super) free: Bits,
     /// The number of linearized calls in each class of indeterminate calls, as an ID in
     /// `CountsTable`.
@@ -31,13 +33,14 @@ pub(super) struct Config {
 /// The value of `Config::state` that marks a dominated configuration.
 pub(super) const DOMINATED: u32 = u32::MAX;
 
-/// A set of configurations in which none dominates another.
+/// A set of configurations in which none dominates another (allows all of its continuations).
 pub(super) struct ConfigSet {
     pub(super) all: Vec<Config>,
-    /// For each of the first `CACHED_STATES` states, the index of its latest configuration.
+    /// For each of the first `CACHED_STATES` states, the index of the configuration most recently
+    /// added with that state.
     pub(super) last: [u32; CACHED_STATES],
-    /// The index of the latest configuration for each other state. It is built only once the set is
-    /// large.
+    /// For each state beyond the first `CACHED_STATES`, the index of the configuration most
+    /// recently added with that state. This map is built only once the set is large.
     pub(super) by_state: FxMap<u32, u32>,
 }
 
@@ -63,7 +66,8 @@ impl ConfigSet {
         self.by_state.clear();
     }
 
-    /// Inserts `config` unless a member dominates it, and marks the members that it dominates.
+    /// Inserts `config` unless a configuration in the set dominates it, and marks the
+    /// configurations that `config` dominates.
     pub(super) fn insert(&mut self, config: Config, observers: &Bits, used: &CountsTable) {
         let state = config.state as usize;
         if state >= CACHED_STATES && self.all.len() < SCAN_MAX {
@@ -152,7 +156,8 @@ impl ConfigSet {
     }
 }
 
-/// Returns whether `a` allows every continuation that `b` does. Both must have the same state.
+/// Returns whether `a` makes `b` redundant: every way to linearize the remaining calls from `b`
+/// also works from `a`. Both must have the same state.
 #[inline(always)]
 pub(super) fn dominates(a: &Config, b: &Config, observers: &Bits, used: &CountsTable) -> bool {
     // The first word usually settles it.

@@ -14,7 +14,8 @@ use crate::{
 };
 use std::cell::Cell;
 
-/// A search strategy. The two approximate ones can each prove only one of the two verdicts.
+/// A search strategy. `Beam` and `Relaxed` are approximate: `Beam` can only prove a history
+/// linearizable, and `Relaxed` can only prove it not linearizable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Strategy {
     /// Explores every possible configuration.
@@ -61,10 +62,11 @@ pub(crate) struct Engine<M: Model> {
     pub(super) observers: Bits,
     /// The slots of the calls that overwrite the state.
     pub(super) overwriters: Bits,
-    /// For each of the first 64 slots, the slots of the equivalent overwriting calls that return
-    /// earlier.
+    /// For each of the first 64 slots, the mask of the overwriting calls that have the same input
+    /// and output as its call and return earlier.
     pub(super) returns_earlier: [u64; 64],
-    /// For each cached state, the slots below 64 whose legality is known.
+    /// For each cached state, the mask of the slots below 64 for which `legal` records whether the
+    /// call is legal in that state.
     pub(super) legality_known: [u64; CACHED_STATES],
     /// For each cached state, the slots below 64 whose calls are known to be legal.
     pub(super) legal: [u64; CACHED_STATES],
@@ -74,19 +76,22 @@ pub(crate) struct Engine<M: Model> {
     pub(super) class_of: Vec<u32>,
     /// The lookahead tables, if the model prunes states.
     pub(super) lookahead: Option<Lookahead>,
-    /// The states that one indeterminate overwrite can reach from the configuration being expanded.
+    /// The states that can be reached from the configuration being expanded by linearizing one
+    /// indeterminate overwriting call.
     pub(super) overwrite_targets: Vec<u32>,
     /// The classes of indeterminate calls that overwrite the state.
     pub(super) overwriting_classes: Vec<usize>,
     /// The slots of the calls that are illegal in some states.
     pub(super) constrained: Bits,
-    /// Whether all calls that are illegal in some states have been invoked.
+    /// Whether every call that can be illegal in some state has already been invoked.
     pub(super) all_constraints_invoked: bool,
-    /// Whether the first configuration is certain to extend to a full linearization.
+    /// Whether the first configuration of the frontier is certain to extend to a linearization of
+    /// the whole history.
     pub(super) will_succeed: bool,
     pub(super) trace: Trace,
     pub(super) strategy: Strategy,
-    /// The last call to return among those whose responses pruned a state, or `NO_INDEX`.
+    /// Of the calls whose responses were used to prune a state, the one that returns last, or
+    /// `NO_INDEX` if there is none.
     pub(super) last_pruning_call: Cell<u32>,
     pub(super) event: usize,
     pub(super) visits: u64,

@@ -11,12 +11,12 @@ use crate::{
 };
 
 impl<M: Model> Engine<M> {
-    /// Returns the configuration after linearizing `call`, or `None` if that is illegal, leads to a
-    /// dead end or is useless.
+    /// Returns the configuration after linearizing `call`, or `None` if the call is illegal, leads
+    /// to a dead end or need not be tried.
     ///
-    /// An indeterminate or overwriting call is useless unless some non-overwriting call can follow
-    /// it. `indeterminate` lists the indeterminate calls that could. It is `None` for the call that
-    /// is returning, which is never useless.
+    /// An indeterminate or overwriting call need not be tried unless some non-overwriting call can
+    /// follow it. `indeterminate` lists the indeterminate calls that are candidates to follow it.
+    /// Pass `None` for the call that is returning, which must always be tried.
     pub(super) fn linearize(
         &mut self,
         context: Context<'_, M>,
@@ -98,8 +98,9 @@ impl<M: Model> Engine<M> {
         })
     }
 
-    /// Returns whether an overwrite now would make another open overwrite free, that is, possibly
-    /// overwritten without being observed.
+    /// Returns whether `config` has an open overwriting call that is in neither `done` nor `free`.
+    /// Linearizing another overwrite would add that call to `free`, because it may have taken
+    /// effect just before, unobserved.
     pub(super) fn would_hide_overwrite(&self, config: &Config) -> bool {
         (0..self.overwriters.words())
             .any(|w| self.overwriters.word(w) & !config.done.word(w) & !config.free.word(w) != 0)
@@ -183,8 +184,8 @@ impl<M: Model> Engine<M> {
         }
     }
 
-    /// Returns whether `state` is a dead end: the response of an open or upcoming read is
-    /// unreachable from it, and no overwrite before that read returns can change that.
+    /// Returns whether `state` is a dead end: an open or upcoming read returned a value that cannot
+    /// be reached from `state`, and no overwriting call can take effect before that read returns.
     pub(super) fn is_dead_end(
         &self,
         context: Context<'_, M>,

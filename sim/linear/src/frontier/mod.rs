@@ -103,8 +103,8 @@ pub(crate) fn decide_with<M: Model>(
     )
 }
 
-/// Like [`decide`], but accepts a linearization that starts in any of `states`, and does not return
-/// it.
+/// Like [`decide`], but the history may start in any of `states`, and the decision does not include
+/// a linearization.
 pub fn decide_from<M: Model>(
     model: &M,
     states: &[M::State],
@@ -190,7 +190,7 @@ pub(crate) fn visit_returns<M: Model>(
     );
 }
 
-/// The largest frontier whose states are passed to `on_return`.
+/// The maximum number of configurations in a frontier whose states are passed to `on_return`.
 const REPORTED_FRONTIER_MAX: usize = 1 << 10;
 
 /// Runs the search. `order` requests a linearization, and `lookahead` enables the pruning of dead

@@ -164,8 +164,8 @@ impl<M: Model> Engine<M> {
         Ok(())
     }
 
-    /// Processes a return once success is certain. All remaining calls are legal in every state, so
-    /// this only extends the linearization.
+    /// Processes a return after the history is already known to be linearizable. All remaining
+    /// calls are legal in every state, so this only extends the linearization.
     pub(super) fn process_return_unchecked(&mut self, context: Context<'_, M>, call: u32) {
         if !self.trace.is_enabled() {
             return;

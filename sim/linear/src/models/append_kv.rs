@@ -242,7 +242,8 @@ impl Model for AppendKv {
     forward_old_hints!(nature, hopeless, outright, goes_with);
 }
 
-/// The number of bytes before the point of interest that a message quotes.
+/// The number of bytes of context that a message quotes before the offset at which a string is
+/// wrong.
 const EXCERPT_BYTES: usize = 24;
 
 /// Returns an excerpt of `text` around the byte offset `at`.

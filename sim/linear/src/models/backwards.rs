@@ -19,7 +19,8 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of calls before the failing return to search.
+/// The maximum number of calls, counted back from the failing return, that the backward search
+/// considers.
 const CALLS_MAX: usize = 512;
 
 type Registers = BTreeMap<Value, Value>;
@@ -29,7 +30,8 @@ type Registers = BTreeMap<Value, Value>;
 enum ReversedOp {
     /// The steps of a transaction, last step first.
     Steps(Vec<Step>),
-    /// The invocation of an indeterminate write, which cannot take effect any earlier.
+    /// The invocation of an indeterminate write. Once the backward search passes this point, that
+    /// write can no longer be applied.
     Expires,
     /// The start of the history, where the requirements must match the initial state.
     Start,
@@ -42,8 +44,8 @@ struct Backwards {
     forward: MultiRegister,
 }
 
-/// The values that the registers must hold, and the number of indeterminate writes that have been
-/// invoked at this point.
+/// The state of the backward search: the values that the registers must hold for the later reads to
+/// be legal, and the number of indeterminate writes invoked before this point.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Requirements {
     values: Registers,
@@ -120,7 +122,7 @@ impl Model for Backwards {
     }
 
     fn show_call(&self, _: &ReversedOp, _: Option<&()>) -> String {
-        unreachable!("explanations of the backward search show only states")
+        unreachable!("the backward search formats only states, never calls")
     }
 }
 
@@ -176,8 +178,9 @@ pub(super) fn refute_prefix(
     })
 }
 
-/// Returns an explanation if the `kept` calls are not linearizable when all others are treated as
-/// indeterminate. With `from_start`, the initial state is checked too.
+/// Returns an explanation if the `kept` calls are not linearizable when all other calls are treated
+/// as indeterminate. If `from_start` is true, the required values must also match the initial
+/// state.
 fn refute_subset(
     model: &MultiRegister,
     all: &[&CallOf<MultiRegister>],

@@ -398,6 +398,6 @@ fn initial_states(
     Ok(Ok(states))
 }
 
-/// The number of initial states is exponential in the number of transfers that may precede the
-/// first read.
+/// The maximum number of transfers that may precede the first read when the initial balances are
+/// not given. The number of possible initial states is exponential in it.
 const EARLY_TRANSFERS_MAX: usize = 10;

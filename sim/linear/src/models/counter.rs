@@ -71,7 +71,8 @@ impl Model for Counter {
     forward_old_hints!(may_lose_hope, nature, outright);
 }
 
-/// The model `counter`: its sum may leave the 64-bit range and return to it.
+/// The implementation of the model `counter`. Unlike in [`Counter`], the value may temporarily
+/// exceed the 64-bit range.
 struct Unbounded(i64);
 
 impl Model for Unbounded {
@@ -104,8 +105,8 @@ impl Model for Unbounded {
         }
     }
 
-    /// Finds a read outside the bounds given by the additions that must have, and may have, taken
-    /// effect by then.
+    /// Finds a read whose result is out of bounds. The bounds follow from the additions that must
+    /// have taken effect before the read, and those that may have.
     fn refute(&self, calls: &[CallOf<Self>]) -> Option<Refutation> {
         let added = |call: &CallOf<Self>| {
             if let CounterOp::Add(n) = call.input {

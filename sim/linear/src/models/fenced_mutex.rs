@@ -86,7 +86,7 @@ pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<MutexOp, Option<i
     let token = match (&input, &call.end) {
         (MutexOp::Acquire(_), RawOutcome::Ok(Some(Value::Int(token)))) => Some(*token),
         (MutexOp::Acquire(_), RawOutcome::Ok(Some(other))) if *other != Value::Nil => {
-            return bad_output(call, "a whole number, the token");
+            return bad_output(call, "an integer fencing token");
         }
         _ => None,
     };

@@ -132,7 +132,8 @@ pub static MODELS: &[NamedModel] = &[
         name: "set-full",
         about: "A set with add and read whose reads may lag, as Jepsen's set-full without \
                 :linearizable?. Invalid if the final read lacks an element that was acknowledged \
-                or read before, or if a read has duplicates. Unknown if it confirms no element",
+                or read before, or if a read has duplicates. Unknown if the final read confirms \
+                no element",
         initial: false,
         judge: set_full::check_raw,
     },
@@ -257,8 +258,8 @@ pub static MODELS: &[NamedModel] = &[
     },
     NamedModel {
         name: "semaphore",
-        about: "Permits with acquire and release by any process. --initial gives their number. \
-                All start free",
+        about: "A semaphore with acquire and release by any process. --initial sets the number of \
+                permits. All permits start free",
         initial: true,
         judge: semaphore::check_raw,
     },

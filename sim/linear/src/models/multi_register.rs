@@ -34,11 +34,14 @@ pub struct MultiRegister {
     only: Option<BTreeSet<Value>>,
 }
 
-/// Registers that start empty. `MultiRegister` was a unit struct in release 1657bdb, and this keeps
-/// such expressions compiling. It is not marked deprecated because the warning would also hit every
-/// import of the type.
+/// A [`MultiRegister`](struct@MultiRegister) whose registers start empty. The type was a unit
+/// struct in release 1657bdb, and this constant keeps code that uses it as a value compiling. It is
+/// not marked deprecated, because the warning would also apply to every import of the type.
 #[doc(hidden)]
-#[allow(non_upper_case_globals, reason = "it stands in for a unit struct")]
+#[allow(
+    non_upper_case_globals,
+    reason = "this constant replaces a unit struct"
+)]
 pub const MultiRegister: MultiRegister = MultiRegister {
     initial: InitialState::Default,
     only: None,

@@ -54,7 +54,8 @@ impl Model for Mutex {
         }
     }
 
-    /// Removing all calls of one process leaves the calls of the others legal.
+    /// Returns whether both calls belong to the same process. Removing all calls of one process
+    /// leaves the calls of the others legal.
     fn depends_on(
         &self,
         call: (&MutexOp, Option<&()>),

@@ -77,7 +77,8 @@ impl Model for PriorityQueue {
         super::Queue.parts(input, output)
     }
 
-    /// Any subset of the values behaves as a priority queue too.
+    /// Drops the calls on values outside `kept`. This is sound because any subset of the values
+    /// also behaves as a priority queue.
     fn restrict(
         &self,
         input: &QueueOp,

@@ -21,8 +21,8 @@ use std::{
 pub enum QueueOp {
     /// Adds a value at the back.
     Enqueue(Value),
-    /// An enqueue in a simplified history. It is legal only if the value ahead of it can be removed
-    /// first.
+    /// An enqueue in a simplified history. It is legal only if, according to the recorded removal
+    /// times, the value ahead of it in the queue can be dequeued before its own value.
     EnqueueBehind(Value, RemovalTimes),
     /// Removes the value at the front.
     Dequeue,
@@ -107,9 +107,10 @@ impl Model for Queue {
         })
     }
 
-    /// Any subset of the values behaves as a queue too. A dequeue without a response is kept,
-    /// because it may have taken one of them. The caller makes it indeterminate, since it may have
-    /// taken another value instead.
+    /// Drops the calls on values outside `kept`. This is sound because any subset of the values
+    /// also behaves as a queue. A dequeue without a response is retained, because it may have
+    /// removed a value in `kept`. The caller makes that dequeue indeterminate, since it may have
+    /// removed another value instead.
     fn restrict(
         &self,
         input: &QueueOp,

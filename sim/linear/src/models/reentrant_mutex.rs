@@ -46,7 +46,8 @@ impl Model for ReentrantMutex {
         }
     }
 
-    /// Removing all calls of one process leaves the calls of the others legal.
+    /// Returns whether both calls belong to the same process. Removing all calls of one process
+    /// leaves the calls of the others legal.
     fn depends_on(
         &self,
         call: (&MutexOp, Option<&()>),

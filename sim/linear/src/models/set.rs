@@ -135,10 +135,11 @@ impl Model for Set {
         }
     }
 
-    /// Finds members that are lost or are observed too early, if the history has no removes.
+    /// Finds set members that a read misses after they were added, or observes before they were
+    /// added. This applies only if the history has no removes.
     ///
-    /// Each member then appears exactly once: after its first add is invoked, and before any call
-    /// that adds or observes it returns.
+    /// In such a history, each member enters the set exactly once: after its first add is invoked,
+    /// and before any call that adds or observes it returns.
     fn suspects(&self, calls: &[CallOf<Self>]) -> Suspects {
         if calls
             .iter()

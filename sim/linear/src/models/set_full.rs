@@ -23,7 +23,8 @@ use std::collections::BTreeMap;
 struct Element<'h> {
     /// The element's latest add. Adding an element again restarts its tracking.
     add: &'h RawCall,
-    /// The first call whose completion made the element known.
+    /// The first call to complete that shows the element to be in the set: either its add, or a
+    /// read that contains it.
     known: Option<&'h RawCall>,
     /// The invocation position of the latest read that contains the element.
     present: Option<usize>,
@@ -46,7 +47,7 @@ impl<'h> Element<'h> {
 #[derive(Default)]
 struct Summary {
     stable: usize,
-    /// Elements that were read although no add can have inserted them.
+    /// The number of elements that were read although no add can have inserted them.
     unexpected: u64,
     violation: Option<Counterexample>,
 }
@@ -82,7 +83,7 @@ pub(super) fn check_raw(
         if summary.stable == 0 {
             let of = key.map_or(String::new(), |key| format!(" of key {key}"));
             judged.verdict = HistoryVerdict::Unknown(format!(
-                "no element{of} was lost, but no final read confirmed one either"
+                "no element{of} was lost, but no final read confirmed that any element is present"
             ));
         }
     }

@@ -17,8 +17,8 @@ use std::{collections::BTreeSet, sync::Arc};
 pub enum StackOp {
     /// Adds a value on top.
     Push(Value),
-    /// A push in a simplified history. It is legal only if its value can be popped before the one
-    /// below.
+    /// A push in a simplified history. It is legal only if, according to the recorded removal
+    /// times, its value can be popped before the value below it.
     PushOver(Value, RemovalTimes),
     /// Removes the top value.
     Pop,
@@ -84,7 +84,8 @@ impl Model for Stack {
         })
     }
 
-    /// Any subset of the values behaves as a stack too.
+    /// Drops the calls on values outside `kept`. This is sound because any subset of the values
+    /// also behaves as a stack.
     fn restrict(
         &self,
         input: &StackOp,

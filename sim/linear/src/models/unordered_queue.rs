@@ -19,8 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct UnorderedQueue;
 
 impl Model for UnorderedQueue {
-    /// The number of copies of each value, and the number of unidentified values among them that
-    /// dequeues without a response have removed.
+    /// The number of copies of each value, and the number of dequeues without a response. Each such
+    /// dequeue removed one of those copies, but it is not known which.
     type State = (BTreeMap<Value, u64>, u64);
     type Input = QueueOp;
     /// The value that a dequeue returned, or `Nil` if the queue was empty.

@@ -1,4 +1,5 @@
-//! Explains an invalid history with a short dependency cycle of each of Adya's classes.
+//! Explains an invalid history by finding a short dependency cycle for each of Adya's anomaly
+//! classes, such as G0, G1c and G-single.
 
 use super::{
     dependencies,
@@ -14,20 +15,21 @@ use crate::{
 };
 use squall_collections::LookupSet;
 
-/// The number of nodes that the search for one class may visit, in addition to a few traversals of
-/// the graph.
+/// The number of nodes that the search for one class of cycles may visit, in addition to a few
+/// traversals of the graph.
 const VISITS_MAX: u64 = 4_000_000;
 
 /// The maximum number of calls that a message lists.
 const CALLS_MAX: usize = 24;
 
-/// A class of cycles.
+/// A class of dependency cycles that Adya defines as an anomaly, such as G0.
 struct Class {
-    /// The class's name with data dependencies only, with process order, and with real-time order.
+    /// The anomaly's three names: for a cycle of data dependencies only, for one that also uses
+    /// process order, and for one that also uses real-time order.
     names: [&'static str; 3],
     forbidden_from: Strength,
     wanted: CycleShape,
-    /// The least number of rw edges.
+    /// The minimum number of rw (anti-dependency) edges in a cycle of this class.
     anti_dependencies: usize,
 }
 
@@ -180,9 +182,9 @@ pub(super) fn classify(
     anomalies
 }
 
-/// Finds the first version chain that follows the one at `head` by process or real-time order
-/// alone. That gives a stale read its shortest explanation, whereas the solver may have reached the
-/// conflict through many other writes.
+/// Finds the earliest version chain of the same key that must follow the chain starting at `head`
+/// because of process or real-time order alone. This gives the shortest explanation of a stale
+/// read, whereas the solver may have reached the conflict through many other writes.
 fn first_overwrite(
     txns: &Txns<'_>,
     versions: &Versions,

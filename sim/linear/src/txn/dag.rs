@@ -10,10 +10,12 @@ use std::{
     collections::{BinaryHeap, VecDeque},
 };
 
-/// A node on a path, and the label of the edge that led to it: `NONE` for a fixed edge.
+/// A node on a path, and the label of the edge that led to it. The label is `NONE` for an edge that
+/// the graph was constructed with.
 pub(super) type Hop = (u32, u32);
 
-/// An edge that was added after construction, in the linked list of its source.
+/// An edge that was added after construction, stored in a linked list of the edges that leave the
+/// same node.
 struct Added {
     to: u32,
     label: u32,
@@ -21,29 +23,32 @@ struct Added {
 }
 
 pub(super) struct Dag {
-    /// The fixed edges, in compressed sparse rows.
+    /// For each node, the index in `targets` of its first outgoing edge (compressed sparse row
+    /// form). This covers only the edges that the graph was constructed with.
     starts: Vec<u32>,
     targets: Vec<u32>,
     first_added: Vec<u32>,
     added: Vec<Added>,
     pub(super) order: Vec<u32>,
     pub(super) position: Vec<u32>,
-    /// The number of the last search that reached each node, and the hop it came from.
+    /// For each node, the sequence number of the last search that reached it. `parents` holds the
+    /// hop by which that search reached it.
     reached: Vec<u32>,
     parents: Vec<Hop>,
     search: u32,
-    /// The nodes to visit next, and those that are one more added edge away.
+    /// The two queues of the path search: the nodes to visit next, and the nodes whose paths use
+    /// one more of the edges added after construction.
     queues: [VecDeque<(u32, Hop)>; 2],
     moved: Vec<u32>,
-    /// A count of elementary steps, for bounding the search.
+    /// The number of elementary steps performed so far, which the solver compares with its budget.
     pub(super) work: u64,
 }
 
 impl Dag {
-    /// Builds the graph, or returns the nodes of a cycle.
+    /// Builds the graph. If `edges` contain a cycle, returns the nodes of that cycle as the error.
     ///
-    /// The initial order places `eager` nodes as early as possible. The others follow the earliest
-    /// deadline of themselves and their descendants.
+    /// The initial topological order places `eager` nodes as early as possible. Each other node is
+    /// prioritized by the earliest of its own deadline and its descendants' deadlines.
     pub(super) fn new(
         edges: Vec<(u32, u32)>,
         mut deadlines: Vec<u32>,

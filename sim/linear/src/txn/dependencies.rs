@@ -16,7 +16,7 @@ use super::{
 };
 use squall_collections::Lookup;
 
-/// Emits every edge that `rules` takes into account.
+/// Passes to `sink` every dependency edge that is relevant under `rules`.
 pub(super) fn emit(txns: &Txns<'_>, versions: &Versions, rules: Rules, sink: &mut dyn Sink) {
     within_chains(versions, rules.strength, sink);
     after_initial_chains(txns, versions, rules.strength, sink);
@@ -80,8 +80,8 @@ fn within_chains(versions: &Versions, strength: Strength, sink: &mut dyn Sink) {
     }
 }
 
-/// Emits the edges that put the chain of a key's initial version before all other chains of that
-/// key.
+/// Emits the edges that order the version chain that starts with a key's initial value before all
+/// other version chains of that key.
 fn after_initial_chains(
     txns: &Txns<'_>,
     versions: &Versions,
@@ -163,7 +163,8 @@ pub(super) fn process_order(txns: &Txns<'_>, committed: &[bool], sink: &mut dyn 
     }
 }
 
-/// Routes real-time order through a timeline of hubs, which needs a linear number of edges.
+/// Emits the edges for real-time order. They pass through a chain of hubs (auxiliary nodes), so the
+/// number of edges is linear in the number of transactions.
 pub(super) fn realtime_order(txns: &Txns<'_>, includes: &dyn Fn(u32) -> bool, sink: &mut dyn Sink) {
     let mut invoked: Vec<u32> = (0..txns.len()).filter(|txn| includes(*txn)).collect();
     invoked.sort_by_key(|txn| txns.call(*txn).invoked);

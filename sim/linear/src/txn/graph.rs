@@ -1,8 +1,8 @@
 //! A dependency graph with labelled edges, and the search for short cycles in it.
 //!
-//! Some nodes are hubs, not transactions. When each of many transactions precedes each of many
-//! others, their edges pass through a hub, which keeps the graph small. Such an edge has the kind
-//! of its first half.
+//! Besides transactions, the graph has auxiliary nodes called *hubs*. When each of many
+//! transactions precedes each of many others, their edges pass through a hub, which keeps the graph
+//! small. A dependency that passes through a hub has the kind of the edge that enters the hub.
 
 use super::parse::NONE;
 use std::collections::VecDeque;
@@ -16,14 +16,15 @@ pub(super) enum Kind {
     Rw = 4,
     Process = 8,
     Realtime = 16,
-    /// An edge that leaves a hub.
+    /// An edge that leaves a hub (an auxiliary node). It continues the dependency that entered the
+    /// hub.
     Pass = 32,
 }
 
-/// A set of kinds.
+/// A set of dependency kinds, as a bit mask of [`Kind`] values.
 pub(super) type Mask = u8;
 
-/// The versions that cause an edge, or `NONE`.
+/// The two versions whose order causes a dependency edge. A field is `NONE` if no version applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct EdgeCause {
     pub(super) before: u32,
@@ -39,7 +40,7 @@ impl EdgeCause {
 
 /// Receives the edges of a graph. Hubs are numbered after the transactions.
 pub(super) trait Sink {
-    /// Creates a hub for edges of one kind.
+    /// Creates a hub (an auxiliary node) for edges of the given kind, and returns its node number.
     fn hub(&mut self, kind: Kind) -> u32;
 
     /// Adds an edge, unless it leads from a transaction to itself.
@@ -111,7 +112,7 @@ impl Builder {
     }
 }
 
-/// A graph in compressed sparse rows.
+/// A dependency graph, stored in compressed sparse row form.
 pub(super) struct Graph {
     transactions: u32,
     starts: Vec<u32>,
@@ -126,9 +127,9 @@ pub(super) type Cycle = Vec<(u32, Kind, EdgeCause)>;
 pub(super) struct CycleShape {
     /// The kind of the cycle's first edge.
     pub(super) first: Kind,
-    /// The kinds allowed for the other edges.
+    /// The dependency kinds allowed for the cycle's edges after the first.
     pub(super) rest: Mask,
-    /// Whether adjacent `Rw` edges are excluded.
+    /// Whether the cycle must not contain two consecutive `Rw` edges.
     pub(super) apart: bool,
 }
 
@@ -217,8 +218,8 @@ impl Graph {
         candidates
     }
 
-    /// Returns the shortest cycle of this shape that `accept` allows, among those found within
-    /// `budget` visits.
+    /// Returns the shortest cycle of the given shape that `accept` allows, among those found before
+    /// the search has visited `budget` nodes.
     pub(super) fn cycle(
         &self,
         wanted: CycleShape,
@@ -307,7 +308,8 @@ impl Graph {
         best
     }
 
-    /// Joins the halves of edges that pass through hubs.
+    /// Converts a path to a cycle of transactions, merging the edges into and out of each hub into
+    /// a single edge.
     fn joined(&self, steps: &[(u32, Edge)]) -> Cycle {
         let mut cycle: Cycle = vec![];
         for (node, edge) in steps {

@@ -9,11 +9,11 @@ use std::fmt;
 pub enum Level {
     /// Forbids write cycles (G0) and reads that no execution can produce.
     ReadUncommitted,
-    /// Also forbids aborted reads, intermediate reads and circular information flow (G1a, G1b,
-    /// G1c).
+    /// Like `ReadUncommitted`, but also forbids aborted reads, intermediate reads and circular
+    /// information flow (G1a, G1b, G1c).
     ReadCommitted,
-    /// Adya's PL-2.99. It differs from serializability only in predicate reads, which these
-    /// workloads do not have.
+    /// Repeatable read, Adya's level PL-2.99. It differs from serializability only in predicate
+    /// reads, which these workloads do not have.
     RepeatableRead,
     /// Each transaction reads from one snapshot, and concurrent transactions do not write the same
     /// key.
@@ -23,15 +23,16 @@ pub enum Level {
     StrongSessionSnapshotIsolation,
     /// Some serial order of the transactions produces every read.
     Serializable,
-    /// The serial order respects the order of each process. For single reads and writes, this is
-    /// sequential consistency.
+    /// Serializable in an order that respects the order of each process's transactions. For single
+    /// reads and writes, this is sequential consistency.
     StrongSessionSerializable,
-    /// The serial order respects real time.
+    /// Serializable in an order that respects real time.
     #[default]
     StrictSerializable,
 }
 
-/// The dependency cycles that are forbidden. Each variant includes the ones before it.
+/// The set of dependency cycles that an isolation level forbids. Each variant also forbids the
+/// cycles of the variants before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Strength {
     Uncommitted,
@@ -48,7 +49,7 @@ pub(super) enum Precedence {
     Realtime,
 }
 
-/// The rules of a level.
+/// The rules that an isolation level enforces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Rules {
     pub(super) strength: Strength,
@@ -56,7 +57,7 @@ pub(super) struct Rules {
 }
 
 impl Level {
-    /// Every level with its name. No level is listed after a stronger one.
+    /// Every level with its name, ordered so that a weaker level always precedes a stronger one.
     pub const ALL: &[(Level, &'static str)] = &[
         (Level::ReadUncommitted, "read-uncommitted"),
         (Level::ReadCommitted, "read-committed"),
@@ -130,7 +131,7 @@ impl fmt::Display for Level {
             Self::ALL
                 .iter()
                 .find(|(level, _)| level == self)
-                .expect("every level is listed")
+                .expect("`Level::ALL` lists every level")
                 .1,
         )
     }

@@ -176,7 +176,8 @@ fn check_within(
     Ok(judged(HistoryVerdict::Anomalies(anomalies)))
 }
 
-/// Turns an execution into a verdict, replaying it at the levels that define one.
+/// Returns the verdict for the execution that the search found. From snapshot isolation upwards,
+/// the execution is first replayed against the history, and the verdict is unknown if that fails.
 fn confirm(txns: &Txns<'_>, events: &[Event], rules: Rules, with_order: bool) -> HistoryVerdict {
     if rules.strength >= Strength::Snapshot
         && let Err(txn) = replay::replay(txns, events, rules)

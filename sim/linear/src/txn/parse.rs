@@ -52,7 +52,7 @@ impl Workload {
         }
     }
 
-    /// Splits a step into whether it writes, its key and its value.
+    /// Parses a transaction step into `(is_write, key, value)`.
     fn step(self, step: &Value) -> Option<(bool, &Value, &Value)> {
         let Value::List(words) = step else {
             return None;
@@ -70,7 +70,8 @@ impl Workload {
     }
 }
 
-/// A write, or a read whose result is known. Other reads constrain nothing and are dropped.
+/// A step of a transaction: a write, or a read whose result is known. Reads with an unknown result
+/// constrain nothing and are dropped.
 #[derive(Clone, Copy)]
 pub(super) struct Step<'h> {
     pub(super) key: u32,

@@ -17,7 +17,8 @@ const ELEMENTS_MAX: usize = 40;
 #[derive(Default)]
 pub(super) struct Findings {
     pub(super) anomalies: Vec<Anomaly>,
-    /// The number found beyond `EXAMPLES_MAX` of their kind.
+    /// The number of anomalies that were left out because `EXAMPLES_MAX` of their kind had already
+    /// been recorded.
     pub(super) omitted: u64,
 }
 
@@ -25,10 +26,12 @@ pub(super) struct Findings {
 #[derive(Clone, Copy)]
 struct Local<'h> {
     txn: u32,
-    /// The transaction's latest and final writes to the key, or `NONE`.
+    /// The transaction's most recent write to the key so far, or `NONE`. `last` is its final write
+    /// to the key.
     latest: u32,
     last: u32,
-    /// The result of the transaction's previous read of the key, and its latest write at that time.
+    /// The result of the transaction's previous read of the key, and the value of `latest` at the
+    /// time of that read.
     read: Option<(&'h Value, u32)>,
 }
 
@@ -47,7 +50,8 @@ struct Longest<'h> {
     writes: Vec<u32>,
     txn: u32,
     value: &'h Value,
-    /// Whether a read contradicted this order. That is reported once per key.
+    /// Whether another read has contradicted this order of appends. A contradiction is reported
+    /// only once per key.
     contradicted: bool,
 }
 
@@ -57,14 +61,14 @@ struct Resolver<'t, 'h> {
     versions: Versions,
     index: WriteIndex<'h>,
     findings: Findings,
-    /// The current transaction, and the first write that has not been executed yet.
+    /// The transaction being resolved. `cursor` is the index of the next write to process.
     txn: u32,
     cursor: u32,
     longest: Vec<Longest<'h>>,
-    /// The number of the list read that last contained each write.
+    /// For each write, the sequence number of the last list read whose result contained it.
     stamps: Vec<u32>,
     stamp: u32,
-    /// The committed writes in the current list.
+    /// The committed writes whose values occur in the list read that is being resolved.
     list: Vec<u32>,
 }
 
@@ -187,8 +191,8 @@ impl<'h> Resolver<'_, 'h> {
         self.findings.anomalies.push(Anomaly { kind, steps, calls });
     }
 
-    /// Reports a read of the current transaction. `other` is the other transaction involved, if
-    /// there is one.
+    /// Reports `read`, a read by the current transaction, as an anomaly and returns `None`. `other`
+    /// is the other transaction involved, if there is one.
     fn reject<T>(
         &mut self,
         kind: &'static str,
@@ -235,7 +239,9 @@ impl<'h> Resolver<'_, 'h> {
         Some(id)
     }
 
-    /// Returns `version` unless it is an intermediate state of another transaction.
+    /// Returns `version`, unless another transaction wrote it and then overwrote it. From read
+    /// committed upwards, such a read is reported as an intermediate read (G1b) and the result is
+    /// `None`.
     fn unless_intermediate(&mut self, read: &Step<'h>, version: u32) -> Option<u32> {
         match self.versions.writes.get(version as usize).copied() {
             Some(write)
@@ -368,7 +374,8 @@ impl<'h> Resolver<'_, 'h> {
             .is_none_or(|(previous, _)| elements(previous) == Some(list))
     }
 
-    /// Chains the appends of each key in the order of its longest list.
+    /// Links the appends to each key into a version chain, in the order of the longest list read
+    /// from that key.
     fn link_lists(&mut self) {
         for (key, longest) in (0..).zip(std::mem::take(&mut self.longest)) {
             let mut version = self.versions.initial(key);
@@ -390,8 +397,8 @@ impl<'h> Resolver<'_, 'h> {
         }
     }
 
-    /// Links each version to the write of the transaction that read it and then wrote the key. Two
-    /// such transactions for one version are a lost update.
+    /// If a transaction read a version and then wrote the same key, records that write as the
+    /// version's successor. Reports a lost update if two transactions did so for the same version.
     fn link_updates(&mut self) {
         let reads = std::mem::take(&mut self.versions.reads);
         let updates = || reads.iter().filter(|read| read.update != NONE);

@@ -14,7 +14,7 @@ use squall_collections::Lookup;
 struct Stored<'h> {
     /// The elements of a list, or the one value of a register.
     values: Vec<&'h Value>,
-    /// The time of the last commit that wrote the key.
+    /// The number of the event, counted from 1, at which the last writer of the key committed.
     written: u32,
 }
 
@@ -86,7 +86,8 @@ fn reads_match<'h>(txns: &Txns<'h>, txn: u32, store: &[Stored<'h>]) -> bool {
     })
 }
 
-/// Finds a transaction that starts before an acknowledged earlier one of its process commits.
+/// Finds a transaction that violates process order: it starts in the execution before an earlier,
+/// acknowledged transaction of the same process commits.
 fn against_process_order(txns: &Txns<'_>, times: &[(u32, u32)]) -> Option<u32> {
     let mut latest = Lookup::default();
     (0..txns.len()).find(|txn| {
@@ -100,7 +101,8 @@ fn against_process_order(txns: &Txns<'_>, times: &[(u32, u32)]) -> Option<u32> {
     })
 }
 
-/// Finds a transaction that commits after the start of one that was invoked after its completion.
+/// Finds a transaction that violates real-time order: it completed before another one was invoked,
+/// but in the execution it commits after that one starts.
 fn against_real_time(txns: &Txns<'_>, events: &[Event]) -> Option<u32> {
     let mut invoked = 0;
     events.iter().find_map(|event| match *event {

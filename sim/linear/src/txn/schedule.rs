@@ -16,17 +16,17 @@ use super::{
 };
 use crate::decision::Watchdog;
 
-/// A point in an execution.
+/// An event in an execution: the start or the commit of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Event {
     /// The transaction takes its snapshot and performs all its reads.
     Start(u32),
-    /// Its writes become visible.
+    /// The transaction commits, and its writes become visible.
     Commit(u32),
 }
 
-/// An order that the level does not require, but that most databases keep. Assuming it leaves the
-/// search far fewer choices.
+/// An ordering that the isolation level does not require, but that most databases provide. Assuming
+/// it leaves the search far fewer choices.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Assumption {
     /// Writers commit in real-time order, although snapshots may be stale.
@@ -34,7 +34,8 @@ enum Assumption {
     ProcessOrder,
 }
 
-/// Collects edges between transactions as edges between nodes.
+/// A sink that converts dependencies between transactions to edges between their start and commit
+/// nodes.
 struct Edges {
     txns: u32,
     /// The number of nodes per transaction.
@@ -77,7 +78,8 @@ impl Sink for Edges {
     }
 }
 
-/// Returns the default bounds: a fixed allowance for hard histories, plus a share for each step.
+/// Returns the solver's default budget: a fixed amount for hard histories, plus an amount
+/// proportional to the number of transaction steps.
 pub(super) fn budget(txns: &Txns<'_>) -> Budget {
     Budget {
         work: 200_000_000 + 1_000 * txns.steps.len() as u64,
@@ -85,8 +87,8 @@ pub(super) fn budget(txns: &Txns<'_>) -> Budget {
     }
 }
 
-/// Returns the events of an execution. In a [`Failure::Cycle`], nodes have been converted to
-/// transactions.
+/// Searches for an execution that satisfies the dependencies, and returns its events. A
+/// [`Failure::Cycle`] from this function lists transactions, not graph nodes.
 pub(super) fn find(
     txns: &Txns<'_>,
     versions: &Versions,
@@ -211,7 +213,8 @@ fn attempt(
     Ok(events)
 }
 
-/// Lists the chains whose order is open, sorted by key, and adds a hub after the readers of each.
+/// Returns the version chains whose relative order is not yet known, sorted by key. For each chain,
+/// adds a hub (an auxiliary node) that follows all readers of its last version.
 fn chains(versions: &Versions, edges: &mut Edges) -> Vec<Chain> {
     let mut chains = vec![];
     let mut ending_in = vec![NONE; versions.next.len()];

@@ -11,38 +11,41 @@
 use super::{dag::Dag, parse::NONE};
 use crate::decision::{Progress, Watchdog};
 
-/// The maximum number of nodes that a proof keeps for the explanation.
+/// The maximum number of graph nodes that a proof records as evidence for the explanation of an
+/// anomaly.
 const EVIDENCE_MAX: usize = 24;
 
-/// The watchdog is polled after this much work.
+/// The number of elementary graph steps (`Dag::work`) between two polls of the watchdog.
 const POLL_INTERVAL: u64 = 1 << 16;
 
-/// A chain of versions, as nodes of the graph.
+/// A chain of consecutive versions of one key, described by the graph nodes of its writers and
+/// readers.
 #[derive(Clone, Copy)]
 pub(super) struct Chain {
     pub(super) key: u32,
     /// The first version.
     pub(super) head: u32,
-    /// The start and the commit of the first writer. They are the same node at the serializable
-    /// levels.
+    /// The start node of the chain's first writer. `commit` is that writer's commit node, which is
+    /// the same node at the serializable levels.
     pub(super) start: u32,
     pub(super) commit: u32,
-    /// The commit of the last writer.
+    /// The commit node of the chain's last writer.
     pub(super) last: u32,
     /// A hub that follows every reader of the last version. Equal to `last` if there is no reader.
     pub(super) readers: u32,
 }
 
-/// Bounds of a search. They do not depend on time, so verdicts are reproducible.
+/// The limits on the solver's search. They do not depend on elapsed time, so verdicts are
+/// reproducible.
 #[derive(Clone, Copy)]
 pub(super) struct Budget {
     pub(super) work: u64,
     pub(super) choices: usize,
 }
 
-/// An order of two chains whose opposite is impossible.
+/// The inferred order of two version chains, for which the opposite order is impossible.
 pub(super) struct Inference {
-    /// The first versions of the two chains.
+    /// The first version of the earlier chain. `after` is the first version of the later chain.
     pub(super) before: u32,
     pub(super) after: u32,
     /// Nodes that rule out the opposite order.
@@ -51,7 +54,7 @@ pub(super) struct Inference {
 
 /// The reason why no order was found.
 pub(super) enum Failure {
-    /// These nodes form a cycle, given these inferences.
+    /// The `nodes` form a dependency cycle, which relies on the version orders in `inferences`.
     Cycle {
         nodes: Vec<u32>,
         inferences: Vec<Inference>,
@@ -62,10 +65,10 @@ pub(super) enum Failure {
     Stopped,
 }
 
-/// A refutation of one order of two chains.
+/// A proof that two version chains cannot be in a particular order.
 #[derive(Clone, Default)]
 struct Proof {
-    /// The guesses that the refutation depends on, in ascending order.
+    /// The indexes of the guessed choices that this proof depends on, in ascending order.
     guesses: Vec<u32>,
     evidence: Vec<u32>,
 }
@@ -85,15 +88,17 @@ impl Proof {
     }
 }
 
-/// The cycle that an order of two chains would close.
+/// The dependency cycle that would result from putting two version chains in a particular order.
 struct Conflict {
     proof: Proof,
     path: Vec<(u32, u32)>,
-    /// Whether the edge between the writers closes the cycle without the readers' edge.
+    /// Whether the edge from the earlier chain's last writer closes the cycle by itself, without
+    /// the edge from that chain's readers.
     between_writers: bool,
 }
 
-/// An order of two chains. Its index labels its edges.
+/// An order that the solver has chosen for two version chains. The edges that enforce it are
+/// labelled with the index of this choice.
 struct Choice {
     pair: (u32, u32),
     /// The refutation of the opposite order, or `None` for a guess.
@@ -105,7 +110,7 @@ struct Choice {
 struct Solver<'s> {
     dag: &'s mut Dag,
     chains: &'s [Chain],
-    /// Nodes from this one on are hubs.
+    /// The number of the first hub (auxiliary node). All lower node numbers belong to transactions.
     first_hub: u32,
     choices: Vec<Choice>,
     budget: Budget,
@@ -145,8 +150,8 @@ pub(super) fn solve<'s>(
 }
 
 impl Solver<'_> {
-    /// Returns the edges that put one chain before another: from its last writer, and from its last
-    /// readers.
+    /// Returns the two edges that order the chain `before` ahead of the chain `after`: one from the
+    /// last writer of `before`, and one from the readers of its last version.
     fn edges(&self, (before, after): (u32, u32)) -> [(u32, u32); 2] {
         let (before, after) = (&self.chains[before as usize], &self.chains[after as usize]);
         [(before.last, after.start), (before.readers, after.commit)]
@@ -158,8 +163,8 @@ impl Solver<'_> {
             .all(|(from, to)| self.dag.position[*from as usize] < self.dag.position[*to as usize])
     }
 
-    /// Returns twice the midpoint of the positions that a chain spans. Ordering two chains by their
-    /// midpoints moves nodes the least.
+    /// Returns twice the midpoint of the range that a chain spans in the topological order.
+    /// Ordering two chains by their midpoints requires the least movement of nodes.
     fn middle(&self, chain: u32) -> u64 {
         let (chain, position) = (&self.chains[chain as usize], |node: u32| {
             u64::from(self.dag.position[node as usize])
@@ -208,8 +213,8 @@ impl Solver<'_> {
         Ok(())
     }
 
-    /// Orders two chains, preferably as given. If neither order is possible, reverses an earlier
-    /// guess instead.
+    /// Orders two chains, trying the `preferred` order first. If neither order is possible,
+    /// reverses an earlier guess instead.
     fn separate(&mut self, preferred: (u32, u32)) -> Result<(), Failure> {
         let Err(first) = self.choose(preferred, None) else {
             return Ok(());
@@ -248,7 +253,8 @@ impl Solver<'_> {
         }
     }
 
-    /// Adds the edges of an order, as an inference if `proof` refutes its opposite.
+    /// Adds the edges that put the chains of `pair` in that order. The choice is recorded as an
+    /// inference if `proof` rules out the opposite order, and as a guess otherwise.
     fn choose(&mut self, pair: (u32, u32), proof: Option<&Proof>) -> Result<(), Conflict> {
         let label = self.choices.len() as u32;
         let [writers, readers] = self.edges(pair);
@@ -303,7 +309,8 @@ impl Solver<'_> {
         }
     }
 
-    /// Describes the cycle that `pair` closes although `proof` refutes its opposite.
+    /// Builds the failure for two chains that cannot be ordered either way: the order `pair` closes
+    /// the cycle in `conflict`, and `proof` rules out the opposite order.
     fn refutation(&self, pair: (u32, u32), proof: Proof, conflict: &Conflict) -> Failure {
         let inference = |(before, after): (u32, u32), evidence| Inference {
             before: self.chains[before as usize].head,
@@ -321,7 +328,7 @@ impl Solver<'_> {
                 choice
                     .proof
                     .as_ref()
-                    .expect("the path has no guess")
+                    .expect("every choice on the cycle has a proof")
                     .evidence
                     .clone(),
             ));

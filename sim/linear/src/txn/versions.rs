@@ -24,11 +24,12 @@ pub(super) struct Write {
 pub(super) struct Read {
     pub(super) txn: u32,
     pub(super) version: u32,
-    /// The reader's final write to the key if it comes after the read, or `NONE`.
+    /// The reading transaction's final write to the same key, if that write comes after this read.
+    /// Otherwise `NONE`.
     pub(super) update: u32,
 }
 
-/// Finds the write of a value to a key.
+/// A map from a key and a value to the index of the write that wrote that value to the key.
 pub(super) type WriteIndex<'h> = Lookup<(u32, &'h Value), u32>;
 
 pub(super) struct Versions {
@@ -38,13 +39,14 @@ pub(super) struct Versions {
     pub(super) next: Vec<u32>,
     /// Whether each write is the successor of some version.
     linked: Vec<bool>,
-    /// Whether each transaction was acknowledged or observed. The others can be assumed to have
-    /// aborted.
+    /// For each transaction, whether it was acknowledged or one of its writes was read. The other
+    /// transactions can be assumed to have aborted.
     pub(super) committed: Vec<bool>,
 }
 
 impl Versions {
-    /// Collects the writes. Fails if a value does not identify its write.
+    /// Collects the writes of all transactions. Fails if a value is written to the same key twice,
+    /// or if nil is written, because a read could then not identify its write.
     pub(super) fn new<'h>(txns: &Txns<'h>) -> Result<(Versions, WriteIndex<'h>), UnsupportedCall> {
         let mut writes: Vec<Write> =
             Vec::with_capacity(txns.steps.iter().filter(|step| step.writes).count());
@@ -130,8 +132,8 @@ impl Versions {
             .map_or(&Value::Nil, |write| txns.steps[write.step as usize].value)
     }
 
-    /// Records that `write` immediately follows `version`, unless either already has such a
-    /// neighbour.
+    /// Records that `write` immediately follows `version`. Does nothing if `version` already has a
+    /// successor or `write` already has a predecessor.
     pub(super) fn link(&mut self, version: u32, write: u32) {
         if self.next[version as usize] == NONE && !self.linked[write as usize] {
             self.next[version as usize] = write;

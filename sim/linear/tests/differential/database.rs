@@ -4,7 +4,8 @@ use super::random::{Corruption, Rng};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// A key and the result: a list, or at most one value for a register.
+    /// A read of a key, with its result: the elements of a list, or at most one value for a
+    /// register.
     Read(usize, Vec<usize>),
     Write(usize, usize),
 }
@@ -42,8 +43,8 @@ impl Txn {
 pub enum Engine {
     /// Each transaction runs at one instant.
     Strict,
-    /// Transactions read from a snapshot that may be stale but includes their session. Writers
-    /// validate their reads at commit.
+    /// Transactions read from a snapshot that may be stale but includes the earlier transactions of
+    /// the same client. A transaction that writes validates its reads when it commits.
     Serializable,
     /// Transactions read from snapshots as in `Serializable`, but only write conflicts abort.
     Snapshot,
@@ -58,7 +59,8 @@ pub struct Config {
     /// The number of keys in use at a time. A key is retired after `writes_per_key` writes.
     pub keys: usize,
     pub writes_per_key: usize,
-    /// One in this many transactions times out. Its process is reused, and it may commit later.
+    /// On average, one in this many transactions times out. Such a transaction may still commit
+    /// later, and its process is reused.
     pub unknown_one_in: usize,
 }
 
@@ -144,7 +146,8 @@ impl History {
         history
     }
 
-    /// Runs a transaction. Returns the latest commit that it read or made, or `None` if it aborts.
+    /// Runs a transaction. Returns the number of the latest commit that it read from or created, or
+    /// `None` if it aborts.
     fn execute(
         &mut self,
         txn: usize,

@@ -53,8 +53,8 @@ fn extend<'h>(history: &History, level: &str, order: &mut Vec<&'h Txn>, left: &[
     })
 }
 
-/// Checks the rules from snapshot isolation upwards: `txn` must read from a prefix of the commit
-/// order.
+/// Returns whether `txn` may commit next under snapshot isolation or a stronger level, where it
+/// must read from a prefix of the commit order.
 fn may_commit(history: &History, level: &str, order: &[&Txn], txn: &Txn, left: &[&Txn]) -> bool {
     if level.starts_with("read-") {
         return true;
@@ -114,8 +114,8 @@ fn reads(txn: &Txn) -> impl Iterator<Item = (usize, &Vec<usize>, Vec<usize>)> {
         })
 }
 
-/// Checks the rules of read uncommitted and read committed, under which a read may return any
-/// version of the complete order.
+/// Returns whether a complete commit order satisfies read uncommitted or read committed, under
+/// which a read may return any version that the order produces.
 fn is_complete(history: &History, level: &str, order: &[&Txn]) -> bool {
     let legal = |at: usize, key: usize, result: &[usize], own: &[usize]| {
         let writer = |value: &usize| {

@@ -131,8 +131,9 @@ fn check(history: &History, level: Level) -> HistoryVerdict {
     .verdict
 }
 
-/// Returns the verdicts before and after the corruption. Few corrupted lists are valid, so the
-/// original is compared too.
+/// Generates a history and a corrupted copy, compares the checker with brute force on both, and
+/// returns the two verdicts. The original is included because few corrupted list histories are
+/// valid.
 fn compare_transactions(workload: Workload, level: Level, rng: &mut Rng) -> Vec<Option<bool>> {
     let name = level.to_string();
     let (history, original) = loop {

@@ -4,7 +4,7 @@
 use super::random::{Corruption, Rng};
 use std::collections::BTreeMap;
 
-/// Every state and every response is a list of numbers.
+/// A list of numbers, which represents every state and every response in these tests.
 type Numbers = Vec<i128>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -12,12 +12,12 @@ struct Op {
     process: usize,
     name: &'static str,
     args: [i128; 2],
-    /// `None` if the operation failed.
+    /// The operation's response, or `None` if it failed.
     response: Option<Numbers>,
     unknown: bool,
     invoked: usize,
     completed: usize,
-    /// The index of the state in which it ran.
+    /// The index of the object state in which the operation was executed.
     ran_in: usize,
 }
 
@@ -189,7 +189,7 @@ impl History {
         ))
     }
 
-    /// Tries to change one response. For a lock, that grants or denies a request wrongly. Returns
+    /// Tries to corrupt one response. For a lock, this wrongly grants or denies a request. Returns
     /// whether the history changed.
     pub fn corrupt(&mut self, corruption: Corruption, rng: &mut Rng) -> bool {
         let (at, other) = (rng.below(self.ops.len()), rng.below(self.ops.len()));
@@ -279,7 +279,8 @@ impl History {
             })
     }
 
-    /// Follows each element through the events, as Jepsen's documentation describes.
+    /// Returns the expected `set-full` verdict, by tracking each element through the events as
+    /// Jepsen's documentation describes.
     fn set_full(&self) -> Option<bool> {
         // For each element: the time it became known, and the latest invocations of reads with and
         // without it. Times start at 1.

@@ -34,9 +34,9 @@ pub enum Corruption {
     Reorder,
     /// Repeats an element of a result, or the result of another read.
     Duplicate,
-    /// Returns a later state.
+    /// Makes a read return a state from later in the history.
     Future,
-    /// Returns an earlier state.
+    /// Makes a read return a state from earlier in the history.
     Stale,
 }
 
