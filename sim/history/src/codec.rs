@@ -26,8 +26,8 @@ struct Header {
 pub struct Codec {
     /// Parses one line into an entry.
     pub(crate) parse_entry: fn(&str) -> serde_json::Result<Entry>,
-    /// Pairs of a message substring and a failure code, for histories from before
-    /// [`crate::Failure`] had a code.
+    /// Pairs of a message substring and a failure code. They assign codes to the failures in old
+    /// histories, which recorded only a message.
     pub(crate) legacy_codes: &'static [(&'static str, &'static str)],
 }
 
@@ -84,10 +84,11 @@ pub enum ReadError {
         line: usize,
         /// The repeated operation.
         op: OpId,
-        /// The repeated step: `was invoked` or `completed`.
+        /// The step that occurred twice, as the error message words it: `was invoked` or
+        /// `completed`.
         what: &'static str,
     },
-    /// The history has this format version, which is newer than [`FORMAT`].
+    /// The history's format version, given here, is newer than [`FORMAT`].
     #[error(
         "this history has format {0}, newer than {FORMAT}, the newest that this build reads: \
          use a newer squall"

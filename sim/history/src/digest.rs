@@ -32,11 +32,11 @@ struct DigestSerializer {
     buffer: Vec<u8>,
 }
 
-/// Marks the end of a collection, or `None`.
+/// The byte that encodes the end of a collection, or `None`.
 const END: u8 = 0;
-/// Precedes each element or field, and the value in `Some`.
+/// The byte that precedes each element or field, and the value in `Some`.
 const MORE: u8 = 1;
-/// Replaces a skipped field.
+/// The byte that is hashed in place of a skipped field.
 const SKIPPED: u8 = 2;
 
 // Type tags.

@@ -37,10 +37,11 @@ pub struct FaultRef {
 }
 
 impl FaultRef {
-    /// The id and kind of the heal, which ends all active faults.
+    /// The fault id and fault kind under which the heal is recorded. The heal is the moment at
+    /// which all active faults end.
     pub const HEAL: &'static str = "heal";
 
-    /// Returns a reference to the heal.
+    /// Returns the `FaultRef` that stands for the heal, the moment at which all faults end.
     pub fn heal() -> FaultRef {
         FaultRef {
             id: FaultRef::HEAL.to_string(),
@@ -69,7 +70,7 @@ impl FaultRef {
             .map_or(id, |(name, _)| name)
     }
 
-    /// Returns whether this refers to the heal.
+    /// Returns whether this stands for the heal (the end of all faults) rather than for a fault.
     pub fn is_heal(&self) -> bool {
         self.kind == FaultRef::HEAL
     }
@@ -108,7 +109,7 @@ pub enum EffectResult {
     Refused,
 }
 
-/// The fate of unsynced writes in a power loss.
+/// The way in which a power loss treats writes that have not been synced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PowerLoss {
@@ -120,8 +121,8 @@ pub enum PowerLoss {
     Torn,
 }
 
-/// A change to the simulation. The `how` fields are descriptions in the terms of the scenario
-/// language.
+/// A change that a fault makes to the simulation. Each `how` field describes the change in the
+/// terms that scenario files use.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Change {
@@ -155,7 +156,7 @@ pub enum Change {
     },
     /// The host loses power.
     PowerLoss {
-        /// The fate of unsynced writes.
+        /// The way in which writes that have not been synced are treated.
         unsynced: PowerLoss,
     },
     /// The process starts.
@@ -189,12 +190,12 @@ pub enum Change {
         point: String,
         /// A description of the action at the failpoint.
         how: String,
-        /// The number of times that it has been hit.
+        /// The number of times that the failpoint has been hit.
         hits: u32,
     },
     /// The clients' request rate is multiplied.
     Load {
-        /// The factor relative to the workloads' rate. Zero makes clients idle.
+        /// The multiplier applied to the workloads' normal request rate. Zero makes clients idle.
         times: u32,
     },
     /// The disk misbehaves.
@@ -219,7 +220,7 @@ pub enum Change {
     Healed,
     /// An effect from an old history, which has only a description.
     Said {
-        /// The description.
+        /// The effect's description, as the old history recorded it.
         text: String,
     },
 }
@@ -230,7 +231,7 @@ pub enum Change {
 pub struct Effect {
     /// The fault that caused the effect.
     pub fault: FaultRef,
-    /// The target hosts. A change to links names its hosts in `change` instead.
+    /// The target hosts. For an effect on network links, the hosts are listed in `change` instead.
     pub on: Vec<Party>,
     /// The change that was attempted.
     pub change: Change,
@@ -239,7 +240,8 @@ pub struct Effect {
 }
 
 impl Effect {
-    /// Returns whether `party` is a target, or an end of an affected link.
+    /// Returns whether `party` is a target of this effect, or the sender or receiver of an affected
+    /// link.
     pub fn concerns(&self, party: Party) -> bool {
         let links = match &self.change {
             Change::Cut { links }
@@ -264,7 +266,8 @@ impl Effect {
         matches!(self.result, EffectResult::Started | EffectResult::Armed)
     }
 
-    /// Returns whether this effect has certainly changed nothing so far.
+    /// Returns whether this effect is known to have changed nothing so far: it had no target, was
+    /// skipped or rejected, or its failpoint has not been hit.
     pub fn had_no_effect(&self) -> bool {
         use EffectResult::{Armed, NoTarget, NotHit, Refused, Spared};
         matches!(self.result, Armed | NotHit | NoTarget | Spared | Refused)
@@ -276,7 +279,7 @@ impl Effect {
     }
 }
 
-/// The maximum number of links that a description lists.
+/// The maximum number of links listed in an effect's description.
 const LINKS_SHOWN: usize = 12;
 
 fn links_text(links: &[Link]) -> String {
@@ -427,7 +430,7 @@ enum StoredEffect {
         change: Change,
         result: EffectResult,
     },
-    /// Formats 1 to 3 have only a description.
+    /// An effect in history formats 1 to 3, which store only a text description.
     Then {
         fault: String,
         phase: Phase,

@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum AvailableUntil {
-    /// The period ends at the heal.
+    /// The period ends at the heal, when all faults end.
     Heal,
-    /// The period ends at the final reads.
+    /// The period ends when the final reads start.
     FinalReads,
 }
 
@@ -92,8 +92,8 @@ pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
         /// The observation.
         saw: Observation,
     },
-    /// The scenario requires that successful operations are at most `max_gap` apart, starting at
-    /// the first success.
+    /// The scenario's availability requirement: from the first successful operation on, successes
+    /// must be at most `max_gap` apart.
     Available {
         /// The longest allowed gap, in nanoseconds.
         max_gap: u64,
@@ -104,7 +104,7 @@ pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
     Healed {
         /// The time within which every client must be served again, in nanoseconds.
         within: u64,
-        /// The members that are running from now on.
+        /// The cluster members that are running after the heal.
         nodes: Vec<NodeId>,
     },
     /// The system has recovered and served every client. From now until the final reads, each
@@ -113,7 +113,7 @@ pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
         /// The latency bound, in nanoseconds.
         within: u64,
     },
-    /// The final reads start here. There is one for each key that the workloads used.
+    /// The start of the final reads, which read each key that the workloads used.
     FinalReads,
     /// The run completed normally. A history without this entry is truncated.
     End,

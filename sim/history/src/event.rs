@@ -48,7 +48,7 @@ macro_rules! events {
 // Each row is: variant = name, subject, description.
 events! {
     LeaderChanged = "leader-changed", Some(EventSubject::Node),
-        "a node became the leader, other than the run's first leader";
+        "a node became the leader, not counting the run's first election";
     ElectionStarted = "election-started", Some(EventSubject::Node),
         "a node became a candidate, after the run had its first leader";
     NodeRestarted = "node-restarted", Some(EventSubject::Node),
@@ -58,13 +58,13 @@ events! {
     SnapshotInstalled = "snapshot-installed", Some(EventSubject::Node),
         "a snapshot from a peer replaced a node's state";
     LogTruncated = "log-truncated", Some(EventSubject::Node),
-        "a log suffix that conflicted with the leader's was removed";
+        "a node removed a log suffix that conflicted with the leader's log";
     MembershipProposed = "membership-proposed", Some(EventSubject::Node),
         "a leader appended a membership entry that no other node has yet";
     MembershipTruncated = "membership-truncated", Some(EventSubject::Node),
         "a log truncation removed a membership entry";
     LogPurged = "log-purged", Some(EventSubject::Node),
-        "a log prefix that a snapshot covers was removed";
+        "a node removed a log prefix that is covered by a snapshot";
     MemberAdded = "member-added", Some(EventSubject::Node),
         "a node joined the cluster as a learner, to become a voter later";
     MemberRemoved = "member-removed", Some(EventSubject::Node),
@@ -72,7 +72,7 @@ events! {
     WriteDuringPartition = "write-during-partition", None,
         "a write was acknowledged during a partition";
     WriteAcknowledged = "write-acknowledged", Some(EventSubject::Client),
-        "a write was acknowledged; only the first is recorded";
+        "a write was acknowledged (recorded only for the first write)";
     SpaceExceeded = "space-exceeded", Some(EventSubject::Client),
         "a write was rejected because a disk is full";
     FailpointHit = "failpoint-hit", Some(EventSubject::Node),

@@ -5,7 +5,8 @@ use crate::{ClientId, Effect, EffectChange, EffectResult, Entry, EntryKind, Node
 /// The first format version with failure codes and structured effects.
 pub(crate) const FIRST_STRUCTURED_FORMAT: u32 = 6;
 
-/// Substrings of old effect descriptions, each with the result that it implies.
+/// Pairs of a substring and an effect result. An effect in an old history has that result if its
+/// description contains the substring.
 const RESULTS: [(&str, EffectResult); 4] = [
     (": nobody to do it to", EffectResult::NoTarget),
     (": when it comes to ", EffectResult::Armed),

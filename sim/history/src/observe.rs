@@ -45,9 +45,9 @@ pub enum Role {
 /// The index, term and payload hash of a log entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogEntryMeta(
-    /// The index.
+    /// The entry's log index.
     pub u64,
-    /// The term.
+    /// The entry's Raft term.
     pub u64,
     /// The hash of the payload.
     pub u32,
@@ -124,8 +124,8 @@ pub enum Observation {
         /// The last durable index.
         index: u64,
     },
-    /// An appended log entry is a membership change. This directly follows the `Append` of that
-    /// entry.
+    /// The node appended a log entry that changes the membership. This observation directly follows
+    /// the `Append` observation for that entry.
     Membership {
         /// The index of the entry.
         index: u64,
@@ -150,7 +150,7 @@ pub enum Observation {
     Commit {
         /// The last index that the node considers committed.
         index: u64,
-        /// The term of that entry.
+        /// The term of the last committed entry.
         term: u64,
     },
     /// The node applied consecutive log entries to its state machine.
@@ -172,14 +172,14 @@ pub enum Observation {
     SnapshotBuilt {
         /// The last log index that the snapshot covers.
         index: u64,
-        /// The term of that entry.
+        /// The term of the last entry that the snapshot covers.
         term: u64,
     },
     /// A snapshot from a peer replaced the node's state.
     SnapshotInstalled {
         /// The last log index that the snapshot covers.
         index: u64,
-        /// The term of that entry.
+        /// The term of the last entry that the snapshot covers.
         term: u64,
         /// The running hash of the replicated state.
         state: u32,
@@ -188,7 +188,7 @@ pub enum Observation {
     Restored {
         /// The last log index that the snapshot covers.
         index: u64,
-        /// The term of that entry.
+        /// The term of the last entry that the snapshot covers.
         term: u64,
         /// The running hash of the replicated state.
         state: u32,
@@ -224,18 +224,18 @@ pub enum Observation {
         /// The name of the location.
         place: String,
     },
-    /// The node reported its state for display. This is requested at the end of a run, or when a
-    /// run is inspected.
+    /// The node reported its state for display. The harness requests this report at the end of a
+    /// run, or when a run is inspected.
     State {
         /// The state, in a form that the service chooses.
         state: serde_json::Value,
     },
-    /// An observation of one of the node's additional Raft groups. Observations of group 0 are not
-    /// wrapped.
+    /// An observation of a Raft group other than group 0, on a node that runs several groups.
+    /// Observations of group 0 are recorded without this wrapper.
     Group {
         /// The number of the group, starting at 1.
         group: u64,
-        /// The observation of that group.
+        /// The observation made in the Raft group `group`.
         saw: Box<Observation>,
     },
     /// A shard arrived at this replica group, or left it.
@@ -259,7 +259,8 @@ pub enum Observation {
 }
 
 impl Observation {
-    /// Returns the unwrapped observation if it concerns the given Raft group or the whole node.
+    /// Returns this observation, without any `Group` wrapper, if it concerns the Raft group
+    /// `wanted` or the node as a whole.
     pub(crate) fn for_group(&self, wanted: u64) -> Option<&Observation> {
         match self {
             Observation::Group {

@@ -149,7 +149,8 @@ impl Op {
     }
 }
 
-/// The raw JSON of a value whose service is unknown. As a request, it is assumed to be a write.
+/// A request, response or stream event of an unknown service, kept as raw JSON. An untyped request
+/// is assumed to be a write.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Untyped(pub Json);

@@ -28,7 +28,8 @@ pub struct SeededStream {
 }
 
 impl SeededStream {
-    /// Returns the number of values drawn so far. Code that leaves it unchanged used no randomness.
+    /// Returns the number of values drawn so far. If the count is the same before and after some
+    /// code runs, that code drew nothing from this stream.
     pub fn draw_count(&self) -> u64 {
         self.draw_count
     }

@@ -38,8 +38,8 @@ pub struct Recovery {
     /// The length of each leaderless period after the first election, in order. This includes a
     /// period that lasts to the end of the run.
     pub leaderless: Vec<f64>,
-    /// The time from the heal until a write invoked after it first succeeded. `None` if no such
-    /// write succeeded.
+    /// The time from the heal to the first success of a write that was invoked after the heal.
+    /// `None` if no such write succeeded.
     pub first_write: Option<f64>,
     /// Each client's longest wait for a success, measured from its previous success or its first
     /// invocation.
@@ -51,16 +51,16 @@ pub struct Recovery {
 pub struct RunStats {
     /// The outcomes of all operations.
     pub ops: OpCounts,
-    /// The outcomes of operations, by verb.
+    /// The outcome counts for each kind of operation, such as `put`.
     pub kinds: BTreeMap<String, OpCounts>,
-    /// The number of successful operations that each node served. Only clients that report their
-    /// target node count.
+    /// The number of successful operations that each node served. Operations are counted only if
+    /// their client reports its target node.
     pub answered_by: BTreeMap<NodeId, u64>,
     /// The latency of successful operations.
     pub latency: Latency,
     /// The number of occurrences of each event.
     pub events: BTreeMap<Event, u64>,
-    /// The faults that changed something, each with the number of its effects that did.
+    /// The faults that took effect, each with the number of changes that it made.
     pub faults: BTreeMap<FaultRef, u64>,
     /// The faults that fired but changed nothing, for example because they had no target, their
     /// failpoint was never hit, or they were skipped.
@@ -157,7 +157,8 @@ impl StatsBuilder {
         }
     }
 
-    /// Applies `change` to the overall counts and to the counts for `verb`.
+    /// Applies `change` to the overall outcome counts and to the counts for the operation kind
+    /// `verb`.
     fn count(&mut self, verb: &str, change: impl Fn(&mut OpCounts)) {
         change(&mut self.stats.ops);
         match self.stats.kinds.get_mut(verb) {

@@ -14,9 +14,9 @@ use std::{
 /// The completion of an operation, as its client observed it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OpEnd<A = Output> {
-    /// The operation succeeded, and this response arrived at this time.
+    /// The operation succeeded. The fields are the arrival time of the response, and the response.
     Ok(SimTime, A),
-    /// The operation failed at this time, and certainly had no effect.
+    /// The operation failed at the given time, and certainly had no effect.
     Fail(SimTime),
     /// The outcome is unknown. The operation may take effect at any time after its invocation.
     Open,
@@ -33,7 +33,8 @@ pub struct CompletedOp<O = Op, A = Output> {
     pub ask: O,
     /// The time of the invocation.
     pub invoked: SimTime,
-    /// The index of the invocation in the history. It orders entries that have the same time.
+    /// The index of the invocation in the history, which breaks ties between entries with the same
+    /// timestamp.
     pub invoked_at: usize,
     /// The index of the completion in the history, or `usize::MAX` if the outcome is unknown.
     pub ended_at: usize,
@@ -54,7 +55,7 @@ impl<O, A> CompletedOp<O, A> {
     }
 }
 
-/// A history without its effects. This is a checker's only input.
+/// A read-only view of a history that hides the effects of faults. This is a checker's only input.
 pub struct View<'h, O = Op, A = Output, H = StreamEvent> {
     entries: &'h [Entry<O, A, H>],
     /// The paired operations, computed on first use.
@@ -127,7 +128,8 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
         reported.chain([0]).collect()
     }
 
-    /// Returns the observations that concern one replica group or a whole node, in order.
+    /// Returns, in order, the observations that concern the given replica group or a node as a
+    /// whole.
     pub fn group_observations(
         &self,
         group: u64,

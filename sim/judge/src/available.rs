@@ -14,7 +14,7 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "available",
     client_side: false,
     prefix: true,
-    about: "an operation succeeds at least every `available.max_gap` of the scenario",
+    about: "clients never wait longer than `available.max_gap` for some operation to succeed",
     applies: &|view| requirement(view).is_some(),
     check: &check,
 };
@@ -52,7 +52,7 @@ struct Outage {
     end: SimTime,
     /// The total time in which a request was pending.
     waited: Duration,
-    /// The time at which `waited` first exceeded the limit.
+    /// The time at which `waited` first exceeded `available.max_gap`.
     exceeded: Option<SimTime>,
 }
 
@@ -81,7 +81,7 @@ impl Outage {
     }
 }
 
-/// Checks the operations that `include` selects.
+/// Checks the availability requirement, considering only the operations that `include` selects.
 fn check_ops(
     view: &View<'_>,
     max_gap: Duration,
@@ -169,8 +169,8 @@ mod tests {
     use super::*;
     use squall_history::{ClientId, Entry, StreamEvent, Untyped};
 
-    /// Checks operations given as (invocation time, response time). A response time of 0 means no
-    /// response.
+    /// Returns the checker's verdict for operations given as (invocation time, response time). A
+    /// response time of 0 means no response.
     fn verdict(bound: Option<u64>, ops: &[(u64, u64)], until: AvailableUntil) -> &'static str {
         let line = |t, what| Entry {
             t: SimTime(t),
@@ -288,9 +288,10 @@ mod tests {
         }
     }
 
-    /// Checks operations given as (verb, invoked, ended, outcome) in seconds, after one successful
-    /// put. The limit is 3 s and the heal is at 20 s. The outcome `opened` is a stream that
-    /// receives something at once and later ends normally.
+    /// Returns the checker's verdict for one successful put followed by `ops`, each given as
+    /// (operation kind, start in seconds, end in seconds, outcome). `max_gap` is 3 s, and faults
+    /// heal at 20 s. The outcome `opened` stands for a stream that receives an event at once and
+    /// later ends normally.
     fn check_script(ops: &[(&'static str, u64, u64, &str)]) -> Verdict {
         let line = |t: u64, what| Entry {
             t: SimTime(t * 1_000_000_000),

@@ -75,8 +75,8 @@ pub struct Checker {
     /// Whether the checker needs only the clients' operations, so that it also applies to
     /// recordings of real clusters.
     pub client_side: bool,
-    /// Whether a violation in a prefix of a history is a violation of the whole history. A valid
-    /// prefix implies nothing.
+    /// Whether the checker can run on an unfinished history, because a violation in a prefix is
+    /// also a violation of the whole history. A `valid` verdict for a prefix proves nothing.
     pub prefix: bool,
     /// Returns whether the history has anything for this checker to check.
     pub applies: &'static AppliesFn,

@@ -156,8 +156,8 @@ fn check_replicas(
     Verdict::Valid
 }
 
-/// Failure codes that reject one particular request. They do not show that the service cannot
-/// write.
+/// Failure codes that mean that the service rejected one particular request. Such a failure is no
+/// evidence that the service cannot write.
 const REJECTIONS: [&str; 5] = [
     "invalid-argument",
     "out-of-range",
@@ -166,7 +166,7 @@ const REJECTIONS: [&str; 5] = [
     "unimplemented",
 ];
 
-/// Failure codes that mean that the service cannot write, however quickly they are returned.
+/// Failure codes that show that the service cannot write, even if the failure is returned quickly.
 const OUTAGES: [&str; 7] = [
     "unavailable",
     "deadline-exceeded",
@@ -177,10 +177,12 @@ const OUTAGES: [&str; 7] = [
     "internal",
 ];
 
-/// A failure with any other code counts as a rejection if it arrives within this time.
+/// The time within which a failure must arrive to count as a rejection rather than an outage, if
+/// its code is in neither `REJECTIONS` nor `OUTAGES`.
 const REJECTED_WITHIN: Duration = Duration::from_millis(200);
 
-/// Checks that a write succeeded after `last`, the heal or a later disturbance.
+/// Checks that the service accepts writes again after `last`, which is the time of the heal or of a
+/// later node exit caused by a disk fault.
 fn check_writes(view: &View<'_>, healed: SimTime, last: SimTime, within: Duration) -> Verdict {
     let mut codes: Lookup<OpId, &str> = Lookup::default();
     for (_, entry) in view.entries() {
@@ -227,7 +229,7 @@ fn check_writes(view: &View<'_>, healed: SimTime, last: SimTime, within: Duratio
     match succeeded_since(healed) {
         true => Verdict::Valid,
         false => Verdict::Unknown(format!(
-            "the last write ({}, at {}) did not succeed, and no other was tried",
+            "the last write ({}, at {}) did not succeed, and no later write was attempted",
             latest.id, latest.invoked
         )),
     }
@@ -388,7 +390,8 @@ mod tests {
         }
     }
 
-    /// Each case gives the second client's operation after the heal as (invoked, ended, succeeded).
+    /// Each test case gives the operation that the second client runs after the heal, as (start
+    /// time, end time, whether it succeeded).
     #[test]
     fn every_client_must_be_served_not_only_one() {
         let line = |t, what| Entry {
@@ -577,8 +580,8 @@ mod tests {
         }
     }
 
-    /// The heal is at 10 ms and the deadline at 1,910 ms. A write is (invoked, ended, `ok`, `info`
-    /// or a failure code).
+    /// Faults heal at 10 ms, and the deadline is at 1,910 ms. Each write is given as (start time,
+    /// end time, outcome), where the outcome is `ok`, `info` or a failure code.
     #[test]
     fn a_write_must_succeed_after_the_heal() {
         let line = |t: u64, what| Entry {

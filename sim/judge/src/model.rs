@@ -7,8 +7,8 @@ use squall_linear::{
 };
 use std::cell::Cell;
 
-/// The maximum number of configurations that the search visits. This takes seconds, or minutes if
-/// the model's steps are expensive.
+/// The maximum number of configurations that the linearizability search visits. Reaching this limit
+/// takes seconds, or minutes if the model's steps are expensive.
 const VISITS_MAX: u64 = 5_000_000;
 
 thread_local! {
@@ -159,8 +159,8 @@ mod tests {
         }
     }
 
-    /// Returns concurrent appends with indexes from 0, followed by one append that returns index 0
-    /// again.
+    /// Returns `at_once` concurrent appends that return the indexes 0, 1, 2 and so on, followed by
+    /// one append that wrongly returns index 0 again.
     fn duplicate_index_ops(at_once: usize) -> Vec<CompletedOp> {
         let op = |i: usize, index: usize, (invoked_at, ended_at)| CompletedOp {
             id: OpId(i as u64),

@@ -40,25 +40,28 @@ struct Tracker {
     clients: BTreeSet<ClientId>,
     /// Each client's target node, if the client reports it.
     targets: Lookup<ClientId, NodeId>,
-    /// The clients that have not been served since the last disturbance.
+    /// The clients that have not been served since a node last started or stopped, or the voters
+    /// changed.
     unserved: BTreeSet<ClientId>,
-    /// The pending operations that were invoked since the last disturbance.
+    /// The pending operations that were invoked since a node last started or stopped, or the voters
+    /// changed.
     pending: BTreeMap<OpId, ClientId>,
-    /// The pending operations that must meet the bound, with their invocation times. The first one
-    /// is the oldest.
+    /// The pending operations that must meet the latency bound, with their invocation times, oldest
+    /// first.
     checked: BTreeMap<OpId, SimTime>,
     any_succeeded: bool,
 }
 
 impl Tracker {
-    /// Returns the oldest checked operation if it has been pending for longer than `within`.
+    /// Returns the oldest operation that must meet the latency bound, if it has been pending for
+    /// longer than `within`.
     fn overdue(&self, now: SimTime, within: Duration) -> Option<(OpId, SimTime)> {
         let (op, invoked) = self.checked.first_key_value()?;
         (now.since(*invoked) > within).then_some((*op, *invoked))
     }
 
-    /// Returns whether the client's target node is a running member. An unknown target is assumed
-    /// to be one.
+    /// Returns whether the client's target node is a running cluster member. Returns `true` if the
+    /// target is unknown.
     fn targets_running_member(&self, client: ClientId) -> bool {
         let belongs = |node: &NodeId| {
             self.members
@@ -70,7 +73,7 @@ impl Tracker {
             .is_none_or(|node| self.up.contains(node) && belongs(node))
     }
 
-    /// Updates the state with one entry, whether or not the bound applies yet.
+    /// Updates the tracker with one history entry, even if the latency bound is not in force yet.
     fn observe(&mut self, entry: &Entry) {
         match &entry.what {
             // Keep the nodes already known to be up, because a replacement node runs before it

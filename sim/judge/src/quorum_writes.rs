@@ -19,25 +19,27 @@ use std::{
     time::Duration,
 };
 
-/// Recorded for each node of a connected quorum when an undisturbed period begins.
+/// The event recorded for each node of a connected quorum at the start of a period in which no
+/// fault disturbs that quorum.
 pub const QUORUM_CONNECTED: Event = Event::custom(&EventKind {
     name: "quorum-connected",
     subject: Some(EventSubject::Node),
     about: "this node is in a healthy quorum whose members reach each other and the clients",
 });
 
-/// Recorded when the period has lasted for `quorum_writes.within`.
+/// The event recorded once the quorum has been connected and undisturbed for
+/// `quorum_writes.within`.
 pub const QUORUM_DUE: Event = Event::custom(&EventKind {
     name: "quorum-due",
     subject: None,
     about: "the connected quorum has had enough time to serve writes",
 });
 
-/// Recorded when a fault, a restart or a membership change ends the period.
+/// The event recorded when a fault, a restart or a membership change disturbs the connected quorum.
 pub const QUORUM_DISTURBED: Event = Event::custom(&EventKind {
     name: "quorum-disturbed",
     subject: None,
-    about: "the connected quorum is no longer undisturbed",
+    about: "a fault, a restart or a membership change disturbed the connected quorum",
 });
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -61,7 +63,7 @@ pub(crate) const CHECKER: Checker = Checker {
 struct Write {
     client: ClientId,
     invoked: SimTime,
-    /// The node of the current attempt, and the time at which the attempt began.
+    /// The node that the current attempt was sent to, and the time at which the attempt began.
     attempt: Option<(NodeId, SimTime)>,
 }
 
@@ -70,16 +72,19 @@ struct Period {
     start: SimTime,
     nodes: BTreeSet<NodeId>,
     majority: usize,
-    /// The scenario's bound, which is known once [`QUORUM_DUE`] has occurred.
+    /// The scenario's `quorum_writes.within` time limit, which is known once [`QUORUM_DUE`] has
+    /// occurred.
     bound: Option<Duration>,
     /// The time since which writes have been pending without a success.
     waiting_since: Option<SimTime>,
-    /// The nodes at which a write has failed after the bound, each with the first such write.
+    /// The nodes at which a write has failed after the time limit passed, each with the first such
+    /// write.
     failed: BTreeMap<NodeId, OpId>,
 }
 
 impl Period {
-    /// Notes a failed attempt. Returns a violation if a majority has now failed.
+    /// Records a failed write attempt. Returns a violation if writes have now failed at a majority
+    /// of the nodes after the time limit passed.
     fn attempt_failed(
         &mut self,
         op: OpId,
@@ -109,7 +114,7 @@ impl Period {
         let details = self
             .failed
             .iter()
-            .map(|(node, op)| format!("{op} failed at {node} after the limit."))
+            .map(|(node, op)| format!("{op} failed at {node} after the time limit had passed."))
             .collect();
         let ops = self
             .failed
@@ -256,8 +261,9 @@ mod tests {
         }
     }
 
-    /// Checks writes given as (invoked, node, succeeds), each taking 5. Of three nodes, n2 and n3
-    /// are connected from 10 to `end`, with a bound of 50.
+    /// Returns the checker's verdict for writes given as (start time, target node, whether it
+    /// succeeds), each lasting 5 ns. Of three nodes, n2 and n3 form a connected quorum from 10 ns
+    /// to `end`, and the time limit is 50 ns.
     fn verdict(end: u64, writes: &[(u64, u32, bool)]) -> &'static str {
         let event = |event, node: Option<u32>| EntryKind::Event {
             event,

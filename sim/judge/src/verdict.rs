@@ -17,7 +17,8 @@ pub struct Witness {
     pub at: SimTime,
     /// The operations that demonstrate the violation, if any.
     pub ops: Vec<OpId>,
-    /// For a linearizability violation, the orders that explain every response except the last.
+    /// For a linearizability violation, the partial linearizations that are consistent with every
+    /// response before the violating one.
     pub surviving: Vec<PartialLinearization>,
 }
 

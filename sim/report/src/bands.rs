@@ -5,8 +5,8 @@ use squall_history::{EffectChange, Entry, EntryKind, SimTime};
 use squall_linear::Lanes;
 use std::collections::BTreeMap;
 
-/// Draws one lane for each of the first `most` faults that were active in the window, and then the
-/// number of omitted faults.
+/// Draws a timeline row for each fault that was active between `first` and `last`. After `most`
+/// rows, the remaining faults are only counted.
 ///
 /// `note` is the maximum number of characters in a fault's description.
 pub(crate) fn draw_bands(

@@ -1,5 +1,5 @@
-//! Derives the part of a fingerprint that separates causes with the same checker and kind, such as
-//! two different panics.
+//! Derives the last part of a failure's fingerprint: the cause. It distinguishes failures that have
+//! the same checker and kind of violation, such as two different panics.
 //!
 //! The cause is the template of an error message: its words without the values that vary between
 //! seeds.
@@ -7,7 +7,8 @@
 use sha2::{Digest, Sha256};
 use squall_judge::Verdict;
 
-/// The number of words that a cause shows. Its hash covers all of them.
+/// The number of words of an error message that appear in a fingerprint. The hash in the
+/// fingerprint covers all the words.
 const WORDS_SHOWN: usize = 5;
 
 /// The first words of the standard library's panic messages. Such a message does not identify the
@@ -22,8 +23,8 @@ const STANDARD_PANICS: &[&str] = &[
     "range",
 ];
 
-/// Returns the fingerprint of a run with these verdicts. `base` is the checker and the kind of its
-/// main violation, if it has one.
+/// Returns the fingerprint of a run with these verdicts. `base` is the `CHECKER/KIND` of the run's
+/// main violation, or `None` if there is no violation.
 pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)]) -> Option<String> {
     let Some(base) = base else {
         return verdicts
@@ -44,7 +45,8 @@ pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)])
     }
 }
 
-/// Returns the cause of a panic or a fatal error from a summary of the form `CONTEXT: MESSAGE`.
+/// Returns the cause part of the fingerprint for a panic or a fatal error. `summary` has the form
+/// `CONTEXT: MESSAGE`.
 fn of_summary(summary: &str) -> String {
     let message = summary
         .split_once(": ")
@@ -54,7 +56,8 @@ fn of_summary(summary: &str) -> String {
     cause(message.lines().next().unwrap_or_default(), location)
 }
 
-/// Returns the cause of a crash from a reason of the form `HOW IT EXITED: STANDARD ERROR`.
+/// Returns the cause part of the fingerprint for a crashed process. `reason` has the form `EXIT
+/// STATUS: STANDARD ERROR`.
 pub(crate) fn of_crash(reason: &str) -> String {
     let (exit, stderr) = reason.split_once(": ").unwrap_or((reason, ""));
     let lines: Vec<&str> = stderr
@@ -120,8 +123,8 @@ fn cause(message: &str, location: Option<(&str, u32)>) -> String {
     }
 }
 
-/// Removes what is in braces or brackets, and quoted single words, which are usually keys or
-/// values.
+/// Removes the parts of `message` that are usually keys or values: text in braces or brackets, and
+/// quoted single words.
 fn without_values(message: &str) -> String {
     let (mut out, mut depth, mut rest) = (String::new(), 0_usize, message);
     while let Some(c) = rest.chars().next() {

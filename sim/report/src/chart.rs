@@ -22,8 +22,8 @@ use std::{collections::BTreeMap, time::Duration};
 /// The maximum number of characters in a request, a response or a description.
 const TEXT_MAX: usize = 120;
 
-/// The maximum number of characters in a traced message. It is higher, because the relevant part
-/// may follow a header.
+/// The maximum number of characters in a traced message. It exceeds `TEXT_MAX`, because the
+/// relevant part of a message may follow a header.
 const MESSAGE_MAX: usize = 600;
 
 /// An operation, as (client, request, start, duration, outcome, response, node).
@@ -46,8 +46,8 @@ pub(crate) struct Chart {
     /// The effects of faults on nodes and clients: the target, the kind, the fault, a description,
     /// the start and the end.
     pub(crate) impacts: Vec<(String, ImpactKind, String, String, u64, u64)>,
-    /// For each entry of `broken`, the time window that shows the violation and its likeliest
-    /// trigger.
+    /// For each violation in `broken`, the time window that shows the violation and the fault most
+    /// likely to have triggered it.
     pub(crate) windows: Vec<(u64, u64)>,
     /// The periods of ownership, as (resource, owner, start, end).
     pub(crate) owners: Vec<(String, String, u64, u64)>,
@@ -135,7 +135,8 @@ fn rows(history: &[Entry], ops: &[CompletedOp], last: SimTime) -> Vec<OpRow> {
 
 /// The period before a violation in which every observation is listed.
 const DETAIL_WINDOW: Duration = Duration::from_millis(500);
-/// The maximum number of lines listed outside those periods.
+/// The maximum number of observations and effects listed, not counting those within `DETAIL_WINDOW`
+/// before a violation.
 const LINES_MAX: usize = 2_000;
 
 /// Returns whether nodes produce this observation constantly in normal operation.
@@ -200,8 +201,8 @@ fn event_log(report: &RunReport, history: &[Entry]) -> Vec<(u64, u32, String)> {
             lines.push((
                 micros(entry.t),
                 0,
-                "(later events are only in the nodes' logs, unless they shortly precede a \
-                 violation)"
+                "(from here on, only events shortly before a violation are listed; see the nodes' \
+                 logs for the rest)"
                     .to_string(),
             ));
         }
@@ -287,8 +288,8 @@ fn owners(report: &RunReport, view: &View<'_>) -> Vec<(String, String, u64, u64)
     .collect()
 }
 
-/// The furthest that a violation's window is extended back to include the start of a fault that has
-/// ended.
+/// The maximum time before a violation to which its chart window is extended, in order to show the
+/// start of a suspected fault that has already ended.
 const TRIGGER_REACH: Duration = Duration::from_secs(30);
 
 fn window(

@@ -44,7 +44,7 @@ pub struct ModelCheck<'h> {
     pub witness: bool,
     /// Whether the history is complete rather than truncated.
     pub whole: bool,
-    /// The CPU time spent on reading, and on checking.
+    /// The CPU time spent reading the history, and the CPU time spent checking it.
     pub took: (Duration, Duration),
     /// The peak memory use of the process, in MiB.
     pub peak_mb: f64,
@@ -74,8 +74,8 @@ impl CheckSummary {
 }
 
 impl ModelCheck<'_> {
-    /// Describes the call at which a counterexample fails. Two models also check rules other than
-    /// linearizability.
+    /// Returns the phrase that reports use for the offending call: `cannot be linearized`, or `is
+    /// invalid` for the two models that also check other rules.
     pub(crate) fn violation(&self) -> &'static str {
         if matches!(self.model, "set-full" | "bank") {
             "is invalid"

@@ -1,9 +1,10 @@
-//! The options and circumstances of a sweep that its records do not contain.
+//! Information about a sweep that is not stored in its run records, such as its command-line
+//! options.
 
 use std::{collections::BTreeMap, time::Duration};
 
-/// The information that reports need besides a sweep's runs: how to reproduce them, and what else
-/// decides the result.
+/// Information about a sweep that is not in its run records: the options needed to reproduce a run,
+/// and other conditions that decide whether the sweep passes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SweepContext {
@@ -13,13 +14,13 @@ pub struct SweepContext {
     pub timeout: Option<Duration>,
     /// The memory limit of one run in bytes, if it is known.
     pub memory_limit: Option<u64>,
-    /// The first seed, which is also the first seed of each canary.
+    /// The sweep's first seed. Each canary scenario also starts at this seed.
     pub first_seed: u64,
     /// The file of each plan, by scenario name and seed. Several plans can share a name.
     pub plan_files: BTreeMap<(String, String), String>,
     /// Whether coverage gaps fail the sweep (`--strict`).
     pub strict: bool,
-    /// The reason why runs are missing, unless a budget accounts for them: an interrupt, an
-    /// internal error or a lost shard.
+    /// The reason why some runs are missing: an interrupt, an internal error or a lost shard. This
+    /// is not set for runs that were skipped because a budget ran out.
     pub incomplete: Option<String>,
 }

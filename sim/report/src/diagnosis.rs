@@ -1,5 +1,5 @@
-//! Combines what a sweep knows about one group of failures: its example run, and the shrunk run if
-//! there is one.
+//! Collects the evidence for one group of failures in a sweep, from an example run and from its
+//! shrunk run if there is one.
 
 use crate::{
     FailureGroup, Record, Sweep, failure::Violation, narrative::seconds, suspects::Suspect,
@@ -61,7 +61,8 @@ impl Diagnosis<'_> {
         faults
     }
 
-    /// Returns whether a run that was not shrunk has only faults that are unlikely to matter.
+    /// Returns whether the faults seem unrelated to the violation. This is always `false` for a
+    /// shrunk run.
     pub(crate) fn seems_to_need_no_fault(&self) -> bool {
         !self.is_shrunk
             && self
@@ -77,7 +78,8 @@ impl Diagnosis<'_> {
         );
         match (self.is_shrunk, all) {
             _ if self.seems_to_need_no_fault() => {
-                "Probably none: the faults hit only clients that have no part in the violation."
+                "Probably no fault is needed: the faults hit only clients that are not involved \
+                 in the violation."
                     .to_string()
             }
             (true, 0) => "No fault is needed: the shrunk plan fails without one.".to_string(),
@@ -86,7 +88,8 @@ impl Diagnosis<'_> {
             }
             (true, 1) => "The only fault left after shrinking.".to_string(),
             (true, _) if all > listed => format!(
-                "The {listed} closest to the violation, of {all} faults left after shrinking."
+                "Showing the {listed} faults closest to the violation, of {all} left after \
+                 shrinking."
             ),
             (true, _) => format!("The {all} faults left after shrinking."),
             (false, 1) => {
@@ -94,8 +97,8 @@ impl Diagnosis<'_> {
                     .to_string()
             }
             (false, _) => format!(
-                "The closest to the violation, out of {all} faults. Shrink the run to find the \
-                 ones that are needed."
+                "Showing the faults closest to the violation, of {all} in total. Shrink the run \
+                 to find out which are needed."
             ),
         }
     }

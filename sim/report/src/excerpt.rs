@@ -16,15 +16,16 @@ const MESSAGES_MAX: usize = 800;
 const LOGS_MAX: usize = 200;
 
 impl FailureSummary {
-    /// Returns the part of the run to trace for its page, or `None` if the run has no violation.
+    /// Returns the time window to trace for the run's HTML page, or `None` if the run has no
+    /// violation.
     pub fn trace_window(&self) -> Option<(SimTime, SimTime)> {
         let at = SimTime(self.violations.first()?.at_ns);
         Some((at - BEFORE, at + AFTER))
     }
 }
 
-/// Returns the end of a trace. Log lines have their own limit, so that busy connections do not
-/// displace them.
+/// Returns the last events of a trace. Log lines and other events are limited separately, so that
+/// busy connections do not displace the log lines.
 pub fn trace_excerpt(trace: Vec<TraceEvent>) -> Vec<TraceEvent> {
     let logs = trace
         .iter()

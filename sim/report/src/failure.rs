@@ -1,5 +1,6 @@
-//! Summarizes the violations of one run: the rule, the likely triggers and a short story. Saved
-//! runs store this for the sweep's reports.
+//! Summarizes each violation of a run: the violated rule, the faults that likely triggered it, and
+//! a short list of the events that led to it (its story). The summary is stored with a saved run,
+//! for use in the sweep's reports.
 
 use crate::{
     RunReport,
@@ -13,7 +14,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_history::{Entry, SimTime};
 
-/// The version of the stored form.
+/// The version of the JSON format in which a summary is stored.
 const FORMAT: u32 = 1;
 
 /// The maximum number of faults that a summary describes.
@@ -32,13 +33,13 @@ pub(crate) struct Violation {
     pub(crate) suspects: Vec<Suspect>,
     /// The number of faults that took effect before the violation.
     pub(crate) faults: usize,
-    /// Whether those faults hit only clients that have no part in the violation.
+    /// Whether the faults before the violation hit only clients that are not involved in it.
     pub(crate) faults_seem_unrelated: bool,
     pub(crate) story: Vec<StoryLine>,
 }
 
 impl Violation {
-    /// Returns whether `fingerprint` has this checker and kind.
+    /// Returns whether `fingerprint` starts with this violation's checker and kind.
     fn has(&self, fingerprint: &str) -> bool {
         fingerprint
             .split('/')
@@ -47,12 +48,13 @@ impl Violation {
     }
 }
 
-/// The violations of one run, each with the violated rule, the faults before it and a short story.
+/// A summary of one run's violations. For each, it holds the violated rule, the preceding faults
+/// and a short list of the events that led to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailureSummary {
     format: u32,
-    /// The violation that the run's fingerprint names comes first, and the others follow in order
-    /// of time.
+    /// The run's violations. The one named by the run's fingerprint comes first, and the others
+    /// follow in chronological order.
     pub(crate) violations: Vec<Violation>,
 }
 
@@ -116,18 +118,20 @@ impl FailureSummary {
         let value: serde_json::Value = serde_json::from_str(text).map_err(|e| e.to_string())?;
         match value["format"].as_u64() {
             Some(format) if format > u64::from(FORMAT) => Err(format!(
-                "its format is {format}, but at most {FORMAT} is supported: upgrade squall"
+                "the summary has format {format}, but this build reads only formats up to \
+                 {FORMAT}: upgrade squall"
             )),
             _ => serde_json::from_str(text).map_err(|e| e.to_string()),
         }
     }
 
-    /// Returns the stored form.
+    /// Serializes the summary as JSON.
     pub fn to_json(&self) -> String {
         serde_json::to_string(self).expect("summaries serialize to JSON") + "\n"
     }
 
-    /// Returns the story of the main violation as text. Its last line is the violation.
+    /// Returns the events that led to the main violation as text. The last line is the violation
+    /// itself.
     pub fn story(&self) -> String {
         let lines = self
             .violations

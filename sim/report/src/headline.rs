@@ -2,10 +2,12 @@
 
 use crate::{FailureGroup, Sweep, plain::count, sweep::SEEDS_FOR_SOMETIMES, tally::Tally};
 
-/// With fewer runs, an upper bound on the failure rate is too high to be useful.
+/// The minimum number of runs for which the summary gives an upper bound on the failure rate. With
+/// fewer runs, the bound is too high to be useful.
 const RUNS_FOR_BOUND: u64 = 10;
 
-/// Events that mean that a run tested less than it seems to, each with its warning.
+/// Pairs of an event name and a warning. Each event indicates that a run tested less than it
+/// appears to.
 pub(crate) const WARNINGS: [(&str, &str); 2] = [
     (
         "restart-without-disk-read",
@@ -25,15 +27,17 @@ pub(crate) const WARNINGS: [(&str, &str); 2] = [
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Correlation<'s> {
     pub(crate) kind: &'s str,
-    /// The failing runs with this kind, and all runs with this failure.
+    /// The number of runs with this failure in which the fault kind fired, and the total number of
+    /// runs with this failure.
     pub(crate) failing: (usize, usize),
-    /// The passing runs with this kind, and all passing runs.
+    /// The number of passing runs in which the fault kind fired, and the total number of passing
+    /// runs.
     pub(crate) passing: (usize, usize),
 }
 
 impl Sweep {
-    /// Returns the counts, the cost and, if nothing failed, an upper bound on the failure rate, as
-    /// one line.
+    /// Returns one line with the run counts, the CPU time and, if nothing failed, an upper bound on
+    /// the failure rate.
     pub fn summary(&self) -> String {
         let (runs, failed) = (self.runs(), self.failures().len());
         let mut text = format!("{} passed, {failed} failed", runs - failed);
@@ -85,7 +89,8 @@ impl Sweep {
         )
     }
 
-    /// Returns the warnings that apply whatever the result, each with the number of affected runs.
+    /// Returns the warnings that are shown whether or not the sweep passed, each with the number of
+    /// affected runs.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let warning = |(event, text): (&str, &str)| {
             let runs: u64 = self
@@ -144,8 +149,8 @@ impl Sweep {
             gaps.push((
                 scenario,
                 format!(
-                    "{names} did not happen in {runs} (`sometimes` is checked from \
-                     {SEEDS_FOR_SOMETIMES} runs on)"
+                    "{names} did not happen in {runs} (`sometimes` is enforced only with at least \
+                     {SEEDS_FOR_SOMETIMES} runs)"
                 ),
             ));
         }

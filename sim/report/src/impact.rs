@@ -27,13 +27,14 @@ pub(crate) struct Impact<'h> {
     /// The index of the effect in the history.
     pub(crate) index: usize,
     pub(crate) kind: ImpactKind,
-    /// For a fault on links, these are the isolated parties rather than both ends of every link.
+    /// The affected hosts. For a fault on links, these are the hosts that the fault isolates,
+    /// rather than both ends of every link.
     pub(crate) targets: Vec<Party>,
     /// The target that was the leader when the effect began.
     pub(crate) leader: Option<NodeId>,
     pub(crate) from: SimTime,
-    /// Equals `from` for an instantaneous effect, and is `None` if the effect lasts to the end of
-    /// the history.
+    /// The time at which the effect ended. It equals `from` for an instantaneous effect, and is
+    /// `None` if the effect lasts to the end of the history.
     pub(crate) to: Option<SimTime>,
 }
 
@@ -182,8 +183,8 @@ fn peers(links: impl Iterator<Item = (Party, Party)>) -> Peers {
     peers
 }
 
-/// Covers links with pairs of sets: every link from the first set to the second. The party with the
-/// most links comes first.
+/// Groups links into pairs of host sets, where each pair stands for all links from the first set to
+/// the second. The pair for the host with the most links comes first.
 fn sides(mut peers: Peers, is_symmetric: bool) -> Vec<(Vec<Party>, Vec<Party>)> {
     let mut sides = Vec::new();
     while let Some(right) = peers
@@ -209,7 +210,8 @@ fn sides(mut peers: Peers, is_symmetric: bool) -> Vec<(Vec<Party>, Vec<Party>)> 
     sides
 }
 
-/// Returns the parties that a fault on these links singles out.
+/// Returns the hosts that a fault on these links isolates. These are the hosts with the most
+/// affected links, and the first set of each pair from [`sides`].
 fn isolated(links: &[(Party, Party)]) -> Vec<Party> {
     let peers = peers(links.iter().flat_map(|(a, b)| [(*a, *b), (*b, *a)]));
     let most = peers.values().map(BTreeSet::len).max();

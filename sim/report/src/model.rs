@@ -55,7 +55,8 @@ pub struct RunReport {
     pub told: Vec<TraceEvent>,
     /// The pack's function that derives periods of ownership from a history.
     pub owners: fn(&View<'_>) -> Vec<Ownership>,
-    /// The pack's function that converts a history to generic calls, if that is possible.
+    /// The pack's function that converts a history to the service-independent calls of a
+    /// `RawHistory`. It returns `None` if no conversion is possible.
     pub calls: fn(&View<'_>) -> Option<RawHistory>,
 }
 

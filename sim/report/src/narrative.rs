@@ -16,16 +16,16 @@ use squall_history::{
 use squall_judge::Witness;
 use std::{cmp::Reverse, collections::BTreeSet};
 
-/// The maximum number of lines before the violation.
+/// The maximum number of lines that a narrative shows before the violation.
 const LINES_MAX: usize = 12;
 
 /// The maximum number of characters in a request, a response or an error.
 const TEXT_MAX: usize = 70;
 
-/// The number of suspects whose effects are shown.
+/// The number of suspected faults whose effects are shown.
 const SUSPECTS_SHOWN: usize = 3;
 
-/// The role of a line in a story.
+/// The kind of a line in the narrative of a violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum LineKind {
@@ -35,20 +35,20 @@ pub(crate) enum LineKind {
     Violation,
 }
 
-/// One line of a story.
+/// One line in the narrative of the events that led to a violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoryLine {
     pub(crate) at_ns: u64,
-    /// A node, a client or a fault.
+    /// The name of the node, client or fault that the line is about.
     pub(crate) actor: String,
     pub(crate) text: String,
     pub(crate) kind: LineKind,
 }
 
-/// The reasons to include a line, most important first.
+/// The reasons to include a line in a narrative, most important first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Reason {
-    /// A node did this at the time of the violation.
+    /// The line describes a node's action at the time of the violation.
     Culprit,
     WitnessOperation,
     Fault,
@@ -57,7 +57,8 @@ enum Reason {
     Heal,
     Leader,
     FaultEnd,
-    /// An involved node restarted, or changed its log or its membership in an unusual way.
+    /// A node involved in the violation restarted, or changed its log or its membership in an
+    /// unusual way.
     NodeChange,
     FailedOperation,
     Routine,
@@ -65,7 +66,8 @@ enum Reason {
 }
 
 impl Reason {
-    /// Returns the maximum number of lines included for this reason. The latest ones are kept.
+    /// Returns the maximum number of lines that are included for this reason. If there are more,
+    /// the latest lines are kept.
     fn quota(self) -> usize {
         match self {
             Reason::WitnessOperation | Reason::Fault => 5,
@@ -81,7 +83,7 @@ impl Reason {
     }
 }
 
-/// A line that may be included. Its text is built only if it is.
+/// A line that may be included in the narrative. Its text is built only if the line is selected.
 struct Candidate<'h> {
     reason: Reason,
     /// The position in the history.
@@ -141,7 +143,8 @@ fn is_initial(observation: &Observation) -> bool {
     )
 }
 
-/// Returns a short story in order of time. Its last line is the violation.
+/// Returns a short chronological list of the events that led to a violation. The last line is the
+/// violation itself.
 pub(crate) fn narrative(
     history: &[Entry],
     witness: &Witness,

@@ -16,10 +16,11 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The version of the stored format.
 const FORMAT: u32 = 1;
 
-/// A finding is resolved when the probability that it is absent by chance falls below this value.
+/// The significance level: a finding counts as resolved once the probability that it is absent by
+/// mere chance falls below this value.
 const SIGNIFICANCE: f64 = 0.05;
 
-/// The fingerprint of a canary that was not caught.
+/// The fingerprint reported for a canary scenario whose planted bug was not found.
 const NOT_CAUGHT: &str = "canary/not-caught";
 
 /// One line of a nightly history file. Files can be merged by concatenation, because order and
@@ -29,7 +30,7 @@ const NOT_CAUGHT: &str = "canary/not-caught";
 pub enum NightlyEntry {
     /// The summary of one nightly run.
     Night(NightlyRun),
-    /// The acknowledgement of a finding.
+    /// An acknowledgement that marks a finding as a known issue.
     Known(KnownIssue),
 }
 
@@ -42,7 +43,7 @@ pub struct NightlyRun {
     pub at: u64,
     /// The commit that the program was built from.
     pub commit: String,
-    /// The sweep's [`Sweep::records_digest`], which identifies it.
+    /// The [`Sweep::records_digest`] that identifies the sweep.
     pub digest: String,
     /// The totals of each scenario, by name.
     pub scenarios: BTreeMap<String, ScenarioTotals>,
@@ -61,7 +62,7 @@ pub struct ScenarioTotals {
     pub runs: u64,
     /// The CPU time in seconds.
     pub cpu_s: f64,
-    /// Whether the canary was caught, or `None` if the scenario is not a canary.
+    /// Whether the canary's planted bug was found, or `None` if the scenario is not a canary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caught: Option<bool>,
 }
@@ -79,9 +80,9 @@ pub struct NightlyFailure {
     pub count: u64,
     /// The seed of the failed run that used the least CPU time.
     pub seed: String,
-    /// The reason why that run failed.
+    /// The failure reason of the run identified by `seed`.
     pub why: String,
-    /// The directory in which that run was saved, if any.
+    /// The directory in which the run identified by `seed` was saved, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept: Option<String>,
 }
@@ -144,7 +145,7 @@ pub struct Finding<'n> {
     pub nights: (&'n NightlyRun, &'n NightlyRun),
     /// The total number of failed runs.
     pub count: u64,
-    /// The acknowledgement, if there is one that has not expired.
+    /// The known-issue entry for this finding, if there is one that has not expired.
     pub known: Option<&'n KnownIssue>,
 }
 
@@ -223,8 +224,8 @@ impl NightlyRun {
 #[derive(Clone, Debug, Default)]
 pub struct NightlyHistory {
     lines: Vec<NightlyEntry>,
-    /// The command that reproduces each finding, by its nightly run's start and digest, its
-    /// scenario and its fingerprint.
+    /// The command that reproduces each finding, keyed by (start time of the nightly run, its
+    /// digest, scenario, fingerprint).
     commands: BTreeMap<(u64, String, String, String), CommandLine>,
 }
 
@@ -236,13 +237,13 @@ struct StoredCommand {
     arguments: CommandLine,
 }
 
-/// The prefixes of valid lines. They cannot occur inside a JSON string, where the quotes would be
-/// escaped.
+/// The prefixes with which a valid line starts. They cannot occur inside a JSON string, where the
+/// quotes would be escaped.
 const LINE_STARTS: [&str; 2] = [r#"{"night":"#, r#"{"known":"#];
 
 impl NightlyHistory {
-    /// Returns the line, without a newline, that stores `night` and the commands that reproduce its
-    /// findings in `sweep`.
+    /// Serializes `night`, and the commands that reproduce its findings in `sweep`, as one line
+    /// without a trailing newline.
     pub fn line(night: &NightlyRun, sweep: &Sweep) -> String {
         let failures = sweep.failures();
         let stored = |found: &NightlyFailure| {
@@ -270,11 +271,11 @@ impl NightlyHistory {
         line.to_string()
     }
 
-    /// Adds the lines of a file. Returns the numbers of the damaged lines, such as those that a
-    /// crash cut short, which are skipped.
+    /// Adds the entries of a nightly history file. Damaged lines, such as those truncated by a
+    /// crash, are skipped, and their line numbers are returned.
     ///
     /// # Errors
-    /// Fails if the file is not a history at all, or if a newer version wrote it.
+    /// Fails if the file is not a nightly history at all, or if a newer version of Squall wrote it.
     pub fn read(&mut self, bytes: &[u8]) -> Result<Vec<usize>, String> {
         let text = String::from_utf8_lossy(bytes);
         let (before, mut damaged, mut foreign) = (self.lines.len(), Vec::new(), None);
@@ -397,8 +398,8 @@ pub fn sort_nightly_entries(
     (nights, known)
 }
 
-/// Returns whether `stored` equals `current` or is a prefix of it. Earlier releases stored
-/// fingerprints without the cause.
+/// Returns whether the fingerprint `stored` equals `current` or is a prefix of it. Earlier releases
+/// stored fingerprints without the final `/CAUSE` part.
 pub(crate) fn covers(stored: &str, current: &str) -> bool {
     current
         .strip_prefix(stored)

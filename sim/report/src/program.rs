@@ -7,13 +7,13 @@ use std::{
     sync::OnceLock,
 };
 
-/// The first command-line argument of this process.
+/// The path that this program was started with (`argv[0]`).
 static STARTED_AS: OnceLock<String> = OnceLock::new();
 
-/// Returns the path that a custom harness was started with, or `squall` for Squall itself wherever
-/// it is installed.
+/// Returns `squall` if this program is Squall itself, wherever it is installed. For a custom
+/// harness, returns the path that it was started with.
 ///
-/// Use it to identify the program. To print a command, use [`CommandLine`].
+/// Use the result to identify the program. To print a command, use [`CommandLine`].
 pub fn program() -> &'static str {
     STARTED_AS
         .get()
@@ -39,8 +39,8 @@ fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or_default()
 }
 
-/// Returns the file name of `started_as` if a search of `search_path` finds the same file, and
-/// otherwise `started_as` itself.
+/// Returns only the file name of `started_as` if looking that name up in `search_path` finds the
+/// same file. Otherwise returns `started_as` unchanged.
 fn shortest_name<'a>(started_as: &'a str, search_path: &OsStr) -> &'a str {
     let name = file_name(started_as);
     let found = std::env::split_paths(search_path)
@@ -75,7 +75,7 @@ pub struct CommandLine {
     arguments: Vec<Argument>,
 }
 
-/// An argument. Only a path that is not UTF-8 needs the second form.
+/// A command-line argument. `Bytes` is used only for a path that is not valid UTF-8.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(untagged)]
 enum Argument {
@@ -141,8 +141,8 @@ impl CommandLine {
 
     /// Quotes one word for a POSIX shell, unless it needs no quotes.
     ///
-    /// `printf` produces what would not survive being displayed and copied: control characters,
-    /// invisible characters, repeated spaces and invalid UTF-8.
+    /// Control characters, invisible characters, repeated spaces and invalid UTF-8 would not
+    /// survive being displayed and copied, so the quoted word generates them with `printf`.
     pub fn quote(word: impl AsRef<OsStr>) -> String {
         quote(word.as_ref().as_encoded_bytes())
     }

@@ -58,7 +58,8 @@ impl RunStatus {
 /// The result of a run as a test, given what its scenario expects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TestResult {
-    /// The run passed. For a canary, this seed did not expose the planted bug, but another one may.
+    /// The run passed. For a canary, this means that this seed did not expose the planted bug,
+    /// although another seed may.
     Met,
     /// The canary's checker found the expected violation.
     Caught,
@@ -102,8 +103,8 @@ pub struct Record {
     pub seed: String,
     /// The final status.
     pub verdict: RunStatus,
-    /// Whether the run did not fail. A canary run that finds nothing does not fail, because only
-    /// one seed needs to find the bug.
+    /// Whether the run counts as passed. A canary run passes even if it finds no violation, because
+    /// only one seed needs to find the planted bug.
     pub met: bool,
     /// The expected checker and its result, if the scenario is a canary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -113,8 +114,9 @@ pub struct Record {
     /// The reason for each verdict other than `valid`, by checker.
     #[serde(default)]
     pub reasons: BTreeMap<String, String>,
-    /// Groups failures that probably have one cause: `CHECKER/KIND`, followed by `/CAUSE` for a
-    /// panic, a fatal error or a crash. An undecided run has `unknown/CHECKER`.
+    /// The key that groups failures with the same probable cause: `CHECKER/KIND`, followed by
+    /// `/CAUSE` for a panic, a fatal error or a crash. It is `unknown/CHECKER` if a checker could
+    /// not decide.
     #[serde(default)]
     pub fingerprint: Option<String>,
     /// The time of each violation in virtual seconds, by `CHECKER/KIND`.
@@ -132,7 +134,8 @@ pub struct Record {
     /// without such an id are omitted.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub named: BTreeMap<String, u64>,
-    /// The faults that fired but had no effect, each by its id in the scenario or else by its kind.
+    /// The faults that fired but had no effect. Each is named by its id in the scenario, or by its
+    /// kind if it has no id.
     #[serde(default)]
     pub missed: Vec<String>,
     /// The history's digest.
@@ -148,7 +151,7 @@ pub struct Record {
     pub rss_mb: f64,
     /// The outcomes of all operations.
     pub ops: OpCounts,
-    /// The outcomes of operations, by verb.
+    /// The outcome counts for each kind of operation, such as `put`.
     #[serde(default)]
     pub kinds: BTreeMap<String, OpCounts>,
     /// The number of successful operations that each node served.
@@ -192,7 +195,7 @@ pub struct Provenance {
 pub struct CanaryResult {
     /// The checker that is expected to find a violation.
     pub checker: String,
-    /// Whether that checker found one.
+    /// Whether the expected checker found a violation.
     pub caught: bool,
 }
 
@@ -341,7 +344,7 @@ impl Record {
         }
     }
 
-    /// Returns whether a fault with this scenario id or kind took effect.
+    /// Returns whether a fault took effect whose kind, or whose id in the scenario, is `name`.
     pub fn fault_took_effect(&self, name: &str) -> bool {
         self.faults.contains_key(name) || self.named.contains_key(name)
     }
@@ -415,7 +418,7 @@ impl Record {
         self.fingerprint.as_deref().unwrap_or(self.verdict.as_str())
     }
 
-    /// Returns whether the run passed, failed or caught a canary.
+    /// Returns whether the run passed, failed or found a canary's planted bug.
     pub fn test_result(&self) -> TestResult {
         TestResult::of(self.verdict, self.canary.as_ref().map(|c| c.caught))
     }

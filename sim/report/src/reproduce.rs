@@ -3,8 +3,8 @@
 use crate::{CommandLine, Record, RunStatus, SelectedScenario, Sweep};
 
 impl Sweep {
-    /// Returns the command that replays the saved run of `record`, or `None` if there is none or a
-    /// replay would not fail.
+    /// Returns the command that replays the saved run of `record`. Returns `None` if the run was
+    /// not saved, or if a replay would not reproduce the failure.
     pub fn replay_command(&self, record: &Record) -> Option<CommandLine> {
         // A single replay cannot show that two runs differ.
         record

@@ -42,7 +42,7 @@ pub(crate) fn changes(
     })
 }
 
-/// A partially drawn lane of a node.
+/// A node's row in a timeline, while the row is being drawn.
 struct NodeLane {
     cells: Vec<char>,
     /// The first column that has not been drawn.
@@ -51,8 +51,8 @@ struct NodeLane {
     now: char,
 }
 
-/// Draws a lane from `first` to `last` for each observed node, using the symbols of [`changes`].
-/// `candidate` replaces the symbol `C`.
+/// Draws a timeline row from `first` to `last` for each observed node, using the symbols of
+/// [`changes`]. The candidate role is drawn as `candidate` instead of `C`.
 pub(crate) fn node_lanes(
     history: &[Entry],
     (first, last): (SimTime, SimTime),

@@ -1,5 +1,5 @@
-//! Ranks the faults before a violation by how close they are to it. The ranking is a heuristic:
-//! only shrinking shows which are needed.
+//! Ranks the faults that precede a violation by how likely they are to have triggered it. The
+//! ranking is a heuristic: only shrinking shows which faults are needed.
 
 use crate::{
     impact::{Impact, ImpactKind},
@@ -20,7 +20,8 @@ pub(crate) struct Suspect {
     /// A description of the fault's effects and their targets.
     pub(crate) text: String,
     pub(crate) from_ns: u64,
-    /// `None` if the fault was still active at the violation.
+    /// The time at which the fault ended, in nanoseconds, or `None` if it was still active at the
+    /// violation.
     pub(crate) to_ns: Option<u64>,
 }
 
@@ -68,8 +69,8 @@ pub(crate) fn are_unrelated(history: &[Entry], witness: &Witness, impacts: &[Imp
             .all(is_unrelated)
 }
 
-/// Scores an effect: disruptive ones, recent ones and those on an involved node or the leader score
-/// higher.
+/// Scores how likely an effect is to have triggered the violation. An effect scores higher if it is
+/// disruptive, is recent, or hits the leader or a node involved in the violation.
 fn score(impact: &Impact<'_>, at: SimTime, involved: &BTreeSet<NodeId>) -> f64 {
     let severity = match impact.kind {
         // These faults hit a sensitive spot, and their consequences may take long to appear.

@@ -13,7 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct SelectedScenario {
     /// The scenario's name.
     pub scenario: String,
-    /// The path of the file, and whether the file is a plan, which takes no seeds.
+    /// The path of the scenario's file, and whether that file is a fixed plan, which is run without
+    /// seeds.
     #[serde(default)]
     pub file: (String, bool),
     /// The checker that must find a violation, if the scenario is a canary.
@@ -23,7 +24,7 @@ pub struct SelectedScenario {
     /// The checkers that the scenario names.
     #[serde(default)]
     pub checkers: Vec<String>,
-    /// The scenario's faults, each by its id or else by its kind.
+    /// The scenario's faults. Each is named by its id, or by its kind if it has no id.
     pub faults: Vec<String>,
     /// The number of seeds to run.
     pub seeds: u64,
@@ -40,8 +41,8 @@ pub struct Sweep {
     pub cut_short: Option<String>,
     /// Whether the text report includes the coverage counts and the recovery times.
     pub show_coverage: bool,
-    /// The summaries of saved failures, by directory. That of a shrunk run is under its own
-    /// directory, `DIR/small`.
+    /// The summaries of saved failures, keyed by directory. A shrunk run's summary is keyed by
+    /// `DIR/small`.
     pub failure_summaries: BTreeMap<String, FailureSummary>,
     /// The number of runs that were repeated to check determinism.
     pub rechecked: u64,
@@ -49,7 +50,7 @@ pub struct Sweep {
     pub small: BTreeMap<String, ShrunkRun>,
     /// The width of the terminal, or `None` if the output is not a terminal.
     pub columns: Option<usize>,
-    /// The options and circumstances that the records do not contain.
+    /// Information about the sweep that is not in the run records, such as its options.
     pub context: crate::SweepContext,
 }
 
@@ -87,10 +88,12 @@ pub struct ViolationCount<'s> {
     pub after: Option<(&'s str, usize)>,
 }
 
-/// The minimum number of runs from which `sometimes` and other coverage requirements are checked.
+/// The minimum number of runs needed before `sometimes` and other coverage requirements are
+/// enforced.
 pub(crate) const SEEDS_FOR_SOMETIMES: usize = 20;
 
-/// The minimum number of operations of one verb from which a total lack of successes is reported.
+/// The minimum number of times that a kind of operation must be attempted before a report warns
+/// that it never succeeded.
 const UNSUCCESSFUL_OPS_MIN: u64 = 20;
 
 impl Sweep {
@@ -104,7 +107,8 @@ impl Sweep {
         sweep
     }
 
-    /// Adds a run. If its seed is already present, the result shows whether the two runs agree.
+    /// Adds a run. If the sweep already has a run with the same seed, the result says whether the
+    /// two runs agree.
     pub fn add(&mut self, record: Record) -> AddResult {
         match self.tallies.get_mut(&record.scenario) {
             Some(tally) => tally.add(record),
@@ -168,8 +172,8 @@ impl Sweep {
         self.tally(scenario).has(seed)
     }
 
-    /// Returns the start of the first run in milliseconds since the Unix epoch, and the commit of
-    /// its program.
+    /// Returns the start time of the first run in milliseconds since the Unix epoch, and the commit
+    /// that its program was built from.
     pub fn start_and_commit(&self) -> (u64, String) {
         self.tallies()
             .filter_map(|tally| tally.start_and_commit.clone())
@@ -210,14 +214,15 @@ impl Sweep {
             .collect()
     }
 
-    /// Returns the canaries that ran all their seeds without being caught.
+    /// Returns the canaries whose planted bug was not found although all their seeds ran.
     pub fn missed_canaries(&self) -> Vec<&SelectedScenario> {
         self.uncaught_canaries()
             .filter(|s| self.runs_of(&s.scenario) as u64 >= s.seeds)
             .collect()
     }
 
-    /// Returns the canaries that have not been caught, but still have seeds to run.
+    /// Returns the canaries whose planted bug has not been found yet, but that still have seeds to
+    /// run.
     pub fn undecided_canaries(&self) -> Vec<&SelectedScenario> {
         self.uncaught_canaries()
             .filter(|s| (self.runs_of(&s.scenario) as u64) < s.seeds)
@@ -230,7 +235,8 @@ impl Sweep {
             .filter(|s| s.canary.is_some() && !self.is_caught(&s.scenario))
     }
 
-    /// Returns the checker and the first failing run of each canary that was caught.
+    /// Returns, for each canary whose planted bug was found, the expected checker and the first run
+    /// that found the bug.
     pub(crate) fn caught_canaries(&self) -> Vec<(&str, &Record)> {
         let first = |scenario: &str| {
             self.tally(scenario)
@@ -277,8 +283,8 @@ impl Sweep {
         never
     }
 
-    /// Returns the verbs that were invoked often but never succeeded, and so were not tested, as
-    /// (scenario, verb, number of operations).
+    /// Returns the kinds of operation that were invoked often but never succeeded, and so were not
+    /// tested, as (scenario, kind, number of operations).
     pub fn verbs_without_success(&self) -> Vec<(&str, &str, u64)> {
         let mut all = Vec::new();
         for s in self.selected.iter().filter(|s| s.canary.is_none()) {
@@ -375,8 +381,9 @@ impl Sweep {
         all
     }
 
-    /// Returns whether the sweep has no coverage gap: no missing event, unfired fault, verb without
-    /// a success or checker without a verdict.
+    /// Returns whether the sweep has no coverage gap. A gap is a `sometimes` event that never
+    /// occurred, a fault that never fired, a kind of operation that never succeeded, or a checker
+    /// that never reached a verdict.
     pub fn has_full_coverage(&self) -> bool {
         let unjudged = self
             .checkers_without_verdict()
@@ -465,8 +472,8 @@ impl Sweep {
         all
     }
 
-    /// Returns the worst status among the failures, or `None` if nothing failed. A missed canary
-    /// counts as invalid, and an undecided one as unknown.
+    /// Returns the worst status among the failures, or `None` if nothing failed. A canary whose bug
+    /// was not found counts as invalid if all its seeds ran, and otherwise as unknown.
     pub fn worst(&self) -> Option<RunStatus> {
         let missed = (!self.missed_canaries().is_empty()).then_some(RunStatus::Invalid);
         let undecided = (!self.undecided_canaries().is_empty()).then_some(RunStatus::Unknown);

@@ -121,7 +121,8 @@ fn passing_sweep_reports_rate_bound_and_missing_events() {
     assert!(quiet.missing_events().is_empty(), "19 runs are too few");
     assert!(
         render("text", &quiet).contains(
-            "s: `leader-changed` did not happen in 19 runs (`sometimes` is checked from 20 runs on)"
+            "s: `leader-changed` did not happen in 19 runs (`sometimes` is enforced only with at \
+             least 20 runs)"
         ),
         "the report explains that there are too few runs"
     );

@@ -6,7 +6,7 @@ use squall_history::OpCounts;
 use squall_judge::VerdictKind;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A seed as a sort key: either a number, or else the original text.
+/// A seed in sortable form: its numeric value if it is a number, and otherwise its text.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Seed(Option<u64>, Box<str>);
 
@@ -41,7 +41,8 @@ pub(crate) struct RunSummary {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Frequency {
     pub(crate) runs: u64,
-    /// The number of those runs whose verdict is `valid` or `invalid`.
+    /// The number of runs that had the event or fault kind and whose verdict is `valid` or
+    /// `invalid`.
     decided_runs: u64,
     pub(crate) total: u64,
 }
@@ -79,8 +80,8 @@ pub(crate) struct Tally {
     /// The number of runs that are not canary runs.
     pub(crate) non_canary_runs: u64,
     pub(crate) ok: u64,
-    /// The sum of virtual time. This and the following sums are integers, so that they do not
-    /// depend on the order of runs.
+    /// The total virtual time of all runs, in milliseconds. This and the following sums are
+    /// integers, so that they do not depend on the order of runs.
     pub(crate) sim_ms: u64,
     pub(crate) p50_us: u64,
     pub(crate) p99_us: u64,
@@ -93,7 +94,7 @@ pub(crate) struct Tally {
     /// The verdict counts, by checker.
     pub(crate) verdict_counts: BTreeMap<String, VerdictCounts>,
     pub(crate) times: RecoveryTimes,
-    /// The start time of the first run, and the commit of its program.
+    /// The start time of the first run, and the commit that its program was built from.
     pub(crate) start_and_commit: Option<(u64, String)>,
 }
 
@@ -261,7 +262,7 @@ impl Tally {
         self.full_records.values()
     }
 
-    /// Returns the full record of a seed, if it failed or caught a canary.
+    /// Returns the full record of a seed's run, if the run failed or found a canary's planted bug.
     pub(crate) fn record(&self, seed: &str) -> Option<&Record> {
         self.full_records.get(&Seed::of(seed))
     }
@@ -288,12 +289,13 @@ impl Tally {
             .is_some_and(|seen| seen.decided_runs > 0)
     }
 
-    /// Returns whether a fault with this scenario id or kind took effect.
+    /// Returns whether a fault took effect whose kind, or whose id in the scenario, is `fault`.
     pub(crate) fn fault_took_effect(&self, fault: &str) -> bool {
         self.faults.contains_key(fault) || self.named_faults.contains(fault)
     }
 
-    /// Returns one line for each run, with only its machine-independent results.
+    /// Returns one line for each run with its scenario, seed, status and digest, none of which
+    /// depend on the machine.
     pub(crate) fn digests(&self, scenario: &str) -> impl Iterator<Item = String> {
         self.runs.iter().map(move |(seed, run)| {
             format!(

@@ -42,12 +42,12 @@ enum SegmentKind {
 }
 
 struct Connection {
-    /// The client, then the server.
+    /// The two endpoints of the connection: the client, then the server.
     ends: [Party; 2],
     port: u16,
     /// The number of bytes that each end has sent. A SYN or a FIN counts as one byte.
     sent: [u32; 2],
-    /// The number of those bytes that have reached the peer.
+    /// The number of bytes from each end that have reached the peer.
     arrived: [u32; 2],
 }
 
@@ -92,14 +92,14 @@ impl PacketCapture {
         self.segment(at, conn, ConnectionEnd::Client, SegmentKind::Data, &[]);
     }
 
-    /// Records that the end `by` wrote `bytes`.
+    /// Records that the endpoint `by` wrote `bytes` to the connection `conn`.
     pub fn sent(&mut self, at: SimTime, conn: u64, by: ConnectionEnd, bytes: &[u8]) {
         bytes
             .chunks(SEGMENT_MAX)
             .for_each(|part| self.segment(at, conn, by, SegmentKind::Data, part));
     }
 
-    /// Records that a further `bytes` bytes written by the end `by` have reached its peer.
+    /// Records that `bytes` more bytes from the endpoint `by` have reached its peer.
     pub fn arrived(&mut self, conn: u64, by: ConnectionEnd, bytes: usize) {
         if let Some(connection) = self.connections.get_mut(&conn) {
             connection.arrived[by as usize] =
@@ -107,7 +107,7 @@ impl PacketCapture {
         }
     }
 
-    /// Records that the end `by` closed the connection, with a FIN if `in_order` is true and
+    /// Records that the endpoint `by` closed the connection, with a FIN if `in_order` is true and
     /// otherwise with a reset.
     pub fn closed(&mut self, at: SimTime, conn: u64, by: ConnectionEnd, in_order: bool) {
         self.segment(

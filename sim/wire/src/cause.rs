@@ -7,12 +7,12 @@ use crate::{Destination, TraceEvent};
 use squall_history::{Party, SimTime};
 use std::{collections::BTreeMap, time::Duration};
 
-/// The longest delay between an input and an output that it caused. A later output has another
-/// cause, such as a boot or the end of a pause.
+/// The maximum delay between a host's input and an output that is attributed to that input. A later
+/// output is assumed to have another cause, such as a boot or the end of a pause.
 const CAUSE_DELAY_MAX: Duration = Duration::from_millis(1);
 
 impl TraceEvent {
-    /// Returns the host for which this event is an input.
+    /// Returns the host that receives this event as an input, if any.
     fn receiver(&self) -> Option<Party> {
         match self.to {
             Destination::Host(party) => Some(party),

@@ -51,7 +51,8 @@ impl Default for ConnectionDecoder {
 }
 
 impl ConnectionDecoder {
-    /// Records that the end `by` wrote `bytes`, and decodes any messages that they complete.
+    /// Records that the endpoint `by` wrote `bytes`, and decodes any messages that those bytes
+    /// complete.
     pub fn sent(&mut self, at: SimTime, by: ConnectionEnd, bytes: &[u8]) {
         let side = by as usize;
         self.directions[side].written += bytes.len() as u64;
@@ -86,7 +87,7 @@ impl ConnectionDecoder {
         self.messages.push(message(at, by, decoded));
     }
 
-    /// Records that a further `bytes` bytes written by the end `by` have reached its peer.
+    /// Records that `bytes` more bytes from the endpoint `by` have reached its peer.
     pub fn arrived(&mut self, at: SimTime, by: ConnectionEnd, bytes: usize) {
         let direction = &mut self.directions[by as usize];
         direction.arrived += bytes as u64;
@@ -98,7 +99,7 @@ impl ConnectionDecoder {
         }
     }
 
-    /// Marks all in-flight messages from the end `by` as needing retransmission.
+    /// Marks all in-flight messages from the endpoint `by` as needing retransmission.
     pub fn mark_retransmitted(&mut self, by: ConnectionEnd) {
         for (_, message) in &self.directions[by as usize].in_flight {
             self.messages[*message].held_up = true;
@@ -123,7 +124,7 @@ impl ConnectionDecoder {
         self.arrived(at, ConnectionEnd::Client, 0);
     }
 
-    /// Records that the end `by` closed the connection, or aborted it for the reason `why`.
+    /// Records that the endpoint `by` closed the connection, or aborted it for the reason `why`.
     pub fn closed(&mut self, at: SimTime, by: ConnectionEnd, why: Option<String>) {
         // A close is a local event, so it counts as delivered at once.
         self.messages.push(Message {

@@ -3,7 +3,7 @@
 use squall_history::SimTime;
 use std::sync::Arc;
 
-/// An end of a connection.
+/// One of the two endpoints of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConnectionEnd {
     /// The end that opened the connection and sends requests.
@@ -29,7 +29,7 @@ pub enum MessageKind {
     Message(Vec<u8>),
     /// A compressed gRPC message of this many bytes.
     Compressed(usize),
-    /// The gRPC status code and message that end a call.
+    /// The gRPC status code and status message with which a call finished.
     Status(u32, String),
     /// The method of a plain HTTP request, or the status of a plain HTTP response.
     Http(String),

@@ -14,13 +14,14 @@ use std::{
 pub struct Schema {
     pool: DescriptorPool,
     embedded_types: &'static [(&'static str, &'static str)],
-    /// Formatted messages by type and bytes. The same message is often sent to or by several peers.
+    /// A cache of formatted messages, keyed by message type and bytes. It helps because the same
+    /// message is often exchanged with several peers.
     cache: Mutex<Cache>,
 }
 
 type Cache = Lookup<(String, Vec<u8>), String>;
 
-/// A clone is meant for another trace, so it starts with an empty cache.
+/// Clones the schema with an empty cache, because a clone is used for a different trace.
 impl Clone for Schema {
     fn clone(&self) -> Schema {
         Schema {
@@ -61,7 +62,7 @@ impl Schema {
         })
     }
 
-    /// Formats a message that the end `by` sent in a call to `path`, which has the form
+    /// Formats a message that the endpoint `by` sent in a call to `path`, which has the form
     /// `/package.Service/Method`.
     ///
     /// Returns `None` if the method is unknown or the bytes do not decode as its message type.
@@ -145,8 +146,8 @@ impl Schema {
     }
 }
 
-/// Formats an integer. Values large enough to be random ids are shown in
-/// hexadecimal as they are elsewhere.
+/// Formats an integer. Values large enough to be random ids are shown in hexadecimal, to match the
+/// way ids appear in other output.
 fn number(n: impl fmt::Display, bits: u64) -> String {
     let is_name = (1 << 40..1 << 63).contains(&bits);
     if is_name {

@@ -50,10 +50,10 @@ pub struct TraceEvent {
     pub because: Option<usize>,
 }
 
-/// The number of bytes shown of a payload in an unknown protocol.
+/// The maximum number of bytes shown for a payload in an unknown protocol.
 const BYTES_SHOWN: usize = 64;
 
-/// The number of characters shown of a payload that looks like JSON.
+/// The maximum number of characters shown for a payload that looks like JSON.
 const TEXT_SHOWN: usize = 300;
 
 impl TraceEvent {

@@ -22,7 +22,7 @@ pub(super) const FORMAT: Format = Format {
     )
 };
 
-/// GitHub shows at most ten annotations of each level per step.
+/// The maximum number of annotations of each level that GitHub shows per step.
 const ANNOTATIONS_MAX: usize = 10;
 
 /// The maximum number of characters in a reason.
@@ -107,7 +107,8 @@ fn sweep(sweep: &Sweep) -> String {
         .collect()
 }
 
-/// Returns an annotation for each verdict other than `valid`, followed by the notes.
+/// Returns an annotation for each verdict other than `valid`, followed by a notice for each remark
+/// about the history.
 fn check(check: &CheckReport<'_>) -> String {
     let annotations = check.findings().into_iter().filter_map(|finding| {
         let command = match finding.verdict {

@@ -42,7 +42,8 @@ pub(super) const FORMAT: Format = Format {
 const STYLE: &str = include_str!("page/style.css");
 const SCRIPT: &str = include_str!("page/page.js");
 
-/// Returns the content security policy's name for a script or style.
+/// Returns the `'sha256-…'` source expression that allows a script or style in a content security
+/// policy.
 fn hash(text: &str) -> String {
     format!("'sha256-{}'", BASE64_STANDARD.encode(Sha256::digest(text)))
 }
@@ -57,7 +58,8 @@ fn format_date(at: u64) -> String {
     })
 }
 
-/// Wraps `body` in a document that may run only `scripts`.
+/// Wraps `body` in an HTML document whose content security policy has `scripts` as its
+/// `script-src`.
 fn page(title: &str, scripts: &str, body: &Markup) -> String {
     let policy = format!(
         "default-src 'none'; base-uri 'none'; form-action 'none'; style-src {}; script-src \

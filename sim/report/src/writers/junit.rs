@@ -32,17 +32,18 @@ fn cut(text: &str) -> String {
     text.chars().take(MESSAGE_MAX).collect()
 }
 
-/// Formats a reason. Continuation lines get a prefix, so that a CI runner cannot take them for
-/// commands.
+/// Formats a failure reason as `name: why`. Continuation lines get a prefix, so that a CI runner
+/// cannot mistake them for commands.
 fn reason(name: &str, why: &str) -> String {
     format!("{name}: {}\n", why.replace(['\r', '\n'], "\n  | "))
 }
 
-/// Above this many runs, each scenario's passing seeds share one case. GitLab rejects a report of
-/// more than 30 MB.
+/// The maximum number of runs that get a test case each. In a larger sweep, each scenario's passing
+/// seeds share one case, because GitLab rejects a report of more than 30 MB.
 const LISTED_RUNS_MAX: usize = 10_000;
 
-/// Failures beyond this number share one case per scenario.
+/// The maximum number of failures that get a test case each. Further failures share one case per
+/// scenario.
 const LISTED_FAILURES_MAX: usize = 1_000;
 
 fn case(suite: &str, name: impl Into<String>, status: TestCaseStatus) -> TestCase {
@@ -103,7 +104,8 @@ fn problem_case(suite: &str, problem: &Problem) -> TestCase {
     case
 }
 
-/// Writes a sweep as JUnit XML, which has a failure or an error exactly if the sweep did not pass.
+/// Writes a sweep as JUnit XML. The XML contains a failure or an error if and only if the sweep did
+/// not pass.
 fn sweep(sweep: &Sweep) -> String {
     let mut report = Report::new("squall");
     let (problems, lists_passes) = (sweep.problems(), sweep.runs() <= LISTED_RUNS_MAX);

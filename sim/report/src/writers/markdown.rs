@@ -104,7 +104,7 @@ fn sweep(sweep: &Sweep) -> String {
     out
 }
 
-/// Returns a row for each checker, followed by the notes.
+/// Returns a table row for each checker, followed by any remarks about the history.
 fn check(check: &CheckReport<'_>) -> String {
     let mut out = format!(
         "## squall\n\n{}: {}\n\n| checker | verdict | reason |\n| --- | --- | --- |\n",

@@ -111,9 +111,10 @@ pub enum RunsWriter {
 /// A format's writers for the check of a recorded history.
 #[derive(Clone, Copy)]
 struct CheckWriter {
-    /// Writes the part that is available as soon as there is a verdict, before it is explained.
+    /// Writes the first part of the report, which can be printed as soon as the verdict is known,
+    /// before its explanation is computed.
     head: Option<fn(&CheckReport<'_>) -> String>,
-    /// Writes the remainder.
+    /// Writes the part of the report that follows `head`.
     rest: fn(&CheckReport<'_>) -> String,
     /// Whether the output describes the calls of a linearization, rather than only numbering them.
     shows_calls: bool,
@@ -241,14 +242,14 @@ impl Format {
             .ok_or(self.cannot_write(ReportKind::Sweep))
     }
 
-    /// Renders the part of a check that is available before the verdict is explained. It may be
-    /// empty.
+    /// Renders the first part of a check's report, which can be printed before the verdict's
+    /// explanation is computed. The result may be empty.
     pub fn check_head(&self, check: &CheckReport<'_>) -> Result<String, UnsupportedReport> {
         let writes = self.check.ok_or(self.cannot_write(ReportKind::Check))?;
         Ok(writes.head.map_or(String::new(), |head| head(check)))
     }
 
-    /// Renders the part of a check that follows [`Format::check_head`].
+    /// Renders the part of a check's report that follows [`Format::check_head`].
     pub fn check_rest(&self, check: &CheckReport<'_>) -> Result<String, UnsupportedReport> {
         self.check
             .map(|writes| (writes.rest)(check))
@@ -281,7 +282,8 @@ pub fn saved_run_files(report: &RunReport, history: &[Entry]) -> Vec<(String, St
     )
 }
 
-/// Like [`saved_run_files`], but the page states the rules that `summary` knows.
+/// Like [`saved_run_files`], but the HTML page also describes each violated rule in plain words,
+/// taken from `summary`.
 pub fn saved_run_files_with(
     report: &RunReport,
     history: &[Entry],

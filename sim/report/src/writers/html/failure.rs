@@ -1,5 +1,5 @@
-//! The part of a page that explains one failure: the rule, the violation, the faults, the story and
-//! the commands.
+//! The part of a page that explains one failure: the violated rule, the violation, the faults, the
+//! events that led to it and the commands that reproduce it.
 
 use crate::{
     CommandLine, FailureGroup, Record, RunStatus, Sweep,
@@ -10,11 +10,12 @@ use crate::{
 use maud::{Markup, html};
 use squall_history::SimTime;
 
-/// The maximum number of characters in a line of the story. The page also shows the violation in
-/// full.
+/// The maximum number of characters in a line of a failure's narrative. The page also shows the
+/// violation in full elsewhere.
 const STORY_TEXT_MAX: usize = 220;
 
-/// Returns the link from a sweep's page to a file of a saved run, which is in `SCENARIO/SEED`.
+/// Returns the relative link from a sweep's page to `file` in a saved run's directory, as
+/// `SCENARIO/SEED/FILE`.
 pub(super) fn link(kept: Option<&str>, file: &str) -> Option<String> {
     let encode = |part: &str| -> String {
         let byte = |b: u8| {
@@ -31,7 +32,7 @@ pub(super) fn link(kept: Option<&str>, file: &str) -> Option<String> {
     Some(format!("{}/{}/{file}", encode(scenario), encode(seed)))
 }
 
-/// Renders a story as a table.
+/// Renders the events that led to a violation as a table.
 pub(super) fn story(lines: &[StoryLine]) -> Markup {
     let class = |line: &StoryLine| match line.kind {
         LineKind::Context => "context",
@@ -82,7 +83,8 @@ fn faults(diagnosis: &Diagnosis<'_>) -> Markup {
     }
 }
 
-/// Renders the failure with this position among the sweep's groups.
+/// Renders the section for one group of failures. `position` is the group's index among the sweep's
+/// groups.
 pub(super) fn failure(sweep: &Sweep, position: usize, group: &FailureGroup<'_>) -> Markup {
     let (record, diagnosis) = (group.cheapest, sweep.diagnosis(group));
     let kept = record.kept.as_deref();

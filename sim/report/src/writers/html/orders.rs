@@ -1,5 +1,5 @@
-//! Draws a linearizability violation: the interval of each operation, and the orders that explain
-//! every response except the last.
+//! Draws a linearizability violation: the time interval of each operation, and the partial
+//! linearizations that are consistent with every response before the violating one.
 
 use crate::plain::one_line;
 use maud::{Markup, html};
@@ -16,14 +16,14 @@ const ROW_HEIGHT: usize = 24;
 /// The width of the labels, in SVG units.
 const LABEL_WIDTH: usize = 300;
 
-/// The maximum number of orders that are drawn.
+/// The maximum number of partial linearizations that are drawn.
 const DRAWN_MAX: usize = 4;
 
 /// The maximum number of operations in a diagram. A larger one would be unreadable.
 const OPS_MAX: usize = 24;
 
-/// Draws each of the witness's partial orders as a line through the operations. Draws nothing if it
-/// has none.
+/// Draws each of the witness's partial linearizations as a line through the operations. Draws
+/// nothing if the witness has none.
 pub(super) fn orders(ops: &[CompletedOp], witness: &Witness) -> Markup {
     // An order may include operations with an unknown outcome that the witness does not list.
     let in_orders = witness
@@ -41,12 +41,12 @@ pub(super) fn orders(ops: &[CompletedOp], witness: &Witness) -> Markup {
         @for (at, surviving) in witness.surviving.iter().take(DRAWN_MAX).enumerate() {
             figure {
                 figcaption {
-                    "An order that explains every response but the last leaves "
+                    "This order explains every response except the last one. It leads to the state "
                     code { (one_line(&surviving.leaves, 80)) }
                     @if witness.surviving.len() > 1 {
                         " (" (at + 1) " of " (witness.surviving.len()) " possible states)"
                     }
-                    ", where the last response is impossible."
+                    ", in which the last response is impossible."
                 }
                 div class="wide" tabindex="0" role="region"
                     aria-label=(format!("Order {}", at + 1)) {

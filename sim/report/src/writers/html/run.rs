@@ -173,7 +173,7 @@ fn tables(has_messages: bool) -> Markup {
             }
             h2 { "Operations " small id="count" {} }
             p class="note" {
-                "@7 after a response is its position in the order of changes."
+                "A suffix such as @7 is the response's position in the service's order of changes."
                 @if has_messages {
                     " Arrows are messages, and a cross marks a lost one. Zoom in to see them, or \
                      select an operation to see those that led to its response."
@@ -198,8 +198,8 @@ fn tables(has_messages: bool) -> Markup {
     }
 }
 
-/// Returns the HTML page of a run. Unlike the `html` format, it can state the rules that `summary`
-/// knows.
+/// Returns the HTML page of a run. Unlike the `html` format, this also describes each violated rule
+/// in plain words, taken from `summary`.
 pub fn run_page(report: &RunReport, history: &[Entry], summary: &FailureSummary) -> String {
     let witnesses = sorted_violations(report);
     let locate = |violation: &Violation| {

@@ -92,8 +92,8 @@ fn bar(length: f64, longest: f64) -> Markup {
     }
 }
 
-/// The maximum number of failures in the index, so that the first failure stays on the first
-/// screen.
+/// The maximum number of failures in the list at the top of the page. It is small so that the first
+/// failure's details are visible without scrolling.
 const INDEX_MAX: usize = 5;
 
 /// Lists the failures, with links to their sections.

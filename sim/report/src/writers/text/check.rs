@@ -72,7 +72,10 @@ fn by_model(out: &mut String, by: &ModelCheck<'_>) {
     );
     match (&results.verdict, by.history) {
         (HistoryVerdict::Linearizable(orders), _) if by.witness && orders.is_empty() => {
-            say!(out, "\nThe order was not computed within the limits.")
+            say!(
+                out,
+                "\nNo linearization order is shown, because computing it exceeded the limits."
+            )
         }
         (HistoryVerdict::Linearizable(orders), Some(history)) if by.witness => {
             for (key, order) in orders {

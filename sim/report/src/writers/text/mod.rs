@@ -149,7 +149,7 @@ fn run(r: &RunReport, history: &[Entry]) -> String {
     if !silent.is_empty() {
         writeln!(
             out,
-            "sometimes   not in this run (checked from {SEEDS_FOR_SOMETIMES} runs on): {}",
+            "sometimes   not in this run (enforced with {SEEDS_FOR_SOMETIMES} or more runs): {}",
             silent.join(", ")
         )
         .expect(infallible);

@@ -97,8 +97,8 @@ fn canaries(sweep: &Sweep) -> String {
     out
 }
 
-/// Formats a labelled value in full. Further lines get a prefix, so that a CI runner cannot take
-/// them for commands.
+/// Formats a labelled value without truncating it. Continuation lines get a prefix, so that a CI
+/// runner cannot mistake them for commands.
 fn field(label: &str, value: &str) -> String {
     let lines: Vec<String> = value.trim_end().lines().map(flat).collect();
     format!(
