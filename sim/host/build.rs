@@ -1,5 +1,5 @@
-//! Lets this crate's tests link. It defines some of the same libc functions as madsim, and its
-//! definitions must win.
+//! Sets the linker flag that this crate's tests need. The crate defines some of the same libc
+//! functions as madsim, and the crate's definitions must take precedence.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");

@@ -30,7 +30,8 @@ pub fn fail(message: &str) {
     }
 }
 
-/// Returns the error for a build of `squall` without `--cfg madsim`. It includes the command that installs these sources.
+/// Returns the error message for a build of `squall` without `--cfg madsim`. The message includes
+/// the `cargo install` command for the sources being built.
 pub fn install_advice(origin: &Origin, package_dir: &std::path::Path) -> String {
     let source = match &origin.url {
         Some(url) => format!("--git {} squall", shell_quote(url)),
@@ -39,7 +40,8 @@ pub fn install_advice(origin: &Origin, package_dir: &std::path::Path) -> String 
     format!(
         "Squall must be built with `--cfg madsim`. To install it, run:\n    \
          RUSTFLAGS=\"--cfg madsim\" cargo install --locked {source}\n\
-         In a checkout, run cargo in the top directory with RUSTFLAGS unset, so that .cargo/config.toml applies."
+         In a checkout, run cargo in the top directory with RUSTFLAGS unset, so that \
+         .cargo/config.toml applies."
     )
 }
 
@@ -64,7 +66,8 @@ mod tests {
             url: Some("https://example.org/squall.git".to_string()),
             commit: None,
         };
-        let command = "RUSTFLAGS=\"--cfg madsim\" cargo install --locked --git https://example.org/squall.git squall\n";
+        let command = "RUSTFLAGS=\"--cfg madsim\" cargo install --locked --git \
+            https://example.org/squall.git squall\n";
         assert!(install_advice(&git, Path::new("/src")).contains(command));
         let unpacked = install_advice(&Origin::default(), Path::new("/it's here"));
         assert!(

@@ -16,9 +16,11 @@ pub struct Origin {
 }
 
 impl Origin {
-    /// Returns the origin of the running build script's package, and tells cargo when to rerun the script.
+    /// Returns the origin of the running build script's package, and tells cargo when to rerun the
+    /// script.
     ///
-    /// `SQUALL_GIT_URL` overrides the URL. If it is empty, no URL is recorded.
+    /// The environment variable `SQUALL_GIT_URL` overrides the URL. If the variable is set but
+    /// empty, no URL is recorded.
     pub fn of_build() -> Origin {
         let package = crate::manifest_dir();
         let mut origin = match Origin::workspace_of(&package) {
@@ -45,7 +47,8 @@ impl Origin {
         origin
     }
 
-    /// Returns the root of Squall's workspace for a package in `sim/`, or `None` for a packaged crate.
+    /// Returns the root of Squall's workspace for a package in `sim/`, or `None` for a packaged
+    /// crate.
     pub fn workspace_of(package: &Path) -> Option<PathBuf> {
         let is_packaged = package.join("Cargo.toml.orig").exists();
         let root = package.ancestors().nth(2)?;
@@ -54,7 +57,9 @@ impl Origin {
 
     /// Returns the origin of the git checkout whose top directory is `root`.
     ///
-    /// The URL is the one given to `cargo install --git`, or else the remote `origin` if it has the commit, or else the checkout itself.
+    /// The URL is the first of these that applies: the URL given to `cargo install --git`, the URL
+    /// of the remote `origin` if that remote has the commit, or the location of the checkout
+    /// itself.
     pub fn of_checkout(root: &Path) -> Origin {
         // Sources copied into another project's repository must not report that project's commit.
         if !root.join(".git").exists() {
@@ -114,7 +119,8 @@ fn packaged_commit(package: &Path) -> Option<String> {
     )
 }
 
-/// Cargo clones a git source from a local database, whose FETCH_HEAD names the real repository.
+/// Returns the URL of the repository that cargo's local git `database` was fetched from, according
+/// to its `FETCH_HEAD`. Cargo clones a git source from this database, not from the real repository.
 fn fetched_url(database: &str) -> Option<String> {
     let fetch_head =
         fs::read_to_string(Path::new(database.trim_start_matches("file://")).join("FETCH_HEAD"))
@@ -131,7 +137,8 @@ fn url_in_fetch_head(text: &str) -> Option<&str> {
     )
 }
 
-/// Converts a git remote to a URL that cargo accepts, without credentials. Returns `None` for a relative path.
+/// Converts a git remote to a URL that cargo accepts, without credentials. Returns `None` for a
+/// relative path.
 pub fn portable_url(remote: &str) -> Option<String> {
     if let Some((scheme, rest)) = remote.split_once("://") {
         let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));

@@ -25,8 +25,8 @@ enum Misbehavior {
     ExhaustsMemory,
     /// Reports a final state that depends on the process id.
     Nondeterministic,
-    /// Claims that its runs may share a process, but counts its boots in a static and crashes at
-    /// the fourth.
+    /// Declares that several runs may share an OS process, but leaks state between them: it counts
+    /// boots in a static, and crashes on the fourth boot.
     LeaksState,
 }
 

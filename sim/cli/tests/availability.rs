@@ -12,8 +12,8 @@ fn load_scenario(name: &str) -> Scenario {
     parse(name, &std::fs::read_to_string(scenario(name)).unwrap()).unwrap_or_else(|e| panic!("{e}"))
 }
 
-/// Runs a plan. Returns the checkers that it violates, and whether `quorum-writes` had anything to
-/// check.
+/// Runs a plan. Returns the names of the checkers that found a violation, and whether the
+/// `quorum-writes` checker had anything to check.
 fn violations(plan: &Plan) -> (Vec<&'static str>, bool) {
     let history = run(plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
     let checked = check_history(&history, &[], squall_etcd::Etcd.checkers());

@@ -1,4 +1,4 @@
-//! The cluster backs off between failed attempts, without delaying its clients.
+//! Tests that the cluster backs off between failed attempts, without delaying its clients.
 
 use crate::support::parse;
 use squall_history::{NodeId, Observation, OpEnd, SimTime, View};
@@ -6,8 +6,8 @@ use squall_run::{run, run_traced};
 use squall_scenario::{Plan, plan};
 use std::{sync::Arc, time::Duration};
 
-/// Plans a run of three nodes whose round trip is much shorter than any backoff. `rest` is appended
-/// to the scenario.
+/// Returns a plan for three nodes whose network round-trip time is much shorter than any backoff.
+/// `rest` is appended to the scenario's YAML.
 fn plan_with(rest: &str, seed: u64) -> Plan {
     let cluster = "cluster: { nodes: 3, prompt_elections: true, network: { latency: 1ms }, \
          disk: { sync: 1ms } }";

@@ -363,8 +363,9 @@ fn native_histories_are_checked_and_exported() {
     );
 }
 
-/// The limit is in CPU time, so load does not affect the lower bound. The full test also checks how
-/// far the limit is exceeded.
+/// Checks that the search uses about as much CPU time as `--time-limit` allows before it stops,
+/// which holds even on a loaded machine. `full_time_and_memory_limits_apply_in_every_phase` checks
+/// that it does not run much longer.
 #[test]
 fn time_limit_stops_the_search_but_not_early() {
     let dir = tempfile::tempdir().unwrap();

@@ -44,7 +44,8 @@ fn full_the_same_plan_gives_the_same_digest_everywhere() {
     );
 }
 
-/// Runs the plan of `seed` in every way, and returns the digest that all runs share.
+/// Runs the plan for `seed` repeatedly, from its YAML, concurrently and in another process. Asserts
+/// that all runs have the same digest, and returns that digest.
 fn same_digest_everywhere(seed: u64) -> String {
     let dir = tempfile::tempdir().unwrap();
     let plan = plan(&scenario(), seed);

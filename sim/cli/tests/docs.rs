@@ -1,9 +1,9 @@
 //! Tests of the README, the contributor guide and the manual: their commands run, their links
-//! resolve, and their code is real.
+//! resolve, and their code excerpts match the sources.
 //!
-//! To run the commands of some pages only, set `SQUALL_DOCS` to a comma-separated list of parts of
-//! their paths: `SQUALL_DOCS=tutorial,guides/ cargo test --workspace docs::`. The rules for code
-//! blocks are described in [`steps`].
+//! To run the commands of some pages only, set `SQUALL_DOCS` to a comma-separated list of
+//! substrings of their paths: `SQUALL_DOCS=tutorial,guides/ cargo test --workspace docs::`. The
+//! rules for code blocks are described in [`steps`].
 
 mod content;
 mod links;

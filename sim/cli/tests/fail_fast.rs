@@ -57,8 +57,9 @@ fn full_a_violation_in_a_prefix_is_also_found_in_the_whole_history() {
     check_prefixes(canaries.chain(nightly), 12, &checkers);
 }
 
-/// Runs each scenario and checks `parts` prefixes of its history. Each of `checkers` must find a
-/// violation in some prefix.
+/// Runs each scenario and checks `parts` increasingly long prefixes of its history. Asserts that a
+/// checker that rejects a prefix also rejects the whole history, and that each of `checkers`
+/// rejects at least one prefix.
 fn check_prefixes(files: impl IntoIterator<Item = PathBuf>, parts: usize, checkers: &[&str]) {
     let results = in_parallel(files, |file| {
         let mut early = BTreeSet::new();

@@ -38,8 +38,8 @@ const COMMANDS: [(ReportKind, &[&str]); 5] = [
     (ReportKind::Check, &["check", "h.jsonl"]),
 ];
 
-/// Returns the kind whose formats a command lists. `run` offers the formats of a single run even
-/// with `--seeds`.
+/// Returns the report kind whose formats are listed by a command that writes a `kind` report. The
+/// two differ only for `run --seeds`, which lists the formats for a single run.
 fn offered(kind: ReportKind) -> ReportKind {
     if kind == ReportKind::Runs {
         ReportKind::Run

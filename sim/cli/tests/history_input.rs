@@ -11,8 +11,8 @@ const STALE_READ: &str = "0 :invoke :write :red\n0 :ok :write :red\n0 :invoke :w
      0 :ok :write :green\n\
      1 :invoke :read nil\n1 :ok :read :red\n";
 
-/// Client 1 writes with an unknown outcome and continues. Client 2 then reads a value that was
-/// never written.
+/// A history in Squall's own format. Client 1 continues after a write with an unknown outcome.
+/// Client 2 then reads a value that was never written.
 const NATIVE: &str = r#"{"squall_history":6}
 {"t":1,"what":{"invoke":{"client":1,"op":1,"ask":{"put":{"key":"a\n\u001b[31m","value":"v"}}}}}
 {"t":2,"what":{"invoke":{"client":1,"op":2,"ask":{"get":{"key":"a\n\u001b[31m"}}}}}

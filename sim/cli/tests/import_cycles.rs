@@ -111,7 +111,8 @@ fn expand_use_tree(tree: &str, prefix: &[String], paths: &mut Vec<Vec<String>>) 
     expand_use_tree(&part, prefix, paths);
 }
 
-/// Returns whether each `use` declaration in `code` is public, and its tree.
+/// Returns a pair for each `use` declaration in `code`: whether it is `pub`, and the text between
+/// `use` and the semicolon.
 fn uses(code: &str) -> impl Iterator<Item = (bool, &str)> {
     code.match_indices("use ")
         .filter(|(at, _)| *at == 0 || code[..*at].ends_with(['\n', ' ', ')']))

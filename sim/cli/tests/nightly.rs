@@ -1,4 +1,5 @@
-//! Generated jobs run unedited for three nights in a row: one passes, one fails, and one is fixed.
+//! Tests that the generated CI jobs work, unedited, for three consecutive nightly runs: the first
+//! passes, the second fails, and the third passes after a fix.
 //!
 //! Each scheduler is emulated from the generated file alone. `.ci/night` repeats the test on a real
 //! Slurm.
@@ -18,9 +19,10 @@ use std::{collections::BTreeSet, fs};
 /// The cause of the failure in the second nightly run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Defect {
-    /// A canary is not caught. This is cheap, because there is nothing to shrink.
+    /// A canary scenario does not fail as expected. This case is cheap to test, because there is no
+    /// failure to shrink.
     UncaughtCanary,
-    /// The store violates a checker.
+    /// A checker finds a violation in the store under test.
     Violation,
 }
 
@@ -52,8 +54,8 @@ fn commit_scenarios(site: &Site, defect: Option<Defect>) {
     site.commit();
 }
 
-/// Performs and checks three nightly runs. `night` runs the job for the site's last commit; its
-/// argument counts from 1.
+/// Performs and checks three nightly runs. The closure `night` runs the job on the project's latest
+/// commit. It receives the number of the run, starting at 1.
 fn three_nights(site: &Site, defect: Defect, mut night: impl FnMut(u64) -> Outcome) {
     let fingerprint = if defect == Defect::Violation {
         "linearizable/"

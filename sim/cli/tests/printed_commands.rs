@@ -1,4 +1,4 @@
-//! Every command that any output prints reproduces the failure when a shell runs it.
+//! Tests that every command printed in Squall's output reproduces the failure when a shell runs it.
 
 use crate::support::{
     binary, broken_store, expect_exit, files_below, misbehaving, quick, run, squall, text,
@@ -16,8 +16,8 @@ const SCENARIO: &str = "format: 1\nname: planted\ncluster: { nodes: 1 }\n\
      workloads: [ txn: { clients: 2, keys: 3, think: 10ms } ]\nduration: 1s\n";
 const BUG: &str = "txn-revision-per-op";
 
-/// Returns the text of a file or stream as its reader sees it, with each command at the end of a
-/// line.
+/// Converts `raw` output to plain text, according to the format that the extension of `name`
+/// indicates. Each command in the result is at the end of a line.
 fn decode(name: &str, raw: &str) -> String {
     fn strings(value: &Value) -> Vec<String> {
         match value {
@@ -65,12 +65,12 @@ fn decode(name: &str, raw: &str) -> String {
     }
 }
 
-/// The commands found in a number of outputs.
+/// The distinct commands collected from Squall's outputs.
 #[derive(Default)]
 struct Printed(BTreeSet<String>);
 
 impl Printed {
-    /// Adds the commands of one output, which must have at least one.
+    /// Collects the commands that are printed in the output `raw`. Panics if there are none.
     fn add(&mut self, name: &str, raw: &str) {
         let decoded = decode(name, raw);
         let start = |line: &str| {
@@ -124,7 +124,8 @@ fn shell(dir: &Path, command: &str) -> Output {
         .unwrap()
 }
 
-/// Sweeps with a planted bug, and runs what each format, page and draft prints.
+/// Runs a sweep with a planted bug, and then runs the commands printed in every report format, HTML
+/// page and issue draft.
 fn check_every_output(file: &str, reports: &str, shrink: bool) {
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();

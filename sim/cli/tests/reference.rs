@@ -9,7 +9,7 @@ use squall_run::Pack;
 use squall_scenario::{faults, plan};
 use std::{collections::BTreeMap, fs, path::Path, sync::Arc};
 
-/// Reads every file of a directory, by name.
+/// Returns the contents of every file in `dir`, keyed by file name.
 fn pages(dir: &Path) -> BTreeMap<String, String> {
     let entries = fs::read_dir(dir).unwrap().map(Result::unwrap);
     entries

@@ -24,7 +24,7 @@ fn body(page: &str) -> &str {
     page.split_once("<body>").unwrap().1
 }
 
-/// Returns the data that the script of a run's page draws.
+/// Returns the chart data that is embedded in a run's HTML report.
 fn chart(page: &str) -> Value {
     serde_json::from_str(
         page.split_once("id=\"data\">")

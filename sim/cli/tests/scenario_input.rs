@@ -116,7 +116,7 @@ fn every_command_reports_invalid_utf8_at_its_position() {
     }
 }
 
-/// In this run n1 starts the cluster alone. The faults and a zone name nodes that join later.
+/// The cluster starts with only n1. The faults and a network zone refer to nodes that join later.
 #[test]
 fn faults_reach_nodes_that_joined_and_skip_those_that_have_not() {
     let dir = tempfile::tempdir().unwrap();

@@ -572,8 +572,8 @@ fn full_two_processes_on_one_sweep_lose_nothing_and_count_nothing_twice() {
     kill_one_of_two_processes(0..10);
 }
 
-/// Round `n` kills one of the two processes once `3 * n` of 30 runs are recorded: the first process
-/// if `n` is even, else the second.
+/// Starts a sweep of 30 runs in two processes for each `n` in `rounds`, and kills one process once
+/// `3 * n` runs are recorded: the first process if `n` is even, otherwise the second.
 fn kill_one_of_two_processes(rounds: std::ops::Range<usize>) {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));

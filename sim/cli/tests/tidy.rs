@@ -435,7 +435,8 @@ fn every_source_file_starts_with_a_summary() {
     }
 }
 
-/// Words that belong to a specific service. `lock` is not listed, because mutexes use it too.
+/// Words that are specific to one service, such as etcd, and that service-independent code must not
+/// use. `lock` is not listed, because it also applies to mutexes.
 const SERVICE_WORDS: &[&str] = &[
     "etcd",
     "lease",
@@ -447,7 +448,8 @@ const SERVICE_WORDS: &[&str] = &[
     "raft",
 ];
 
-/// The generic files whose code may use [`SERVICE_WORDS`], each with the reason.
+/// The service-independent files whose code may nevertheless use [`SERVICE_WORDS`], each with the
+/// reason.
 const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
     ("sim/bench/src/checker.rs", "measures the etcd model"),
     ("sim/bench/src/differential.rs", "tests the etcd model"),
@@ -484,8 +486,8 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
     ("sim/report/src/record.rs", "ranks checkers by name"),
 ];
 
-/// The generic files that may use [`SERVICE_WORDS`] in comments only, as examples or as ordinary
-/// words.
+/// The service-independent files that may use [`SERVICE_WORDS`] in comments only, as examples or as
+/// ordinary words.
 const COMMENTS_MAY_NAME_A_SERVICE: &[&str] = &[
     "sim/cli/commands/src/commands/bench/checker.rs",
     "sim/cli/src/lib.rs",
@@ -549,8 +551,8 @@ const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/packs/etcd/src/client/wait_queue.rs",
 ];
 
-/// Returns the string literals of several words that `source` compares text with, outside its tests
-/// and comments.
+/// Returns the multi-word string literals that the code in `source` matches text against. Tests and
+/// comments are ignored.
 fn matched_messages(source: &str) -> Vec<String> {
     let code = code_only(source);
     let mut found = Vec::new();

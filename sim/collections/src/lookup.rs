@@ -1,12 +1,13 @@
-//! Hash tables that cannot be iterated, so that their order reaches no verdict and no report.
+//! Hash tables that cannot be iterated, so that their order cannot affect a verdict or a report.
 //!
-//! For what is only looked up: a `BTreeMap` is slower there, and each type of one takes several times as long to compile.
+//! Use them for data that is only looked up by key. A `BTreeMap` has slower lookups, and each
+//! instantiation of it takes several times as long to compile.
 
 use hashbrown::{HashMap, hash_map::Entry};
 use rustc_hash::FxBuildHasher;
 use std::{borrow::Borrow, hash::Hash, ops::Index};
 
-/// A map without an order.
+/// A hash map that cannot be iterated.
 #[derive(Clone)]
 pub struct Lookup<K, V>(HashMap<K, V, FxBuildHasher>);
 
@@ -17,17 +18,17 @@ impl<K, V> Default for Lookup<K, V> {
 }
 
 impl<K: Hash + Eq, V> Lookup<K, V> {
-    /// Sets the value of a key; gives what it had before.
+    /// Inserts a key-value pair, and returns the key's previous value, if any.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         self.0.insert(key, value)
     }
 
-    /// The place of a key, whether it has a value or not.
+    /// Returns the entry for `key`, occupied or vacant, for in-place manipulation.
     pub fn entry(&mut self, key: K) -> Entry<'_, K, V, FxBuildHasher> {
         self.0.entry(key)
     }
 
-    /// The value of a key.
+    /// Returns a reference to the value for `key`, if any.
     pub fn get<Q: Hash + Eq + ?Sized>(&self, key: &Q) -> Option<&V>
     where
         K: Borrow<Q>,
@@ -35,7 +36,7 @@ impl<K: Hash + Eq, V> Lookup<K, V> {
         self.0.get(key)
     }
 
-    /// The same, to be changed.
+    /// Returns a mutable reference to the value for `key`, if any.
     pub fn get_mut<Q: Hash + Eq + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,
@@ -43,7 +44,7 @@ impl<K: Hash + Eq, V> Lookup<K, V> {
         self.0.get_mut(key)
     }
 
-    /// Whether a key has a value.
+    /// Returns whether the map contains a value for `key`.
     pub fn contains_key<Q: Hash + Eq + ?Sized>(&self, key: &Q) -> bool
     where
         K: Borrow<Q>,
@@ -51,7 +52,7 @@ impl<K: Hash + Eq, V> Lookup<K, V> {
         self.get(key).is_some()
     }
 
-    /// Takes the value of a key out.
+    /// Removes `key` from the map, and returns its value, if any.
     pub fn remove<Q: Hash + Eq + ?Sized>(&mut self, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
@@ -64,11 +65,12 @@ impl<K: Hash + Eq + Borrow<Q>, V, Q: Hash + Eq + ?Sized> Index<&Q> for Lookup<K,
     type Output = V;
 
     fn index(&self, key: &Q) -> &V {
-        self.get(key).expect("the key has a value")
+        self.get(key)
+            .expect("an indexed key must be present in the map")
     }
 }
 
-/// Of several values of one key, the last counts.
+/// If a key occurs more than once, its last value is kept.
 impl<K: Hash + Eq, V> FromIterator<(K, V)> for Lookup<K, V> {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(pairs: I) -> Self {
         let mut all = Lookup::default();
@@ -85,7 +87,7 @@ impl<K: Hash + Eq, V> Extend<(K, V)> for Lookup<K, V> {
     }
 }
 
-/// A set without an order.
+/// A hash set that cannot be iterated.
 #[derive(Clone)]
 pub struct LookupSet<T>(Lookup<T, ()>);
 
@@ -96,12 +98,12 @@ impl<T> Default for LookupSet<T> {
 }
 
 impl<T: Hash + Eq> LookupSet<T> {
-    /// Adds a member; says whether it is new.
+    /// Adds `member` to the set, and returns whether it was newly inserted.
     pub fn insert(&mut self, member: T) -> bool {
         self.0.insert(member, ()).is_none()
     }
 
-    /// Whether this is a member.
+    /// Returns whether the set contains `member`.
     pub fn contains<Q: Hash + Eq + ?Sized>(&self, member: &Q) -> bool
     where
         T: Borrow<Q>,
@@ -109,7 +111,7 @@ impl<T: Hash + Eq> LookupSet<T> {
         self.0.contains_key(member)
     }
 
-    /// Takes a member out; says whether it was one.
+    /// Removes `member` from the set, and returns whether it was present.
     pub fn remove<Q: Hash + Eq + ?Sized>(&mut self, member: &Q) -> bool
     where
         T: Borrow<Q>,

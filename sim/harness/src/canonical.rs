@@ -1,13 +1,14 @@
 //! Converts any serializable value to JSON such that equal values give equal text.
 //!
-//! Unlike `serde_json::to_value`, it accepts every map key and number, and sorts collections whose iteration order is arbitrary. Serde
-//! presents a `HashSet` and a `Vec` alike, so such collections are recognized by their type name.
+//! Unlike `serde_json::to_value`, the conversion accepts every map key and number, and sorts
+//! collections whose iteration order is arbitrary. Serde does not distinguish a `HashSet` from a
+//! `Vec`, so such collections are recognized by their type name.
 
 use serde::{Serialize, Serializer, ser};
 use serde_json::{Error, Value as Json};
 use std::any::type_name;
 
-/// Converts `value`. Fails only if its `Serialize` implementation does.
+/// Converts `value` to canonical JSON. Fails only if its `Serialize` implementation fails.
 pub(crate) fn to_json<T: Serialize + ?Sized>(value: &T) -> Result<Json, Error> {
     value.serialize(Canonical {
         unordered: is_unordered(type_name::<T>()),
@@ -152,7 +153,8 @@ impl Serializer for Canonical {
         })
     }
 
-    /// Collections pass themselves here, which reveals their type even behind an `Arc`, a `Mutex` or a transparent wrapper.
+    /// Serializes a collection, and sorts it if its type is unordered. `I` is the collection's own
+    /// type, even if the collection is inside an `Arc`, a `Mutex` or a transparent wrapper.
     fn collect_seq<I>(self, items: I) -> Result<Json, Error>
     where
         I: IntoIterator,
@@ -256,7 +258,8 @@ impl ser::SerializeMap for Object {
         Ok(())
     }
 
-    /// A key that is not a string is written as its JSON text. If two keys are then equal, the map becomes a list of pairs.
+    /// Finishes the map. A key that is not a string is written as its JSON text. If that makes two
+    /// keys equal, the map is written as a list of pairs instead.
     fn end(mut self) -> Result<Json, Error> {
         let text = |key: &Json| key.as_str().map_or_else(|| key.to_string(), str::to_string);
         self.entries.sort_by_cached_key(|(key, _)| text(key));
@@ -292,7 +295,11 @@ macro_rules! structs {
             type Ok = Json;
             type Error = Error;
 
-            fn serialize_field<T: Serialize + ?Sized>(&mut self, name: &'static str, value: &T) -> Result<(), Error> {
+            fn serialize_field<T: Serialize + ?Sized>(
+                &mut self,
+                name: &'static str,
+                value: &T,
+            ) -> Result<(), Error> {
                 ser::SerializeMap::serialize_entry(self, name, value)
             }
 

@@ -9,12 +9,13 @@ use squall_history::{Op, OpRequest, stream};
 use squall_run::FinalReads;
 use std::collections::BTreeMap;
 
-/// How many operations are drawn from each workload in search of a write probe.
+/// The maximum number of operations to generate from each workload when looking for a write to use
+/// as the write probe.
 const CANDIDATES: usize = 500;
 
 pub(crate) struct FinalOps<O> {
     generators: Vec<GenerateFn<O>>,
-    /// Every distinct final read, by its JSON text.
+    /// The distinct final reads, keyed by their JSON text.
     reads: BTreeMap<String, O>,
     last_write: Option<Op>,
 }
@@ -52,8 +53,8 @@ impl<O: Operation> FinalReads for FinalOps<O> {
             .collect()
     }
 
-    /// Returns a new write of the same kind as the run's last one, on the same object if possible.
-    /// If no workload generates that kind, returns the last write again.
+    /// Generates a write of the same kind as the run's last write, on the same object if possible.
+    /// If no workload generates that kind, returns a copy of the last write.
     fn write_probe(&self, attempt: u64) -> Option<Op> {
         let last: &OpPayload<O> = self.last_write.as_ref()?.get()?;
         let (verb, object, mut rng) =

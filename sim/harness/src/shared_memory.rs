@@ -1,8 +1,11 @@
-//! Detects a valid verdict that rests on statics or thread-locals, which all simulated nodes share and which survive a restart.
+//! Detects a `valid` verdict that depends on statics or thread-locals. All simulated nodes share
+//! those, and they survive a restart.
 //!
-//! If the nodes exchange no messages, each is a service of its own. If a service stops completely and never reads its disk again, it
-//! starts from its initial state. The operations of each such *lifetime* must therefore pass the check by themselves. If they pass only
-//! together with the others, data moved between lifetimes by a path that the simulation does not model.
+//! If the nodes exchange no messages, each node is an independent service. If a service stops
+//! completely and never reads its disk again, it restarts from its initial state. A *lifetime* is
+//! the period between two such resets of one independent service. The operations of each lifetime
+//! must pass the check by themselves. If they pass only together with those of other lifetimes,
+//! data moved between lifetimes by a path that the simulation does not model.
 
 use squall_history::{ClientId, CompletedOp, EntryKind, NodeId, Observation, OpEnd, OpId, View};
 use squall_judge::{Verdict, without_minimization};
@@ -12,10 +15,12 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A group of nodes that can exchange data: one isolated node, or the whole cluster (`None`).
 type Group = Option<NodeId>;
 
-/// A group, and how many times it has lost all its state.
+/// Identifies a period in which a group keeps its state: the group, and the number of times that it
+/// has lost all its state before.
 type Lifetime = (Group, u32);
 
-/// Applies `check` to all operations, and turns `valid` into `unknown` if it depends on shared memory.
+/// Applies `check` to all operations. Returns `unknown` instead of `valid` if the operations are
+/// valid only because nodes share statics or thread-locals.
 pub(crate) fn check_isolated(
     view: &View<'_>,
     check: &dyn Fn(&[&CompletedOp]) -> Verdict,
@@ -37,12 +42,14 @@ pub(crate) fn check_isolated(
                 (_, 0) => "from another node, although the nodes exchanged no messages",
                 (None, _) => "from before a restart, although it never read its disk",
                 (Some(_), _) => {
-                    "from another node or from before a restart, although it got no message and never read its disk"
+                    "from another node or from before a restart, although it got no message and \
+                     never read its disk"
                 }
             };
             return Verdict::Unknown(format!(
-                "at {}, {target} returned data {source}. Simulated nodes share statics and thread-locals, which also survive a restart: \
-                 keep the state in values that the service function creates",
+                "at {}, {target} returned data {source}. Simulated nodes share statics and \
+                 thread-locals, which also survive a restart: keep the state in values that the \
+                 service function creates",
                 witness.at
             ));
         }
@@ -50,7 +57,8 @@ pub(crate) fn check_isolated(
     Verdict::Valid
 }
 
-/// The operations of each lifetime. Empty if messages and disk reads connect the whole run.
+/// Groups the operations by lifetime. Returns an empty map if messages and disk reads could have
+/// carried data between all nodes and across all restarts.
 fn lifetimes(view: &View<'_>) -> BTreeMap<Lifetime, Vec<CompletedOp>> {
     let (mut no_messages, mut routed) = (false, false);
     let (mut restarted, mut never_read) = (BTreeSet::new(), BTreeSet::new());
@@ -106,8 +114,9 @@ fn lifetimes(view: &View<'_>) -> BTreeMap<Lifetime, Vec<CompletedOp>> {
     lifetimes
 }
 
-/// For each operation that ended: the group that it was last sent to, and that group's reset count when it was sent and when it ended.
-/// The `persistent` groups read their disks, so they are never reset.
+/// Returns three values for each operation that ended: the node group that it was last sent to, the
+/// number of times that group had lost its state when the operation was sent, and that number when
+/// it ended. The `persistent` groups read their disks, so they never lose their state.
 fn spans(
     view: &View<'_>,
     group_of: &dyn Fn(NodeId) -> Group,

@@ -14,8 +14,8 @@ use squall_env::{Env, LocalInstant};
 use squall_machine::{SimEnv, virtual_time};
 use std::time::Duration;
 
-/// The simulated time that a blocking job may spin before it lets the rest of the simulation catch
-/// up.
+/// The maximum simulated time that a blocking job may busy-wait before it is suspended to let the
+/// rest of the simulation catch up.
 const JOB_SLICE: Duration = Duration::from_millis(1);
 
 /// Reads the node's monotonic clock on behalf of its code.
@@ -31,8 +31,8 @@ pub(crate) fn sleep(duration: Duration) {
     jobs::block(Wait::until(turn::now() + duration));
 }
 
-/// Returns the simulated value of a system clock, or `None` if the real one applies. In a node, CPU
-/// clocks follow the monotonic one.
+/// Returns the simulated value of `clock`, or `None` if the real clock should be read instead. In a
+/// node, the CPU-time clocks follow the monotonic clock.
 pub(crate) fn simulated_time(clock: clockid_t) -> Option<Duration> {
     let is_wall = match clock {
         libc::CLOCK_REALTIME

@@ -10,7 +10,7 @@ thread_local! {
     // This has no destructor, because libc functions may read it at any time. The kernel reads it
     // too: see `selector`.
     static INSIDE: Cell<bool> = const { Cell::new(false) };
-    /// Wakes the future that ends the node's turn.
+    /// The waker of the future that returns control from the node's runtime to the simulator.
     static TURN_WAKER: RefCell<Option<Waker>> = const { RefCell::new(None) };
 }
 
@@ -52,7 +52,8 @@ impl Drop for ContextGuard {
     }
 }
 
-/// Aborts the run as soon as the node yields, because it did something that cannot be simulated.
+/// Reports that the node did something that cannot be simulated. The run is aborted as soon as the
+/// node yields.
 pub(crate) fn unsupported(why: &str) {
     let _as_machine = ContextGuard::machine();
     // A panic is the more important finding, and its hook or destructors may touch anything.
@@ -62,7 +63,7 @@ pub(crate) fn unsupported(why: &str) {
     }
 }
 
-/// Makes the node's runtime check whether its turn is over.
+/// Wakes the node's runtime so that it checks whether to return control to the simulator.
 pub(crate) fn end_turn() {
     TURN_WAKER.with_borrow(|waker| waker.iter().for_each(Waker::wake_by_ref));
 }

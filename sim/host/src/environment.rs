@@ -25,13 +25,14 @@ unsafe extern "C" {
 
 static EMPTY: AtomicPtr<c_char> = AtomicPtr::new(null_mut());
 static IS_REQUESTED: AtomicBool = AtomicBool::new(false);
-/// A copy of the list, in the same layout. It is never modified, and libc never frees the strings.
+/// A copy of the original `environ` list, in the same layout. It is never modified, and libc never
+/// frees the strings.
 static HIDDEN: OnceLock<Vec<AtomicPtr<c_char>>> = OnceLock::new();
 
 /// Makes `std::env::vars` return nothing once the first node has started.
 ///
-/// Outside of nodes, `std::env::var` and child processes still see the variables. A child that is
-/// given variables with `Command::env` has only those.
+/// Outside of nodes, `std::env::var` and child processes still see the variables. However, a child
+/// process that is given variables with `Command::env` sees only those variables.
 pub fn hide_environment() {
     IS_REQUESTED.store(true, Ordering::Relaxed);
 }
@@ -56,7 +57,7 @@ pub(crate) fn hide_if_requested() {
     });
 }
 
-/// Returns the value of a hidden variable.
+/// Returns the value of an environment variable that was hidden from the nodes.
 pub(crate) fn variable(name: &CStr) -> Option<&'static CStr> {
     let variables = HIDDEN
         .get()?
@@ -77,8 +78,8 @@ pub(crate) fn variable(name: &CStr) -> Option<&'static CStr> {
         })
 }
 
-/// Returns the environment for a child process: the hidden variables if `given` is null or the
-/// substituted empty list, and otherwise `given`.
+/// Returns the environment for a child process. This is `given`, unless `given` is null or is the
+/// empty list that replaced `environ`; in those cases, it is the process's original environment.
 pub(crate) fn for_child(given: *const *mut c_char) -> *const *mut c_char {
     match HIDDEN.get() {
         Some(hidden) if given.is_null() || given == EMPTY.as_ptr().cast_const() => {
@@ -88,7 +89,7 @@ pub(crate) fn for_child(given: *const *mut c_char) -> *const *mut c_char {
     }
 }
 
-/// Searches the hidden `PATH`, which libc cannot see, for a program.
+/// Searches the original `PATH` for a program. libc cannot do this once the environment is hidden.
 pub(crate) fn find_program(name: &CStr) -> Option<CString> {
     let name = Some(name.to_bytes()).filter(|name| !name.contains(&b'/'))?;
     let is_program = |path: &Path| {

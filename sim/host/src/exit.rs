@@ -1,9 +1,10 @@
-//! libc's `exit` and `abort`. In a node they end only that node.
+//! Replaces libc's `exit` and `abort`. When a node calls them, they end only that node.
 //!
-//! The process is marked dead first, so nothing that runs afterwards has an effect. Then the stack
-//! is unwound to the runtime, as for a panic. Rust callers of `std::process::{exit, abort}` are
-//! compiled to expect that. If a frame is not, such as a direct caller of `libc::exit`, the
-//! unwinder stops before it has changed anything and calls `abort`, which then abandons the run.
+//! The simulated process is marked dead first, so nothing that runs afterwards has an effect. Then
+//! the stack is unwound to the runtime, as for a panic. Rust callers of `std::process::{exit,
+//! abort}` are compiled to support unwinding. If a stack frame does not support it, such as a
+//! direct caller of `libc::exit`, the unwinder stops before it has changed anything and calls
+//! `abort`, which then abandons the run.
 
 #![allow(unsafe_code, reason = "replaces functions of libc")]
 

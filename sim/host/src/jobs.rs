@@ -19,7 +19,7 @@ use std::{
     thread::JoinHandle,
 };
 
-/// The size of tokio's blocking pool.
+/// The maximum number of worker threads, which equals the size of tokio's blocking pool.
 const THREADS_MAX: usize = 512;
 /// The maximum number of times that a dying node's jobs are resumed, so that they finish and
 /// release their locks. Jobs that have not finished by then remain blocked.
@@ -106,7 +106,7 @@ pub(crate) struct Pool {
     runtime: tokio::runtime::Handle,
     process_waker: Arc<ProcessWaker>,
     queue: Mutex<VecDeque<Job>>,
-    /// Only the machine's thread locks this.
+    /// The worker threads. Only the simulator's own thread locks this mutex.
     workers: Mutex<Vec<Worker>>,
 }
 
@@ -121,7 +121,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Restores the previous pool when dropped.
+/// A guard that restores the thread's previous current [`Pool`] when dropped.
 pub(crate) struct PoolGuard(Option<Arc<Pool>>);
 
 impl Drop for PoolGuard {
@@ -143,7 +143,7 @@ impl Pool {
         })
     }
 
-    /// Makes this the pool of the running code.
+    /// Makes this the calling thread's current pool until the returned guard is dropped.
     pub(crate) fn enter(self: &Arc<Pool>) -> PoolGuard {
         PoolGuard(POOL.replace(Some(self.clone())))
     }
@@ -245,7 +245,8 @@ impl Pool {
     }
 }
 
-/// Hands control back to the machine's thread, and waits to be resumed.
+/// Suspends the calling worker thread: returns control to the simulator's thread, and waits to be
+/// resumed.
 fn switch(wait: Option<Wait>) -> Resume {
     let _as_machine = ContextGuard::machine();
     take_panic().into_iter().for_each(Process::crash);

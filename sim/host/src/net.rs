@@ -82,7 +82,7 @@ impl<T: ToSocketAddrs + ?Sized> ToSocketAddrs for &T {
     }
 }
 
-/// Returns false outside of a simulation, as in a client of a real cluster.
+/// Returns whether the caller runs in a simulation. This is false in a client of a real cluster.
 fn is_simulated() -> bool {
     squall_machine::virtual_time().is_some()
 }
@@ -282,7 +282,7 @@ impl TcpStream {
         match &self.0 {
             StreamKind::Simulated(stream) => Socket::Simulated(stream),
             StreamKind::Real(stream) => Socket::Real(stream),
-            StreamKind::Half(_) => unreachable!("tokio's halves do not expose their stream"),
+            StreamKind::Half(_) => unreachable!("the socket of a split stream is never accessed"),
         }
     }
 

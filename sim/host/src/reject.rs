@@ -4,8 +4,8 @@ use crate::context::unsupported;
 use libc::c_int;
 use std::ffi::CStr;
 
-/// Paths that describe the real machine. They appear to be absent, so libraries use their defaults,
-/// such as UTC.
+/// Paths whose contents describe the real machine. To a node they appear not to exist, so libraries
+/// use their defaults, such as the UTC time zone.
 const ABSENT: [&str; 12] = [
     "/proc",
     "/sys",
@@ -88,9 +88,11 @@ pub(crate) fn call(call: &str, resource: Resource) -> c_int {
     libc::EPERM
 }
 
-/// Returns the error number that a call on `path` fails with, or `None` if it is allowed.
+/// Returns the error number that a node's call on `path` must fail with, or `None` if the call is
+/// allowed.
 ///
-/// It allocates only to abort the run, because `malloc` itself reads files in `/proc` and `/sys`.
+/// This function does not allocate unless it aborts the run, because `malloc` itself reads files in
+/// `/proc` and `/sys`.
 pub(crate) fn path(name: &str, path: &CStr) -> Option<c_int> {
     let bytes = path.to_bytes();
     // An empty path refers to a descriptor.

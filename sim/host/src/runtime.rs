@@ -29,7 +29,8 @@ pub(crate) use crate::turn::now;
 
 /// The resolution of tokio's timers.
 const GRANULARITY: Duration = Duration::from_millis(1);
-/// The time that passes between a step of a blocking job and the next turn.
+/// The simulated time that passes after a blocking job has run and before the node's tasks are
+/// polled again.
 const THREAD_SWITCH: Duration = Duration::from_micros(10);
 
 /// Blocks the calling thread of the node until `at`. If that is the runtime's thread, all tasks
@@ -42,7 +43,8 @@ pub(crate) fn block_until(at: LocalInstant) {
     }
 }
 
-/// A node's runtime and blocking jobs. Their destructors run as the node's code.
+/// A node's tokio runtime and pool of blocking jobs. When they are dropped, their destructors count
+/// as the node's code, not the simulator's.
 struct NodeRuntime {
     runtime: Option<tokio::runtime::Runtime>,
     pool: Arc<Pool>,
@@ -52,7 +54,7 @@ impl NodeRuntime {
     fn get(&self) -> &tokio::runtime::Runtime {
         self.runtime
             .as_ref()
-            .expect("the runtime is only taken at the end")
+            .expect("the runtime is not used after shutdown")
     }
 
     fn shut_down(&mut self) {
@@ -64,7 +66,8 @@ impl NodeRuntime {
 }
 
 impl Drop for NodeRuntime {
-    /// Ignores panics in the node's destructors, because a real process that is killed runs none.
+    /// Shuts down the runtime. Panics in the node's destructors are ignored, because a real process
+    /// runs no destructors when it is killed.
     fn drop(&mut self) {
         self.shut_down();
         if !std::thread::panicking() {

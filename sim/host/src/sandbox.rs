@@ -32,10 +32,11 @@ const FAULTS: [c_int; 4] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGILL, libc::SIG
 
 /// The error from patching the vDSO, if that failed.
 static VDSO_ERROR: OnceLock<io::Error> = OnceLock::new();
-/// The previously installed handlers of `FAULTS`.
+/// The signal handlers that were installed before this crate's, one for each signal in `FAULTS`.
 static PREVIOUS: OnceLock<[libc::sigaction; 4]> = OnceLock::new();
 
-/// Runs before `main`, while the process has one thread.
+/// A constructor that registers `run_thread` and patches the vDSO. It runs before `main`, while the
+/// process has only one thread.
 #[used]
 #[unsafe(link_section = ".init_array")]
 static INITIALIZE: extern "C" fn() = {
@@ -48,11 +49,12 @@ static INITIALIZE: extern "C" fn() = {
     initialize
 };
 
-/// Runs a thread of a simulation with all traps in place. They last until the thread exits.
+/// Runs `work`, the body of a simulation thread, with all traps installed. The traps stay installed
+/// until the thread exits.
 fn run_thread(work: &mut dyn FnMut()) {
     let failure = install_traps().err().or_else(|| {
         VDSO_ERROR.get().map(|error| {
-            format!("cannot patch the vDSO ({error}), so clocks read through rustix are real")
+            format!("cannot patch the vDSO ({error}), so rustix reads the real clocks")
         })
     });
     if let Some(failure) = failure {
@@ -105,7 +107,7 @@ fn install_traps() -> Result<(), String> {
     }
     if !trap_rdtsc(true) {
         return Err(format!(
-            "rdtsc is not trapped ({}), so quanta's clock is real",
+            "rdtsc is not trapped ({}), so the `quanta` crate reads the real clock",
             io::Error::last_os_error()
         ));
     }

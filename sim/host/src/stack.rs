@@ -15,21 +15,24 @@ use std::{
     ptr::null_mut,
 };
 
-/// The address of the first mapping, far from where Linux puts programs, heaps and libraries.
+/// The address at which the first thread's stacks are mapped. It is far from where Linux puts
+/// programs, heaps and libraries.
 const FIRST_ADDRESS: usize = 0x2000_0000_0000;
-/// The size in bytes of the fault handlers' stack. A mapping holds, from its lowest address, this
-/// stack, an inaccessible guard region, and the thread's stack.
+/// The size in bytes of the stack for signal handlers. Each thread's memory mapping holds, from its
+/// lowest address: this stack, an inaccessible guard region, and the thread's main stack.
 const SIGNAL_STACK: usize = 256 << 10;
 const GUARD: usize = 1 << 20;
 const STACK: usize = 8 << 20;
 const MAPPING: usize = SIGNAL_STACK + GUARD + STACK;
-/// A fault counts as a stack overflow if fewer than this many bytes of stack remain.
+/// A memory fault counts as a stack overflow if fewer than this many bytes of stack remain.
 const RED_ZONE: usize = 32 << 10;
 
 thread_local! {
-    /// The start of this thread's mapping, or 0.
+    /// The start address of the memory mapping that holds this thread's stacks, or 0 if there is
+    /// none.
     static BASE: Cell<usize> = const { Cell::new(0) };
-    /// A `&mut dyn FnMut()` for `enter`, which cannot take arguments.
+    /// A pointer to the `&mut dyn FnMut()` that `enter` calls. It is passed here because `enter`
+    /// cannot take arguments.
     static WORK: Cell<*mut c_void> = const { Cell::new(null_mut()) };
 }
 

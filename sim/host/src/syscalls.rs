@@ -26,7 +26,7 @@ pub(crate) const PID: libc::pid_t = 1;
 /// The time for which a blocking job waits when it yields its thread.
 const YIELD: Duration = Duration::from_micros(10);
 
-/// Lists system calls with their names.
+/// Expands to a slice of `(number, name)` pairs for the given system calls.
 macro_rules! calls {
     ($($name:ident)*) => { &[$((libc::$name, stringify!($name))),*] };
 }

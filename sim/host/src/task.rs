@@ -4,10 +4,10 @@ use crate::{clock, context::is_inside_node, jobs, turn};
 use std::time::Duration;
 pub use tokio::task::*;
 
-/// Runs `work` on a thread where it may block, like tokio's function.
+/// Runs `work` on a thread where it may block, like `tokio::task::spawn_blocking`.
 ///
-/// In a node, the thread runs only while the node's tasks and other jobs wait, and blocks in
-/// simulated time.
+/// In a node, that thread runs only while the node's tasks and other blocking jobs are waiting.
+/// When the thread blocks, it waits in simulated time.
 pub fn spawn_blocking<F, R>(work: F) -> JoinHandle<R>
 where
     F: FnOnce() -> R + Send + 'static,
@@ -24,7 +24,7 @@ where
         }
         drop(sender.send(result));
     }));
-    #[allow(clippy::disallowed_methods, reason = "on the node's runtime")]
+    #[allow(clippy::disallowed_methods, reason = "spawns on the node's runtime")]
     tokio::spawn(async move {
         match receiver.await {
             Ok(result) => result,
@@ -34,8 +34,8 @@ where
     })
 }
 
-/// Runs `work` on the node's thread. All tasks of the node wait meanwhile, so it must not wait for
-/// one of them.
+/// Runs `work` on the node's runtime thread. All tasks of the node are blocked meanwhile, so `work`
+/// must not wait for any of them.
 pub fn block_in_place<F, R>(work: F) -> R
 where
     F: FnOnce() -> R,

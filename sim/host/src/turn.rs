@@ -1,23 +1,25 @@
-//! A node's turn, which is the period between two waits of its runtime, and the node's clock during
-//! it.
+//! Tracks a node's current *turn* and the node's clock during that turn. A turn lasts from when the
+//! node's runtime starts running until it next waits.
 //!
-//! The machine's clock does not advance during a turn. The node's clock runs ahead of it when the
-//! node blocks or spins. After the turn, the node sleeps until the machine has caught up.
+//! The simulated machine's clock does not advance during a turn. The node's clock runs ahead of the
+//! machine's when the node blocks or busy-waits. After the turn, the node sleeps until the
+//! machine's clock has caught up.
 
 use crate::context::{ContextGuard, end_turn, on_machine};
 use squall_env::{Env, LocalInstant};
 use squall_machine::SimEnv;
 use std::{cell::Cell, time::Duration};
 
-/// The number of clock reads in one turn after which the node counts as spinning. Ordinary turns
-/// make far fewer, and take no simulated time.
+/// The number of times that a node may read the clock without yielding before it is considered to
+/// be busy-waiting. Ordinary code reads the clock far less often, and takes no simulated time.
 const SPIN_READS: u32 = 20_000;
-/// The simulated time that each clock read takes once the node is spinning.
+/// The simulated time that each clock read takes once the node is considered to be busy-waiting.
 const READ_COST: Duration = Duration::from_nanos(100);
-/// The number of scheduler clock reads that ends a turn if the previous turn was [`Driver::Busy`].
+/// The number of clock reads by tokio's scheduler after which a node must yield to the simulator
+/// again, if it last yielded in the state [`Driver::Busy`].
 const BUSY_READS: u32 = 16;
 
-/// The state of the runtime's driver.
+/// The state of the tokio runtime's driver, which waits for timers when no task is ready.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Driver {
     /// Tasks are running.
@@ -32,9 +34,10 @@ pub(crate) enum Driver {
 
 thread_local! {
     pub(crate) static DRIVER: Cell<Driver> = const { Cell::new(Driver::Running) };
-    /// The node's clock at the start of the turn.
+    /// The node's clock reading when the simulator last gave it control.
     static STARTED_AT: Cell<Option<LocalInstant>> = const { Cell::new(None) };
-    /// The node's clock, if it has run ahead.
+    /// The time to which the node's clock has advanced by blocking or busy-waiting, if it is ahead
+    /// of the machine's clock.
     static AHEAD: Cell<Option<LocalInstant>> = const { Cell::new(None) };
     static TASK_READS: Cell<u32> = const { Cell::new(0) };
     static SCHEDULER_READS: Cell<u32> = const { Cell::new(0) };
@@ -42,7 +45,8 @@ thread_local! {
     static NEXT_READ: Cell<Option<LocalInstant>> = const { Cell::new(None) };
 }
 
-/// Starts a turn. `was_busy` is true if the previous turn ended as [`Driver::Busy`].
+/// Resets the per-turn state when the simulator gives control to the node. `was_busy` is true if
+/// the node last yielded in the state [`Driver::Busy`].
 pub(crate) fn begin(now: LocalInstant, was_busy: bool) {
     DRIVER.set(Driver::Running);
     STARTED_AT.set(Some(now));
@@ -51,7 +55,8 @@ pub(crate) fn begin(now: LocalInstant, was_busy: bool) {
     SCHEDULER_READS.set(if was_busy { SPIN_READS - BUSY_READS } else { 0 });
 }
 
-/// Ends the turn. Returns the driver's state, and the node's clock if it has run ahead.
+/// Clears the per-turn state when the node yields to the simulator. Returns the driver's state, and
+/// the node's clock if it has run ahead of the machine's.
 pub(crate) fn end() -> (Driver, Option<LocalInstant>) {
     STARTED_AT.set(None);
     NEXT_READ.set(None);
@@ -66,7 +71,7 @@ pub(crate) fn now() -> LocalInstant {
     AHEAD.get().map_or(now, |ahead| now.max(ahead))
 }
 
-/// Returns how far the node's clock has advanced in this turn.
+/// Returns how far the node's clock has advanced since the simulator last gave the node control.
 pub(crate) fn elapsed() -> Duration {
     STARTED_AT
         .get()
@@ -78,8 +83,8 @@ pub(crate) fn advance_to(at: LocalInstant) {
     AHEAD.set(AHEAD.get().max(Some(at)));
 }
 
-/// Like [`now`], for a read by the node's own code. Time passes for code that keeps reading the
-/// clock.
+/// Like [`now`], but for a read by the node's own code. After many reads without yielding, each
+/// read advances the clock, so that busy-wait loops end.
 pub(crate) fn read_clock() -> LocalInstant {
     if let Some(at) = NEXT_READ.take() {
         return at;
@@ -105,7 +110,8 @@ pub(crate) fn is_parking() -> bool {
     matches!(DRIVER.get(), Driver::Parking | Driver::Parked(_))
 }
 
-/// Ends the turn, because the driver waits until `deadline`.
+/// Records that the runtime's driver is waiting until `deadline`, and makes the node yield to the
+/// simulator.
 pub(crate) fn park(deadline: Option<LocalInstant>) {
     let _as_machine = ContextGuard::machine();
     if let Driver::Parked(_) = DRIVER.replace(Driver::Parked(deadline)) {

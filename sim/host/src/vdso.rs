@@ -32,7 +32,9 @@ pub(crate) fn redirect_clocks() -> io::Result<()> {
         // A function may be as short as one jump, so only its alignment guarantees space for the
         // patch.
         if !function.is_multiple_of(16) {
-            return Err(io::Error::other("its functions are not aligned"));
+            return Err(io::Error::other(
+                "its clock functions are not 16-byte aligned",
+            ));
         }
         if function != 0 {
             // mov eax, number; syscall; ret

@@ -16,8 +16,8 @@ pub(crate) struct ProcessWaker(Mutex<Option<Waker>>);
 
 thread_local! {
     static CURRENT: RefCell<Option<Arc<ProcessWaker>>> = const { RefCell::new(None) };
-    /// The waker from the most recent poll. One poll of a task often polls the machine several
-    /// times, so reusing it saves allocations.
+    /// The combined task and process waker from the most recent poll. One poll of a task often
+    /// polls several simulated resources, so reusing the waker saves allocations.
     static CACHED_WAKER: Cell<Option<(Arc<TaskAndProcessWaker>, Waker)>> =
         const { Cell::new(None) };
 }
@@ -58,7 +58,8 @@ impl Drop for WakerScope {
     }
 }
 
-/// Wakes a task, and the process that must run for the task to be polled.
+/// A waker that wakes both a task and the simulated process that must run for the task to be
+/// polled.
 struct TaskAndProcessWaker(Waker, Arc<ProcessWaker>);
 
 impl Wake for TaskAndProcessWaker {

@@ -10,31 +10,37 @@ use std::{
 #[non_exhaustive]
 pub enum Error {
     /// The directory given as `--path` does not contain Squall's sources.
-    #[error("{} is not a checkout of Squall: it has no sim/harness/Cargo.toml. Pass the top directory as --path", .0.display())]
+    #[error("{} is not a checkout of Squall: it has no sim/harness/Cargo.toml. Pass the top \
+        directory as --path", .0.display())]
     NoCheckout(PathBuf),
     /// No URL was given, and this build did not record one.
     #[error(
-        "this program was not built from a git repository. Pass --git URL or --path DIR to locate Squall's sources"
+        "this program was not built from a git repository. Pass --git URL or --path DIR to \
+            locate Squall's sources"
     )]
     UnknownUrl,
     /// No commit was given, and this build did not record one.
-    #[error("this program does not know its own commit. Pass --rev COMMIT, or use --path DIR")]
+    #[error("this build did not record its git commit. Pass --rev COMMIT, or use --path DIR")]
     UnknownCommit,
     /// The value of `--git` is neither a URL nor an existing directory.
     #[error(
-        "--git: {0:?} is not a git URL. Expected a value such as https://HOST/squall.git, git@HOST:squall.git or a directory"
+        "--git: {0:?} is not a git URL. Expected a value such as https://HOST/squall.git, \
+            git@HOST:squall.git or a directory"
     )]
     InvalidUrl(String),
     /// The value of `--rev` is not a full hash, which the lock file needs.
     #[error(
-        "--rev: {0:?} is not a full commit hash. Expected the 40 hex digits that `git rev-parse` prints"
+        "--rev: {0:?} is not a full commit hash. Expected the 40 hex digits that `git \
+            rev-parse` prints"
     )]
     InvalidCommit(String),
     /// The directory has files but is not a Cargo project.
-    #[error("{} is not empty and has no Cargo.toml. Pass a new directory, or the top directory of a Cargo project", .0.display())]
+    #[error("{} is not empty and has no Cargo.toml. Pass a new directory, or the top \
+        directory of a Cargo project", .0.display())]
     NotEmpty(PathBuf),
     /// One of the files to write already exists.
-    #[error("{} already exists, so nothing was written. Move it away, or pass a new directory", .0.display())]
+    #[error("{} already exists, so nothing was written. Move it away, or pass a new \
+        directory", .0.display())]
     Exists(PathBuf),
     /// An existing TOML file cannot be updated.
     #[error("{}: {}", .0.display(), .1)]

@@ -4,7 +4,8 @@ use crate::{Error, File, template::ALIAS};
 use std::{fs, io, path::Path};
 use toml_edit::{Array, DocumentMut, Item, Value};
 
-/// Returns the project's Cargo configuration with the `cargo harness` alias added, or `None` if it already has the alias.
+/// Returns the project's Cargo configuration with the `cargo harness` alias added, or `None` if it
+/// already has the alias.
 pub(crate) fn add_alias(root: &Path) -> Result<Option<File>, Error> {
     // Cargo prefers the file without an extension if both exist.
     let path = Some(root.join(".cargo/config"))
@@ -21,7 +22,8 @@ pub(crate) fn add_alias(root: &Path) -> Result<Option<File>, Error> {
         Some(alias) if alias.as_str() == Some(ALIAS) => return Ok(None),
         Some(_) => {
             return Err(invalid(
-                "the alias `harness` is already defined, so nothing was written. Rename it and try again",
+                "the alias `harness` is already defined, so nothing was written. Rename it \
+                    and try again",
             ));
         }
         None => aliases.insert("harness", toml_edit::value(ALIAS)),
@@ -32,9 +34,10 @@ pub(crate) fn add_alias(root: &Path) -> Result<Option<File>, Error> {
     }))
 }
 
-/// Returns the manifest of the workspace around `dir` with `dir` excluded, or `None` if no pattern in `members` could match it.
+/// Returns the manifest of the workspace that contains `dir`, edited to exclude `dir`. Returns
+/// `None` if no pattern in the workspace's `members` could match `dir`.
 ///
-/// Cargo rejects a workspace with a member that is itself a workspace.
+/// The edit is needed because Cargo rejects a workspace with a member that is itself a workspace.
 pub(crate) fn exclude_from_workspace(dir: &Path) -> Result<Option<File>, Error> {
     for root in dir.ancestors().skip(1) {
         let path = root.join("Cargo.toml");

@@ -1,7 +1,7 @@
 //! Implements `squall init`, which writes an example service, its harness and two scenarios.
 //!
-//! The harness is a Cargo workspace of its own. The simulator's compiler flags apply only there, so they never reach the service's
-//! `cargo build` or `cargo test`.
+//! The harness is a separate Cargo workspace. The simulator's compiler flags apply only there, so
+//! they never affect the service's `cargo build` or `cargo test`.
 
 mod compat;
 mod error;
@@ -24,7 +24,8 @@ use template::Layout;
 pub const HARNESS_CONFIG: &str = "harness/.cargo/config.toml";
 
 /// The command that builds the harness from the project's top directory.
-pub const BUILD_COMMAND: &str = "cargo build --release --locked --manifest-path harness/Cargo.toml --config harness/.cargo/config.toml";
+pub const BUILD_COMMAND: &str = "cargo build --release --locked --manifest-path \
+    harness/Cargo.toml --config harness/.cargo/config.toml";
 
 /// A file to write.
 struct File {
@@ -32,11 +33,12 @@ struct File {
     contents: String,
 }
 
-/// Writes a project into `dir`, or adds a harness to the Cargo project that is already there. Returns a summary for the user.
+/// Writes a project into `dir`, or adds a harness to the Cargo project that is already there.
+/// Returns a summary for the user.
 ///
 /// # Errors
-/// Fails if `dir` has files but no `Cargo.toml`, if a file would be overwritten, or on an I/O error. All checks run before the first
-/// write.
+/// Fails if `dir` has files but no `Cargo.toml`, if a file would be overwritten, or on an I/O
+/// error. All checks run before the first write.
 pub fn create(dir: &Path, source: &Source) -> Result<String, Error> {
     let layout = layout_of(dir)?;
     let root = resolve(dir)?;

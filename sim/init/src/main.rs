@@ -1,4 +1,5 @@
-//! `cargo run -p squall-init -- DIR`: runs `squall init` from a checkout without building the rest of Squall.
+//! `cargo run -p squall-init -- DIR` runs `squall init` from a checkout without building the rest
+//! of Squall.
 
 use squall_init::Source;
 use std::{env, path::Path, process::ExitCode};

@@ -19,7 +19,8 @@ enum Location {
 }
 
 impl Source {
-    /// Returns a git repository pinned to a commit. Each defaults to the one that this program was built from.
+    /// Returns a source that is the git repository `url`, pinned to `commit`. They default to the
+    /// repository and commit that this program was built from.
     ///
     /// # Errors
     /// Fails if a value is malformed, or if it is missing and this build has no default for it.
@@ -47,7 +48,7 @@ impl Source {
         }))
     }
 
-    /// Returns a local checkout.
+    /// Returns a source that is the local checkout of Squall in `dir`.
     ///
     /// # Errors
     /// Fails if `dir` is not the top directory of Squall's sources.
@@ -61,7 +62,8 @@ impl Source {
             .ok_or_else(|| Error::NoCheckout(dir.to_path_buf()))
     }
 
-    /// Returns the keys that locate the crate at `crate_dir` of Squall, for a manifest in `manifest_dir`.
+    /// Returns the TOML keys (`git` and `rev`, or `path`) with which a manifest in `manifest_dir`
+    /// depends on the Squall crate in `crate_dir`.
     pub(crate) fn dependency(&self, crate_dir: &str, manifest_dir: &Path) -> String {
         match &self.0 {
             Location::Git { url, commit } => {
@@ -91,21 +93,28 @@ impl Source {
         }
     }
 
-    /// Returns caveats of this source for the user.
+    /// Returns the warnings to show the user about depending on this source.
     pub(crate) fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         let is_local = match &self.0 {
             Location::Git { url, commit } => {
                 if commit != ORIGIN_COMMIT {
-                    notes.push("the lock files were made for this program's commit. If `--locked` fails, build once without it.".into());
+                    notes.push(
+                        "the lock files were generated for the commit that this program \
+                         was built from. If `--locked` fails, build once without it."
+                            .into(),
+                    );
                 }
                 url.starts_with("file://")
             }
             Location::Checkout(_) => true,
         };
         if is_local {
-            notes
-                .push("the project depends on a local copy of Squall. For CI, use `--git URL` with a repository that it can reach.".into());
+            notes.push(
+                "the project depends on a local copy of Squall. For CI, use `--git URL` \
+                 with a repository that CI can reach."
+                    .into(),
+            );
         }
         notes
     }

@@ -12,7 +12,8 @@ pub(crate) enum Layout {
     ExistingProject,
 }
 
-/// The `cargo harness` alias, which builds with the simulator's flags without setting them for the project.
+/// The `cargo harness` alias, which builds with the simulator's flags without setting them for the
+/// project.
 pub(crate) const ALIAS: &str =
     "run --release --manifest-path harness/Cargo.toml --config harness/.cargo/config.toml --";
 
@@ -103,7 +104,8 @@ pub(crate) fn render(layout: Layout, root: &Path, source: &Source) -> Vec<File> 
     EVERY_PROJECT.iter().chain(extra).map(file).collect()
 }
 
-/// Adds `source` to each Squall crate of a lock file that was generated with path dependencies.
+/// Adds a `source` line to the entry of each Squall crate in `lock`, a lock file that was generated
+/// with path dependencies.
 fn pin(lock: &str, source: &Source) -> String {
     let mut pinned = String::new();
     let mut previous = "";

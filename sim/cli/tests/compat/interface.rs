@@ -1,4 +1,5 @@
-//! Released flags are accepted, and released JSON keys are emitted.
+//! Tests that the flags of earlier releases are still accepted, and that their JSON keys are still
+//! emitted.
 
 use super::{NEW, OLD, documents, fixture, read, stored};
 use crate::support::{expect_exit, squall, text};
@@ -81,8 +82,8 @@ fn renamed_flags_and_commands_keep_their_old_spellings() {
     }
 }
 
-/// Returns whether `value` has a value of the JSON type `kind` at a path such as
-/// `.failures[].kinds.*.ok`.
+/// Returns whether `value` contains a value of the JSON type `kind` at `path`. An example of a path
+/// is `.failures[].kinds.*.ok`.
 fn has_path(value: &Value, path: &str, kind: &str) -> bool {
     if let Some(rest) = path.strip_prefix("[]") {
         return value

@@ -1,4 +1,5 @@
-//! Released sweep directories and `nights.jsonl` work with `merge` and `night`.
+//! Tests that `merge` and `night` accept the sweep directories and `nights.jsonl` files that
+//! earlier releases wrote.
 
 use super::{NEW, OLD, documents, json, read, stdout, stored};
 use serde_json::Value;
@@ -13,7 +14,8 @@ fn verdicts(sweep: &Value) -> Value {
         .collect()
 }
 
-/// Returns the groups of failures with only the keys that the releases had.
+/// Returns the sweep's failure groups (one per fingerprint), reduced to the JSON keys that earlier
+/// releases emitted.
 fn released_fingerprints(sweep: &Value) -> Value {
     let released = |g: &Value| {
         json!({
@@ -126,8 +128,9 @@ fn a_sweep_of_1657bdb_merges_and_is_added_to_the_nightly_history() {
     assert!(nights[0]["night"]["at"].as_u64() > Some(0));
 }
 
-/// Writes one of two shards as release 1657bdb did, by varying the fixture. A run is its scenario,
-/// seed, verdict and `met`.
+/// Writes one shard of a two-shard sweep in the format of release 1657bdb, using the fixture as a
+/// template. Each item of `runs` gives the `scenario`, `seed`, `verdict` and `met` fields of one
+/// record.
 fn write_old_shard(dir: &TempDir, shard: u64, runs: &[(&str, &str, &str, bool)]) {
     let (mut header, template) = (
         documents(&read(dir, "sweep/sweep.json")).remove(0),

@@ -17,7 +17,8 @@ const TEMPLATE_SOURCES: [&str; 2] = [
     "sim/init/template/service/src/lib.rs",
 ];
 
-/// Removes the white space and trailing commas of `code`, which depend on its line width.
+/// Removes white space and trailing commas from `code`, because they vary with the line width used
+/// to format it.
 fn compact(code: &str) -> String {
     let code: String = code.split_whitespace().collect();
     [")", "]", "}", ">"]
@@ -49,7 +50,8 @@ fn foreign_excerpts(page: &Page, sources: &[String]) -> Vec<Problem> {
         .collect()
 }
 
-/// Returns whether `text` has the subcommand as `squall NAME` or at the start of a code span.
+/// Returns whether `text` mentions `subcommand`, either as `squall NAME` or at the start of a code
+/// span.
 fn documents(text: &str, subcommand: &str) -> bool {
     let is_whole_word = |rest: &str| !rest.starts_with(|c: char| c.is_alphanumeric() || c == '-');
     [format!("squall {subcommand}"), format!("`{subcommand}")]

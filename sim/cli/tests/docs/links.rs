@@ -48,8 +48,8 @@ fn follow(repository: &Repository, from: &str, target: &str) -> Result<Option<St
     Ok(file)
 }
 
-/// Returns whether `anchor` is a heading of a page, or a line (`L10`, `L10-L20`) or an element id
-/// of another file.
+/// Returns whether `anchor` exists in `file`. In a Markdown page, it must name a heading. In any
+/// other file, it must name lines (`L10`, `L10-L20`) or an element id.
 pub fn has_anchor(repository: &Repository, file: &str, anchor: &str) -> bool {
     if file.ends_with(".md") {
         return repository.page(file).anchors.contains(anchor);

@@ -1,4 +1,5 @@
-//! Checks that the Markdown files that sources, scripts and scenarios mention exist.
+//! Checks that every Markdown path mentioned in a source file, script or scenario refers to an
+//! existing file.
 
 use super::{
     links::has_anchor,
@@ -7,8 +8,8 @@ use super::{
 
 const SOURCE_EXTENSIONS: &[&str] = &["rs", "yaml", "yml", "toml", "sh", "py", "js", "proto"];
 
-/// A path that starts with one of these is a path in the repository. Other paths belong to other
-/// projects or to output.
+/// The prefixes that identify a path in this repository. Any other path refers to another project
+/// or to generated output.
 const ROOTS: &[&str] = &[
     "docs/",
     "sim/",

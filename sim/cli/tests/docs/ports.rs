@@ -9,7 +9,7 @@ use std::{
 
 const LOOPBACK: &str = "127.0.0.1:";
 
-/// The replacement of each port that a page has used so far.
+/// A map from each port number seen so far in a page to the free port that replaces it.
 #[derive(Default)]
 pub struct Ports(BTreeMap<u16, u16>);
 

@@ -8,7 +8,7 @@ use std::{
     process::Command,
 };
 
-/// Frozen copies of released files, which are never edited.
+/// The directory of files that were saved from earlier releases and are never edited.
 const FIXTURES: &str = ".ci/fixtures/";
 
 /// A defect in a file, printed as `PATH:LINE: MESSAGE`.
@@ -67,8 +67,8 @@ pub struct Repository {
 }
 
 impl Repository {
-    /// Lists this checkout. Files that git ignores are left out, because a fresh clone does not
-    /// have them.
+    /// Lists the files of this git checkout. Ignored files are left out, because a fresh clone does
+    /// not have them.
     pub fn checkout() -> Repository {
         let root = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("../..")

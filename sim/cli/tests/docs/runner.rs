@@ -10,10 +10,11 @@ use super::{
 use crate::support::in_parallel;
 use std::{fs, process::Command, thread, time::Duration};
 
-/// A guard against hangs, not a performance check: a page should need a few seconds.
+/// The time limit for all commands of one page. It only guards against hangs: a page should need a
+/// few seconds.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// The number of lines of each output stream that a failure shows.
+/// The maximum number of lines of stdout and of stderr that a failure message shows.
 const LINES_SHOWN: usize = 80;
 
 fn run_page(page: &Page, mut shell: Shell, timeout: Duration) -> Vec<Problem> {

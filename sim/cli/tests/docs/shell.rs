@@ -17,9 +17,9 @@ use std::{
 };
 use tempfile::TempDir;
 
-/// Sources `N.sh` for each step and records its output and exit code. A step sees the previous
-/// one's exit code in `$?`. The trap stops background jobs even if the test program itself is
-/// interrupted.
+/// The bash script that runs a page's steps. It sources `N.sh` for each step and records the step's
+/// output and exit code. A step sees the previous step's exit code in `$?`. The `trap` stops
+/// background jobs even if the test program itself is interrupted.
 const DRIVER: &str = r#"
 trap '((BASHPID == $$)) && kill -KILL 0' EXIT
 docs_dir=$1 docs_count=$2 docs_code=0
@@ -32,8 +32,8 @@ for ((docs_step = 0; docs_step < docs_count; docs_step++)); do
 done
 "#;
 
-/// Stands in for cargo. The harness gets the `argv[0]` that it has in a project made by `squall
-/// init`.
+/// A fake `cargo` script that supports only `cargo harness`. It runs a prebuilt harness with the
+/// `argv[0]` that the harness would have in a project created by `squall init`.
 const CARGO: &str = r#"#!/usr/bin/env bash
 if [[ ${1-} != harness ]]; then
     echo "the docs test runs only 'cargo harness'; put <!-- run by: .ci/stages/NAME.sh --> before this block" >&2
@@ -44,14 +44,15 @@ exec -a harness/target/release/harness "$(dirname "$0")/../ledger" "${@:2}"
 
 /// The result of one step.
 pub struct Outcome {
-    /// `None` if the step did not finish: the page timed out, or the shell exited.
+    /// The step's exit code, or `None` if the step did not finish because the page timed out or the
+    /// shell exited.
     pub exit_code: Option<i32>,
     pub stdout: String,
     pub stderr: String,
 }
 
-/// A temporary directory with `work/` (where the page runs), `bin/` (first on its `PATH`), `home/`
-/// and `steps/`.
+/// The environment in which a page's commands run: a temporary directory with `work/` (the working
+/// directory), `bin/` (first on the `PATH`), `home/` and `steps/`.
 pub struct Shell {
     dir: TempDir,
     pub ports: Ports,

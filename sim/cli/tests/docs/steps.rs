@@ -26,7 +26,8 @@ const SHELL_LANGUAGES: &[&str] = &[
     "terminal",
 ];
 
-/// A plain-text block that starts with one of these words is taken for a command.
+/// Program names. A plain-text block that starts with one of them is considered to contain a
+/// command.
 const PROGRAMS: &[&str] = &[
     "squall",
     "squall-node",
@@ -145,7 +146,8 @@ fn check_blocks(page: &Page) -> Vec<Problem> {
         .collect()
 }
 
-/// Reports each command of a `run by` block that its script does not contain.
+/// Checks each block that is marked `<!-- run by: SCRIPT -->`, and reports the commands that are
+/// missing from that script.
 fn check_delegated(repository: &Repository, page: &Page) -> Vec<Problem> {
     let mut problems = Vec::new();
     for block in &page.blocks {

@@ -11,13 +11,13 @@ type Context = BTreeMap<String, String>;
 pub struct GitHub<'s> {
     site: &'s Site,
     workflow: &'static str,
-    /// The artifact that has the reports.
+    /// The name of the artifact that contains the reports.
     reports: &'static str,
     variables: Context,
     /// The entries of the repository's cache, oldest first.
     caches: Vec<(String, Files)>,
     artifacts: BTreeMap<String, Files>,
-    /// The shard whose runner disappears before its first step.
+    /// The shard, if any, whose runner is lost before it runs its first step.
     pub lost_shard: Option<&'static str>,
 }
 
@@ -67,7 +67,8 @@ fn interpolate(value: &Value, context: &Context) -> String {
         })
 }
 
-/// Evaluates an `if`. Without a status function, it also requires that nothing has failed.
+/// Evaluates the `if` condition of a job or step. Unless the condition calls a status function such
+/// as `always()`, `has_succeeded` must be true as well.
 fn should_run(condition: &Value, has_succeeded: bool, context: &Context) -> bool {
     let Some(condition) = condition.as_str() else {
         return has_succeeded;

@@ -4,7 +4,8 @@ use super::site::{Files, Outcome, Site, list, scalar, unpack};
 use serde_json::Value;
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
-/// Creates the volumes of a pod, and returns the directory that stands for each mount path.
+/// Creates the volumes of a pod, and returns a map from each mount path to the local directory that
+/// emulates it.
 fn mounts(site: &Site, objects: &[Value], pod: &Value) -> BTreeMap<String, PathBuf> {
     let object = |kind: &str, name: &Value| {
         objects
@@ -56,8 +57,8 @@ fn mounts(site: &Site, objects: &[Value], pod: &Value) -> BTreeMap<String, PathB
         .collect()
 }
 
-/// Runs all pods at the same time. The outcome has the highest exit code: the job is complete only
-/// if that is 0.
+/// Runs all pods concurrently. The outcome's exit code is the highest of the pods' exit codes,
+/// because the job succeeds only if every pod exits with 0.
 pub fn job(site: &Site, number: u64) -> Outcome {
     let objects = site.documents("squall-night.yaml");
     let cron = &objects

@@ -3,8 +3,8 @@
 use super::site::{MINIMAL_PATH, Outcome, Site};
 use std::{collections::BTreeSet, fs, path::PathBuf};
 
-/// Runs each job as soon as it is submitted. Like the real one, it returns the job's exit code only
-/// with `--wait`.
+/// A fake `sbatch` script that runs each job as soon as it is submitted. Like Slurm's `sbatch`, it
+/// returns the job's exit code only with `--wait`.
 const SBATCH: &str = r#"#!/bin/bash
 set -eu
 tasks=0 wait=

@@ -13,10 +13,10 @@ use std::{
 };
 use tempfile::TempDir;
 
-/// The origin of the program under test.
+/// The way in which a nightly job obtains the program that it runs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Program {
-    /// `cargo install`. The project has only scenarios.
+    /// The job installs Squall with `cargo install`. The project contains only scenarios.
     Installed,
     /// The project is a checkout of Squall.
     Checkout,
@@ -26,7 +26,7 @@ pub enum Program {
 
 /// The results of a nightly run.
 pub struct Outcome {
-    /// The exit code of the step that gives the result.
+    /// The exit code of the step that determines whether the nightly run passed.
     pub exit: i32,
     pub junit: PathBuf,
     /// The directory with `nights.jsonl`, `nights.html` and `issues`.
@@ -36,8 +36,8 @@ pub struct Outcome {
 /// Files by their relative paths, as in an artifact or a cache.
 pub type Files = BTreeMap<PathBuf, Vec<u8>>;
 
-/// Stands in for cargo, whose builds would take minutes. It accepts only the three documented
-/// commands, each in its kind of project.
+/// A fake `cargo` script, used because real builds would take minutes. It accepts only the three
+/// documented build commands, one for each [`Program`].
 const CARGO: &str = r#"#!/bin/bash
 set -eu
 case "${RUSTFLAGS-unset}: $*" in
@@ -59,7 +59,7 @@ pub const MINIMAL_PATH: &str = "/usr/bin:/bin";
 pub struct Site {
     root: TempDir,
     program: Program,
-    /// A git repository.
+    /// The directory of the user's project, which is a git repository.
     pub project: PathBuf,
     log: Mutex<String>,
 }

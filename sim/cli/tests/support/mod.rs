@@ -89,8 +89,8 @@ pub fn binary() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_squall"))
 }
 
-/// Returns the path of the `misbehaving` example, and builds it if it is missing. `cargo test`
-/// builds examples, but not with `--test`.
+/// Returns the path of the `misbehaving` example, and builds it if it is missing. Plain `cargo
+/// test` builds examples, but `cargo test --test NAME` does not.
 pub fn misbehaving() -> PathBuf {
     let built = binary().parent().unwrap().join("examples/misbehaving");
     if !built.exists() {
@@ -153,8 +153,8 @@ pub fn quick(name: &str, extra: &str) -> String {
     )
 }
 
-/// Returns a small version of the tutorial's broken store, which violates `tickets`. `extra` is
-/// appended after its list of faults.
+/// Returns a small scenario for the tutorial's broken store, which fails the `tickets` checker.
+/// `extra` is appended after the scenario's list of faults.
 pub fn broken_store(name: &str, extra: &str) -> String {
     format!(
         "format: 1\nname: {name}\nsystem: primary-backup\n\

@@ -35,8 +35,8 @@ pub struct OpenOptions {
     pub(crate) flags: OpenFlags,
 }
 
-/// Defines the setters of std's `OpenOptions`. The arguments are the field path from `self` to the
-/// [`OpenFlags`].
+/// Defines the same setter methods as std's `OpenOptions` has. The macro's arguments are the field
+/// path from `self` to the [`OpenFlags`].
 macro_rules! open_options {
     ($($at:tt)+) => {
         /// Sets read access.

@@ -140,8 +140,8 @@ pub fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
     disk()?.rmdir(&normalize(path)?)
 }
 
-/// Removes a directory and everything in it. This is not atomic: a power loss can keep some of the
-/// removals.
+/// Removes a directory and everything in it. This is not atomic: after a power loss, only some of
+/// the entries may be gone.
 ///
 /// # Errors
 /// `NotFound` or `NotADirectory`.

@@ -69,7 +69,7 @@ fn vocabulary() -> Vocabulary {
     }
 }
 
-/// The corpus. Each case makes [`VALID`] invalid by replacing the first string with the second.
+/// The test cases. Each one makes [`VALID`] invalid by replacing the first string with the second.
 const CASES: &[(&str, &str)] = &[
     // Clients.
     ("duration: 10s", "clients: { timeout: 0s }\nduration: 10s"),

@@ -194,8 +194,8 @@ fn move_completes_after_the_coordinating_leader_dies() {
     }
 }
 
-/// Waits until no slot is moving. Returns the slot count of each data group and the leader of each
-/// group, including group 0.
+/// Waits until no shard is moving. Returns the number of shards (slots) in each data group, and the
+/// leader of each Raft group, including group 0.
 async fn slots_and_leaders(addr: SocketAddr) -> (Vec<usize>, Vec<u64>) {
     for _ in 0..100 {
         let all = AdminClient::new(channel(addr))

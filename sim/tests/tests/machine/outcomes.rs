@@ -359,8 +359,8 @@ fn request_is_one_packet_and_dropping_a_call_resets_its_stream() {
     ran.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
 }
 
-/// A service that starts its response immediately and never ends it. If it has a message, it sends
-/// that message repeatedly.
+/// A service that starts its response immediately and never ends it. If the field holds a message,
+/// the service sends that message repeatedly.
 #[derive(Clone)]
 struct Streams(Option<&'static [u8]>);
 

@@ -1,5 +1,5 @@
-//! Verifies each row of the status code table in `docs/reference/outcomes.md` by disturbing a write
-//! over real tonic.
+//! Verifies each row of the status code table in `docs/reference/outcomes.md`, by injecting a fault
+//! into a write that is sent with the real tonic library.
 
 use crate::support::{n, sleep};
 use bytes::{Buf, BufMut};
@@ -189,8 +189,8 @@ async fn put(
 }
 
 impl Case {
-    /// Makes the call while `inject_fault` runs, and asserts that the manual has a row with the
-    /// cause `row` and the observed result.
+    /// Makes the call while `inject_fault` runs. Asserts that the manual's status code table has a
+    /// row whose cause is `row` and whose result is the one observed.
     fn assert_matches_row<F: Future<Output = ()> + Send>(
         self,
         row: &str,

@@ -8,7 +8,7 @@ use std::{
 };
 use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
 
-/// Every kind of path, in the tree that [`fresh_tree`] creates.
+/// One example of each kind of path in the directory tree that [`fresh_tree`] creates.
 const PATHS: [&str; 12] = [
     "file",
     "empty",
@@ -54,7 +54,8 @@ fn listing(dir: &Path) -> String {
     entries.join(" ")
 }
 
-/// A runner that gives each call a fresh tree, and records its result and effects.
+/// A runner that makes each file system call in a new directory tree, and records the call's result
+/// and effects.
 struct Trials<'t> {
     root: &'t Path,
     dir: PathBuf,

@@ -55,8 +55,8 @@ mod real {
     pub struct Host;
 
     impl Host {
-        /// Returns an address of this host other than 127.0.0.1, and a socket that keeps its port
-        /// closed.
+        /// Returns an address of this host other than 127.0.0.1, and a socket that is bound to it
+        /// but does not listen, so that connections to the address are refused.
         fn other_address(&self, port: u16) -> (SocketAddr, net::TcpSocket) {
             let (addr, socket) = (
                 SocketAddr::new(IpAddr::from([127, 0, 0, 2]), port),

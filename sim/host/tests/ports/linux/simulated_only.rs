@@ -79,9 +79,10 @@ fn renaming_a_directory_is_atomic_and_durable_once_its_parent_is_synced() {
     );
 }
 
-/// On a request, node 1 replaces a file with blocking calls, acknowledges with a byte, appends to a
-/// log, and closes. Each of its three syncs takes 2 ms. It dies `micros` after the request. Returns
-/// the file, the log, and what the client received.
+/// Kills node 1 `micros` microseconds after it receives a request. To handle the request, the node
+/// replaces a file using blocking calls, sends one byte as an acknowledgement, appends to a log,
+/// and closes the connection. Each of its three syncs takes 2 ms. Returns the contents of the file
+/// and of the log, and what the client received.
 async fn dies_while_replacing(
     machine: Arc<Machine>,
     micros: u64,
@@ -346,7 +347,8 @@ fn axum_serves_on_a_simulated_listener() {
     );
 }
 
-/// A sync on another thread must not delay the acknowledgement, or it would hide this bug.
+/// Simulates a service that acknowledges a write before a blocking job has synced it. The sync must
+/// not delay the acknowledgement, or the simulator would hide the service's bug.
 #[test]
 fn an_acknowledgement_can_overtake_a_sync_in_a_blocking_job() {
     for awaits_the_job in [false, true] {
