@@ -421,7 +421,8 @@ impl Model for Erased<'_> {
 ///
 /// # Examples
 /// ```
-/// use squall_linear::{Call, CallId, ErasedHistory, Register, RegisterOp, RegisterResponse, unlimited};
+/// use squall_linear::{Call, CallId, ErasedHistory, unlimited};
+/// use squall_linear::{Register, RegisterOp, RegisterResponse};
 ///
 /// let output = Some(RegisterResponse::Holds(0));
 /// let read = Call { id: CallId(1), input: RegisterOp::Read, output, invoked: 0, returned: 1 };

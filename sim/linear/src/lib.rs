@@ -19,7 +19,7 @@
 //!     call(3, Read, Some(Holds(2)), 3, 4),  // but takes effect,
 //!     call(4, Read, Some(Holds(1)), 5, 6),  // so this read is stale
 //! ];
-//! let Decision::NotLinearizable(violation) = decide(&Register(0), &history, false, &mut unlimited) else {
+//! let Decision::Stuck(violation) = decide(&Register(0), &history, false, &mut unlimited) else {
 //!     panic!("the last read is stale");
 //! };
 //! assert_eq!((violation.call, violation.states), (CallId(4), vec![2]));

@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, VecDeque};
 /// can.
 ///
 /// Whether a call is legal depends on its response, so an event is checked only once every call
-/// invoked before it has returned or been [marked as unknown](IncrementalChecker::mark_unknown). The checker therefore
-/// lags by at most the duration of the longest call.
+/// invoked before it has returned or been [marked as unknown](IncrementalChecker::mark_unknown).
+/// The checker therefore lags by at most the duration of the longest call.
 ///
 /// # Examples
 /// ```

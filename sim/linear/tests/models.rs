@@ -1024,7 +1024,8 @@ fn set_full_is_unknown_without_a_confirming_read() {
         let (_, history) = formats::read(&table(rows), Default::default()).unwrap();
         let result = (model("set-full").judge)(&history, &mut Options::default()).unwrap();
         assert!(
-            matches!(&result.verdict, HistoryVerdict::Unknown(why) if why.contains("no final read")),
+            matches!(&result.verdict, HistoryVerdict::Unknown(why)
+                if why.contains("no final read")),
             "{rows:?}: {result:?}"
         );
     }

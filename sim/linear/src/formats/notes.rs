@@ -34,8 +34,8 @@ impl Note {
                 "<line was|lines were> skipped as the continuation of an error message"
             }
             Note::EventOutsideLog => {
-                "<line that resembles an event was|lines that resemble events were> skipped because of \
-                 an unexpected log prefix"
+                "<line that resembles an event was|lines that resemble events were> skipped \
+                 because of an unexpected log prefix"
             }
             Note::TextAfterResult => {
                 "`ok` <event has|events have> text after the value, which was ignored"
