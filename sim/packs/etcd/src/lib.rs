@@ -57,8 +57,8 @@ const PREFLIGHT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pack for the built-in etcd-style cluster.
 pub struct Etcd;
 
-/// The cluster's failpoints. A swarm only injects delays before a lease expires, because a crash
-/// there is no different from a crash elsewhere.
+/// The cluster's failpoints. At the failpoint before a lease expires, a swarm injects only delays,
+/// because a crash there is no different from a crash elsewhere.
 const FAILPOINTS: [Failpoint; ClusterFailpoint::ALL.len()] = {
     let mut all = [Failpoint {
         name: "",

@@ -35,7 +35,8 @@ const SERVICE: &str = "squall.primary_backup.Store";
 const EXECUTE: &str = "/squall.primary_backup.Store/Execute";
 const REPLICATE: &str = "/squall.primary_backup.Store/Replicate";
 
-/// A get (no `value`), a put, or a compare-and-swap (`compare` is set).
+/// A client request: a get if `value` is `None`, a compare-and-swap if `compare` is true, and
+/// otherwise a put.
 #[derive(Clone, PartialEq, prost::Message)]
 struct Command {
     #[prost(string, tag = "1")]

@@ -97,7 +97,7 @@ pub const LEASE_HOLDER: HolderTarget = HolderTarget {
 /// Derives this service's events from history entries as they are recorded.
 #[derive(Default)]
 pub struct ServiceEvents {
-    /// Watches with a start revision that the server has not confirmed yet.
+    /// The watches that have a start revision and whose creation the server has not confirmed yet.
     resumed: LookupSet<OpId>,
     holder: Option<ClientId>,
 }
@@ -106,8 +106,8 @@ pub struct ServiceEvents {
 pub type DerivedEvent = Option<Event>;
 
 impl ServiceEvents {
-    /// Returns the client that most recently acquired a lock or won an election, unless that client
-    /// has since released it or learned that it lost it.
+    /// Returns the client that most recently acquired a lock or won an election. Returns `None` if
+    /// that client has since released the lock or leadership, or learned of its loss.
     pub fn holder(&self) -> Option<ClientId> {
         self.holder
     }

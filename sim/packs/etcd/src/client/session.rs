@@ -105,8 +105,8 @@ async fn open_session<E: Env>(
 }
 
 impl EtcdClient {
-    /// Sends `op` in the current session, or in a new one if `new_session` is true, until it has
-    /// received `wanted_responses` responses.
+    /// Sends `op` repeatedly until `wanted_responses` responses have arrived. Uses the current
+    /// session, or a new one if `new_session` is true.
     ///
     /// Stops early if time runs out, the request is rejected or two responses differ. A request
     /// without any response may still have been applied.

@@ -79,7 +79,8 @@ fn check(view: &View<'_>) -> Verdict {
     unknown.map_or(Verdict::Valid, Verdict::Unknown)
 }
 
-/// Returns a witness unless `read`, the key's final value, can be the result of its last write.
+/// Checks that `read`, the final value of `key`, can be the result of the key's last write. Returns
+/// a witness if it cannot.
 fn check_key(key: &str, writes: &[Write<'_>], read: Option<&str>, at: SimTime) -> Option<Witness> {
     // No acknowledged write may start after every write of the final value has ended.
     let latest_end = writes
@@ -127,8 +128,9 @@ mod tests {
     use super::*;
     use crate::ops::{ClientId, Entry, Op, OpId};
 
-    /// Checks a script with the steps `put 1 a` (an invocation), `ok 1`, `info 1`, `fail 1` and
-    /// `final a` (a final read, where `-` means absent).
+    /// Runs the checker on a scripted history and returns the verdict. The steps are `put 1 a` (an
+    /// invocation), `ok 1`, `info 1` and `fail 1` (its outcomes), and `final a` (a final read,
+    /// where `-` means absent).
     fn verdict(script: &str) -> &'static str {
         let mut history = Vec::new();
         let put = |op: u64, value: &str| EntryKind::Invoke {

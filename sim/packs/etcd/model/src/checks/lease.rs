@@ -54,8 +54,8 @@ pub(crate) const CHECKER: Checker = Checker {
     check: &|view| check_each_shard(view, check),
 };
 
-/// The extra time allowed for an expiry. The server checks leases only periodically, and a
-/// revocation must go through the log.
+/// The extra time that a lease may take to expire after its TTL. The server checks leases only
+/// periodically, and a revocation must go through the Raft log.
 const GRACE: Duration = Duration::from_secs(4);
 
 /// The longest time that a renewal with an unknown outcome may take to reach the server.
@@ -69,10 +69,12 @@ const LAST_RENEWAL_DELAY: Duration = Duration::from_secs(2);
 #[derive(Clone, Copy, Debug)]
 struct Evidence {
     op: OpId,
-    /// The time of the invocation. `invoked_at` is its index in the history.
+    /// The time at which the operation was invoked. `invoked_at` is the invocation's index in the
+    /// history.
     invoked: SimTime,
     invoked_at: usize,
-    /// The time of the response. `returned_at` is its index in the history.
+    /// The time at which the response arrived. `returned_at` is the response's index in the
+    /// history.
     returned: SimTime,
     returned_at: usize,
 }
@@ -85,7 +87,7 @@ struct LeaseHistory {
     renewed: Vec<Evidence>,
     /// Operations that found the lease alive.
     alive: Vec<Evidence>,
-    /// Operations that found the lease gone.
+    /// Operations that found that the lease no longer existed.
     gone: Vec<Evidence>,
     /// The time of the first revoke request that may have taken effect.
     revoke_invoked: Option<SimTime>,
@@ -414,8 +416,9 @@ impl Clocks {
         }
     }
 
-    /// Returns the least time that a node can measure during `true_time`: its clock is slow, and
-    /// the node also allows for it being 10 % fast.
+    /// Returns the minimum time that a node counts against a lease while `true_time` passes. This
+    /// assumes the slowest clock of the run, and that the node discounts the time in case its clock
+    /// runs 10 % fast.
     fn min_measured(&self, true_time: Duration) -> Duration {
         let ppm = 1_000_000_u64.saturating_sub(self.off_ppm);
         Duration::from_nanos((true_time.as_nanos() * u128::from(ppm) / 1_000_000) as u64) * 10 / 11
@@ -507,8 +510,8 @@ fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -
             let elapsed = clocks.min_measured(evidence.invoked.since(from.returned));
             if quiet && reported > most.saturating_sub(elapsed) {
                 let text = format!(
-                    "lease {lease} (TTL {} s) had at most {} remaining ({} at {}) and was not \
-                     renewed, but {} at {} reported {left} s",
+                    "lease {lease} (TTL {} s) had at most {} remaining according to {} at {} and \
+                     was not renewed, but {} at {} reported {left} s",
                     ttl.as_secs(),
                     format_duration(most),
                     from.op,
@@ -523,8 +526,8 @@ fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -
     None
 }
 
-/// Returns the time from which there were no faults or leader changes, and the time at which the
-/// clients that renew leases were stopped.
+/// Returns two times: the start of the final period without faults or leader changes, and the time
+/// at which the clients that renew leases were stopped.
 fn settle_times(view: &View<'_>) -> Option<(SimTime, SimTime)> {
     let (mut healed, mut elected, mut ended) = (None, SimTime(0), None);
     for (_, entry) in view.entries() {

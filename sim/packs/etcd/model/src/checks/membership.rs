@@ -28,7 +28,7 @@ pub(crate) const CHECKER: Checker = Checker {
     check: &|view| verdict(view, check),
 };
 
-/// The changes to one member, by history index. A member id is never reused.
+/// The history indices at which one member was added and removed. A member id is never reused.
 #[derive(Default)]
 struct MemberHistory {
     /// The first response that showed the member to exist.

@@ -33,7 +33,8 @@ pub static ALL: &[Checker] = &[
     shards::CHECKER,
 ];
 
-/// Evaluates a checker's `applies` test. Returns false for a history from another service.
+/// Returns whether a checker applies to the history, by calling `applies` on the typed view.
+/// Returns false for a history from another service.
 fn applies(view: &squall_history::View<'_>, applies: impl FnOnce(&View<'_>) -> bool) -> bool {
     View::with_typed(view, applies).unwrap_or(false)
 }

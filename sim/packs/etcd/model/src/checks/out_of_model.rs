@@ -23,17 +23,20 @@ use std::{
 pub(crate) struct OutOfModel {
     keys: BTreeSet<String>,
     prefixes: BTreeSet<String>,
-    /// The revisions that their responses report, each with the index of its operation.
+    /// The revisions that lease and wait queue operations are known to have created, each with the
+    /// index of its operation.
     pub(crate) claims: BTreeMap<u64, usize>,
-    /// The maximum number of unclaimed revisions that they may have consumed.
+    /// The maximum number of revisions that leases and wait queues may have consumed without any
+    /// response reporting them.
     pub(crate) max_unclaimed: usize,
-    /// The history index of the first invocation that may have consumed an unclaimed revision.
+    /// The history index of the first invocation that may have consumed a revision that no response
+    /// reports.
     pub(crate) first_invoked_at: usize,
 }
 
 impl OutOfModel {
-    /// Like [`OutOfModel::of`], but in a shard's view also allows for revisions that other shards
-    /// consume.
+    /// Like [`OutOfModel::of`] for the operations in `view`. If the view is of a single shard, also
+    /// allows other shards to consume any number of revisions.
     pub(crate) fn in_view(view: &View<'_>) -> OutOfModel {
         let all = OutOfModel::of(view.ops());
         // Other shards can consume any number of revisions.
@@ -112,13 +115,13 @@ impl OutOfModel {
         op.ask.is_kv() && (is_empty || !op.ask.keys().iter().any(|key| self.contains_key(key)))
     }
 
-    /// Returns whether the specification covers any of `ops`.
+    /// Returns whether the key-value specification covers any of `ops`.
     pub(crate) fn has_modelled_ops(&self, ops: &[CompletedOp]) -> bool {
         ops.iter().any(|op| self.is_modelled(op))
     }
 
-    /// Returns the operations that the specification covers, with unmodelled keys removed from
-    /// range results.
+    /// Returns the operations that the key-value specification covers. Keys of leases and wait
+    /// queues are removed from the results of range reads.
     pub(crate) fn modelled_ops<'o>(&self, ops: &'o [CompletedOp]) -> Cow<'o, [CompletedOp]> {
         if self.keys.is_empty() && self.prefixes.is_empty() && ops.iter().all(|op| op.ask.is_kv()) {
             return Cow::Borrowed(ops);

@@ -69,7 +69,8 @@ fn end_time(op: &CompletedOp) -> SimTime {
     }
 }
 
-/// Returns whether the response to `op` reports a linearizable revision.
+/// Returns whether the revision in the response to `op` must be linearizable, as it must for
+/// key-value operations and for writes under a lease or a lock.
 fn is_linearizable(op: &CompletedOp) -> bool {
     let writes = matches!(
         op.output(),

@@ -29,8 +29,8 @@ struct SessionWrite {
     seen: Option<(u64, SimTime)>,
 }
 
-/// The writer of each key and value. `None` means that it has several possible writers, or that its
-/// writer used no session.
+/// For each key and value, the session request that writes it. The entry is `None` if several
+/// operations write that value, or if the only one that does uses no session.
 #[derive(Default)]
 struct Writes(Lookup<(String, String), Option<SessionWrite>>);
 

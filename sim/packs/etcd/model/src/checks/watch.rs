@@ -88,8 +88,8 @@ impl WatchState<'_> {
         format!("watch {}{all}{without} by {}", self.prefix, self.client)
     }
 
-    /// Returns the lowest revision that can follow the delivered changes, ignoring progress
-    /// notifications.
+    /// Returns the lowest revision that the watch may deliver next, given its start revision and
+    /// the changes delivered so far. Ignores progress notifications.
     fn next_revision(&self) -> u64 {
         self.from.unwrap_or(0).max(self.delivered + 1)
     }
@@ -130,7 +130,7 @@ struct Watches<'h> {
     /// The highest compaction revision that a node reported, or `None` if none did. Nodes report it
     /// at startup and after each compaction.
     compacted: Option<u64>,
-    /// Whether a node reported that the shard left its group.
+    /// Whether a node reported that the shard being checked moved away from its replica group.
     have_moved: bool,
 }
 

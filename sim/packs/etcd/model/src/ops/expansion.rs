@@ -18,8 +18,8 @@ pub(crate) fn keys_of(ops: &[CompletedOp]) -> BTreeSet<String> {
     keys.into_iter().map(str::to_string).collect()
 }
 
-/// Replaces a session request and its response with the inner ones. Checkers then require that it
-/// took effect exactly once, like any other operation.
+/// Replaces a session request and its response with the plain operation and response that they
+/// wrap. Checkers then require that the operation took effect exactly once, like any other.
 pub(crate) fn unwrap_session(op: &mut CompletedOp) {
     while let Op::Once { op: inner, .. } = &mut op.ask {
         op.ask = std::mem::replace(inner, Op::Compact { revision: 0 });

@@ -22,8 +22,8 @@ pub enum LeaseOp {
     Grant {
         /// The time to live, in seconds.
         ttl: u64,
-        /// Whether the client renews the lease in the background, as etcd's client library does,
-        /// until the lease is revoked or expires, or the client exits.
+        /// Whether the client renews the lease in the background, as etcd's client library does.
+        /// Renewals stop when the lease is revoked or expires, or when the client exits.
         keep: bool,
     },
     /// Renews a lease once.

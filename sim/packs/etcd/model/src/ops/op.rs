@@ -96,8 +96,8 @@ pub enum Op {
     Once {
         /// The operation to apply.
         op: Box<Op>,
-        /// The number of responses to collect. Above 1, the client resends a request that has
-        /// already succeeded.
+        /// The number of responses to collect. If it is greater than 1, the client resends the
+        /// request even after it has succeeded.
         answers: u32,
         /// Whether to abandon the current session and start a new one first.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -381,8 +381,8 @@ impl Op {
         }
     }
 
-    /// Returns the time for which this operation may block by design, such as a watch or a lock
-    /// wait. It is zero for other operations.
+    /// Returns the time for which this operation may block by design, as a watch or a wait for a
+    /// lock does. Returns zero for other operations.
     pub fn max_duration(&self) -> Duration {
         match self {
             Op::Watch { lasts_ms, .. } | Op::Line(WaitQueueOp::Observe { lasts_ms, .. }) => {
@@ -440,7 +440,7 @@ impl From<StreamEvent> for squall_history::StreamEvent {
     }
 }
 
-/// Access to the key changes of an operation whose outcome is recorded.
+/// An extension trait that returns the key changes of a completed operation.
 pub trait Changes {
     /// Returns the changes that the operation made or may have made. A failed operation made none.
     fn changes(&self) -> Vec<Change<'_>>;

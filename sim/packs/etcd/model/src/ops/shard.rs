@@ -132,8 +132,8 @@ fn observation_for_shards(observation: &Observation) -> Option<Observation> {
     }
 }
 
-/// Returns whether an observation concerns only the Raft log. Most entries of a history do, and the
-/// key-value checkers do not need them.
+/// Returns whether an observation concerns only the Raft log. Such observations make up most of a
+/// history, and the key-value checkers do not need them.
 pub(super) fn is_log_observation(observation: &Observation) -> bool {
     match observation {
         Observation::Append { .. }
@@ -150,7 +150,7 @@ pub(super) fn is_log_observation(observation: &Observation) -> bool {
 }
 
 /// Restricts a lease response to the keys of `shard`. The caller drops the response's revision,
-/// which counts lease changes and not changes to the shard.
+/// because that revision counts changes to leases rather than to the shard.
 fn lease_output_for_shard(output: &Output, shard: u64) -> Output {
     match output {
         Output::Lease(LeaseOutput::Left { ttl, keys }) => {

@@ -12,7 +12,8 @@ use std::{
 
 type BaseView<'h> = squall_history::View<'h, Op, Output, StreamEvent>;
 
-/// A history without its effects, with this service's request and response types.
+/// A history with this service's request and response types, and without the entries for fault
+/// effects.
 ///
 /// It dereferences to [`squall_history::View`] for everything other than operations.
 pub struct View<'h> {
@@ -85,7 +86,7 @@ pub struct ReturnedKeys {
     pub at: SimTime,
     /// The store revision at which the keys were read, if known.
     pub seen_at: Option<u64>,
-    /// The keys, sorted by key.
+    /// The returned keys and their values, sorted by key.
     pub kvs: Vec<KeyValue>,
 }
 
@@ -139,7 +140,7 @@ impl<'h> View<'h> {
         }))
     }
 
-    /// Calls `f` with the view and the number of each shard, and returns its first `Some` result.
+    /// Calls `f` with each shard's view and shard number, and returns the first `Some` result.
     ///
     /// For an unsharded history, calls `f` once with the whole history and no shard number. The
     /// outer `Option` is `None` if the history is from another service.

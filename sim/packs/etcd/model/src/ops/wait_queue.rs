@@ -90,7 +90,7 @@ pub enum WaitQueueOp {
 }
 
 /// Returns the key that holders of the lock or election `name` write to. A leading `{tag}` in
-/// `name` is preserved, so that both are in the same shard.
+/// `name` is preserved, so that this key is in the same shard as the wait queue.
 pub fn work_key(name: &str) -> String {
     match name.split_once('}') {
         Some((tag, rest)) if tag.starts_with('{') => format!("{tag}}}work/{rest}"),
@@ -212,7 +212,7 @@ pub enum WaitQueueOutput {
         /// The leader, or `None` if there is none.
         leader: Option<LeaderInfo>,
     },
-    /// The observe stream reached the end of its duration.
+    /// The observe stream has ended, because its duration elapsed or the server closed it.
     Observed,
 }
 

@@ -75,8 +75,8 @@ pub fn check(
     Ok(judged)
 }
 
-/// Returns a copy of the history for reports, in which each call's kind is a description such as
-/// `put a=1: revision 2` that replaces its input and output.
+/// Returns a copy of the history for display in reports. Each call's input and output are replaced
+/// by a description such as `put a=1: revision 2`, which is stored as the call's kind.
 pub fn describe_calls(history: &RawHistory) -> RawHistory {
     let describe = |call: RawCall| {
         let Ok(Some((request, response))) = record::parse(&call) else {
@@ -122,8 +122,8 @@ fn reopen_if_unknown(call: &RawCall) -> RawCall {
     }
 }
 
-/// The parts of the store that some request or response depends on. Ignoring the others merges
-/// states of the search.
+/// The stored values that some response returns, and whether any request or response uses key
+/// versions. The search ignores everything else, which reduces its number of states.
 #[derive(Default)]
 struct Observed {
     values: BTreeSet<Value>,
@@ -144,7 +144,8 @@ impl Observed {
         }
     }
 
-    /// Makes writes of unknown outcome interchangeable if no response shows their values.
+    /// If the request's outcome is unknown, replaces each value that it writes and that no response
+    /// returns with one placeholder. This makes such writes interchangeable in the search.
     fn simplify(
         &self,
         mut request: Request,

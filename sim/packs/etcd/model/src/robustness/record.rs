@@ -6,7 +6,7 @@ use super::store::{Condition, Entry, Operation, OperationResult, Request, Respon
 use squall_linear::{RawCall, RawOutcome, Value};
 use std::sync::Arc;
 
-/// A JSON object, or nil for an absent one.
+/// The fields of a JSON object. An absent object has no fields.
 #[derive(Clone, Copy)]
 struct Object<'v>(&'v [(Value, Value)]);
 
@@ -38,7 +38,8 @@ impl<'v> Object<'v> {
             .map_or(&Value::Nil, |(_, value)| value)
     }
 
-    /// Rejects a request option that the model does not implement.
+    /// Returns an error if a field that is not in `known` has a non-zero value, because the model
+    /// does not implement that request option.
     fn only(self, known: &[&str]) -> Result<Self, String> {
         let is_known = |key: &Value| matches!(key, Value::Text(key) if known.contains(&&**key));
         match self

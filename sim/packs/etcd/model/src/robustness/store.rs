@@ -9,7 +9,8 @@ use std::{
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Request {
-    /// A transaction. A plain range request is one with a single operation.
+    /// A transaction. A plain range request is represented as a transaction with a single
+    /// operation.
     Txn {
         conditions: Vec<Condition>,
         success: Vec<Operation>,
@@ -19,8 +20,8 @@ pub(super) enum Request {
     LeaseRevoke(i64),
 }
 
-/// Compares a key's version if `version` is positive, and otherwise its modification revision. Both
-/// are 0 for an absent key.
+/// A transaction's condition on one key. It compares the key's version if `version` is positive,
+/// and otherwise its modification revision. Both are 0 for an absent key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Condition {
     pub(super) key: Arc<str>,
@@ -48,9 +49,10 @@ pub(super) enum Operation {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Response {
-    /// The store's revision. The tests record a number below 1 if it need not be linearizable.
+    /// The store's revision. etcd's robustness tests record a number below 1 if the revision need
+    /// not be linearizable.
     pub(super) revision: i64,
-    /// Whether a condition was false.
+    /// Whether one of the transaction's conditions was false.
     pub(super) failed: bool,
     pub(super) results: Vec<OperationResult>,
 }
@@ -193,7 +195,7 @@ impl Request {
 
 #[derive(Clone, Copy)]
 pub(super) struct Store {
-    /// If false, every key stays at version 1.
+    /// Whether the model tracks key versions. If false, every key stays at version 1.
     pub(super) counts_versions: bool,
 }
 
@@ -263,7 +265,8 @@ impl Model for Store {
         }
     }
 
-    /// The revision never decreases.
+    /// Returns true if the store is already past the response's revision, since revisions never
+    /// decrease.
     fn is_unreachable(&self, state: &State, _: &Request, response: &Response) -> bool {
         (1..state.revision).contains(&response.revision)
     }

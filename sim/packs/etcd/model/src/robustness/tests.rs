@@ -50,7 +50,8 @@ fn get(entries: &[(&str, &str, i64)], revision: i64) -> Exchange {
     range(json!({"Start": "a"}), entries, entries.len(), revision)
 }
 
-/// Checks calls that follow one another. The file lists them in reverse, pretty-printed.
+/// Returns whether `exchanges` is linearizable as a sequence of non-overlapping calls. The JSON
+/// that is parsed lists the calls in reverse order, pretty-printed.
 fn is_valid(exchanges: &[Exchange]) -> Result<bool, String> {
     let record = |(n, (input, output)): (usize, &Exchange)| {
         format!(

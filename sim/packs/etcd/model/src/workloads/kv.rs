@@ -85,7 +85,7 @@ pub(super) const PREFIX: &str = "kv/";
 /// The maximum age of a historical read, in revisions.
 const MAX_LOOKBACK: u64 = 300;
 
-/// With up to this many keys, every range read covers all of them.
+/// If the workload has at most this many keys, every range read covers all of them.
 const FULL_RANGE_KEYS: u64 = 50;
 
 /// The length of a large value in bytes: two to four disk sectors.
@@ -229,9 +229,9 @@ impl Source {
         format!("{}{}", self.prefix, rng.in_range(1..=self.load.keys.0))
     }
 
-    /// Picks the prefix of a range read. A history holds every response, so with many keys most
-    /// reads cover only those with the same first digits, and a few cover all. A response then has
-    /// about 30 keys on average, however many there are.
+    /// Picks the prefix of a range read. To keep the history small when there are many keys, most
+    /// reads cover only the keys that share their first digits, and only a few cover all keys. A
+    /// response then has about 30 keys on average, regardless of the total.
     fn range_prefix(&self, rng: &mut SeededStream) -> String {
         let keys = self.load.keys.0;
         if keys <= FULL_RANGE_KEYS || rng.ratio(8, keys) {

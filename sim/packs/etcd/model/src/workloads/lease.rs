@@ -9,7 +9,8 @@ use squall_scenario::{
 };
 
 arguments! {
-    /// Grants, renews, revokes and abandons leases, attaches keys to them, and reads both.
+    /// Grants, renews, revokes and abandons leases, attaches keys to them, and reads the leases and
+    /// their keys.
     pub(crate) struct Lease => PlannedLease, "the lease workload" {
         /// number of clients
         clients: Clients = Number(4),
@@ -86,7 +87,8 @@ pub(super) struct Source {
     keys: Vec<(LeaseId, String)>,
 }
 
-/// The number of former leases, and of attached keys, that a client keeps querying.
+/// The maximum number of former leases, and the maximum number of attached keys, that a client
+/// remembers and continues to query.
 const MAX_REMEMBERED: usize = 4;
 
 impl Source {

@@ -19,8 +19,8 @@ use squall_scenario::{
 arguments! {
     /// Reads, writes, transactions, sessions, leases and watches on keys of several shards.
     pub(crate) struct Shard => PlannedShard, "the shard workload" {
-        /// number of clients; in every five, two read and write, and one each uses sessions, leases
-        /// and watches
+        /// number of clients; of every five, two read and write keys, one uses sessions, one uses
+        /// leases and one uses watches
         clients: Clients = Number(10),
         /// number of distinct key tags; two tags can map to the same shard
         tags: Number<1, 20> = Number(6),

@@ -31,8 +31,8 @@ arguments! {
         /// whether writes are conditional on still holding the lock; without fencing, a paused
         /// client can violate mutual exclusion
         fenced: bool = true,
-        /// prefix for every name, put in braces, which keeps a lock and the key that it protects in
-        /// one shard; defaults to `line` in a sharded cluster
+        /// tag that is put in braces before every name, to keep a lock and the key that it protects
+        /// in one shard; defaults to `line` in a sharded cluster
         tag: Tag,
         /// seed for generating operations; set in plans
         seed: Seed,
@@ -91,8 +91,9 @@ impl Value for Tag {
         })
     }
 
-    /// Defaults to `line` in a sharded cluster. A fenced write is one transaction on the wait queue
-    /// and the work key, and without a tag these would be in different shards.
+    /// Returns the tag, which defaults to `line` in a sharded cluster. A fenced write is one
+    /// transaction on the wait queue and the protected key, and without a tag these would be in
+    /// different shards.
     fn plan(&self, rng: &PlanRng) -> Option<AnyKey> {
         self.0
             .clone()
@@ -108,7 +109,8 @@ impl Value for Tag {
     }
 }
 
-/// The shortest and longest timeout for one attempt to acquire, in milliseconds.
+/// The shortest and longest timeout for one attempt to acquire a lock or win an election, in
+/// milliseconds.
 const WAIT_MS: (u64, u64) = (500, 3000);
 
 impl Kind for Lock {
@@ -137,7 +139,7 @@ impl Kind for Election {
     }
 }
 
-/// Returns example operations that acquire, write and release.
+/// Returns example operations that acquire a lock or leadership, write under it and release it.
 fn sample_ops(kind: WaitQueueKind, fenced: bool) -> Vec<Op> {
     let (name, lease) = (base_name(kind, 1), LeaseId(1));
     let ticket = Ticket {
@@ -202,7 +204,7 @@ fn base_name(kind: WaitQueueKind, i: u64) -> String {
     }
 }
 
-/// A client's position in its cycle of grant, acquire, write and release.
+/// A client's position in its cycle: get a lease, acquire the lock, write, and release the lock.
 #[derive(Clone, Debug)]
 enum Phase {
     /// The client has no lease.
@@ -219,8 +221,8 @@ enum Phase {
     Revoking { lease: LeaseId },
 }
 
-/// The operation generator of one client. It models an agent `Node { ID, Status }`, whose id is
-/// `client_name` and whose status is `phase`.
+/// The operation generator of one client. The client acts like an agent with an id (`client_name`)
+/// and a status (`phase`).
 struct Source {
     kind: WaitQueueKind,
     workload: PlannedQueueOptions,

@@ -17,7 +17,7 @@ arguments! {
     pub(crate) struct Watch => PlannedWatch, "the watch workload" {
         /// number of clients
         clients: Clients = Number(2),
-        /// key prefix to watch; with kv/, one watch in four follows a single key
+        /// key prefix to watch; if it is `kv/`, one in four watches follows a single key instead
         prefix: Prefix = Prefix(PREFIX.to_string()),
         /// duration of each watch; at most 4s
         lasts as "duration": SampledSpan = SampledSpan(Span::millis(500, 3_000)),
@@ -38,7 +38,7 @@ arguments! {
 const MAX_LOOKBACK: u64 = 400;
 
 /// The maximum duration of a watch. It is limited because every client must complete an operation
-/// soon after the heal.
+/// soon after the faults end.
 const MAX_DURATION: Duration = Duration::from_secs(4);
 
 const PREFIX: &str = "kv/";

@@ -22,7 +22,7 @@ pub struct DifferentialResult {
     pub legal: bool,
     /// Whether the single-pass replay reached a verdict.
     pub quickly: bool,
-    /// The number of revisions that no response claims.
+    /// The number of revisions that no successful write reports as its own.
     pub gaps: u64,
 }
 
@@ -161,8 +161,8 @@ pub(super) fn has_generic_order(ops: &[CompletedOp]) -> bool {
         .is_linearizable()
 }
 
-/// Verifies the evidence for the revision engine's verdict. A linearization must replay correctly,
-/// and a counterexample must be non-linearizable and 1-minimal.
+/// Verifies the evidence for the revision engine's verdict. A linearization must replay correctly.
+/// A counterexample must be non-linearizable, and become linearizable if any one call is removed.
 fn verify_proof(ops: &[CompletedOp], none: &OutOfModel) -> Result<(), String> {
     match check_history(ops, none, &mut unlimited) {
         Ok(fills) => replay(
@@ -173,7 +173,7 @@ fn verify_proof(ops: &[CompletedOp], none: &OutOfModel) -> Result<(), String> {
                 .map(|id| CallId(id.0))
                 .collect::<Vec<_>>(),
         )
-        .map_err(|why| format!("the order does not replay: {why}")),
+        .map_err(|why| format!("the linearization fails when it is replayed: {why}")),
         Err(CheckFailure::Invalid(conflict)) => {
             let MinimalCore {
                 calls: part,
@@ -212,9 +212,12 @@ fn verify_proof(ops: &[CompletedOp], none: &OutOfModel) -> Result<(), String> {
                     Err("no minimal counterexample was found".to_string())
                 }
                 _ if has_order(&part) => Err(format!(
-                    "the counterexample {part:?} is linearizable (with {relaxed} relaxed writes)"
+                    "the counterexample {part:?} is linearizable (with {relaxed} other writes \
+                     treated as having unknown outcomes)"
                 )),
-                Some(id) => Err(format!("the counterexample {part:?} does not need {id}")),
+                Some(id) => Err(format!(
+                    "the counterexample {part:?} is not minimal: {id} is redundant"
+                )),
                 None => Ok(()),
             }
         }

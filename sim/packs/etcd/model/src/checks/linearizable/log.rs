@@ -72,16 +72,18 @@ impl Strings {
 /// The type of an operation, which determines the meaning of the fields of its [`Row`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// A get. `value` is the value that it returned.
+    /// A get. The row's `value` is the value that was returned.
     Get,
-    /// A put. `value` is the value to write.
+    /// A put. The row's `value` is the value to write.
     Put,
-    /// A compare-and-swap. `extra` is the expected value, and `value` the new one.
+    /// A compare-and-swap. The row's `extra` is the expected value, and its `value` is the new
+    /// value.
     Swap,
     Delete,
-    /// A range read. `key` is the id of its prefix, and `extra` is an index into `Log::ranges`.
+    /// A range read. The row's `key` is the id of the prefix, and its `extra` is an index into
+    /// `Log::ranges`.
     Range,
-    /// A transaction. `extra` is an index into `Log::txns`.
+    /// A transaction. The row's `extra` is an index into `Log::txns`.
     Txn,
 }
 
@@ -95,8 +97,8 @@ pub(super) struct Row {
     pub(super) value: u32,
     pub(super) extra: u32,
     pub(super) kind: Kind,
-    /// Whether a swap or a transaction reported that its condition held, or a delete that its key
-    /// existed.
+    /// For a compare-and-swap or a transaction, whether its condition held. For a delete, whether
+    /// the key existed.
     pub(super) succeeded: bool,
     /// Whether the response reports a change to the store.
     pub(super) changed: bool,
@@ -128,7 +130,7 @@ pub(super) struct Step {
     pub(super) result: u32,
 }
 
-/// A transaction.
+/// A transaction's comparisons and its two branches, with keys and values as interned ids.
 #[derive(Clone, Debug)]
 pub(super) struct Txn {
     pub(super) compare: Vec<(u32, u32)>,
@@ -168,8 +170,8 @@ impl Log {
         self.keys.id(key.as_bytes()).ok_or(DoesNotFit)
     }
 
-    /// Builds the log of key-value operations, given in order of invocation. Every response must
-    /// have a revision.
+    /// Builds the log from key-value operations, which must be in order of invocation. Every
+    /// response must have a revision.
     pub(super) fn of(ops: &[CompletedOp]) -> Result<Log, DoesNotFit> {
         let mut log = Log::default();
         let mut ends: Vec<(usize, u64)> = ops

@@ -17,7 +17,7 @@ use std::{
     ops::Bound,
 };
 
-/// The state of one key, as a response shows it.
+/// The state of one key according to a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Seen<'o> {
     Absent,
@@ -35,7 +35,7 @@ pub(super) struct Lookahead<'o> {
     seen: BTreeMap<&'o str, BTreeMap<u64, Seen<'o>>>,
     /// The revisions at which a successful operation may have written each key.
     written: Lookup<&'o str, BTreeSet<u64>>,
-    /// The revisions that no response claims.
+    /// The gaps: revisions that no successful write reports as its own.
     pub(super) gaps: BTreeSet<u64>,
 }
 
@@ -153,8 +153,9 @@ impl<'o> Lookahead<'o> {
         );
     }
 
-    /// Records an observation, keeping the most precise one for each key and revision.
-    /// Contradictions between them are found later, during the replay.
+    /// Records that `key` was in the state `seen` at revision `at`, keeping the most precise
+    /// observation for each key and revision. Contradictory observations are detected later, during
+    /// the replay.
     fn record(&mut self, key: &'o str, at: u64, seen: Seen<'o>) {
         let precision = |seen: &Seen<'_>| match seen {
             Seen::Present => 0,
@@ -169,7 +170,8 @@ impl<'o> Lookahead<'o> {
         }
     }
 
-    /// Counts the keys that need an indeterminate write before their next read.
+    /// Counts the keys whose state in `store` differs from their next read, so that a write of
+    /// unknown outcome must change them first.
     pub(super) fn unsatisfied_keys(&self, store: &State) -> usize {
         self.next_reads(store)
             .filter(|next| !next.is_satisfied)
@@ -234,10 +236,11 @@ impl<'o> Lookahead<'o> {
         })
     }
 
-    /// Returns whether the next read of every key can still be satisfied from `store`.
+    /// Returns whether the next read of every key can still be satisfied, starting from `store`.
     ///
-    /// `may_write` returns whether an unused indeterminate write can give a key the expected state
-    /// at a given revision. `width` is the maximum number of keys that one such write changes.
+    /// `may_write` returns whether an unused write of unknown outcome can give a key the expected
+    /// state at a given revision. `width` is the maximum number of keys that one such write
+    /// changes.
     pub(super) fn allows(
         &self,
         store: &State,
@@ -295,7 +298,7 @@ pub(super) enum Expected<'v> {
 }
 
 impl Expected<'_> {
-    /// Returns whether a key with the value `held` is in this state.
+    /// Returns whether a key whose value is `held` (`None` if absent) matches this expected state.
     pub(super) fn matches(self, held: Option<&str>) -> bool {
         match self {
             Expected::Absent => held.is_none(),

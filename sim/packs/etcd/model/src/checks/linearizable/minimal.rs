@@ -21,23 +21,25 @@ use std::collections::BTreeSet;
 /// The work limits for a minimization.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Effort {
-    /// The total number of operations to scan, over all subsets tried.
+    /// The maximum number of operations to scan, summed over all subsets of the history that are
+    /// tried.
     operations: usize,
-    /// The total number of revisions that searches may replay, over all subsets tried.
+    /// The maximum number of revisions to replay, summed over all subsets of the history that are
+    /// tried.
     visits: u64,
-    /// Whether to fall back to the whole history as the starting point, and to run full searches
-    /// instead of brief ones.
+    /// If true, minimization starts from the whole history when the conflicting operations alone
+    /// show no violation, and it runs full searches instead of brief ones.
     thorough: bool,
 }
 
 impl Effort {
-    /// Limits of a few milliseconds, for checking many histories.
+    /// Limits that allow a few milliseconds of work, for checking many histories.
     pub(super) const LOW: Effort = Effort {
         operations: 200_000,
         visits: 10_000,
         thorough: false,
     };
-    /// Limits of about a second, for checking a single history on request.
+    /// Limits that allow about a second of work, for checking a single history on request.
     pub(super) const HIGH: Effort = Effort {
         operations: 2_000_000,
         visits: 400_000,
@@ -45,23 +47,26 @@ impl Effort {
     };
 }
 
-/// The maximum number of revisions replayed for one subset.
+/// The maximum number of revisions to replay when checking one subset of the history.
 const MAX_VISITS_PER_SUBSET: u64 = 20_000;
 
 /// A subset of a history that is not linearizable by itself.
 #[derive(Default)]
 pub(super) struct MinimalCore {
-    /// The calls, in order of invocation. Empty if no subset was found within the limits.
+    /// The calls in the subset, in order of invocation. Empty if no subset was found within the
+    /// work limits.
     pub(super) calls: Vec<OpId>,
-    /// The number of other writes that are treated as indeterminate.
+    /// The number of writes outside the subset, which are treated as if their outcomes were
+    /// unknown.
     pub(super) relaxed: usize,
-    /// Whether the minimization finished, so that no single call can be removed.
+    /// Whether the minimization finished within its limits, so that every remaining call is needed
+    /// to show the violation.
     pub(super) one_minimal: bool,
     /// A linearization of all calls except the last, if there is one.
     pub(super) surviving: Option<PartialLinearization>,
 }
 
-/// Finds a small non-linearizable subset of `ops`, starting from the `conflicting` operations.
+/// Finds a small non-linearizable subset of `ops`, starting from the operations in `conflict`.
 /// Stops early if `effort` is exhausted or `watchdog` returns false.
 pub(super) fn minimize(
     ops: &[CompletedOp],
@@ -139,11 +144,12 @@ pub(super) fn minimize(
     }
 }
 
-/// The number of operations above which a history is first projected onto the affected keys.
+/// A history with more than this many operations is restricted to the keys of the violation before
+/// it is minimized.
 const PROJECTION_THRESHOLD: usize = 20_000;
 
-/// A history restricted to some keys. Each omitted write may consume any gap, so the projection of
-/// a linearizable history is linearizable.
+/// A history restricted to some of its keys. Each omitted write may account for any otherwise
+/// unexplained revision, so a linearizable history stays linearizable.
 struct Projected {
     ops: Vec<CompletedOp>,
     out_of_model: OutOfModel,
@@ -152,8 +158,8 @@ struct Projected {
 }
 
 impl Projected {
-    /// Projects `ops` onto the keys of the operations in `about`. Returns `None` if that omits
-    /// nothing.
+    /// Restricts `ops` to the keys that the operations in `about` access. Returns `None` if no
+    /// operation would be omitted.
     fn of(ops: &[CompletedOp], out_of_model: &OutOfModel, about: &[OpId]) -> Option<Projected> {
         let about: LookupSet<OpId> = about.iter().copied().collect();
         let mut keys: BTreeSet<&str> = BTreeSet::new();
@@ -217,14 +223,16 @@ impl Projected {
 struct SubsetChecker<'o, 'w> {
     ops: &'o [CompletedOp],
     out_of_model: &'o OutOfModel,
-    /// The remaining work. `operations` drops to 0 as soon as a limit is exceeded.
+    /// The amount of work that is still allowed. Its `operations` field drops to 0 as soon as any
+    /// limit is exceeded.
     budget: Effort,
     watchdog: Watchdog<'w>,
 }
 
 impl SubsetChecker<'_, '_> {
-    /// Returns the operations in `kept`, and every other write relaxed to an indeterminate one.
-    /// Writes invoked after all of `kept` returned are irrelevant and omitted.
+    /// Returns the operations in `kept`, plus every other write with its outcome changed to
+    /// unknown. Omits writes that were invoked after all of `kept` had returned, because they
+    /// cannot affect the verdict.
     fn relaxed(&self, kept: &[usize]) -> Vec<CompletedOp> {
         let end = kept
             .iter()
@@ -247,8 +255,8 @@ impl SubsetChecker<'_, '_> {
         self.ops.iter().enumerate().filter_map(relaxed).collect()
     }
 
-    /// Returns the revision order of `kept` without the call that returned last, if those calls are
-    /// linearizable.
+    /// Returns a linearization of the calls in `kept`, excluding the call that returned last.
+    /// Returns `None` if none is found.
     fn surviving(&mut self, kept: &[usize]) -> Option<PartialLinearization> {
         let last = kept.iter().copied().max_by_key(|i| self.ops[*i].ended_at)?;
         let others: Vec<usize> = kept.iter().copied().filter(|i| *i != last).collect();

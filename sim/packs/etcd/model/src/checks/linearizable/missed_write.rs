@@ -35,8 +35,8 @@ fn has_observed(read: &CompletedOp, write: &CompletedOp) -> bool {
         .any(|change| change.value.is_some_and(|value| has(change.key, value)))
 }
 
-/// Adds the missed write if `witness` is about a stale read. `culprit` is the index of that read in
-/// `ops`.
+/// If `witness` reports a stale read, adds to it the write that the read missed. `culprit` is the
+/// index of that read in `ops`.
 pub(super) fn add(witness: &mut Witness, ops: &[CompletedOp], culprit: usize) {
     let read = &ops[culprit];
     let Some(served_at) = read.position.filter(|_| witness.kind == "stale-read") else {
@@ -78,7 +78,7 @@ pub(super) fn add(witness: &mut Witness, ops: &[CompletedOp], culprit: usize) {
         .or_else(unacknowledged)
     else {
         witness.details.push(format!(
-            "{} missed a write after revision {served_at} whose outcome no client learned",
+            "{} missed a write of unknown outcome that happened after revision {served_at}",
             read.id
         ));
         return;

@@ -68,10 +68,11 @@ pub(crate) const CHECKER: Checker = Checker {
     check: &|view| check_each_shard(view, check),
 };
 
-/// The number of configurations that one search may visit before the verdict is `unknown`.
+/// The maximum number of search states that one search may visit. Beyond that, the verdict is
+/// `unknown`.
 const VISITS_MAX: u64 = 20_000_000;
 
-/// The approximate number of bytes that one search may use.
+/// The approximate maximum memory that one search may use, in bytes.
 const BYTES_MAX: usize = 2 << 30;
 
 fn check(view: &View<'_>) -> Verdict {
@@ -281,8 +282,8 @@ fn register_request(op: &Op) -> RegisterOp<Value> {
     }
 }
 
-/// Converts a response to a register response. One that no register can return becomes a mismatched
-/// response, which the search rejects.
+/// Converts `output` to a register response. An output that no register can return becomes a
+/// response of the wrong type, which the search rejects.
 fn register_response(request: &Op, output: &Output) -> RegisterResponse<Value> {
     match output {
         Output::Got { value: held } => RegisterResponse::Holds(value(held.as_deref())),
@@ -336,7 +337,8 @@ fn calls<'o, I, O>(
     ops.into_iter().filter(may_matter).map(call).collect()
 }
 
-/// Like [`calls`], for the model of the whole store.
+/// Converts the operations that may have taken effect to calls on [`Store`], the model of the whole
+/// store.
 fn store_calls(ops: &[CompletedOp]) -> Vec<CallOf<Store>> {
     calls(ops, |op| {
         (
@@ -376,15 +378,16 @@ fn witness(key: &str, ops: &[CompletedOp], why: &Counterexample) -> Witness {
     details.extend(why.why.iter().cloned());
     if !why.from.is_empty() {
         details.push(format!(
-            "the operations shown start from {}",
+            "the state before the operations shown is {}",
             why.from.join(" or ")
         ));
     }
     match why.relaxed {
         0 => {}
-        1 => details.push("whether or not the other operation took effect".to_string()),
+        1 => details
+            .push("the violation holds whether or not the other operation took effect".to_string()),
         n => details.push(format!(
-            "whether or not the {n} other operations took effect"
+            "the violation holds whether or not the {n} other operations took effect"
         )),
     }
     let response = if let OpEnd::Ok(_, output) = &culprit.end {

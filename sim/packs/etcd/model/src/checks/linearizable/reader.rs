@@ -19,7 +19,8 @@ pub struct Columns {
     log: Log,
     /// The row index of each pending single-key operation, by operation id.
     open: HashMap<u64, u32, FxBuildHasher>,
-    /// The request and the floor of each pending range read or transaction, by operation id.
+    /// For each pending range read or transaction, by operation id: its request, and the highest
+    /// revision that had been observed before its invocation.
     open_large: HashMap<u64, (Op, u64), FxBuildHasher>,
     floor: u64,
     ended: bool,
@@ -76,7 +77,8 @@ pub fn read_columns(mut input: impl Read) -> io::Result<Option<Columns>> {
 }
 
 impl Columns {
-    /// Tries to prove the history linearizable in one pass, until `watchdog` returns false.
+    /// Tries to prove in one pass that the history is linearizable. Stops early if `watchdog`
+    /// returns false.
     pub fn decide(&self, watchdog: Watchdog<'_>) -> StreamingVerdict {
         match find_linearization(&self.log, &OutOfModel::default(), 0, watchdog) {
             Ok(_) => StreamingVerdict::Valid {
@@ -99,7 +101,8 @@ impl Columns {
         }
     }
 
-    /// Parses a common line without serde. Returns `None` for any other line.
+    /// Parses a history line of one of the common forms without serde. Returns `None` for any other
+    /// line.
     fn parse_fast(&mut self, line: &[u8]) -> Option<Result<(), DoesNotFit>> {
         let mut cursor = Cursor(line);
         cursor.literal(b"{\"t\":")?;

@@ -10,8 +10,8 @@ use crate::{
 };
 use squall_collections::Lookup;
 
-/// Finds a final read of a work key that returns neither the last acknowledged write nor a possibly
-/// later one.
+/// Finds a lost write to a key that a lock protects: the key's final read returns neither the last
+/// acknowledged write nor a possibly later one.
 pub(super) fn lost_work(view: &View<'_>, ops: &[CompletedOp]) -> Option<Witness> {
     let (finals_at, _) = view
         .entries()

@@ -67,10 +67,12 @@ fn show(led: &LeaderInfo) -> String {
     )
 }
 
-/// The longest lag at which an observer must still receive every leader.
+/// The maximum time by which an election observer may lag and still be required to receive every
+/// leader.
 const MAX_OBSERVER_LAG: Duration = Duration::from_secs(3);
 
-/// Checks that no leader or proclamation falls between two consecutive messages of an observer.
+/// Checks that no election observer skipped a leader or a proclamation between two consecutive
+/// messages.
 ///
 /// An observer may skip to the current leader if it lagged, or if a node installed a snapshot or
 /// compacted its store in between.

@@ -19,9 +19,11 @@ pub(super) struct TokenUse {
 /// The successful operations on one lock or election.
 #[derive(Default)]
 pub(super) struct LockQueue {
-    /// The grants, each with its response's revision and the key of the queue entry.
+    /// The successful acquisitions, each with its response's revision and the key of the queue
+    /// entry.
     pub(super) held: Vec<(TokenUse, Option<u64>, String)>,
-    /// The first rejected fenced write of each token, which shows that its ticket was gone.
+    /// For each token, the first fenced write that was rejected. This shows that the token's queue
+    /// entry no longer existed.
     pub(super) rejected: Lookup<u64, TokenUse>,
     /// The applied writes and proclamations, by revision.
     pub(super) work: BTreeMap<u64, TokenUse>,

@@ -82,8 +82,8 @@ fn check_group(view: &View<'_>, group: u64) -> Option<Verdict> {
     ))
 }
 
-/// The time after the heal within which a node that truncated its log for a snapshot must have
-/// installed one.
+/// The time that a node has to install a snapshot after it truncated its log for one. It counts
+/// from the truncation or from the end of all faults, whichever is later.
 const SNAPSHOT_DEADLINE: Duration = Duration::from_secs(5);
 
 /// Finds a running node that truncated entries matching its leader's log, and had not installed a
@@ -276,8 +276,9 @@ impl Raft {
         }
     }
 
-    /// Returns a violation message if the node's leader has the same entry at index `from`, so that
-    /// there was no conflict. The message applies only if no snapshot follows.
+    /// Checks a truncation of node `id`'s log from index `from`. Returns a violation message if the
+    /// node's leader has the same entry there, which means that there was no conflict. The
+    /// violation is reported only if the node does not then install a snapshot.
     fn needless_truncation(&self, id: NodeId, from: u64) -> Option<String> {
         let node = &self.nodes[&id];
         let (term, leader) = node.known_leader()?;
@@ -451,8 +452,8 @@ impl Raft {
         Ok(())
     }
 
-    /// Checks that a newly committed entry is durable on a majority of each voter set, in the
-    /// latest membership of node `id` or of a leader.
+    /// Checks that a newly committed entry is durable on a majority of each voter set. The voter
+    /// sets may come from the latest membership of either node `id` or a leader.
     fn check_quorum(&self, id: NodeId, index: u64, term: u64) -> Result<(), Violation> {
         let has = |member: &u64| {
             let node = u32::try_from(*member)

@@ -94,10 +94,10 @@ pub(super) struct NodeState {
     pub(super) log: Log,
     /// Whether a fault damaged or erased this node's durable state.
     pub(super) damaged: bool,
-    /// The node's latest term, with its vote and the leader that it knows. This must survive
-    /// restarts.
+    /// The node's latest term, the candidate that it voted for, and the leader of that term if
+    /// known. These must survive restarts.
     vote: Option<TermVote>,
-    /// The commit index since the process started.
+    /// The latest commit index that the node has reported since its process started.
     committed: Option<u64>,
     applied: Option<u64>,
     /// The index up to which the log is synced.
@@ -106,10 +106,10 @@ pub(super) struct NodeState {
     snapshot: Option<u64>,
     /// The term in which the node believes that it is leader.
     pub(super) leader_term: Option<u64>,
-    /// A committed entry that the node truncated, until a snapshot covers it.
+    /// A committed entry that the node truncated. Cleared when a snapshot covers the entry.
     pub(super) removed: Option<Removed>,
-    /// The violation message for a truncation of entries that the leader also has, until a snapshot
-    /// justifies it.
+    /// The violation message to report if the node truncated entries that its leader also has.
+    /// Cleared when a snapshot justifies the truncation.
     pub(super) needless_truncation: Option<String>,
     pub(super) needless_since: Option<SimTime>,
     /// Whether the process is running and serving.
@@ -117,15 +117,16 @@ pub(super) struct NodeState {
     /// A committed and synced entry that the node had truncated when its process ended. After the
     /// restart, the log or a snapshot must have it.
     pub(super) missing: Option<Removed>,
-    /// The durable state at the last restart, until the node reports what it recovered.
+    /// The node's durable state just before its last restart. Kept until the node reports what it
+    /// recovered.
     before_restart: Option<Box<Durable>>,
     /// Whether the state that the node recovered has yet to be compared with `before_restart`.
     starting: bool,
     /// Whether the disk was replaced and nothing has been synced to it, so that the old state is
     /// gone.
     has_new_disk: bool,
-    /// The voter sets of the memberships in the log, by index, and of the last one before the log's
-    /// start.
+    /// The voter sets of each membership entry in the log, by index. Also includes the last
+    /// membership before the start of the log.
     memberships: BTreeMap<u64, Vec<Vec<u64>>>,
 }
 
@@ -233,7 +234,8 @@ impl NodeState {
         Ok(())
     }
 
-    /// Returns whether this entry would survive a power loss, in the log or in a snapshot.
+    /// Returns whether the entry with the given index and term would survive a power loss, in the
+    /// log or in a snapshot.
     pub(super) fn has_durable(&self, index: u64, term: u64) -> bool {
         let earlier = self.before_restart.as_ref();
         Durable::has(&self.log, self.durable, self.snapshot, index, term)
@@ -269,7 +271,7 @@ impl NodeState {
         self.durable = self.durable.max(Some(index));
     }
 
-    /// Replaces the memberships up to index `upto` with the one that a snapshot contains.
+    /// Replaces the memberships up to index `upto` with the membership from a snapshot.
     pub(super) fn load_snapshot_membership(
         &mut self,
         upto: u64,
@@ -311,7 +313,8 @@ impl NodeState {
         Ok(())
     }
 
-    /// Records a vote, and checks that the term does not decrease and has only one vote.
+    /// Records a vote. Checks that the node's term does not decrease, and that it votes for only
+    /// one candidate per term.
     ///
     /// `granted` means that the candidate won the election. Following the winner is not a second
     /// vote, even if the node voted for another candidate in that term.

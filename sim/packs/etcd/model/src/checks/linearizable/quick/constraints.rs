@@ -1,4 +1,5 @@
-//! Derives and queries the constraints that responses place on keys with indeterminate writes.
+//! Derives and queries constraints: the facts that responses establish about keys that a write of
+//! unknown outcome may change.
 
 use super::{
     super::log::{Kind, NONE, Row},
@@ -44,7 +45,8 @@ impl Replay<'_> {
         }
     }
 
-    /// Collects the constraints on each key that an indeterminate write may change.
+    /// Collects, from all responses, the constraints on each key that a write of unknown outcome
+    /// may change.
     pub(super) fn collect_constraints(&mut self) {
         let log = self.log;
         self.changeable = self.constraints.keys().copied().collect();
@@ -149,8 +151,8 @@ impl Replay<'_> {
         }
     }
 
-    /// Separates the indeterminate writes that reads require from the unseen ones, which may fill
-    /// any gap.
+    /// Sorts the writes of unknown outcome into required writes, which some read depends on, and
+    /// unseen writes, which may fill any gap.
     pub(super) fn classify_indeterminate(&mut self, indeterminate: &[u32]) {
         let mut seen: FxMap<(u32, u32), ()> = FxMap::default();
         for (key, (all, _)) in &self.constraints {
@@ -213,8 +215,8 @@ impl Replay<'_> {
         self.unseen.sort_unstable_by_key(|(key, ..)| *key);
     }
 
-    /// Decides whether the mismatch in row `i` is impossible under every assignment of the gaps, or
-    /// may be due to this attempt's choices.
+    /// Classifies a response (row `i`) that does not match the replayed store. Returns `Impossible`
+    /// if no choice of writes for the gaps can explain it, and `Unsure` if other choices might.
     pub(super) fn classify_mismatch(
         &self,
         i: u32,
@@ -240,7 +242,8 @@ impl Replay<'_> {
         impossible.unwrap_or(ReplayFailure::Unsure)
     }
 
-    /// Returns the earliest response that shows a value that no assignment of the gaps can produce.
+    /// Returns the earliest response that contains an impossible value, whichever writes fill the
+    /// gaps.
     pub(super) fn first_impossible_read(&self, order: &RevisionIndex<'_>) -> Option<Impossible> {
         let log = self.log;
         let mut first: Option<Impossible> = None;
@@ -289,8 +292,8 @@ impl Replay<'_> {
         first
     }
 
-    /// Calls `each` with every key that the response in row `i` shows, its value, and the revision
-    /// that wrote it (0 if not reported).
+    /// Calls `each` for every key whose state the response in row `i` reveals. The arguments are
+    /// the key, its value and the revision that wrote the value (0 if not reported).
     fn for_each_observed(&self, i: u32, mut each: impl FnMut(u32, u32, u64)) {
         let log = self.log;
         let row = &log.rows[i as usize];
@@ -318,8 +321,8 @@ impl Replay<'_> {
         }
     }
 
-    /// If no write can have set `key` to `value` by `revision`, returns the last revision at which
-    /// the key certainly held something else.
+    /// Checks whether `key` can hold `value` at `revision`. If it cannot, returns the last revision
+    /// at which the key certainly held something else. Otherwise returns `None`.
     pub(super) fn cannot_hold(
         &self,
         key: u32,
@@ -415,8 +418,8 @@ impl Replay<'_> {
         &all[*past..]
     }
 
-    /// Returns the next constraint that `key` does not satisfy, and the deadline for a write that
-    /// satisfies it.
+    /// Returns the first constraint at or after revision `from` that the current value of `key`
+    /// does not satisfy, and the latest revision at which a write can satisfy it.
     pub(super) fn next_unmet(&mut self, key: u32, from: u64) -> Option<(Constraint, u64)> {
         let cell = self.cells[key as usize];
         let mut open: Option<(Constraint, u64)> = None;
@@ -444,7 +447,8 @@ impl Replay<'_> {
         open
     }
 
-    /// Adds `key` to the required writes if it has an unmet constraint.
+    /// Adds `key` to `self.required` if its current value does not satisfy a constraint at or after
+    /// revision `from`.
     pub(super) fn require(&mut self, key: u32, from: u64) {
         if let Some((_, by)) = self.next_unmet(key, from) {
             self.required.push(Reverse((by, key)));

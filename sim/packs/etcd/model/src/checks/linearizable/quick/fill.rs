@@ -1,4 +1,4 @@
-//! Chooses the indeterminate write that fills a gap.
+//! Chooses the write of unknown outcome that fills a gap (a revision that no response claims).
 
 use super::{
     super::log::{Kind, NONE},
@@ -6,14 +6,16 @@ use super::{
 };
 use std::cmp::Reverse;
 
-/// The maximum number of candidates of one category to try for a gap.
+/// The maximum number of candidate writes to try for one gap, in each category (such as required or
+/// conditional writes).
 const MAX_TRIES: usize = 256;
 
 impl Replay<'_> {
-    /// Tries to apply the indeterminate write in row `i` at `revision`, and returns whether it did.
+    /// Tries to apply the write of unknown outcome in row `i` at `revision`, and returns whether it
+    /// was applied.
     ///
-    /// The write must be unused, have been invoked in time, change the store, and contradict no
-    /// constraint.
+    /// The write must be unused, have been invoked before any client observed `revision`, change
+    /// the store, and contradict no constraint.
     pub(super) fn take(&mut self, i: u32, revision: u64) -> bool {
         let row = self.log.rows[i as usize];
         if self.used[i as usize] || row.floor >= revision {
@@ -70,8 +72,9 @@ impl Replay<'_> {
         true
     }
 
-    /// Applies a write that sets `key` to `value`, and returns its row. If no such write's
-    /// condition holds yet, applies a write that enables one, following at most `depth` conditions.
+    /// Applies a write of unknown outcome that sets `key` to `value`, and returns its row. If all
+    /// such writes have conditions that do not hold yet, instead applies a write that helps to
+    /// satisfy one of those conditions. `depth` limits the length of such a chain of conditions.
     pub(super) fn take_for(
         &mut self,
         key: u32,
@@ -113,8 +116,8 @@ impl Replay<'_> {
         })
     }
 
-    /// If the only unused write of `value` to `key` is a swap whose condition does not hold,
-    /// returns the value that it expects.
+    /// If the only unused write of `value` to `key` is a compare-and-swap whose condition does not
+    /// hold, returns the value that the compare-and-swap expects.
     pub(super) fn unmet_precondition(&self, key: u32, value: u32) -> Option<u32> {
         let writers = self.writers.get(&(key, value))?;
         let mut left = writers
@@ -127,7 +130,8 @@ impl Replay<'_> {
         left.next().is_none().then_some(only.extra)
     }
 
-    /// Applies any unseen write of `key`, and returns its row.
+    /// Applies any write of `key` whose outcome is unknown and whose value no read returned.
+    /// Returns the write's row.
     pub(super) fn take_any_of(&mut self, key: u32, revision: u64) -> Option<u32> {
         let writers = self.unobserved_by_key.get(&key)?;
         let candidates: Vec<u32> = writers
@@ -139,7 +143,8 @@ impl Replay<'_> {
         candidates.into_iter().find(|i| self.take(*i, revision))
     }
 
-    /// Fills the gap at `revision`. Returns `None` if nothing fits.
+    /// Chooses and applies a write for the gap at `revision`. Returns `None` if no write can fill
+    /// the gap.
     pub(super) fn fill(
         &mut self,
         revision: u64,
@@ -271,14 +276,16 @@ impl Replay<'_> {
         self.exchange(revision)
     }
 
-    /// Fills a gap with an external revision, if any are left.
+    /// Attributes a gap to a lease, a wait queue or another shard, and returns [`NONE`] as its row.
+    /// Returns `None` if the budget for such external revisions is used up.
     fn take_external(&mut self) -> Option<u32> {
         self.external_budget = self.external_budget.checked_sub(1)?;
         self.journal.push(Undo::OutOfModel);
         Some(NONE)
     }
 
-    /// Applies an unseen put to a key whose constraints permit it, and returns its row.
+    /// Fills the gap at `revision` with a put whose value no read returned and that violates no
+    /// constraint. Returns the put's row.
     pub(super) fn take_unseen(&mut self, revision: u64) -> Option<u32> {
         let keys = self.unseen.len();
         for turn in 0..keys {

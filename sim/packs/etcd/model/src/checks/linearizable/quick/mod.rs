@@ -32,13 +32,15 @@ use crate::checks::out_of_model::OutOfModel;
 use replay::{Replay, RevisionIndex};
 use squall_linear::{Progress, frontier::Watchdog};
 
-/// The largest number of responses for which each is first tested for an impossible value.
+/// If a history has at most this many responses, they are all checked for impossible values before
+/// a replay is attempted.
 const SMALL_HISTORY: usize = 256;
 
 /// The number of revisions between two polls of the watchdog.
 const WATCHDOG_INTERVAL: u64 = 1 << 14;
 
-/// Replays the history and returns the write that fills each gap, or the reason for failing.
+/// Replays the history to find a linearization. Returns the write that fills each gap, or the
+/// reason that no linearization was found.
 pub(super) fn find_linearization(
     log: &Log,
     out_of_model: &OutOfModel,
@@ -156,11 +158,12 @@ pub(super) fn find_linearization(
     Err(missed)
 }
 
-/// The slack of each attempt, in revisions. A required write takes priority over unseen writes once
-/// its deadline is within the slack. The first attempt places required writes as early as possible.
+/// The `slack` of each successive replay attempt, in revisions. A write that a read requires takes
+/// priority over other writes once its deadline is at most this far away. The first attempt places
+/// required writes as early as possible.
 const SLACK: &[u64] = &[u64::MAX, 16, 4, 64, 8, 1, 32, 256];
 
-/// Replays the history once with the given slack, with limited backtracking.
+/// Replays the history once, with limited backtracking. `slack` is one of the values in [`SLACK`].
 fn attempt(
     log: &Log,
     order: &RevisionIndex<'_>,

@@ -5,14 +5,15 @@ use super::{
     replay::{Constraint, Fill, Replay, Undo},
 };
 
-/// The number of recent gaps that a repair examines.
+/// The maximum number of recently filled gaps that a repair may reassign.
 const LOOK_BACK: usize = 512;
 
-/// The number of recent gaps searched for a write to move to a later gap.
+/// The maximum number of recently filled gaps that `move_later` searches for a write to move.
 const LOOK_FAR_BACK: usize = 1 << 15;
 
 impl Replay<'_> {
-    /// Fills a gap that has no unused candidate, by moving writes forward from earlier gaps.
+    /// Fills the gap at `revision`, which no unused write can fill, by moving writes from earlier
+    /// gaps to later ones.
     pub(super) fn exchange(&mut self, revision: u64) -> Option<()> {
         let fill = self.augment(revision, None)?;
         self.fills.push(fill);
@@ -21,7 +22,8 @@ impl Replay<'_> {
     }
 
     /// Finds a write for `gap` along a shortest augmenting path, as in bipartite matching. Each
-    /// write on the path moves to a later gap, and an unseen write fills the gap that is left.
+    /// write on the path moves to a later gap, and a write whose value no read returned fills the
+    /// earliest, vacated gap.
     pub(super) fn augment(&mut self, gap: u64, without: Option<usize>) -> Option<Fill> {
         let from = self.fills.len().saturating_sub(LOOK_BACK);
         let mut visited = vec![false; self.fills.len() - from];
@@ -63,8 +65,9 @@ impl Replay<'_> {
         None
     }
 
-    /// Moves the writes along the path that ends at node `last`, which gets `op`. Returns the new
-    /// fill of the path's first gap.
+    /// Applies an augmenting path: the gap at `nodes[last]` gets the write `op`, and each displaced
+    /// write moves to the gap of its parent node. Returns the new assignment for the gap at
+    /// `nodes[0]`.
     pub(super) fn shift(
         &mut self,
         nodes: &[(u64, Option<usize>, usize)],
@@ -94,8 +97,8 @@ impl Replay<'_> {
         }
     }
 
-    /// Returns an unused unseen put that may fill the earlier `gap` and does not write the key
-    /// `not`.
+    /// Returns the row of an unused put that can fill the earlier `gap` and whose value no read
+    /// returned. Puts to the key `not` are excluded.
     pub(super) fn unseen_for(&mut self, gap: u64, not: u32) -> Option<u32> {
         for at in 0..self.unseen.len() {
             let (key, waiting, head) = &self.unseen[at];
@@ -123,7 +126,7 @@ impl Replay<'_> {
         self.journal.push(Undo::Used(i, before));
     }
 
-    /// Replaces the write of the fill at index `at` with the write in row `instead`.
+    /// Reassigns the gap `self.fills[at]` to the write in row `instead`, with the deadline `by`.
     pub(super) fn replace(&mut self, at: usize, instead: u32, by: u64) {
         let fill = self.fills[at];
         self.journal.push(Undo::Filled(at, fill));
@@ -144,8 +147,9 @@ impl Replay<'_> {
         }
     }
 
-    /// Tries to fix a mismatched response by putting a missing write in an earlier gap, in place of
-    /// an unseen one. Returns whether it changed anything.
+    /// Tries to make the response in `row` match the store, by assigning a write that it needs to
+    /// an earlier gap. That write replaces one whose value no read returned. Returns whether
+    /// anything changed.
     pub(super) fn repair(&mut self, row: &Row, revision: u64) -> bool {
         if self.given.is_some() || self.used.is_empty() {
             return false;
@@ -216,8 +220,8 @@ impl Replay<'_> {
         })
     }
 
-    /// Moves an unseen write of `key` from an earlier gap to one after the key's last write or
-    /// read, and refills the earlier gap. Returns whether that succeeded.
+    /// Moves a write of `key` whose value no read returned to a later gap, after the key's last
+    /// write or read, and refills the vacated gap. Returns whether that succeeded.
     pub(super) fn move_later(
         &mut self,
         key: u32,

@@ -18,13 +18,14 @@ pub(super) struct Cell {
 /// A fact that a response establishes about a key at some revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Constraint {
-    /// A successful write changes the key at this revision.
+    /// A successful write changes the key at the constraint's revision.
     Written,
-    /// The key holds this value, written at this revision (0 if not reported).
+    /// The key holds the given value (first field), which was written at the given revision (second
+    /// field, 0 if not reported).
     Holds(u32, u64),
     /// The key exists.
     Present,
-    /// The key does not hold this value.
+    /// The key does not hold the given value.
     HoldsNot(u32),
 }
 
@@ -36,40 +37,47 @@ pub(super) struct Replay<'l> {
     pub(super) prefixes_of: Vec<Vec<u32>>,
     /// For each prefix, the number of matching keys that currently exist.
     pub(super) key_counts: Vec<u32>,
-    /// For each key that an indeterminate write may change, its constraints in revision order, and
-    /// the number that the replay has passed.
+    /// For each key that a write of unknown outcome may change: its constraints in revision order,
+    /// and how many of them are at revisions that have already been replayed.
     pub(super) constraints: FxMap<u32, (Vec<(u64, Constraint)>, usize)>,
     pub(super) used: Vec<bool>,
-    /// The indeterminate writes of each key and value, in order of invocation.
+    /// For each key and value, the rows of the writes of unknown outcome that may set the key to
+    /// that value, in order of invocation.
     pub(super) writers: FxMap<(u32, u32), Vec<u32>>,
     /// For each key, the indeterminate writes whose values no read returned.
     pub(super) unobserved_by_key: FxMap<u32, Vec<u32>>,
-    /// A required write may be postponed while its deadline is more than this many revisions away.
+    /// A write that a read requires may be postponed while its deadline is more than this many
+    /// revisions away.
     pub(super) slack: u64,
-    /// The revisions that no response claims.
+    /// The gaps: revisions that no successful write reports as its own.
     pub(super) gaps: Vec<u64>,
     /// The keys that indeterminate writes may change.
     pub(super) changeable: Vec<u32>,
-    /// Each key with its unseen puts, and the number of those already consumed.
+    /// For each key: the key, its puts of unknown outcome whose values no read returned, and how
+    /// many of those puts have been consumed.
     pub(super) unseen: Vec<(u32, Vec<u32>, usize)>,
     pub(super) unseen_at: usize,
-    /// The unseen swaps, deletes and transactions, which may change no key or several.
+    /// The compare-and-swaps, deletes and transactions of unknown outcome that no read requires.
+    /// Unlike a put, such a write may change no key, or several.
     pub(super) conditional: Vec<u32>,
-    /// The key and the value written at each revision, if a read reported that revision.
+    /// For each revision that a read reported as a key's mod revision, that key and its value.
     pub(super) pinned: FxMap<u64, (u32, u32)>,
-    /// The keys whose next read needs an indeterminate write, by deadline.
+    /// The keys that a write of unknown outcome must change before their next read, each with the
+    /// deadline for that write, earliest first.
     pub(super) required: BinaryHeap<Reverse<(u64, u32)>>,
     pub(super) external_budget: usize,
     pub(super) changes: Vec<(u32, u32)>,
-    /// Whether the write being tried is meant to enable a conditional write.
+    /// Whether the write being tried serves to satisfy the condition of another write.
     pub(super) chained: bool,
     /// The undo log for backtracking.
     pub(super) journal: Vec<Undo>,
-    /// The fill of each gap so far.
+    /// The write assigned to each gap that has been replayed so far.
     pub(super) fills: Vec<Fill>,
-    /// Unseen writes that a repair removed from their gaps.
+    /// The rows of writes that a repair removed from their gaps and that can be reused. No read
+    /// returned their values.
     pub(super) released: Vec<u32>,
-    /// The fills to use instead of choosing any, when verifying a repaired replay.
+    /// Fixed assignments of writes to gaps. If set, the replay makes no choices and only verifies
+    /// these, which is done after a repair.
     pub(super) given: Option<Vec<Fill>>,
     /// Whether a repair changed an earlier gap, so that the result must be verified by a second
     /// replay.
@@ -93,15 +101,16 @@ pub(super) struct Fill {
     pub(super) revision: u64,
     /// The row of the indeterminate write, or [`NONE`] for an external revision.
     pub(super) op: u32,
-    /// The latest revision at which the write may happen. It is 0 for an unseen write, and
-    /// `u64::MAX` for one that must not be moved.
+    /// The latest revision at which the write may happen. It is 0 if no read requires the write,
+    /// and `u64::MAX` if the write must not be moved to another gap.
     pub(super) deadline: u64,
 }
 
-/// A gap that was filled with a required write that could also have come later.
+/// A point to backtrack to: a gap that was filled with a write that could also have filled a later
+/// gap.
 pub(super) struct Checkpoint {
     pub(super) revision: u64,
-    /// The deadline of that write.
+    /// The latest revision at which the write that filled the gap may happen.
     pub(super) deadline: u64,
     /// The length of the undo log before the gap was filled.
     pub(super) journal: usize,
@@ -112,32 +121,34 @@ pub(super) struct Checkpoint {
 pub(in super::super) enum ReplayFailure {
     /// The replay was inconclusive. Other choices might succeed.
     Unsure,
-    /// The watchdog stopped the replay at this revision.
+    /// The watchdog stopped the replay at the given revision.
     Stopped(u64),
     /// The history is not linearizable.
     Impossible(Box<Impossible>),
 }
 
-/// A response that shows a value that no write can have produced.
+/// A response that contains a value that no write can have produced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in super::super) struct Impossible {
     pub(in super::super) row: u32,
-    /// The key that the response shows with `value` ([`NONE`] if absent) at `revision`.
+    /// The key in question. According to the response, it held `value` ([`NONE`] if absent) at
+    /// `revision`.
     pub(in super::super) key: u32,
     pub(in super::super) value: u32,
     pub(in super::super) revision: u64,
     /// The last revision at which the key certainly held something else, or 1 if it never existed.
     pub(in super::super) since: u64,
-    /// One assignment of the gaps before `revision`, if the replay found one.
+    /// One possible assignment of writes to the gaps before `revision`, if the replay found one.
     pub(in super::super) filled: Option<Filled>,
 }
 
-/// Each gap with the row of the write that fills it, or [`NONE`] for an external revision.
+/// A list of gap revisions, each with the row of the write that fills it. The row is [`NONE`] if a
+/// lease, a wait queue or another shard consumed the revision.
 pub(in super::super) type Filled = Vec<(u64, u32)>;
 
 /// The rows of the log, indexed by revision.
 pub(super) struct RevisionIndex<'f> {
-    /// The row that claims each revision, or [`NONE`].
+    /// For each revision, the row of the successful write that created it, or [`NONE`].
     pub(super) claims: Vec<u32>,
     /// For each revision, the index in `readers` of its first reader.
     pub(super) first: Vec<u32>,

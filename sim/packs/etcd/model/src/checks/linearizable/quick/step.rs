@@ -9,7 +9,8 @@ use super::{
 const MAX_REPAIRS: usize = 12;
 
 impl Replay<'_> {
-    /// Applies the write of `revision`, and checks every read of that revision.
+    /// Applies the write that created `revision`, and checks every read of that revision against
+    /// the store.
     pub(super) fn replay_revision(
         &mut self,
         order: &RevisionIndex<'_>,

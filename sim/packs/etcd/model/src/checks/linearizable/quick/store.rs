@@ -38,8 +38,9 @@ impl Replay<'_> {
         *cell = new;
     }
 
-    /// Applies a write at `revision`. Returns false and leaves the store unchanged if the write has
-    /// no effect, or if it is `completed` and its response does not match.
+    /// Applies the write in `row` at `revision`. Returns false and leaves the store unchanged if
+    /// the write has no effect, or if `completed` is true and the recorded response does not match
+    /// the store.
     pub(super) fn apply(&mut self, row: &Row, revision: u64, completed: bool) -> bool {
         let cell = self.cells[row.key as usize % self.cells.len().max(1)];
         match row.kind {

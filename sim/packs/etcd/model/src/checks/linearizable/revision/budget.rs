@@ -6,10 +6,12 @@ use squall_linear::{Progress, frontier::Watchdog};
 /// The maximum number of revisions that one search replays, over all its paths.
 pub(super) const STEPS_MAX: u64 = 3_000_000;
 
-/// The maximum number of gap candidates that one search examines. This takes a second or two.
+/// The maximum number of candidate writes that one search examines, over all gaps. Reaching it
+/// takes a second or two.
 pub(super) const CANDIDATES_MAX: usize = 20_000_000;
 
-/// The number of visits between two polls of the watchdog.
+/// The number of search steps (revisions replayed or writes tried) between two polls of the
+/// watchdog.
 pub(in super::super) const WATCHDOG_INTERVAL: u64 = 256;
 
 /// The approximate maximum memory for visited states and the current path, in bytes.
@@ -20,13 +22,13 @@ const TRIED_BYTES_MAX: usize = 200 << 20;
 pub(super) struct Budget {
     /// The number of revisions replayed.
     pub(super) steps: u64,
-    /// The number of revisions replayed plus the number of choices tried.
+    /// The number of revisions replayed plus the number of candidate writes tried.
     pub(super) visits: u64,
-    /// The number of choices that led to a new valid state.
+    /// The number of candidate writes that led to a new valid state.
     pub(super) choices: usize,
     pub(super) choices_max: usize,
     pub(super) candidates: usize,
-    /// The approximate size of the visited states.
+    /// The approximate size of the visited states, in bytes.
     pub(super) bytes: usize,
     pub(super) path_bytes: usize,
     /// Whether the watchdog stopped the search.
@@ -34,7 +36,8 @@ pub(super) struct Budget {
 }
 
 impl Budget {
-    /// Counts one visit, and returns whether the search must stop.
+    /// Counts one search step, and returns whether the search must stop because a limit is exceeded
+    /// or the watchdog stopped it.
     pub(super) fn record_visit_and_is_spent(&mut self, at: u64, watchdog: Watchdog<'_>) -> bool {
         self.visits += 1;
         self.stopped = self.visits.is_multiple_of(WATCHDOG_INTERVAL)
@@ -60,12 +63,13 @@ impl Budget {
         }
         let Budget { choices, steps, .. } = self;
         CheckFailure::Unknown(format!(
-            "too many writes of unknown outcome: {choices} choices and {steps} steps were tried"
+            "too many writes of unknown outcome: the search gave up after making {choices} \
+             choices and replaying {steps} revisions"
         ))
     }
 }
 
-/// The maximum number of paths stored for the furthest dead end.
+/// The maximum number of search paths to store for the dead end with the highest revision.
 const MAX_PATHS: usize = 10;
 
 /// The dead end with the highest revision, and the paths that lead to it.

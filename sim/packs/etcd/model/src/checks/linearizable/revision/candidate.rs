@@ -1,10 +1,10 @@
-//! Indeterminate writes as candidates for filling gaps.
+//! Writes of unknown outcome as candidates for filling gaps (revisions that no response claims).
 
 /// An indeterminate write that may change a given key.
 pub(super) struct CandidateWrite<'o> {
     pub(super) op: usize,
     pub(super) slot: Slot,
-    /// The value that it writes, or `None` for a deletion.
+    /// The value that is written to the key, or `None` for a deletion.
     pub(super) value: Option<&'o str>,
     /// For a conditional write, its index in the `Conditions`, and whether this change is in the
     /// branch where the condition holds.
@@ -12,18 +12,20 @@ pub(super) struct CandidateWrite<'o> {
 }
 
 impl CandidateWrite<'_> {
-    /// Returns whether this change requires its condition to hold. Unconditional writes return
-    /// true.
+    /// Returns true if this change happens when the write's condition holds, or if the write is
+    /// unconditional. Returns false if it is in the `otherwise` branch.
     pub(super) fn case(&self) -> bool {
         self.condition.is_none_or(|(_, succeeded)| succeeded)
     }
 }
 
-/// The role of an indeterminate write in the search.
+/// The way that the search tracks a write of unknown outcome: at a fixed revision, or in a class of
+/// interchangeable writes.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Slot {
-    /// The write is pinned to this revision.
+    /// A read reported that the write happened at the given revision.
     Pinned(u64),
-    /// The index of the write's class, and its position in that class.
+    /// The write belongs to a class of interchangeable writes. The fields are the index of the
+    /// class and the write's position in it.
     Member(usize, usize),
 }

@@ -23,25 +23,27 @@ pub(super) const UNSEEN: &str = "\u{0}unseen";
 
 pub(super) struct Engine<'o> {
     pub(super) ops: &'o [CompletedOp],
-    /// The activity that consumes revisions without changing the modelled keys.
+    /// The lease and wait queue activity, which consumes revisions without changing the keys being
+    /// checked.
     pub(super) out_of_model: &'o OutOfModel,
-    /// The successful write that claims each revision.
+    /// For each revision that a successful write created, the index of that write.
     pub(super) claims: BTreeMap<u64, usize>,
     /// The successful operations that changed nothing, by the revision in their response.
     pub(super) readers: Lookup<u64, Vec<usize>>,
     /// The historical reads, by requested revision.
     pub(super) past: Lookup<u64, Vec<usize>>,
-    /// The indeterminate writes whose revision a read reported, by that revision.
+    /// The writes of unknown outcome whose revision is known because a read reported it, by
+    /// revision.
     pub(super) pinned: BTreeMap<u64, usize>,
-    /// The other indeterminate writes, in classes of interchangeable ones, each in order of
-    /// invocation.
+    /// The writes of unknown outcome that are not in `pinned`, grouped into classes of
+    /// interchangeable writes. Each class is in order of invocation.
     pub(super) classes: Vec<Vec<usize>>,
     /// For each revision, the history index of the first response with that revision or a later
     /// one.
     pub(super) seen_by: BTreeMap<u64, usize>,
     values_seen: BTreeSet<&'o str>,
-    /// For each key, a map from each revision at which it was read to the revision that had last
-    /// written it.
+    /// For each key, a map from each revision at which the key was read to the key's mod revision
+    /// in that read.
     pub(super) last_written: Lookup<&'o str, BTreeMap<u64, u64>>,
     /// For each key, the indeterminate writes that may change it.
     pub(super) may_change: Lookup<&'o str, Vec<CandidateWrite<'o>>>,
@@ -53,7 +55,7 @@ pub(super) struct Engine<'o> {
     consistent: RefCell<FxHashMap<(usize, bool, u64), bool>>,
 }
 
-/// Adds every value in `output` to `into`.
+/// Adds every stored value that appears in `output` to `into`.
 pub(super) fn collect_values<'o>(output: &'o Output, into: &mut BTreeSet<&'o str>) {
     match output {
         Output::Got { value } => into.extend(value.as_deref()),
@@ -70,7 +72,7 @@ pub(super) fn collect_values<'o>(output: &'o Output, into: &mut BTreeSet<&'o str
     }
 }
 
-/// Returns the values that `op` compares with.
+/// Returns the expected values in the conditions of `op`.
 fn compared_values(op: &Op) -> Vec<&str> {
     match op {
         Op::Cas { expect, .. } => expect.as_deref().into_iter().collect(),
@@ -186,8 +188,8 @@ impl<'o> Engine<'o> {
         Ok(())
     }
 
-    /// Checks that no operation's revision precedes that of an operation that returned before it
-    /// was invoked.
+    /// Checks that revisions respect real time: an operation must not have a lower revision than
+    /// any operation that returned before it was invoked.
     fn check_real_time(&mut self) -> Result<(), CheckFailure> {
         let completed = || {
             self.ops
@@ -519,8 +521,9 @@ impl<'o> Engine<'o> {
         self.ops[op].invoked_at < first_seen
     }
 
-    /// Returns whether the indeterminate write `op` may have created `revision`: it was invoked in
-    /// time, and no later read shows its keys as last written earlier.
+    /// Returns whether `op`, a write of unknown outcome, may have created `revision`. It must have
+    /// been invoked before that revision was observed, and no later read may report an older mod
+    /// revision for its keys.
     pub(super) fn may_write(&self, op: usize, revision: u64) -> bool {
         let overwritten = |key: &str| {
             let next_read = self

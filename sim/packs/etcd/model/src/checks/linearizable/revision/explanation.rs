@@ -15,7 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The maximum number of store states in an explanation.
 const STATES_MAX: usize = 5;
 
-/// The maximum number of keys, and of pending calls, shown for one state.
+/// The maximum number of keys, and the maximum number of pending calls, to show for one store
+/// state.
 const MAX_ITEMS: usize = 12;
 
 /// The explanation of a contradiction.
@@ -123,7 +124,7 @@ impl Explainer<'_> {
         state
     }
 
-    /// Returns the keys that are relevant to the failing call.
+    /// Returns the keys that are relevant to the call whose response cannot be explained.
     fn keys(&self, store: &State) -> BTreeSet<String> {
         let culprit = &self.ops[self.conflict.culprit];
         let (Op::Range { prefix, .. }, Some(Output::Ranged { kvs })) =
@@ -258,13 +259,15 @@ impl Explainer<'_> {
         }
         if let Some(claim) = self.claims.get(&next) {
             return format!(
-                "{call} cannot be revision {next}, which belongs to {}",
+                "{call} cannot have created revision {next}, because {} did",
                 self.ops[*claim].id
             );
         }
         if let Some(engine) = &self.engine {
             if engine.out_of_model.claims.contains_key(&next) {
-                return format!("{call} cannot be revision {next}, which changed other keys");
+                return format!(
+                    "{call} cannot have created revision {next}, which changed other keys"
+                );
             }
             let first_seen = engine
                 .seen_by
@@ -275,7 +278,7 @@ impl Explainer<'_> {
                 return format!("{call} was invoked after revision {next} had been observed");
             }
             if !engine.may_write(i, next) {
-                return format!("{call} would be visible to later reads of its keys");
+                return format!("{call} is ruled out, because later reads would have seen it");
             }
             if let Err(wrong) = engine.check_reads(next, &SearchState::of(after)) {
                 return format!(

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 /// The reason that a search path cannot continue.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum DeadEnd {
-    /// A response differs from the one that the store gives.
+    /// A recorded response differs from the response that the replayed store gives.
     Wrong {
         kind: &'static str,
         culprit: usize,
@@ -20,7 +20,7 @@ pub(super) enum DeadEnd {
         expected: Output,
         until: u64,
     },
-    /// No write can have created this revision.
+    /// No write can have created the given revision.
     Unexplained(u64),
 }
 
@@ -50,7 +50,8 @@ impl Engine<'_> {
             .min_by_key(|(_, op)| (op.position, op.ended_at))
             .expect("the replay stops at the last observed revision");
         let summary = format!(
-            "no operation can have written revision {revision}: no write of unknown outcome fits"
+            "no acknowledged write and no write of unknown outcome can have created revision \
+                     {revision}"
         );
         contradiction(
             self.ops,

@@ -52,7 +52,8 @@ use squall_linear::frontier::Watchdog;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Step {
     revision: u64,
-    /// The index of the write, or `None` for an external revision.
+    /// The index of the write, or `None` if a lease, a wait queue or another shard consumed the
+    /// revision.
     op: Option<usize>,
     invoked_at: usize,
 }
@@ -66,7 +67,8 @@ pub(super) enum CheckFailure {
     Invalid(Box<Contradiction>),
 }
 
-/// The point at which no linearization can continue.
+/// A linearizability violation: the point in the history beyond which no linearization can be
+/// extended.
 #[derive(Debug)]
 pub(super) struct Contradiction {
     pub(super) witness: Witness,
@@ -74,9 +76,11 @@ pub(super) struct Contradiction {
     pub(super) culprit: usize,
     /// The last revision for which a consistent store exists.
     until: u64,
-    /// Some of the search paths that lead to that revision. Empty if no replay was needed.
+    /// Some of the search paths that lead to revision `until`. Empty if the violation was found
+    /// without a replay.
     paths: Vec<Vec<Step>>,
-    /// The total number of such paths that the search found.
+    /// The total number of search paths found that lead to revision `until`, including those not
+    /// stored in `paths`.
     path_count: usize,
 }
 
@@ -89,8 +93,8 @@ impl From<CheckFailure> for Verdict {
     }
 }
 
-/// Each gap with the index of the indeterminate write that fills it, or `None` for an external
-/// revision.
+/// A list of gap revisions, each with the index of the write of unknown outcome that fills it. The
+/// index is `None` if a lease, a wait queue or another shard consumed the revision.
 pub(super) type Fills = Vec<(u64, Option<usize>)>;
 
 /// Checks `ops` for linearizability, and returns the write that fills each gap. Every response must
@@ -136,7 +140,8 @@ pub(super) fn check_history(
     }
 }
 
-/// The number of operations above which a brief search for a better explanation costs too much.
+/// The maximum number of operations for which a violation that the single-pass replay found is
+/// searched again, briefly, to get a better explanation.
 const BRIEF_SEARCH_MAX_OPS: usize = 20_000;
 
 fn stopped(revision: u64) -> CheckFailure {
@@ -165,7 +170,7 @@ pub(super) fn order(ops: &[CompletedOp], fills: &Fills) -> Vec<OpId> {
     all.into_iter().map(|(_, id)| id).collect()
 }
 
-/// Builds the contradiction for a response that shows a value that no write can have produced.
+/// Builds the failure for a response that contains a value that no write can have produced.
 fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> CheckFailure {
     let Impossible {
         revision, since, ..
@@ -225,8 +230,8 @@ fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> CheckFailure 
     }))
 }
 
-/// Returns the highest revision observed before the first operation that may have consumed an
-/// external revision was invoked.
+/// Returns the revision above which gaps may be due to leases, wait queues or other shards. It is
+/// the highest revision that had been observed when the first such operation was invoked.
 pub(super) fn external_floor(ops: &[CompletedOp], out_of_model: &OutOfModel) -> u64 {
     ops.iter()
         .filter(|op| op.ended_at < out_of_model.first_invoked_at)
@@ -235,7 +240,8 @@ pub(super) fn external_floor(ops: &[CompletedOp], out_of_model: &OutOfModel) -> 
         .unwrap_or(0)
 }
 
-/// Runs the exact search. If `brief` is true, it gives up after a few choices.
+/// Runs the exact search for a linearization. If `brief` is true, the search has a small limit on
+/// the number of writes that it tries.
 ///
 /// # Errors
 /// If the history is not linearizable, or the search exceeds its limits.

@@ -20,10 +20,11 @@ use crate::ops::{Changes as _, CompletedOp, Op, TxnStep};
 use squall_collections::Lookup;
 use std::{collections::BTreeMap, ops::Range};
 
-/// The earliest revision of something that can never happen.
+/// The value that stands for the earliest revision of a fact or a write that can never occur.
 const NEVER: u64 = u64::MAX;
 
-/// The statement that `key` holds `value`, or that it does not if `holds` is false.
+/// A fact about a key: `key` has `value` if `holds` is true, and does not have it if `holds` is
+/// false.
 struct Fact<'o> {
     key: &'o str,
     value: Option<&'o str>,
@@ -38,10 +39,11 @@ impl Fact<'_> {
     }
 }
 
-/// One branch of a conditional write, in terms of indices of facts.
+/// One branch of a conditional write. Its fields are indices into `Conditions::facts`.
 #[derive(Default)]
 struct Branch {
-    /// The facts that select this branch: all of them for `then`, and any one for `otherwise`.
+    /// The facts needed for this branch to run. A `then` branch needs all of them, and an
+    /// `otherwise` branch needs any one.
     requires: Vec<usize>,
     /// The facts that are true after this branch.
     establishes: Vec<usize>,
@@ -61,7 +63,7 @@ struct Writer {
 pub(super) struct Conditions<'o> {
     facts: Vec<Fact<'o>>,
     writers: Vec<Writer>,
-    /// The revisions that no response claims.
+    /// The gaps: revisions that no successful write reports as its own.
     gaps: Vec<u64>,
 }
 
@@ -187,8 +189,8 @@ impl<'o> Conditions<'o> {
         (conditions, conditional)
     }
 
-    /// Returns whether a successful write strictly within the revisions `between` makes the given
-    /// fact true.
+    /// Returns whether a successful write makes the given fact true at a revision strictly between
+    /// `between.start` and `between.end`.
     pub(super) fn is_acknowledged(
         &self,
         (key, value, holds): (&str, Option<&str>, bool),
@@ -275,8 +277,8 @@ impl<'o> Conditions<'o> {
 }
 
 impl Reach {
-    /// Returns whether the writer's `then` branch, or `otherwise` branch if `succeeded` is false,
-    /// can run by `revision`.
+    /// Returns whether a branch of `writer` can run at or before `revision`. The branch is `then`
+    /// if `succeeded` is true, and `otherwise` if not.
     pub(super) fn allows(&self, writer: usize, succeeded: bool, revision: u64) -> bool {
         let (then, otherwise) = self.0[writer];
         (if succeeded { then } else { otherwise }) <= revision

@@ -27,7 +27,8 @@ use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 /// The maximum number of required writes from which further requirements are inferred.
 const ACTIONS_MAX: usize = 100;
 
-/// The writes that can produce a given state of a key.
+/// The result of looking for writes that can put a key in a given state: none, exactly one or
+/// several.
 enum Producers {
     Zero,
     One(Action),
@@ -38,7 +39,8 @@ enum Producers {
 #[derive(Clone, Copy)]
 struct Action {
     op: usize,
-    /// Whether the write's condition must hold or fail, if that is known.
+    /// `Some(true)` if the write's condition must hold, `Some(false)` if it must fail, and `None`
+    /// if that is unknown.
     case: Option<bool>,
     earliest: u64,
     latest: u64,
@@ -91,8 +93,8 @@ impl<'o> Engine<'o> {
 }
 
 impl<'r> Requirements<'r, '_> {
-    /// Finds the writes that can give `key` a value that `fits`, no later than revision `by`, or
-    /// exactly at `by` if `exactly` is true.
+    /// Finds the writes that can give `key` a value that the predicate `fits` accepts. They must
+    /// happen no later than revision `by`, or exactly at `by` if `exactly` is true.
     fn producers(
         &self,
         key: &str,
@@ -216,7 +218,8 @@ impl<'r> Requirements<'r, '_> {
         )
     }
 
-    /// Requires a later write for each key that action `n` leaves different from its next read.
+    /// For each key that `actions[n]` leaves in a different state than its next read returned,
+    /// records that a later write must overwrite the key.
     fn require_overwrites(&mut self, n: usize) -> Result<(), Contradiction> {
         let Action {
             op, case, latest, ..
@@ -242,7 +245,7 @@ impl<'r> Requirements<'r, '_> {
         Ok(())
     }
 
-    /// Requires the writes that must establish the condition of action `n` before it.
+    /// Records as required the writes that must come before `actions[n]` to satisfy its condition.
     fn require_preconditions(
         &mut self,
         n: usize,
@@ -280,8 +283,8 @@ impl<'r> Requirements<'r, '_> {
         Ok(())
     }
 
-    /// Narrows each action's range of revisions to respect the order, and fails if a range becomes
-    /// empty.
+    /// Narrows each required write's range of revisions according to `self.order`. Fails if a range
+    /// becomes empty.
     fn propagate_order(&mut self) -> Result<(), Contradiction> {
         for _ in 0..=self.actions.len() {
             let mut changed = false;
@@ -320,7 +323,8 @@ impl<'r> Requirements<'r, '_> {
         Err(Contradiction)
     }
 
-    /// Checks that each action can have a gap of its own by its deadline.
+    /// Checks that there are enough gaps for each required write to fill a different one by its
+    /// deadline.
     fn check_enough_gaps(&self) -> Result<(), Contradiction> {
         let mut by: Vec<u64> = self.actions.iter().map(|action| action.latest).collect();
         by.sort();

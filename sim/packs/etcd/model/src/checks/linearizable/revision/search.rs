@@ -16,52 +16,57 @@ use crate::ops::stream;
 use squall_linear::frontier::Watchdog;
 use std::{cell::OnceCell, collections::BTreeSet};
 
-/// The limit on choices per gap, in every search except the final one.
+/// The maximum number of choices that a search may make, per gap in the history. The last search
+/// may run without this limit.
 const CHOICES_PER_GAP: usize = 50;
 
-/// The limit on choices in the first round of searches, in addition to two per gap.
+/// The base limit on the number of choices that each search of the first round may make. Two more
+/// are allowed for each gap in the history.
 const CHOICES_FIRST: usize = 300;
 
-/// The limit on choices in a brief search, in addition to two per gap.
+/// The base limit on the number of choices that a brief search may make. Two more are allowed for
+/// each gap in the history.
 const CHOICES_BRIEF: usize = 200;
 
-/// The number of random orders to try in each round of searches.
+/// The number of random candidate orders to try in each round of searches.
 const SHUFFLES: u64 = 6;
 
 /// The order in which the candidates for a gap are tried. Every order includes all candidates.
 #[derive(Clone, Copy, Debug)]
 enum Order {
-    /// Writes invoked after the previous write come first, nearest first, because a leader applies
-    /// requests in order of arrival.
+    /// Tries first the writes that were invoked after the previously applied write, nearest in time
+    /// first. A leader applies requests in order of arrival.
     ByInvocation,
     /// The most recently invoked write comes first, because a lost request rarely arrives late.
     LatestFirst,
-    /// The write that leaves the fewest keys different from their next read comes first, because a
-    /// conditional write may be possible only now.
+    /// Tries first the write after which the fewest keys differ from their next read. Such a write
+    /// may be conditional and not be possible later.
     Needed,
-    /// A random order with this seed.
+    /// A random order, generated from the given seed.
     Shuffled(u64),
 }
 
 /// A candidate for filling a gap.
 struct Choice {
-    /// The index of the write, or `None` for an external revision.
+    /// The index of the write, or `None` if a lease, a wait queue or another shard consumed the
+    /// revision.
     op: Option<usize>,
-    /// The write's class, or `None` if it is pinned to this revision.
+    /// The index of the write's class of interchangeable writes, or `None` if a read reported that
+    /// the write happened at this revision.
     class: Option<usize>,
     invoked_at: usize,
 }
 
-/// A gap on the current search path.
+/// A branch point on the current search path: a gap, with the candidate writes for filling it.
 struct Fork {
     before: SearchState,
     /// The candidates that have not been tried yet.
     choices: std::vec::IntoIter<Choice>,
-    /// The approximate memory use of this fork.
+    /// The approximate memory use of this fork, in bytes.
     bytes: usize,
     /// The first mismatch that a candidate caused.
     first_failure: Option<DeadEnd>,
-    /// Whether no candidate led to a state that had already been visited.
+    /// True until a candidate leads to a state that the search has already visited.
     dead: bool,
     /// Whether some candidate led to a new valid state.
     advanced: bool,
@@ -72,7 +77,8 @@ fn forks_before(path: &[Step], revision: u64) -> usize {
     path.partition_point(|step| step.revision <= revision)
 }
 
-/// The pseudo-class that counts the external revisions used.
+/// The class index under which a search state counts the gaps that it attributed to leases, wait
+/// queues or other shards.
 const EXTERNAL_CLASS: usize = usize::MAX;
 
 impl<'o> Engine<'o> {
@@ -322,7 +328,7 @@ impl<'o> Engine<'o> {
         Ok(path)
     }
 
-    /// Applies the successful write that claims `revision`, and checks its response.
+    /// Applies `ops[claim]`, the successful write that created `revision`, and checks its response.
     fn apply_claim(
         &self,
         revision: u64,

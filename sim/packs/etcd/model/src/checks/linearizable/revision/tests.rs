@@ -463,7 +463,7 @@ fn explanation_shows_store_and_pending_calls() {
             "revision 3: a = 1 (written at revision 2)",
             &[
                 "`get a: 9 at revision 3` cannot happen",
-                "op3 `put a = 3`? cannot be revision 4, which belongs to op4",
+                "op3 `put a = 3`? cannot have created revision 4, because op4 did",
                 "op4 `put a = 4` returned revision 4",
                 "one other pending operation does not change a",
             ],
@@ -492,7 +492,7 @@ fn explanation_shows_store_and_pending_calls() {
             ],
             OpId(3),
             "revision 2: a = 1 (written at revision 2)",
-            &["op2 `put a = 2`? would be visible to later reads of its keys"],
+            &["op2 `put a = 2`? is ruled out, because later reads would have seen it"],
         ),
         (
             // The only candidate for revision 3 writes another value, so the last valid store is at
