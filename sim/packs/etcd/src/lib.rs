@@ -1,9 +1,9 @@
 //! The pack for the built-in etcd-style cluster (`cluster-under-test`), which speaks etcd's gRPC
 //! API.
 //!
-//! [`Etcd`] implements [`Pack`]: it boots simulated nodes and creates clients. [`EtcdClient`] sends the
-//! operations, to either a simulated or a real cluster. The operations, workloads and checkers are
-//! in [`squall_etcd_model`], which needs neither gRPC nor a cluster.
+//! [`Etcd`] implements [`Pack`]: it boots simulated nodes and creates clients. [`EtcdClient`] sends
+//! the operations, to either a simulated or a real cluster. The operations, workloads and checkers
+//! are in [`squall_etcd_model`], which needs neither gRPC nor a cluster.
 
 mod client;
 mod compat;

@@ -12,7 +12,7 @@ use std::{
 
 type BaseView<'h> = squall_history::View<'h, Op, Output, StreamEvent>;
 
-/// A history with this service's request and response types, and without the entries for fault
+/// A history with this service's request and response types. It omits the entries that record
 /// effects.
 ///
 /// It dereferences to [`squall_history::View`] for everything other than operations.
