@@ -799,7 +799,7 @@ pub mod kv_client {
         pub fn new(channel: Channel<E>) -> Self {
             Self(tonic::client::Grpc::new(channel))
         }
-        /// An answer with a message of more bytes is an error. Without this, 4 MiB.
+        /// Sets the maximum size of a response message in bytes. The default is 4 MiB.
         pub fn max_decoding_message_size(self, bytes: usize) -> Self {
             Self(self.0.max_decoding_message_size(bytes))
         }
@@ -865,7 +865,7 @@ pub mod kv_server {
             request: Request<super::CompactionRequest>,
         ) -> Result<Response<super::CompactionResponse>, Status>;
     }
-    /// Its methods, to be served.
+    /// Returns the service's methods, for routing requests to them.
     pub fn methods(service: impl Kv) -> Methods {
         let service = std::sync::Arc::new(service);
         let mut all = Methods::of("etcdserverpb.KV");
@@ -885,7 +885,7 @@ pub mod lease_client {
         pub fn new(channel: Channel<E>) -> Self {
             Self(tonic::client::Grpc::new(channel))
         }
-        /// An answer with a message of more bytes is an error. Without this, 4 MiB.
+        /// Sets the maximum size of a response message in bytes. The default is 4 MiB.
         pub fn max_decoding_message_size(self, bytes: usize) -> Self {
             Self(self.0.max_decoding_message_size(bytes))
         }
@@ -974,7 +974,7 @@ pub mod lease_server {
             request: Request<super::LeaseLeasesRequest>,
         ) -> Result<Response<super::LeaseLeasesResponse>, Status>;
     }
-    /// Its methods, to be served.
+    /// Returns the service's methods, for routing requests to them.
     pub fn methods(service: impl Lease) -> Methods {
         let service = std::sync::Arc::new(service);
         let mut all = Methods::of("etcdserverpb.Lease");
@@ -1002,7 +1002,7 @@ pub mod watch_client {
         pub fn new(channel: Channel<E>) -> Self {
             Self(tonic::client::Grpc::new(channel))
         }
-        /// An answer with a message of more bytes is an error. Without this, 4 MiB.
+        /// Sets the maximum size of a response message in bytes. The default is 4 MiB.
         pub fn max_decoding_message_size(self, bytes: usize) -> Self {
             Self(self.0.max_decoding_message_size(bytes))
         }
@@ -1033,7 +1033,7 @@ pub mod watch_server {
             request: Request<tonic::Streaming<super::WatchRequest>>,
         ) -> Result<Response<Self::WatchStream>, Status>;
     }
-    /// Its methods, to be served.
+    /// Returns the service's methods, for routing requests to them.
     pub fn methods(service: impl Watch) -> Methods {
         let service = std::sync::Arc::new(service);
         let mut all = Methods::of("etcdserverpb.Watch");
@@ -1049,7 +1049,7 @@ pub mod cluster_client {
         pub fn new(channel: Channel<E>) -> Self {
             Self(tonic::client::Grpc::new(channel))
         }
-        /// An answer with a message of more bytes is an error. Without this, 4 MiB.
+        /// Sets the maximum size of a response message in bytes. The default is 4 MiB.
         pub fn max_decoding_message_size(self, bytes: usize) -> Self {
             Self(self.0.max_decoding_message_size(bytes))
         }
@@ -1131,7 +1131,7 @@ pub mod cluster_server {
             request: Request<super::MemberPromoteRequest>,
         ) -> Result<Response<super::MemberPromoteResponse>, Status>;
     }
-    /// Its methods, to be served.
+    /// Returns the service's methods, for routing requests to them.
     pub fn methods(service: impl Cluster) -> Methods {
         let service = std::sync::Arc::new(service);
         let mut all = Methods::of("etcdserverpb.Cluster");
@@ -1163,7 +1163,7 @@ pub mod maintenance_client {
         pub fn new(channel: Channel<E>) -> Self {
             Self(tonic::client::Grpc::new(channel))
         }
-        /// An answer with a message of more bytes is an error. Without this, 4 MiB.
+        /// Sets the maximum size of a response message in bytes. The default is 4 MiB.
         pub fn max_decoding_message_size(self, bytes: usize) -> Self {
             Self(self.0.max_decoding_message_size(bytes))
         }
@@ -1278,7 +1278,7 @@ pub mod maintenance_server {
             request: Request<super::MoveLeaderRequest>,
         ) -> Result<Response<super::MoveLeaderResponse>, Status>;
     }
-    /// Its methods, to be served.
+    /// Returns the service's methods, for routing requests to them.
     pub fn methods(service: impl Maintenance) -> Methods {
         let service = std::sync::Arc::new(service);
         let mut all = Methods::of("etcdserverpb.Maintenance");
@@ -1313,7 +1313,7 @@ pub mod auth_client {
         pub fn new(channel: Channel<E>) -> Self {
             Self(tonic::client::Grpc::new(channel))
         }
-        /// An answer with a message of more bytes is an error. Without this, 4 MiB.
+        /// Sets the maximum size of a response message in bytes. The default is 4 MiB.
         pub fn max_decoding_message_size(self, bytes: usize) -> Self {
             Self(self.0.max_decoding_message_size(bytes))
         }
@@ -1564,7 +1564,7 @@ pub mod auth_server {
             request: Request<super::AuthRequest>,
         ) -> Result<Response<super::AuthResponse>, Status>;
     }
-    /// Its methods, to be served.
+    /// Returns the service's methods, for routing requests to them.
     pub fn methods(service: impl Auth) -> Methods {
         let service = std::sync::Arc::new(service);
         let mut all = Methods::of("etcdserverpb.Auth");

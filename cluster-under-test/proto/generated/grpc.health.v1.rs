@@ -62,7 +62,7 @@ pub mod health_client {
         pub fn new(channel: Channel<E>) -> Self {
             Self(tonic::client::Grpc::new(channel))
         }
-        /// An answer with a message of more bytes is an error. Without this, 4 MiB.
+        /// Sets the maximum size of a response message in bytes. The default is 4 MiB.
         pub fn max_decoding_message_size(self, bytes: usize) -> Self {
             Self(self.0.max_decoding_message_size(bytes))
         }
@@ -107,7 +107,7 @@ pub mod health_server {
             request: Request<super::HealthCheckRequest>,
         ) -> Result<Response<Self::WatchStream>, Status>;
     }
-    /// Its methods, to be served.
+    /// Returns the service's methods, for routing requests to them.
     pub fn methods(service: impl Health) -> Methods {
         let service = std::sync::Arc::new(service);
         let mut all = Methods::of("grpc.health.v1.Health");

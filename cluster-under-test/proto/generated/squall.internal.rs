@@ -2,13 +2,13 @@
 /// A replicated command.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Command {
-    /// The session in which it was sent, if it was in one.
+    /// The session of the request, if any.
     #[prost(message, optional, tag = "16")]
     pub session: ::core::option::Option<SessionMark>,
-    /// Which grants its puts mean by their leases' ids, where another group has the leases.
+    /// The grant number of each lease that the puts use. Set if another group stores the leases.
     #[prost(message, repeated, tag = "17")]
     pub leases: ::prost::alloc::vec::Vec<LeaseMeant>,
-    /// The slot of its keys, where slots may move.
+    /// The slot of the request's keys. Set if the cluster is sharded.
     #[prost(message, optional, tag = "18")]
     pub slot: ::core::option::Option<SlotMark>,
     #[prost(oneof = "command::Request", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12")]
@@ -26,7 +26,7 @@ pub mod command {
         Txn(super::super::super::etcdserverpb::TxnRequest),
         #[prost(message, tag = "4")]
         Compact(super::super::super::etcdserverpb::CompactionRequest),
-        /// With the id and the time to live that are granted.
+        /// A grant with its final id and TTL.
         #[prost(message, tag = "5")]
         LeaseGrant(super::super::super::etcdserverpb::LeaseGrantRequest),
         #[prost(message, tag = "6")]
@@ -39,14 +39,14 @@ pub mod command {
         SessionOpen(super::SessionOpen),
         #[prost(message, tag = "10")]
         LeaseStep(super::LeaseStep),
-        /// Another group opened this session: requests of it may come here, too.
+        /// Adds a session that another group has opened.
         #[prost(message, tag = "11")]
         SessionJoin(super::SessionJoin),
         #[prost(message, tag = "12")]
         SlotStep(super::SlotStep),
     }
 }
-/// A slot, and since which of its moves it is where it is. It is 1 before the first.
+/// A slot and its epoch. The epoch starts at 1 and increases with each move.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SlotMark {
     #[prost(uint32, tag = "1")]
@@ -54,7 +54,7 @@ pub struct SlotMark {
     #[prost(uint64, tag = "2")]
     pub epoch: u64,
 }
-/// A slot that moves to another group, step by step.
+/// One step in moving a slot to another group.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SlotStep {
     #[prost(enumeration = "slot_step::Step", tag = "1")]
@@ -70,7 +70,7 @@ pub struct SlotStep {
     pub to: u64,
     #[prost(message, optional, tag = "6")]
     pub piece: ::core::option::Option<SlotPiece>,
-    /// Where in the log of group 0 its members changed.
+    /// For LEVEL, the log index of the membership change in group 0.
     #[prost(uint64, tag = "7")]
     pub members: u64,
 }
@@ -89,19 +89,19 @@ pub mod slot_step {
     )]
     #[repr(i32)]
     pub enum Step {
-        /// To group 0: it is to go `to` another group; `from` is where it was before it ever moved.
+        /// For group 0: starts a move to group `to`. `from` is the slot's initial owner.
         Move = 0,
-        /// To the source: nothing is written to it, nor read from it, from here on.
+        /// For the source: stops serving reads and writes for the slot.
         Freeze = 1,
-        /// To the target: a piece of it.
+        /// For the target: adds one piece of the slot.
         Install = 2,
-        /// To group 0: the target has it.
+        /// For group 0: records that the target now owns the slot.
         Moved = 3,
-        /// To the source: what is left of it may go.
+        /// For the source: deletes its copy of the slot.
         Collect = 4,
-        /// To group 0: nothing is left to do.
+        /// For group 0: records that the move is complete.
         Collected = 5,
-        /// To group 0, once for each change of its members: whichever group has too many slots is to give some up. `to` is the last group.
+        /// For group 0: rebalances slots across groups 1 to `to`, once per membership change.
         Level = 6,
     }
     impl Step {
@@ -135,27 +135,28 @@ pub mod slot_step {
         }
     }
 }
-/// A piece of a slot.
+/// One piece of an exported slot.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SlotPiece {
     #[prost(uint32, tag = "1")]
     pub index: u32,
     #[prost(uint32, tag = "2")]
     pub count: u32,
-    /// In order of revision.
+    /// The key versions, in revision order.
     #[prost(message, repeated, tag = "3")]
     pub versions: ::prost::alloc::vec::Vec<Version>,
-    /// Of the first piece: the revision of the source; the floor of its compaction; the leases on which keys hang.
+    /// The source's current revision. This, the slot's compaction revision (`floor`) and the leases of
+    /// its keys are set only in the first piece.
     #[prost(int64, tag = "4")]
     pub revision: i64,
     #[prost(int64, tag = "5")]
     pub floor: i64,
     #[prost(message, repeated, tag = "6")]
     pub leases: ::prost::alloc::vec::Vec<Lease>,
-    /// What sessions were answered.
+    /// The cached session responses for the slot.
     #[prost(message, repeated, tag = "7")]
     pub answers: ::prost::alloc::vec::Vec<MovedAnswer>,
-    /// Pieces of one whole have the same: the source's running hash when they were cut.
+    /// The source's running hash at the time of the export. It is equal in all pieces of one export.
     #[prost(uint32, tag = "8")]
     pub whole: u32,
 }
@@ -166,7 +167,7 @@ pub struct MovedAnswer {
     #[prost(message, optional, tag = "2")]
     pub answer: ::core::option::Option<SessionAnswer>,
 }
-/// What a store knows of slots that moved.
+/// A store's state for slots that have moved or are moving.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Slots {
     #[prost(message, repeated, tag = "1")]
@@ -177,7 +178,7 @@ pub struct Slots {
     pub held: ::prost::alloc::vec::Vec<slots::Held>,
     #[prost(message, repeated, tag = "4")]
     pub arriving: ::prost::alloc::vec::Vec<slots::Arriving>,
-    /// The last change of the members after which the groups had as many slots as each other.
+    /// The log index of the membership change that last triggered a rebalance.
     #[prost(uint64, tag = "5")]
     pub leveled: u64,
 }
@@ -235,7 +236,7 @@ pub struct LeaseMeant {
     #[prost(uint64, tag = "2")]
     pub grant: u64,
 }
-/// A lease that has keys in other groups than that of the leases, step by step.
+/// One step for a lease that has keys outside group 0, which stores the leases.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LeaseStep {
     #[prost(enumeration = "lease_step::Step", tag = "1")]
@@ -244,7 +245,7 @@ pub struct LeaseStep {
     pub id: i64,
     #[prost(uint64, tag = "3")]
     pub grant: u64,
-    /// In seconds.
+    /// The TTL in seconds.
     #[prost(int64, tag = "4")]
     pub ttl: i64,
     #[prost(uint64, tag = "5")]
@@ -265,13 +266,13 @@ pub mod lease_step {
     )]
     #[repr(i32)]
     pub enum Step {
-        /// To group 0: it may have keys in this group.
+        /// For group 0: records that the lease may have keys in `group`.
         Note = 0,
-        /// To that group: it may have keys here.
+        /// For a data group: allows keys to be attached to the lease.
         Attach = 1,
-        /// To that group: it is over, and its keys with it.
+        /// For a data group: ends the lease and deletes its keys.
         End = 2,
-        /// To group 0: it is over everywhere.
+        /// For group 0: records that the lease has ended in all groups.
         Ended = 3,
     }
     impl Step {
@@ -299,10 +300,10 @@ pub mod lease_step {
         }
     }
 }
-/// Where a lease may have keys.
+/// The groups in which a lease may have keys.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LeaseSpread {
-    /// Of those that are over.
+    /// The lease id. Set only if `over` is true, which means that the lease was revoked.
     #[prost(int64, tag = "1")]
     pub id: i64,
     #[prost(uint64, tag = "2")]
@@ -319,36 +320,37 @@ pub struct SessionJoin {
     #[prost(uint64, tag = "2")]
     pub most: u64,
 }
-/// A client opens a session. Its number is that of the opening.
+/// Opens a client session. Session ids are assigned sequentially.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SessionOpen {
-    /// How many sessions are kept. Those that were used longest ago are closed first.
+    /// The maximum number of sessions. The least recently used session is evicted first.
     #[prost(uint64, tag = "1")]
     pub most: u64,
 }
-/// Which request of a session this is: it is applied once, however often it comes.
+/// Identifies a request within a session, so that retries are applied only once.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SessionMark {
     #[prost(uint64, tag = "1")]
     pub session: u64,
-    /// Its number among the requests of the session.
+    /// The request's number within the session.
     #[prost(uint64, tag = "2")]
     pub sequence: u64,
-    /// The client needs the answers to requests below this number no more. They are forgotten, and refused if they come again.
+    /// Acknowledges the responses to all requests below this number. Those responses are dropped, and
+    /// retries of those requests are rejected.
     #[prost(uint64, tag = "3")]
     pub answered: u64,
 }
-/// A session that is open.
+/// An open session.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Session {
     #[prost(uint64, tag = "1")]
     pub id: u64,
-    /// When it was used last, counted in uses of any session.
+    /// The value of `Snapshot.sessions_used` when this session was last used.
     #[prost(uint64, tag = "2")]
     pub used: u64,
     #[prost(uint64, tag = "3")]
     pub answered: u64,
-    /// In order of sequence.
+    /// The cached responses, ordered by sequence number.
     #[prost(message, repeated, tag = "4")]
     pub answers: ::prost::alloc::vec::Vec<SessionAnswer>,
 }
@@ -359,14 +361,14 @@ pub struct SessionAnswer {
     /// An encoded Applied.
     #[prost(bytes = "bytes", tag = "2")]
     pub applied: ::prost::bytes::Bytes,
-    /// The slot that it is about, and 1; 0: none that may move.
+    /// The request's slot plus 1, or 0 if the request has no slot.
     #[prost(uint32, tag = "3")]
     pub slot_and_one: u32,
 }
-/// What the state machine answers to a command.
+/// The state machine's response to a command.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Applied {
-    /// The store's revision after it.
+    /// The store's revision after the command.
     #[prost(int64, tag = "16")]
     pub revision: i64,
     #[prost(oneof = "applied::Result", tags = "1, 2, 3, 4, 5, 6, 7, 8, 15")]
@@ -390,29 +392,29 @@ pub mod applied {
         LeaseRevoke(super::super::super::etcdserverpb::LeaseRevokeResponse),
         #[prost(message, tag = "7")]
         Member(super::MemberInfo),
-        /// The session's number.
+        /// The session id.
         #[prost(uint64, tag = "8")]
         SessionOpen(u64),
-        /// Why nothing was done, in etcd's words.
+        /// The error message, if the command was rejected.
         #[prost(string, tag = "15")]
         Error(::prost::alloc::string::String),
     }
 }
-/// What a member tells of itself, and what is wanted of it.
+/// A member's attributes.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct MemberInfo {
     #[prost(uint64, tag = "1")]
     pub id: u64,
-    /// Empty: it has not started yet.
+    /// The member's name. It is empty until the member has started.
     #[prost(string, tag = "2")]
     pub name: ::prost::alloc::string::String,
     #[prost(string, repeated, tag = "3")]
     pub client_urls: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// It was added as a voter: the leader promotes it once it has caught up.
+    /// True if the member was added as a voter, so the leader promotes it once it has caught up.
     #[prost(bool, tag = "4")]
     pub vote_wanted: bool,
 }
-/// What a data directory belongs to.
+/// The cluster and member that a data directory belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Identity {
     #[prost(uint64, tag = "1")]
@@ -420,7 +422,7 @@ pub struct Identity {
     #[prost(uint64, tag = "2")]
     pub member_id: u64,
 }
-/// The first record of every log segment: what held when it was begun.
+/// The first record of every log segment, with the log's state when the segment was created.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SegmentHead {
     #[prost(uint32, tag = "1")]
@@ -433,14 +435,14 @@ pub struct SegmentHead {
     pub committed: ::core::option::Option<super::raft::LogId>,
     #[prost(message, optional, tag = "5")]
     pub purged: ::core::option::Option<super::raft::LogId>,
-    /// How long this segment's file is, for ever.
+    /// The fixed length of this segment's file, in bytes.
     #[prost(uint64, tag = "6")]
     pub bytes: u64,
-    /// How many bytes of records the segment before it has; 0 for the first one.
+    /// The number of record bytes in the previous segment, or 0 for the first segment.
     #[prost(uint64, tag = "7")]
     pub before: u64,
 }
-/// One version of one key; without a value it is a deletion.
+/// One version of one key. A version without a value is a deletion.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Version {
     #[prost(bytes = "bytes", tag = "1")]
@@ -455,12 +457,12 @@ pub struct Version {
     pub value: ::core::option::Option<::prost::bytes::Bytes>,
     #[prost(int64, tag = "6")]
     pub lease: i64,
-    /// The so-manyth change of its revision, from 0.
+    /// The position of this change within its revision, starting at 0.
     #[prost(uint32, tag = "7")]
     pub sub: u32,
 }
-/// A lease is over, its leader says. Nothing is done when the entry was written in another term, or when
-/// the lease of that id is another grant by now.
+/// A leader's decision that a lease has expired. It has no effect if the entry was logged in another
+/// term, or if the lease id has been granted again.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LeaseExpiry {
     #[prost(int64, tag = "1")]
@@ -470,18 +472,18 @@ pub struct LeaseExpiry {
     #[prost(uint64, tag = "3")]
     pub term: u64,
 }
-/// A lease. The keys that hang on it say so themselves.
+/// A lease. Its keys are not listed, because each version names its lease.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Lease {
     #[prost(int64, tag = "1")]
     pub id: i64,
-    /// In seconds.
+    /// The TTL in seconds.
     #[prost(int64, tag = "2")]
     pub ttl: i64,
     #[prost(uint64, tag = "3")]
     pub grant: u64,
 }
-/// A state machine's whole state.
+/// The complete state of a state machine.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Snapshot {
     #[prost(uint32, tag = "1")]
@@ -495,27 +497,27 @@ pub struct Snapshot {
     /// The running hash of the state.
     #[prost(uint32, tag = "5")]
     pub chain: u32,
-    /// In order of key, then of mod_revision.
+    /// All versions, ordered by key and then by mod_revision.
     #[prost(message, repeated, tag = "6")]
     pub versions: ::prost::alloc::vec::Vec<Version>,
-    /// In order of id.
+    /// The leases, ordered by id.
     #[prost(message, repeated, tag = "7")]
     pub leases: ::prost::alloc::vec::Vec<Lease>,
-    /// How many leases were granted.
+    /// The number of leases ever granted.
     #[prost(uint64, tag = "8")]
     pub grants: u64,
-    /// In order of id.
+    /// The member attributes, ordered by id.
     #[prost(message, repeated, tag = "9")]
     pub members: ::prost::alloc::vec::Vec<MemberInfo>,
-    /// In order of id.
+    /// The open sessions, ordered by id.
     #[prost(message, repeated, tag = "10")]
     pub sessions: ::prost::alloc::vec::Vec<Session>,
-    /// How many sessions were opened, and how often one was used.
+    /// The highest session id. `sessions_used` counts the uses of all sessions.
     #[prost(uint64, tag = "11")]
     pub sessions_opened: u64,
     #[prost(uint64, tag = "12")]
     pub sessions_used: u64,
-    /// Of leases that have keys in other groups, and grants that are over.
+    /// The leases that may have keys in other groups. `over` lists the grants that have ended.
     #[prost(message, repeated, tag = "13")]
     pub spread: ::prost::alloc::vec::Vec<LeaseSpread>,
     #[prost(uint64, repeated, tag = "14")]

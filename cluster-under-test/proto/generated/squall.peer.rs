@@ -10,17 +10,17 @@ pub struct Question {
 pub mod question {
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
     pub enum Question {
-        /// Replicates a command; answers what the leader answered when it applied it.
+        /// Replicates a command, and returns the result of applying it on the leader.
         #[prost(message, tag = "2")]
         Propose(super::ProposeRequest),
-        /// Up to which log index a linearizable read that begins now must see.
+        /// Returns the log index that a linearizable read starting now must observe.
         #[prost(message, tag = "3")]
         ReadIndex(super::ReadIndexRequest),
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Answer {
-    /// Of the question.
+    /// The number of the request that this responds to.
     #[prost(uint64, tag = "1")]
     pub number: u64,
     #[prost(oneof = "answer::Answer", tags = "2, 3, 4")]
@@ -38,7 +38,7 @@ pub mod answer {
         Refused(super::Refusal),
     }
 }
-/// As a gRPC call's status has it.
+/// An error, in the form of a gRPC status.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Refusal {
     #[prost(int32, tag = "1")]
@@ -60,13 +60,14 @@ pub struct ProposeReply {
     pub index: u64,
     #[prost(uint64, tag = "3")]
     pub term: u64,
-    /// That it is committed, as Raft is told it: an append without entries.
+    /// An append without entries, which informs the requester's Raft that the entry is committed.
     #[prost(message, optional, tag = "4")]
     pub committed: ::core::option::Option<super::raft::AppendRequest>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReadIndexRequest {
-    /// Who asks, and for which term it has promised its vote: one that has promised no higher one speaks for the leader, as a heartbeat's answer does.
+    /// The requester's id. `promised` is the highest term in which it has voted. If that is not above
+    /// the leader's term, the requester counts toward the read's quorum.
     #[prost(uint64, tag = "1")]
     pub member: u64,
     #[prost(uint64, tag = "2")]
@@ -76,7 +77,7 @@ pub struct ReadIndexRequest {
 pub struct ReadIndexReply {
     #[prost(uint64, tag = "1")]
     pub index: u64,
-    /// As above.
+    /// An append without entries, which informs the requester's Raft that `index` is committed.
     #[prost(message, optional, tag = "2")]
     pub committed: ::core::option::Option<super::raft::AppendRequest>,
 }
@@ -87,7 +88,7 @@ pub struct LeaseRenewRequest {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LeaseRenewReply {
-    /// In seconds; 0 when the lease is not there.
+    /// The TTL in seconds, or 0 if the lease does not exist.
     #[prost(int64, tag = "1")]
     pub ttl: i64,
 }
@@ -100,7 +101,7 @@ pub struct LeaseLeftRequest {
 pub struct LeaseLeftReply {
     #[prost(bool, tag = "1")]
     pub found: bool,
-    /// In seconds.
+    /// The remaining TTL in seconds.
     #[prost(int64, tag = "2")]
     pub left: i64,
     #[prost(int64, tag = "3")]
@@ -115,7 +116,7 @@ pub struct ChangeMembersRequest {
 pub mod change_members_request {
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
     pub struct Add {
-        /// 0: one is drawn.
+        /// The new member's id, or 0 for a random one.
         #[prost(uint64, tag = "1")]
         pub id: u64,
         #[prost(string, repeated, tag = "2")]
@@ -144,7 +145,7 @@ pub mod change_members_request {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ChangeMembersReply {
-    /// Which member was changed, and the log index up to which it takes effect.
+    /// The id of the affected member. `index` is the log entry that completes the change.
     #[prost(uint64, tag = "1")]
     pub id: u64,
     #[prost(uint64, tag = "2")]
@@ -152,7 +153,7 @@ pub struct ChangeMembersReply {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct MembersRequest {
-    /// Whether the answer is to be one that a quorum confirms, rather than what the member knows.
+    /// If true, the response is confirmed by a quorum. Otherwise it reflects the member's local state.
     #[prost(bool, tag = "1")]
     pub confirmed: bool,
 }
@@ -162,30 +163,30 @@ pub struct MembersReply {
     pub cluster_id: u64,
     #[prost(message, repeated, tag = "2")]
     pub members: ::prost::alloc::vec::Vec<super::super::etcdserverpb::Member>,
-    /// Those whose votes Raft counts.
+    /// The ids of the voters.
     #[prost(uint64, repeated, tag = "3")]
     pub voters: ::prost::alloc::vec::Vec<u64>,
-    /// Whether the member that answers leads.
+    /// True if the responding member is the leader.
     #[prost(bool, tag = "4")]
     pub leads: bool,
-    /// Of a leader: those that acknowledged entries to it.
+    /// The members that have acknowledged entries. Set only by a leader.
     #[prost(uint64, repeated, tag = "5")]
     pub replicated: ::prost::alloc::vec::Vec<u64>,
 }
 pub mod peer_client {
     use squall_rpc::{Channel, stubs};
-    /// Whoever is asked and does not lead refuses; nobody passes a request on twice.
+    /// A non-leader rejects requests that need the leader, so nothing is forwarded twice.
     #[derive(Clone)]
     pub struct PeerClient<C>(tonic::client::Grpc<C>);
     impl<E: squall_env::Env> PeerClient<Channel<E>> {
         pub fn new(channel: Channel<E>) -> Self {
             Self(tonic::client::Grpc::new(channel))
         }
-        /// An answer with a message of more bytes is an error. Without this, 4 MiB.
+        /// Sets the maximum size of a response message in bytes. The default is 4 MiB.
         pub fn max_decoding_message_size(self, bytes: usize) -> Self {
             Self(self.0.max_decoding_message_size(bytes))
         }
-        /// What is asked all the time; answers come in any order.
+        /// Carries proposals and read index requests. Responses come in any order.
         pub fn ask(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::Question>,
@@ -196,7 +197,7 @@ pub mod peer_client {
                 request.into_streaming_request(),
             )
         }
-        /// The leader keeps the ends of the leases.
+        /// Renews a lease. Only the leader tracks lease deadlines.
         pub fn lease_renew(
             &mut self,
             request: impl tonic::IntoRequest<super::LeaseRenewRequest>,
@@ -217,7 +218,7 @@ pub mod peer_client {
                 request.into_request(),
             )
         }
-        /// A change of the membership.
+        /// Changes the membership.
         pub fn change_members(
             &mut self,
             request: impl tonic::IntoRequest<super::ChangeMembersRequest>,
@@ -228,7 +229,7 @@ pub mod peer_client {
                 request.into_request(),
             )
         }
-        /// Which cluster this is, and its members; served by every member, for one that wants to join.
+        /// Returns the cluster id and the members. Every member serves this, so that new members can join.
         pub fn members(
             &mut self,
             request: impl tonic::IntoRequest<super::MembersRequest>,
@@ -244,18 +245,18 @@ pub mod peer_client {
 pub mod peer_server {
     use squall_rpc::stubs::Methods;
     use tonic::{Request, Response, Status};
-    /// Whoever is asked and does not lead refuses; nobody passes a request on twice.
+    /// A non-leader rejects requests that need the leader, so nothing is forwarded twice.
     #[tonic::async_trait]
     pub trait Peer: Send + Sync + 'static {
         type AskStream: futures_util::Stream<Item = Result<super::Answer, Status>>
             + Send
             + 'static;
-        /// What is asked all the time; answers come in any order.
+        /// Carries proposals and read index requests. Responses come in any order.
         async fn ask(
             &self,
             request: Request<tonic::Streaming<super::Question>>,
         ) -> Result<Response<Self::AskStream>, Status>;
-        /// The leader keeps the ends of the leases.
+        /// Renews a lease. Only the leader tracks lease deadlines.
         async fn lease_renew(
             &self,
             request: Request<super::LeaseRenewRequest>,
@@ -264,18 +265,18 @@ pub mod peer_server {
             &self,
             request: Request<super::LeaseLeftRequest>,
         ) -> Result<Response<super::LeaseLeftReply>, Status>;
-        /// A change of the membership.
+        /// Changes the membership.
         async fn change_members(
             &self,
             request: Request<super::ChangeMembersRequest>,
         ) -> Result<Response<super::ChangeMembersReply>, Status>;
-        /// Which cluster this is, and its members; served by every member, for one that wants to join.
+        /// Returns the cluster id and the members. Every member serves this, so that new members can join.
         async fn members(
             &self,
             request: Request<super::MembersRequest>,
         ) -> Result<Response<super::MembersReply>, Status>;
     }
-    /// Its methods, to be served.
+    /// Returns the service's methods, for routing requests to them.
     pub fn methods(service: impl Peer) -> Methods {
         let service = std::sync::Arc::new(service);
         let mut all = Methods::of("squall.peer.Peer");

@@ -71,16 +71,18 @@ pub struct AppendRequest {
 pub struct AppendReply {
     #[prost(enumeration = "append_reply::Outcome", tag = "1")]
     pub outcome: i32,
-    /// SUCCESS: the last log id that matches; CONFLICT: the log id that does not.
+    /// For SUCCESS, the last matching log id. For CONFLICT, the log id that does not match.
     #[prost(message, optional, tag = "2")]
     pub log_id: ::core::option::Option<LogId>,
-    /// HIGHER_VOTE
+    /// For HIGHER_VOTE, the peer's vote.
     #[prost(message, optional, tag = "3")]
     pub vote: ::core::option::Option<VoteState>,
-    /// Whether somebody waits there for what is committed: a watch, say. Else that may be told with the next entries.
+    /// True if the peer needs commit index updates immediately, for example for a watch. Otherwise
+    /// they can wait for the next entries.
     #[prost(bool, tag = "4")]
     pub awaited: bool,
-    /// In the response to a beat without an append: whether the peer cannot reserve more space for its log.
+    /// True if the peer cannot reserve more space for its log. Set only in the reply to a beat without
+    /// an append.
     #[prost(bool, tag = "5")]
     pub disk_full: bool,
 }
@@ -128,14 +130,15 @@ pub mod append_reply {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Beat {
-    /// Of which Raft group.
+    /// The number of the Raft group.
     #[prost(uint64, tag = "1")]
     pub group: u64,
     #[prost(uint64, tag = "2")]
     pub number: u64,
     #[prost(message, optional, tag = "3")]
     pub append: ::core::option::Option<AppendRequest>,
-    /// Without an append: whether the peer has promised its vote for no term above this one.
+    /// In a beat without an append, the term to confirm. The reply is SUCCESS if the peer has not
+    /// voted in a later term.
     #[prost(uint64, tag = "4")]
     pub term: u64,
 }
@@ -146,7 +149,7 @@ pub struct Beats {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BeatReply {
-    /// Of the beat that it answers.
+    /// The number of the beat that this replies to.
     #[prost(uint64, tag = "1")]
     pub number: u64,
     #[prost(message, optional, tag = "2")]
@@ -186,14 +189,14 @@ pub struct SnapshotMeta {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SnapshotChunk {
-    /// In the first chunk only.
+    /// The sender's vote. This and `meta` are set only in the first chunk.
     #[prost(message, optional, tag = "1")]
     pub vote: ::core::option::Option<VoteState>,
     #[prost(message, optional, tag = "2")]
     pub meta: ::core::option::Option<SnapshotMeta>,
     #[prost(bytes = "bytes", tag = "3")]
     pub data: ::prost::bytes::Bytes,
-    /// In the first chunk only: how many bytes the others have together.
+    /// The total number of data bytes in the following chunks. Set only in the first chunk.
     #[prost(uint64, tag = "4")]
     pub length: u64,
 }
@@ -274,11 +277,11 @@ pub mod raft_client {
         pub fn new(channel: Channel<E>) -> Self {
             Self(tonic::client::Grpc::new(channel))
         }
-        /// An answer with a message of more bytes is an error. Without this, 4 MiB.
+        /// Sets the maximum size of a response message in bytes. The default is 4 MiB.
         pub fn max_decoding_message_size(self, bytes: usize) -> Self {
             Self(self.0.max_decoding_message_size(bytes))
         }
-        /// Replication: requests are pipelined, answers come in their order.
+        /// Replicates entries. Requests are pipelined, and replies come in request order.
         pub fn append(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::AppendRequest>,
@@ -289,7 +292,7 @@ pub mod raft_client {
                 request.into_streaming_request(),
             )
         }
-        /// A heartbeat, or a single append.
+        /// Sends a heartbeat or a single append.
         pub fn append_once(
             &mut self,
             request: impl tonic::IntoRequest<super::AppendRequest>,
@@ -300,7 +303,7 @@ pub mod raft_client {
                 request.into_request(),
             )
         }
-        /// Heartbeats of several groups, which travel together, and what a linearizable read asks. Answers come in any order.
+        /// Carries batched heartbeats and status probes for all groups. Replies come in any order.
         pub fn beat(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::Beats>,
@@ -359,12 +362,12 @@ pub mod raft_server {
             >
             + Send
             + 'static;
-        /// Replication: requests are pipelined, answers come in their order.
+        /// Replicates entries. Requests are pipelined, and replies come in request order.
         async fn append(
             &self,
             request: Request<tonic::Streaming<super::AppendRequest>>,
         ) -> Result<Response<Self::AppendStream>, Status>;
-        /// A heartbeat, or a single append.
+        /// Sends a heartbeat or a single append.
         async fn append_once(
             &self,
             request: Request<super::AppendRequest>,
@@ -372,7 +375,7 @@ pub mod raft_server {
         type BeatStream: futures_util::Stream<Item = Result<super::BeatReplies, Status>>
             + Send
             + 'static;
-        /// Heartbeats of several groups, which travel together, and what a linearizable read asks. Answers come in any order.
+        /// Carries batched heartbeats and status probes for all groups. Replies come in any order.
         async fn beat(
             &self,
             request: Request<tonic::Streaming<super::Beats>>,
@@ -394,7 +397,7 @@ pub mod raft_server {
             request: Request<super::TransferLeaderRequest>,
         ) -> Result<Response<super::TransferLeaderReply>, Status>;
     }
-    /// Its methods, to be served.
+    /// Returns the service's methods, for routing requests to them.
     pub fn methods(service: impl Raft) -> Methods {
         let service = std::sync::Arc::new(service);
         let mut all = Methods::of("squall.raft.Raft");

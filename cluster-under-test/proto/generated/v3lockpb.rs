@@ -31,7 +31,7 @@ pub mod lock_client {
         pub fn new(channel: Channel<E>) -> Self {
             Self(tonic::client::Grpc::new(channel))
         }
-        /// An answer with a message of more bytes is an error. Without this, 4 MiB.
+        /// Sets the maximum size of a response message in bytes. The default is 4 MiB.
         pub fn max_decoding_message_size(self, bytes: usize) -> Self {
             Self(self.0.max_decoding_message_size(bytes))
         }
@@ -63,7 +63,7 @@ pub mod lock_server {
             request: Request<super::UnlockRequest>,
         ) -> Result<Response<super::UnlockResponse>, Status>;
     }
-    /// Its methods, to be served.
+    /// Returns the service's methods, for routing requests to them.
     pub fn methods(service: impl Lock) -> Methods {
         let service = std::sync::Arc::new(service);
         let mut all = Methods::of("v3lockpb.Lock");

@@ -19,7 +19,7 @@ pub mod office_client {
         pub fn new(channel: Channel<E>) -> Self {
             Self(tonic::client::Grpc::new(channel))
         }
-        /// An answer with a message of more bytes is an error. Without this, 4 MiB.
+        /// Sets the maximum size of a response message in bytes. The default is 4 MiB.
         pub fn max_decoding_message_size(self, bytes: usize) -> Self {
             Self(self.0.max_decoding_message_size(bytes))
         }
@@ -33,7 +33,7 @@ pub mod office_client {
                 request.into_request(),
             )
         }
-        /// Between nodes: the primary tells its backups what was taken, and asks whether they live.
+        /// Sent between nodes to replicate a ticket number. Number 0 is a ping.
         pub fn replicate(
             &mut self,
             request: impl tonic::IntoRequest<super::Ticket>,
@@ -55,13 +55,13 @@ pub mod office_server {
             &self,
             request: Request<super::AskRequest>,
         ) -> Result<Response<super::Ticket>, Status>;
-        /// Between nodes: the primary tells its backups what was taken, and asks whether they live.
+        /// Sent between nodes to replicate a ticket number. Number 0 is a ping.
         async fn replicate(
             &self,
             request: Request<super::Ticket>,
         ) -> Result<Response<super::Ticket>, Status>;
     }
-    /// Its methods, to be served.
+    /// Returns the service's methods, for routing requests to them.
     pub fn methods(service: impl Office) -> Methods {
         let service = std::sync::Arc::new(service);
         let mut all = Methods::of("squall.primary_backup.Office");
