@@ -19,7 +19,7 @@ fn main() -> io::Result<()> {
     let package = squall_build::manifest_dir();
     let workspace = Origin::workspace_of(&package);
     // A packaged crate cannot see the packs' sources. `SQUALL_SOURCE` is then left unset, and the
-    // program hashes its executable instead.
+    // program uses its version and commit instead.
     if let Some(root) = &workspace {
         println!("cargo::rustc-env=SQUALL_SOURCE={}", hash_sources(root)?);
     }

@@ -27,8 +27,8 @@ const SOURCE_HASH: Option<&str> = option_env!("SQUALL_SOURCE");
 pub struct BuildInfo {
     /// A SHA-256 hash that differs between builds of different code.
     ///
-    /// For `squall` built from a checkout, it covers the sources, so it is the same on every
-    /// machine. For any other program, it covers the executable.
+    /// For `squall`, it identifies the sources, so it is the same on every machine. For any other
+    /// program, it covers the executable.
     pub fingerprint: String,
     /// For `squall`, the commit that it was built from. For a custom harness, the commit that is
     /// checked out in the current directory. It is `unknown` if there is none.
@@ -43,18 +43,14 @@ pub fn current() -> &'static BuildInfo {
     static CURRENT: LazyLock<BuildInfo> = LazyLock::new(|| {
         let started_as = std::env::args_os().next().unwrap_or_default();
         let is_squall = Path::new(&started_as).ends_with("squall");
-        if let Some(hash) = SOURCE_HASH.filter(|_| is_squall) {
+        if let Some(fingerprint) = source_fingerprint().filter(|_| is_squall) {
             return BuildInfo {
-                fingerprint: hash.to_string(),
+                fingerprint,
                 commit: COMMIT.to_string(),
                 has_fallback_commit: false,
             };
         }
-        let commit = if is_squall {
-            Some(COMMIT.to_string()).filter(|commit| commit != "unknown")
-        } else {
-            checked_out_commit()
-        };
+        let commit = if is_squall { None } else { checked_out_commit() };
         BuildInfo {
             fingerprint: match fs::read(process::executable()) {
                 Ok(bytes) => hex::encode(Sha256::digest(bytes)),
@@ -65,6 +61,14 @@ pub fn current() -> &'static BuildInfo {
         }
     });
     &CURRENT
+}
+
+/// Returns a hash that identifies Squall's sources, or `None` for a package without a commit.
+fn source_fingerprint() -> Option<String> {
+    // All packages of one version are made from the same commit.
+    let release = format!("{} {COMMIT} {LOCK_HASH}", env!("CARGO_PKG_VERSION"));
+    let of_release = || (COMMIT != "unknown").then(|| hex::encode(Sha256::digest(release)));
+    SOURCE_HASH.map(str::to_string).or_else(of_release)
 }
 
 /// Returns the git commit that is checked out in the current directory.

@@ -27,6 +27,9 @@ pub(crate) const JOB_MODE: &str = "job";
 /// would run `main` as usual and start workers of its own, without end.
 static WORKERS_ENABLED: AtomicBool = AtomicBool::new(false);
 
+/// True if a system may depend on memory addresses, so that workers need fixed ones.
+static FIX_ADDRESSES: AtomicBool = AtomicBool::new(false);
+
 /// True in a process that was started for a [`Job`].
 static IS_JOB_WORKER: AtomicBool = AtomicBool::new(false);
 
@@ -72,7 +75,9 @@ fn worker_failed(reason: impl std::fmt::Display) -> Error {
 }
 
 /// Records that this program serves worker requests.
-pub(crate) fn enable_workers() {
+pub(crate) fn enable_workers(systems: &Systems) {
+    let needs_isolation = systems.all().iter().any(|pack| !pack.may_share_process());
+    FIX_ADDRESSES.store(needs_isolation, Ordering::Relaxed);
     WORKERS_ENABLED.store(true, Ordering::Relaxed);
 }
 
@@ -87,6 +92,9 @@ pub(crate) fn worker_command(mode: &str) -> Result<Command, Error> {
     require_workers()?;
     let mut command = process::this_program();
     command.args([WORKER_FLAG, mode]);
+    if FIX_ADDRESSES.load(Ordering::Relaxed) {
+        process::with_fixed_addresses(&mut command);
+    }
     Ok(command)
 }
 

@@ -71,7 +71,7 @@ fn disable_randomization_on_exec() -> bool {
 
 /// Makes the kernel kill this process when its parent exits. This needs no thread, so the process
 /// can still fork.
-pub(crate) fn die_with_parent() {
+pub fn die_with_parent() {
     #[cfg(target_os = "linux")]
     let _ = rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL));
 }

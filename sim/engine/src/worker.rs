@@ -18,6 +18,10 @@ use std::{ffi::OsString, path::Path, process::ExitCode};
 /// called, operations that need a worker fail with [`Error::WorkersNotEnabled`]. It also records
 /// the program's name for the replay commands in reports.
 ///
+/// Workers for a custom service start without address space randomization. If the program also
+/// runs such a service in its own process, call
+/// [`restart_with_fixed_addresses`](crate::process::restart_with_fixed_addresses) after this.
+///
 /// ```no_run
 /// use squall_engine::Systems;
 /// use std::process::ExitCode;
@@ -32,7 +36,7 @@ use std::{ffi::OsString, path::Path, process::ExitCode};
 /// ```
 #[must_use = "a worker process must exit with this code"]
 pub fn serve_if_worker(systems: &Systems) -> Option<ExitCode> {
-    isolate::enable_workers();
+    isolate::enable_workers(systems);
     let arguments: Vec<OsString> = std::env::args_os().collect();
     let (program, arguments) = arguments.split_first()?;
     squall_report::set_program_path(&program.to_string_lossy());
