@@ -125,7 +125,8 @@ impl<O: Operation, A: Response> CustomPack<O, A> {
 
 impl<O: Operation, A: Response> Harness<O, A> {
     /// Converts the harness to a [`Pack`], for use with `squall::main` or the engine. This lets one
-    /// program test several systems.
+    /// program test several systems. It should call
+    /// [`hide_environment`](squall_host::hide_environment) first, as [`main`](Self::main) does.
     ///
     /// # Panics
     /// Panics if the harness has no service, client or workload.

@@ -300,6 +300,21 @@ fn the_variables_select_the_seeds() {
 }
 
 #[test]
+fn the_variables_do_not_change_the_seed_count_of_an_expected_violation() {
+    let reports = tempfile::tempdir().unwrap();
+    for count in ["1", "50"] {
+        // That test passes only if it panics after exactly two runs.
+        let variables = [("SQUALL_SEEDS", count)];
+        let (passed, output) = run_test(
+            "an_expected_violation_must_occur",
+            &variables,
+            reports.path(),
+        );
+        assert!(passed, "{output}");
+    }
+}
+
+#[test]
 fn nondeterminism_fails_the_test() {
     let output = failure_of("failing_nondeterminism", &[]);
     assert!(

@@ -9,9 +9,6 @@ pub use fault::{Fault, Target, Trigger};
 
 use std::path::PathBuf;
 
-/// The number of seeds that a test runs by default.
-const DEFAULT_SEEDS: u64 = 20;
-
 /// A scenario, and the number of seeds with which a test runs it.
 ///
 /// The three constructors accept the same language, which the manual's scenario reference
@@ -77,8 +74,8 @@ impl Scenario {
         ScenarioBuilder::new(name)
     }
 
-    /// Runs seeds 1 to `count`. The default is 20, or `within_seeds` for a scenario that expects a
-    /// violation. `SQUALL_SEED` and `SQUALL_SEEDS` take precedence.
+    /// Runs seeds 1 to `count`. The default is 20. `SQUALL_SEED` and `SQUALL_SEEDS` take
+    /// precedence. A scenario that expects a violation must use `within_seeds` instead.
     ///
     /// # Panics
     /// Panics if `count` is 0.
@@ -86,10 +83,5 @@ impl Scenario {
         assert!(count > 0, "a test needs at least one seed");
         self.seeds = Some(count);
         self
-    }
-
-    /// Returns the number of seeds, given the `within_seeds` of a scenario that expects a violation.
-    pub(crate) fn seed_count(&self, within_seeds: Option<u64>) -> u64 {
-        self.seeds.or(within_seeds).unwrap_or(DEFAULT_SEEDS)
     }
 }

@@ -18,6 +18,9 @@ use squall_scenario::Expect;
 use std::{ops::RangeInclusive, path::PathBuf};
 use worker::{Request, TestCall, WorkerError};
 
+/// The number of seeds that a test runs by default.
+const DEFAULT_SEEDS: u64 = 20;
+
 /// The reason why a test fails.
 #[derive(Debug, thiserror::Error)]
 enum TestFailure {
@@ -40,9 +43,13 @@ enum TestFailure {
     },
     #[error(
         "seed {seed} gave two different runs, so the service or its client is not deterministic\n\
-         {NONDETERMINISM_CAUSES}\nrepeat      {repeat}"
+         {NONDETERMINISM_CAUSES}\n\nThe first run:\n{first_run}\nrepeat      {repeat}"
     )]
-    Nondeterministic { seed: u64, repeat: String },
+    Nondeterministic {
+        seed: u64,
+        first_run: String,
+        repeat: String,
+    },
     #[error("the scenario expects a violation of `{checker}`, but none of {runs} runs had one")]
     NoViolation { checker: String, runs: usize },
     #[error(
@@ -64,6 +71,9 @@ impl<O: Operation, A: Response> Harness<O, A> {
     /// | `SQUALL_SEED=7` | Runs only seed 7. |
     /// | `SQUALL_SEEDS=500` | Runs 500 seeds, starting at `SQUALL_SEED` or else at 1. |
     /// | `SQUALL_REPORTS=DIR` | Saves failing runs in `DIR` instead of `target/squall`. |
+    ///
+    /// A scenario that expects a violation always gets its `within_seeds` seeds, and stops when it
+    /// finds the violation. `SQUALL_SEED` sets the first of them.
     ///
     /// Each run needs a fresh process, so it executes the test function again up to this call, and
     /// then exits without running destructors. The code before the call must therefore be
@@ -119,7 +129,11 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
         let meaning = result.record.test_result();
         if (seed == first_seed || meaning != TestResult::Met) && run(None)?.digest != result.digest
         {
-            return Err(TestFailure::Nondeterministic { seed, repeat });
+            return Err(TestFailure::Nondeterministic {
+                seed,
+                first_run: result.text,
+                repeat,
+            });
         }
         match meaning {
             TestResult::Met => records.push(result.record),
@@ -157,11 +171,15 @@ fn select_seeds(
     scenario: &Scenario,
     loaded: &LoadedScenario,
 ) -> Result<RangeInclusive<u64>, SeedsError> {
-    let within_seeds = match loaded.scenario.expect {
-        Expect::Violation { within_seeds, .. } => Some(within_seeds),
-        Expect::Valid => None,
+    let seeds = match (&loaded.scenario.expect, scenario.seeds) {
+        (Expect::Valid, count) => seeds::from_env(count.unwrap_or(DEFAULT_SEEDS))?,
+        (Expect::Violation { .. }, Some(_)) => return Err(SeedsError::CanaryCount),
+        // Fewer seeds could miss the violation, and more would weaken the expectation.
+        (Expect::Violation { within_seeds, .. }, None) => {
+            let first = *seeds::from_env(1)?.start();
+            first..=first.saturating_add(within_seeds.saturating_sub(1))
+        }
     };
-    let seeds = seeds::from_env(scenario.seed_count(within_seeds))?;
     // A plan gives the same run for every seed.
     Ok(if loaded.is_plan() {
         *seeds.start()..=*seeds.start()

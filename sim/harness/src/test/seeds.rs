@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-/// An invalid value of one of the variables.
+/// An invalid choice of seeds.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SeedsError {
     #[error("SQUALL_SEED must be a whole number, such as 7, but is {0:?}")]
@@ -14,6 +14,11 @@ pub(super) enum SeedsError {
         u64::MAX
     )]
     Overflow { first: u64, count: u64 },
+    #[error(
+        "the scenario expects a violation, so `within_seeds` sets its number of seeds: remove \
+         `.seeds(..)`"
+    )]
+    CanaryCount,
 }
 
 /// Returns the seeds to run. `default_count` applies if neither variable is set.

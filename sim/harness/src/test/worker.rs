@@ -61,6 +61,8 @@ pub(super) enum WorkerError {
          must reach the same call of `Harness::test` on the test's own thread"
     )]
     NoResult(ExitStatus),
+    #[error("the process of the run was terminated ({0})")]
+    Killed(ExitStatus),
 }
 
 /// Identifies one call of [`Harness::test`](crate::Harness::test) across processes.
@@ -118,7 +120,9 @@ impl TestCall {
         };
         worker.env(WORKER_VARIABLE, dir.path()).stdin(Stdio::null());
         let output = process::with_fixed_addresses(&mut worker).output()?;
-        if request.save_in.is_some() {
+        let result = fs::read(dir.path().join(RESULT_FILE));
+        // A successful rerun would only repeat the output of the first run.
+        if request.save_in.is_some() || result.is_err() {
             let stdout = String::from_utf8_lossy(&output.stdout);
             print!(
                 "{}",
@@ -126,8 +130,10 @@ impl TestCall {
             );
             eprint!("{}", String::from_utf8_lossy(&output.stderr));
         }
-        let result = fs::read(dir.path().join(RESULT_FILE))
-            .map_err(|_| WorkerError::NoResult(output.status))?;
+        let result = result.map_err(|_| match output.status.code() {
+            Some(_) => WorkerError::NoResult(output.status),
+            None => WorkerError::Killed(output.status),
+        })?;
         serde_json::from_slice::<Result<RunResult, String>>(&result)?.map_err(WorkerError::Run)
     }
 
@@ -140,6 +146,7 @@ impl TestCall {
         if index != self.index {
             return;
         }
+        process::die_with_parent();
         squall_host::hide_environment();
         let result = execute(&request, systems).map_err(|error| error.to_string());
         let result = serde_json::to_vec(&result).expect("the result can be serialized");
