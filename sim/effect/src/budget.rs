@@ -18,14 +18,14 @@
 use squall_history::{BootData, NodeId, Observation};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A set of voters, by the system's member ids. It may include members that are not nodes of the
-/// run.
+/// A set of voters, identified by the member ids that the system under test uses. It may include
+/// members that are not simulated nodes.
 pub type Voters = BTreeSet<u64>;
 
 /// A Raft configuration. A decision needs a quorum in each of its voter sets.
 pub type Configuration = Vec<Voters>;
 
-/// Tracks the configurations that nodes report, for each replica group.
+/// Tracks the Raft membership configurations that nodes report, for each replica group.
 #[derive(Default)]
 pub struct Configurations(BTreeMap<u64, GroupState>);
 
@@ -33,12 +33,12 @@ pub struct Configurations(BTreeMap<u64, GroupState>);
 struct GroupState {
     /// The log index of the last applied membership, and the union of its voter sets.
     applied: Option<(u64, Voters)>,
-    /// The configurations in each node's log, by index.
+    /// The membership configurations in each node's log, by log index.
     logs: BTreeMap<NodeId, BTreeMap<u64, Configuration>>,
 }
 
 impl Configurations {
-    /// Updates the state with an observation from `node`.
+    /// Updates the tracked configurations with an observation from `node`.
     pub fn observe(&mut self, node: NodeId, observation: &Observation) {
         match observation {
             Observation::Group {
@@ -61,8 +61,8 @@ impl Configurations {
         }
     }
 
-    /// Returns the configurations that are or may become active in any group. If none has been
-    /// reported, returns `initial_voters` as the only one.
+    /// Returns the membership configurations that are or may become active in any replica group. If
+    /// none has been reported, returns a single configuration of `initial_voters`.
     pub fn possible(&self, initial_voters: &Voters) -> BTreeSet<Configuration> {
         let all: BTreeSet<Configuration> = self
             .0
@@ -169,10 +169,11 @@ impl Budget<'_> {
         self.configurations.iter().flatten()
     }
 
-    /// Returns whether this node's disk may also be damaged.
+    /// Returns whether this node's disk may be damaged, in addition to those that already are.
     ///
-    /// The undamaged voters must remain a quorum of every set, so that each committed entry
-    /// survives on one of them. Damaged learners count too, because they may soon be voters.
+    /// The undamaged voters must remain a quorum of every voter set, so that each committed entry
+    /// survives on one of them. Damaged learners count as damaged voters, because they may soon be
+    /// promoted.
     pub fn may_destroy(&self, node: u64) -> bool {
         let damaged = self.damaged.len() + usize::from(!self.damaged.contains(&node));
         self.sets().all(|set| {
@@ -181,8 +182,8 @@ impl Budget<'_> {
         })
     }
 
-    /// Returns whether this member may be removed. That is so if it is damaged itself, or if every
-    /// set keeps a healthy quorum without it.
+    /// Returns whether this member may be removed from the cluster: either its disk is damaged, or
+    /// every voter set keeps a quorum of undamaged members without it.
     pub fn may_shrink(&self, node: u64) -> bool {
         self.damaged.contains(&node)
             || self.sets().all(|set| {
@@ -198,7 +199,7 @@ impl Budget<'_> {
     }
 
     /// Returns the number of voters that may stay down after the heal, in addition to the damaged
-    /// ones, without any set losing its quorum.
+    /// ones, without any voter set losing its quorum.
     pub fn max_dead_voters(&self) -> usize {
         let spare_voters = |set: &Voters| {
             ((set.len().max(1) - 1) / 2).saturating_sub(set.intersection(self.damaged).count())

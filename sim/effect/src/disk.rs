@@ -84,12 +84,12 @@ pub enum DiskChange {
     Errors {
         /// The operations that can fail.
         on: Vec<DiskAccess>,
-        /// The error that they return.
+        /// The error that a failed operation returns.
         errno: Errno,
         /// The probability that an operation fails.
         rate: Probability,
     },
-    /// Syncs sometimes write a few sectors away from the intended place.
+    /// Syncs sometimes write their data at the wrong offset, a few sectors from the correct one.
     Misdirect {
         /// The probability that a sync is misdirected.
         rate: Probability,
@@ -125,14 +125,14 @@ impl fmt::Display for DiskChange {
 pub enum Damage {
     /// Flips bits in one file.
     Flip {
-        /// The prefix of the file's path, or `None` for any file.
+        /// The path prefix of the files that may be damaged, or `None` for any file.
         files: Option<String>,
         /// The number of bits to flip.
         bits: u64,
     },
     /// Removes the end of one file.
     Cut {
-        /// The prefix of the file's path, or `None` for any file.
+        /// The path prefix of the files that may be truncated, or `None` for any file.
         files: Option<String>,
         /// The maximum number of bytes to remove.
         bytes: u64,

@@ -12,7 +12,7 @@ pub enum Admin {
         /// The new leader.
         to: NodeId,
     },
-    /// Discards old revisions.
+    /// Discards old revisions of the store.
     Compact {
         /// The number of recent revisions to keep.
         keep: u64,
@@ -21,7 +21,7 @@ pub enum Admin {
     Snapshot,
     /// Releases the store's unused space.
     Defragment,
-    /// Adds a member, which becomes a voter once it has caught up.
+    /// Adds a member to the cluster. It becomes a voter once it has caught up with the log.
     AddMember {
         /// The node to add.
         node: NodeId,
@@ -37,7 +37,7 @@ pub enum Admin {
         key: Option<String>,
         /// The destination group, or `None` for a random other group.
         to: Option<u64>,
-        /// The seed for those random choices.
+        /// The seed for choosing the shard and the destination if `key` or `to` is `None`.
         seed: u64,
     },
 }
@@ -68,7 +68,8 @@ impl fmt::Display for Admin {
 /// A primitive change that a run applies to the simulation at one instant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Cuts these links. Cuts are counted, so a link works again only after each one is healed.
+    /// Cuts these links. A link that is cut several times works again only after every cut has been
+    /// healed.
     Cut(Vec<Link>),
     /// Undoes one [`Cut`](Effect::Cut) of these links.
     Heal(Vec<Link>),
@@ -88,7 +89,8 @@ pub enum Effect {
     },
     /// Resets every connection between the two ends of each link.
     ResetConnections(Vec<Link>),
-    /// Makes a node's host refuse new connections. Overlapping refusals are counted.
+    /// Makes a node's host refuse new connections, until each `Refuse` has been undone by an
+    /// [`Accept`](Effect::Accept).
     Refuse {
         /// The node that refuses connections.
         node: NodeId,
@@ -102,7 +104,8 @@ pub enum Effect {
     Kill {
         /// The node to kill.
         node: NodeId,
-        /// The fate of unsynced data in a power loss, or `None` to kill only the process.
+        /// The treatment of unsynced data if the host loses power, or `None` to kill only the
+        /// process.
         power_loss: Option<PowerLoss>,
     },
     /// Signals a node's process to shut down.
@@ -124,8 +127,8 @@ pub enum Effect {
         /// If true, the host dies too, so the nodes get no connection reset.
         power_loss: bool,
     },
-    /// Restarts a client, unless it is running. It keeps the state from earlier responses, but not
-    /// its connections.
+    /// Restarts a client, unless it is running. The client keeps the state that it learned from
+    /// earlier responses, but loses its connections.
     StartClient {
         /// The client to start.
         client: ClientId,
@@ -154,7 +157,7 @@ pub enum Effect {
         /// The change to apply.
         change: ClockChange,
     },
-    /// Disrupts a host's HTTP/2 connections at its own end.
+    /// Disrupts the local end of a host's HTTP/2 connections.
     Http2 {
         /// The node or client whose connections are affected.
         party: Party,
@@ -163,7 +166,7 @@ pub enum Effect {
     },
     /// Arms a failpoint.
     Arm {
-        /// The node on which to arm it.
+        /// The node on which to arm the failpoint.
         node: NodeId,
         /// The failpoint and its action.
         armed: ArmedFailpoint,
@@ -177,12 +180,12 @@ pub enum Effect {
     },
     /// Multiplies the clients' request rate.
     Load {
-        /// The factor. 0 pauses the load.
+        /// The factor by which the request rate is multiplied. 0 pauses the load.
         times: u32,
     },
     /// Undoes a [`Load`](Effect::Load).
     RestoreLoad {
-        /// The factor to undo.
+        /// The request rate multiplier to undo.
         times: u32,
     },
     /// Degrades a node's disk. The changes of overlapping faults combine.
@@ -213,7 +216,8 @@ pub enum Effect {
     },
     /// Starts a new node and requests its addition to the cluster.
     Grow,
-    /// Requests a node's removal from the cluster. Its process exits when it learns of the removal.
+    /// Requests a node's removal from the cluster. The node's process exits when it learns of the
+    /// removal.
     Shrink {
         /// The node to remove.
         node: NodeId,

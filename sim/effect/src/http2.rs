@@ -2,7 +2,7 @@
 
 use std::{fmt, time::Duration};
 
-/// A change that a host makes to its own end of its HTTP/2 connections.
+/// A change that a host makes to the local end of its HTTP/2 connections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Http2Change {
     /// Sends GOAWAY on incoming connections, so that they accept no new calls.
@@ -24,7 +24,7 @@ pub enum Http2Change {
     /// Cancels the host's outgoing calls with RST_STREAM.
     Cancel,
     /// Stops reading responses, so that the peer can send only until the flow-control window is
-    /// full. Overlapping stops are counted.
+    /// full. Reading resumes when each stop has been undone by a [`ReadOn`](Http2Change::ReadOn).
     StopReading,
     /// Undoes one [`StopReading`](Http2Change::StopReading).
     ReadOn,

@@ -6,7 +6,7 @@ use std::fmt;
 /// A degradation of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkChange {
-    /// Adds one-way latency, drawn for each segment.
+    /// Adds one-way latency, drawn at random for each TCP segment.
     Delay(Span),
     /// Drops each segment with this probability, which causes a retransmission delay.
     Loss(Probability),
@@ -15,10 +15,10 @@ pub enum LinkChange {
     /// Delays each connection by its own random amount, so that data on different connections
     /// arrives out of order.
     Reorder(Span),
-    /// Flips a bit in a segment's first byte with this probability. That byte is part of an HTTP/2
+    /// With this probability, flips a bit in a TCP segment's first byte, which is part of an HTTP/2
     /// frame's length.
     Corrupt(Probability),
-    /// Sends a request a second time with this probability, over another connection.
+    /// With this probability, sends a request a second time over another connection.
     Duplicate(Probability),
 }
 

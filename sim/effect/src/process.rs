@@ -73,9 +73,9 @@ pub struct ArmedFailpoint {
     pub point: String,
     /// The failure to inject.
     pub strike: FailpointAction,
-    /// The number of hits to ignore first.
+    /// The number of times that the node passes the failpoint before the failure is first injected.
     pub skip: u32,
-    /// The number of hits on which to inject the failure.
+    /// The number of times to inject the failure.
     pub times: u32,
     /// The delay before a process that died at the failpoint restarts.
     pub restart_after: Option<Duration>,

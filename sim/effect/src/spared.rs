@@ -9,7 +9,7 @@ use std::fmt;
 pub enum Exemption {
     /// The link between these two hosts, in both directions.
     Link(Party, Party),
-    /// The process, clocks and disk of a node or client, but not its links.
+    /// A node or client whose process, clocks and disk are exempt. Its links are not exempt.
     Party(Party),
 }
 
@@ -23,8 +23,8 @@ impl fmt::Display for Exemption {
 }
 
 impl Effect {
-    /// Returns the node or client that the effect applies to, or `None` for effects on links, the
-    /// load or a new node.
+    /// Returns the node or client that the effect applies to, or `None` if the effect changes
+    /// links, changes the load or adds a node.
     pub fn party(&self) -> Option<Party> {
         match self {
             Effect::Cut(_)
@@ -58,7 +58,8 @@ impl Effect {
         }
     }
 
-    /// Removes the part of the effect that hits `spared`. Returns `None` if nothing remains.
+    /// Returns the effect without the part that applies to the exempt host or link, or `None` if
+    /// nothing remains.
     pub fn sparing(mut self, spared: Exemption) -> Option<Effect> {
         let party = self.party();
         match (&mut self, spared) {

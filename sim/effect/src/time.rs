@@ -3,13 +3,13 @@
 use squall_history::SeededStream;
 use std::time::Duration;
 
-/// Parses a duration such as `250ms`, `1.5 s` or `1m30s`, exactly.
-/// [`squall_input::units::duration`] does the same, and explains errors.
+/// Parses a duration such as `250ms`, `1.5 s` or `1m30s`, without floating-point error. Use
+/// [`squall_input::units::duration`] to get an error message for invalid text.
 pub fn parse_duration(text: &str) -> Option<Duration> {
     squall_input::units::duration(text).ok()
 }
 
-/// Writes a duration in the largest unit that leaves it exact, with up to three decimals.
+/// Formats a duration in the largest unit that represents it exactly with up to three decimals.
 pub fn format_duration(d: Duration) -> String {
     let nanos = d.as_nanos();
     for (unit, scale) in [("s", 1_000_000_000u128), ("ms", 1_000_000), ("us", 1_000)] {

@@ -4,7 +4,7 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Binary {
-    /// Jepsen's `test.jepsen`.
+    /// The binary format of Jepsen's `test.jepsen` file.
     Jepsen,
     /// Fressian, the format of older Jepsen versions' `test.fressian`.
     Fressian,
@@ -12,15 +12,16 @@ pub enum Binary {
     Zip,
     /// A tar archive.
     Tar,
-    /// Zstandard.
+    /// Data compressed with Zstandard.
     Zstd,
-    /// xz.
+    /// Data compressed with xz.
     Xz,
-    /// bzip2.
+    /// Data compressed with bzip2.
     Bzip2,
-    /// LZ4 frames.
+    /// Data compressed in the LZ4 frame format.
     Lz4,
-    /// Any other data that starts with NUL bytes among bytes that are not UTF-8.
+    /// An unrecognized binary format: the first 1024 bytes contain both a NUL byte and invalid
+    /// UTF-8.
     Other,
 }
 
@@ -49,7 +50,7 @@ impl Binary {
         })
     }
 
-    /// Returns the format's name, with an article where it needs one.
+    /// Returns the format's name for use in a sentence, including "a" or "an" if needed.
     pub fn name(self) -> &'static str {
         match self {
             Binary::Jepsen => "Jepsen's binary test.jepsen format (Fressian)",

@@ -17,9 +17,8 @@ const SAMPLE: usize = 1024;
 pub struct LossyText {
     /// The text, without a byte order mark. Line ends are unchanged.
     pub text: String,
-    /// Whether any invalid bytes were replaced with U+FFFD. Different bytes get the same
-    /// replacement, so if this is true, the caller must reject every value that contains U+FFFD
-    /// before comparing it.
+    /// Whether any invalid bytes were replaced with U+FFFD. If so, the caller must not compare
+    /// values that contain U+FFFD, because different original bytes would compare as equal.
     pub replaced: bool,
 }
 
@@ -100,7 +99,7 @@ fn gunzip(compressed: Vec<u8>, limit: u64) -> Result<Vec<u8>, Error> {
     Ok(bytes)
 }
 
-/// UTF-16 or UTF-32.
+/// A wide text encoding: UTF-16 or UTF-32.
 #[derive(Clone, Copy)]
 struct Wide {
     /// The bytes per code unit: 2 or 4.
@@ -109,8 +108,8 @@ struct Wide {
 }
 
 impl Wide {
-    /// Detects the encoding by its byte order mark, or else by a sample that is mostly ASCII and
-    /// has no NUL character.
+    /// Detects UTF-16 or UTF-32 from the byte order mark. Without a mark, picks the encoding in
+    /// which the leading bytes decode to no NUL and to more than one quarter ASCII.
     fn detect(bytes: &[u8]) -> Option<Wide> {
         // UTF-32 comes first, because its little-endian mark starts with that of UTF-16.
         let all = [(4, false), (4, true), (2, false), (2, true)]

@@ -34,9 +34,9 @@ pub enum Error {
     InvalidUtf8 {
         /// The first invalid byte.
         byte: u8,
-        /// Its line, counted from 1.
+        /// The invalid byte's line, counted from 1.
         line: usize,
-        /// Its column in characters, counted from 1.
+        /// The invalid byte's column in characters, counted from 1.
         column: usize,
     },
     /// The input starts as UTF-16 or UTF-32, but has an invalid or incomplete character.
@@ -44,9 +44,9 @@ pub enum Error {
     InvalidWide {
         /// `UTF-16` or `UTF-32`.
         encoding: &'static str,
-        /// The character's line, counted from 1.
+        /// The invalid character's line, counted from 1.
         line: usize,
-        /// Its column in characters, counted from 1.
+        /// The invalid character's column, counted in characters from 1.
         column: usize,
     },
 }

@@ -1,4 +1,4 @@
-//! Lines that end in LF, CRLF or CR.
+//! Splits and normalizes text whose lines end in LF, CRLF or CR.
 
 use std::borrow::Cow;
 
@@ -20,8 +20,8 @@ pub fn lines(text: &str) -> impl Iterator<Item = &str> + Clone {
     })
 }
 
-/// Returns the line and the column in characters, both counted from 1, of a byte offset. An offset
-/// beyond the text means its end.
+/// Converts a byte offset to a line and a column in characters, both counted from 1. An offset
+/// beyond the text is treated as the end of the text.
 pub fn position(text: &str, offset: usize) -> (usize, usize) {
     let (bytes, offset) = (text.as_bytes(), offset.min(text.len()));
     let ends = memchr::memchr2_iter(b'\n', b'\r', &bytes[..offset])

@@ -2,7 +2,7 @@
 
 use std::{borrow::Cow, fmt::Write};
 
-/// The most characters of the input that an excerpt shows.
+/// The maximum number of input characters that an excerpt shows.
 const EXCERPT_CHARS: usize = 100;
 
 /// Returns whether a character could break a line, control a terminal, reorder the text around it,
@@ -14,7 +14,7 @@ pub fn needs_escape(c: char) -> bool {
 }
 
 /// Replaces each character that [needs an escape](needs_escape) with `\n`, `\r`, `\t` or `\uXXXX`.
-/// Other text is not copied.
+/// Returns the text without copying it if there is no such character.
 pub fn escape(text: &str) -> Cow<'_, str> {
     if !text.contains(needs_escape) {
         return Cow::Borrowed(text);

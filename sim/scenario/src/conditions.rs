@@ -12,22 +12,23 @@ use crate::{
 use squall_history::{SeededStream, stream};
 use std::time::Duration;
 
-/// The time for which the load runs after an idle period, and before a long fault so that the fault
-/// finds a leader.
+/// The time for which the load runs without faults after an idle period, and also before a long
+/// fault so that the cluster has a leader when that fault starts.
 const RECOVERY: Duration = Duration::from_secs(2);
 
-/// The time by which a long fault outlasts `quorum_writes.within`, so that clients can try every
-/// node after the bound.
+/// The time by which a long fault outlasts `quorum_writes.within`, so that clients can still try
+/// every node after that deadline.
 const OVERTIME: Duration = Duration::from_secs(5);
 
-/// Returns the condition's random stream if the scenario lists the condition and this seed selects
-/// it. One seed in `odds` does.
+/// Returns the condition's random stream if the scenario lists the condition and this seed enables
+/// it. On average, one seed in `odds` enables it.
 fn select(plan: &Scenario, condition: Condition, seed: u64, odds: u64) -> Option<SeededStream> {
     let mut rng = stream(seed, &format!("swarm condition {}", condition.name()));
     (plan.conditions.contains(&condition) && rng.below(odds) == 0).then_some(rng)
 }
 
-/// Gives some seeds wide-area links, with the timeouts that an operator would use for them.
+/// Applies the `wan` condition if this seed enables it: sets wide-area latencies, and the timeouts
+/// that an operator would use with them.
 pub(crate) fn draw_wan(plan: &mut Scenario, seed: u64) {
     let Some(mut rng) = select(plan, Condition::Wan, seed, 3) else {
         return;

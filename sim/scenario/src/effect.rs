@@ -1,4 +1,4 @@
-//! The state of the run that faults compile against, and the effects that they compile to.
+//! The run state that is needed to compile a fault, and the effects that faults compile to.
 
 pub use squall_effect::{
     Admin, ArmedFailpoint, ClockChange, Damage, DiskAccess, DiskChange, Effect, Errno,
@@ -16,16 +16,16 @@ pub struct ClusterView {
     pub clients: Vec<ClientId>,
     /// The node that most recently became leader, if it is still running.
     pub leader: Option<NodeId>,
-    /// The node or client that the triggering `when` event concerns.
+    /// The node or client that is the subject of the `when` event that triggered the fault.
     pub subject: Option<Party>,
-    /// The client that last acquired the system's exclusive resource, unless it has knowingly
-    /// released it.
+    /// The client that last acquired the system's exclusive resource, such as a lock. It is `None`
+    /// if that client knows that it has released the resource.
     pub holder: Option<ClientId>,
     /// The most recent targets of each fault that has an `as` name, by that name.
     pub bound: BTreeMap<String, Vec<Party>>,
 }
 
-/// The size of a run, from which random targets are drawn.
+/// The numbers of nodes and clients in a run, which planning needs to draw random targets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RunSize {
     /// The number of nodes.

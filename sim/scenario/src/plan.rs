@@ -285,8 +285,9 @@ struct Occurrence {
     fault: Box<dyn PlannedAction>,
 }
 
-/// Removes the faults that would destroy durable data on more than a minority of the nodes. The run
-/// applies the same rule to targets that only it can resolve, such as `leader`.
+/// Removes the faults that would destroy durable data on more than a minority of the nodes. Targets
+/// that are only known at run time, such as `leader`, are checked against the same rule during the
+/// run.
 fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<PlannedFault>) {
     if plan.allow_data_loss {
         return;
@@ -355,8 +356,8 @@ impl When {
     }
 }
 
-/// Clamps a time drawn from `span` to before `end`. A range may extend up to `end`, but no fault
-/// may start then.
+/// Clamps a start time drawn from `span` so that it is earlier than `end`. The span may include
+/// `end`, but no fault may start at `end`.
 fn before_end(span: Span, drawn: Duration, end: Duration) -> Duration {
     if drawn < end {
         drawn
@@ -365,7 +366,8 @@ fn before_end(span: Span, drawn: Duration, end: Duration) -> Duration {
     }
 }
 
-/// Appends the occurrences of one scheduled fault. Each draws from its own stream.
+/// Appends the planned occurrences of one scheduled fault. Each occurrence has its own random
+/// stream.
 fn schedule(
     into: &mut Vec<Occurrence>,
     fault: &ScheduledFault,
@@ -429,8 +431,8 @@ fn schedule(
     }
 }
 
-/// Appends up to `repeat` occurrences between `from` and `until`. `make` plans each one, given its
-/// ordinal.
+/// Appends up to `repeat` occurrences of a fault between `from` and `until`. `make` plans one
+/// occurrence, given its sequence number.
 fn schedule_repeatedly(
     into: &mut Vec<Occurrence>,
     (id, bind): (Option<&str>, Option<&str>),
@@ -541,8 +543,8 @@ fn draw_tail(into: &mut Vec<Occurrence>, plan: &mut Scenario, seed: u64, size: R
     }
 }
 
-/// Makes ids unique, and gives each fault without an id one that consists of its kind and an
-/// ordinal.
+/// Makes the faults' ids unique. A fault without an id gets one made of its kind and a sequence
+/// number.
 fn assign_ids(drawn: Vec<Occurrence>) -> Vec<PlannedFault> {
     let taken: BTreeSet<String> = drawn.iter().filter_map(|f| f.id.clone()).collect();
     let mut counts: BTreeMap<&'static str, u32> = BTreeMap::new();

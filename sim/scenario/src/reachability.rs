@@ -205,8 +205,8 @@ pub(crate) fn faults_are_reachable(scenario: &Scenario) -> bool {
 
 /// Reports events that cannot occur, and faults that cannot match or affect anything.
 ///
-/// `swarm`, `sometimes` and `places` are the source locations of the swarm, the `sometimes` events
-/// and the faults.
+/// The parameters are source locations: `swarm` of the swarm, `sometimes` of each `sometimes`
+/// event, and `places` of each fault.
 pub(crate) fn check_reachability(
     d: &mut Decoder,
     scenario: &Scenario,
@@ -218,7 +218,7 @@ pub(crate) fn check_reachability(
     let mut report = |place: &SourceLocation, what: String, reason: &str| {
         d.mistakes.push(
             Diagnostic::new(*place, format!("{what}: {reason}"))
-                .help("remove it, or add what it needs"),
+                .help("remove this entry, or add the missing fault, workload or setting"),
         );
     };
     // A plan inherits `sometimes` from its scenario, where it applies to all seeds together. One
@@ -299,8 +299,8 @@ pub(crate) fn check_reachability(
         if swarm.vary.0.contains(&Vary::Timeouts) && !gives.tuning && !gives.durable {
             report(
                 &place,
-                "`vary: [timeouts]` varies nothing here".to_string(),
-                "this system supports none of those settings",
+                "`vary: [timeouts]` has no effect here".to_string(),
+                "this system has no configurable timeouts and does not use its disk",
             );
         }
     }
@@ -483,7 +483,7 @@ mod tests {
         let swarm = "swarm: { families: [network], vary: [timeouts] }\n";
         assert!(
             parse_error("nodes: 3", swarm, Capabilities::NOTHING)
-                .is_some_and(|reason| reason.contains("varies nothing here"))
+                .is_some_and(|reason| reason.contains("`vary: [timeouts]` has no effect here"))
         );
         assert_eq!(
             parse_error(

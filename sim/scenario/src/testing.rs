@@ -55,7 +55,7 @@ arguments! {
         write: bool = true,
         /// the clients' pacing
         @flat pace: Pacing,
-        /// the seed that generates the operations; planning fills it in
+        /// the seed that generates the operations. If omitted, planning draws one
         seed: Seed,
     }
 }
@@ -156,7 +156,7 @@ static LINES: ScriptSyntax = ScriptSyntax {
     },
 };
 
-/// A custom event that makes a client the holder.
+/// A custom event after which a client counts as the holder of the exclusive resource.
 const KEPT: Event = Event::custom(&EventKind {
     name: "note-kept",
     subject: Some(EventSubject::Client),

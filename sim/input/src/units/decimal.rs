@@ -6,12 +6,12 @@ use super::error::UnitError;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Decimal {
     numerator: u128,
-    /// The smallest power of ten that makes the numerator whole.
+    /// A power of ten: the smallest one for which the numerator is an integer.
     denominator: u128,
 }
 
-/// Together with the largest unit, this many digits still fit into 128 bits after the decimal point
-/// is moved.
+/// The maximum number of digits in a number, and the maximum power of ten. It keeps the arithmetic
+/// with the largest unit within 128 bits.
 const DIGITS_MAX: usize = 30;
 
 impl Decimal {
@@ -40,7 +40,7 @@ impl Decimal {
             .starts_with(is_digit)
         {
             return Err(UnitError::new(
-                "write decimals with one point and thousands with no separator or `_`, as \
+                "use one `.` as the decimal point, and only `_` to separate thousands, as \
                  in `1.5` or `1_500`",
             ));
         }

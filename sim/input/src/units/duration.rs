@@ -6,7 +6,7 @@ use std::time::Duration;
 const MILLISECOND: u64 = 1_000_000;
 const SECOND: u64 = 1_000 * MILLISECOND;
 
-/// Each unit's nanoseconds and lower-case spellings.
+/// The time units: each one's length in nanoseconds, and its lower-case spellings.
 const UNITS: &[(u64, &[&str])] = &[
     (
         1,
@@ -184,8 +184,8 @@ fn nanos(text: &str, bare: Option<u64>) -> Result<u128, UnitError> {
         let unit = unit(name)?;
         if unit >= previous || (!rest.is_empty() && number.whole().is_none()) {
             return Err(UnitError::new(
-                "write each unit once, the largest first, with decimals only in the last, \
-                 as in `1m30.5s`",
+                "write each unit once, from largest to smallest; only the last number may have \
+                 decimals, as in `1m30.5s`",
             ));
         }
         (sum, previous) = (sum.saturating_add(number.times(unit)), unit);

@@ -14,7 +14,8 @@ use std::time::Duration;
 arguments! {
     /// Requests that the leader transfer its leadership to another node.
     pub(crate) struct TransferLeader => PlannedTransferLeader, "a leadership transfer" {
-        /// the new leader. If the target has several nodes, the first that is not the leader
+        /// the new leader. If this matches several nodes, the first one that is not the current
+        /// leader is used
         to: NodeTarget = NodeTarget(Target::OneFollower),
     }
 }
@@ -36,8 +37,8 @@ arguments! {
 }
 
 arguments! {
-    /// Requests that nodes defragment: each rewrites its store and drops the log entries that the
-    /// store covers.
+    /// Requests that nodes defragment their stores. Each node rewrites its store and drops the log
+    /// entries that are already applied to it.
     pub(crate) struct Defragment => PlannedDefragment, "a defragmentation" {
         /// the nodes to defragment
         target: NodeTarget,

@@ -69,7 +69,7 @@ arguments! {
     pub(crate) struct Drift => PlannedDrift, "a clock fault" {
         /// the nodes or clients whose clocks are affected
         target: Target,
-        /// the rate error, from -10% (slow) to 10% (fast)
+        /// the error in the clock's rate, from -10% (slow) to 10% (fast)
         rate: RateError,
         /// the duration of the fault
         duration ["for"]: Span,
@@ -101,11 +101,11 @@ arguments! {
     }
 }
 
-/// The largest allowed rate error. Real oscillators are far more accurate, so a system may rely on
-/// this bound.
+/// The maximum clock rate error, in parts per million. Real oscillators are far more accurate, so a
+/// system may rely on this bound.
 const DRIFT_MAX_PPM: i64 = 100_000;
 
-/// The duration of a clock fault in a swarm.
+/// The range of durations of the clock faults that a swarm generates.
 const SWARM_DURATION: Span = Span::millis(500, 5_000);
 
 fn target(rng: &mut SeededStream) -> Target {

@@ -26,8 +26,8 @@ arguments! {
 }
 
 arguments! {
-    /// Cuts the power, and tears every sector that was not synced: only its beginning has the new
-    /// data.
+    /// Cuts the power, and tears every sector that was not synced, so that only the start of the
+    /// sector has the new data.
     pub(crate) struct TornWrite => PlannedTornWrite, "a disk fault" {
         /// the nodes that lose power
         target: NodeTarget,
@@ -45,8 +45,8 @@ arguments! {
         files: Option<PathPrefix>,
         /// the number of bits to flip
         bits: Number<1, 1_000_000> = Number(1),
-        /// cuts the power first, and restarts the nodes after this delay. If omitted, they keep
-        /// running and find the damage at their next restart
+        /// if given, the nodes lose power before the damage and restart after this delay. If
+        /// omitted, they keep running and find the damage at their next restart
         restart_after: Option<Span>,
     }
 }
@@ -60,8 +60,8 @@ arguments! {
         files: Option<PathPrefix>,
         /// the maximum amount to remove. The actual amount is drawn when the fault fires
         bytes: Bytes = DEFAULT_TRUNCATION,
-        /// cuts the power first, and restarts the nodes after this delay. If omitted, they keep
-        /// running and find the damage at their next restart
+        /// if given, the nodes lose power before the damage and restart after this delay. If
+        /// omitted, they keep running and find the damage at their next restart
         restart_after: Option<Span>,
     }
 }
@@ -80,7 +80,7 @@ arguments! {
 /// The default for the `bytes` argument of `truncate`.
 const DEFAULT_TRUNCATION: Bytes = Bytes(4 << 10);
 
-/// The restart delay in a swarm.
+/// The range of restart delays in the faults that a swarm generates.
 const RESTART_AFTER: Option<Span> = Some(Span::millis(0, 2_000));
 
 /// The targets that a swarm picks from for a power loss.
@@ -181,8 +181,8 @@ impl Kind for Wipe {
     }
 }
 
-/// Applies the effects of `now` to each target immediately, and restarts it after `restart_after`,
-/// if given.
+/// Returns, for each target node, the immediate effects that `now` returns, followed by a restart
+/// after `restart_after` if that is given.
 fn apply_then_restart(
     target: &PlannedTarget,
     view: &ClusterView,

@@ -24,7 +24,7 @@ arguments! {
         target: Target,
         /// the extra one-way latency
         by: SampledSpan,
-        /// the target's links to affect
+        /// the selection of the target's links that are affected
         @flat reach: LinkSelector,
         /// the duration of the fault
         duration ["for"]: Span,
@@ -40,7 +40,7 @@ arguments! {
         target: Target,
         /// the probability that a segment is lost; at most 90%
         rate: Probability,
-        /// the target's links to affect
+        /// the selection of the target's links that are affected
         @flat reach: LinkSelector,
         /// the duration of the fault
         duration ["for"]: Span,
@@ -63,7 +63,7 @@ arguments! {
         target: Target,
         /// the bandwidth of each link
         limit: ByteRate,
-        /// the target's links to affect
+        /// the selection of the target's links that are affected
         @flat reach: LinkSelector,
         /// the duration of the fault
         duration ["for"]: Span,
@@ -79,7 +79,7 @@ arguments! {
         target: Target,
         /// the delay, drawn for each connection
         by: SampledSpan,
-        /// the target's links to affect
+        /// the selection of the target's links that are affected
         @flat reach: LinkSelector,
         /// the duration of the fault
         duration ["for"]: Span,
@@ -88,14 +88,14 @@ arguments! {
 }
 
 arguments! {
-    /// Flips a bit in the first byte of segments, which holds part of an HTTP/2 frame's length.
-    /// Connections must fail cleanly.
+    /// Flips a bit in the first byte of TCP segments, which holds part of an HTTP/2 frame's length.
+    /// This tests that corrupted connections fail cleanly.
     pub(crate) struct Corrupt => PlannedCorrupt, "a corruption" {
         /// the nodes or clients whose links are affected
         target: Target,
         /// the probability that a segment is corrupted
         rate: Probability,
-        /// the target's links to affect
+        /// the selection of the target's links that are affected
         @flat reach: LinkSelector,
         /// the duration of the fault
         duration ["for"]: Span,
@@ -129,7 +129,7 @@ fn check_peer_links(args: &Duplicate, check: &mut Check<'_>) {
     }
 }
 
-/// The duration of a link fault in a swarm.
+/// The range of durations of the link faults that a swarm generates.
 const SWARM_DURATION: Span = Span::millis(300, 5_000);
 
 impl Kind for Delay {

@@ -47,13 +47,13 @@ arguments! {
         target: NodeTarget,
         /// the operations that fail
         fails as "operations": Set<DiskAccess> = Set(vec![DiskAccess::Sync]),
-        /// the error that they return
+        /// the error that a failed operation returns
         errno: Errno = Errno::Eio,
         /// the probability that an operation fails
         rate: Probability = Probability::ALWAYS,
         /// the duration of the fault
         duration ["for"]: Span,
-        /// restarts nodes that have exited, this long after the fault ends
+        /// the delay from the end of the fault until nodes that have exited are restarted
         restart_after: Option<Span>,
     }
     check check_io_error
@@ -68,8 +68,8 @@ fn check_io_error(args: &IoError, check: &mut Check<'_>) {
 }
 
 arguments! {
-    /// Makes syncs write a few sectors away from the intended place. The page cache hides the
-    /// damage until a power loss.
+    /// Makes syncs write their data a few sectors away from the correct offset. The page cache
+    /// hides the damage until a power loss.
     pub(crate) struct Misdirect => PlannedMisdirect, "a disk fault" {
         /// the nodes whose disks are affected
         target: NodeTarget,
@@ -77,15 +77,15 @@ arguments! {
         rate: Probability,
         /// the duration of the fault
         duration ["for"]: Span,
-        /// cuts the power when the fault ends, and restarts the nodes after this delay
+        /// if given, the nodes lose power when the fault ends and restart after this delay
         restart_after: Option<Span>,
     }
 }
 
-/// The duration of a disk fault in a swarm.
+/// The range of durations of the disk faults that a swarm generates.
 const SWARM_DURATION: Span = Span::millis(500, 5_000);
 
-/// The restart delay in a swarm.
+/// The range of restart delays in the faults that a swarm generates.
 const RESTART_AFTER: Option<Span> = Some(Span::millis(0, 2_000));
 
 fn target(rng: &mut SeededStream, targets: &[Target]) -> NodeTarget {
@@ -187,7 +187,7 @@ impl Kind for Misdirect {
 }
 
 /// Returns the effects that apply `change` to each target's disk and undo it after `duration`.
-/// `after` returns further effects for a node, timed from that end.
+/// `after` returns further effects for a node, with delays that count from the end of `duration`.
 fn degrade(
     target: &PlannedTarget,
     view: &ClusterView,

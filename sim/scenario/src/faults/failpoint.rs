@@ -78,7 +78,7 @@ arguments! {
     pub(crate) struct FailpointFault => PlannedFailpointFault, "a failpoint" {
         /// the failpoint to arm
         point: Point,
-        /// the nodes on which to arm it
+        /// the nodes on which to arm the failpoint
         target: NodeTarget,
         /// the failure to inject
         action: Action,
@@ -86,9 +86,10 @@ arguments! {
         by: Option<Span>,
         /// the error that `action: error` returns. If omitted, EIO
         errno: Option<Errno>,
-        /// the number of hits to ignore first
+        /// the number of times that a node passes the failpoint before the failure is first
+        /// injected
         skip: Number<0, 1_000_000> = Number(0),
-        /// the number of hits on which to inject the failure
+        /// the number of times to inject the failure
         times: Number<1, 1_000_000> = Number(1),
         /// the time for which the failpoint stays armed
         duration ["for"]: Span,

@@ -21,10 +21,11 @@ pub trait Fault: Debug + Send + Sync {
     /// fires.
     fn plan(&self, rng: &PlanRng) -> Box<dyn PlannedAction>;
 
-    /// Returns the planned form, or `None` if the fault contains a random choice.
+    /// Returns the fault in the form that a plan holds, or `None` if it still contains a random
+    /// choice.
     fn planned(&self) -> Option<Box<dyn PlannedAction>>;
 
-    /// Calls `visit` with each part that the shrinker may change.
+    /// Calls `visit` with each part of the fault's arguments that the shrinker may change.
     fn parts(&mut self, visit: &mut Visit<'_>);
 
     /// Returns copies of the fault, each with one argument reset to its default.
@@ -36,7 +37,7 @@ pub trait Fault: Debug + Send + Sync {
     /// Returns whether the arguments are consistent with each other.
     fn is_sound(&self) -> bool;
 
-    /// Returns the smallest cluster size at which the fault has a target.
+    /// Returns the minimum number of nodes that the cluster needs for this fault and its targets.
     fn least_nodes(&self) -> u32;
 
     /// Returns whether the fault can target clients as well as nodes.
@@ -151,8 +152,8 @@ pub trait PlannedAction: Debug + Send + Sync {
     /// Returns the family of the fault's kind.
     fn family(&self) -> Family;
 
-    /// Returns the fault's effects, each with its delay from the fault's start. Returns none if no
-    /// target matches.
+    /// Returns the fault's effects, each with its delay from the fault's start. The list is empty
+    /// if no target matches.
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)>;
 
     /// Returns the longest time that the fault can last.
@@ -167,14 +168,14 @@ pub trait PlannedAction: Debug + Send + Sync {
     /// Returns the fault's primary target, if it has one.
     fn target(&self) -> Option<PlannedTarget>;
 
-    /// Converts the fault back into its written form.
+    /// Converts the planned fault back into the form that a scenario holds.
     fn written(&self) -> Box<dyn Fault>;
 
     /// Returns a boxed clone.
     fn boxed(&self) -> Box<dyn PlannedAction>;
 }
 
-/// The planned arguments of a kind.
+/// The planned arguments of a fault of kind `K`.
 struct Planned<K: Kind>(K::Planned);
 
 impl<K: Kind> Debug for Planned<K> {

@@ -23,7 +23,7 @@ arguments! {
         down: Duration,
         /// the time between outages
         up: Duration,
-        /// the target's links to affect
+        /// the selection of the target's links that are affected
         @flat reach: LinkSelector,
         /// the duration of the fault
         duration ["for"]: Span,

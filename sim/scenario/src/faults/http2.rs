@@ -30,8 +30,8 @@ arguments! {
     pub(crate) struct LimitStreams => PlannedLimitStreams, "a stream limit" {
         /// the nodes that set the limit
         target: NodeTarget,
-        /// the maximum number of concurrent calls. Existing connections are drained, so that it
-        /// applies to their replacements
+        /// the maximum number of concurrent calls on a connection. Existing connections are
+        /// drained, so that callers reconnect and receive the limit
         streams: Number<1, 1_000>,
         /// the duration of the fault
         duration ["for"]: Span,
@@ -39,7 +39,7 @@ arguments! {
 }
 
 arguments! {
-    /// Cancels every call in flight with RST_STREAM, which leaves its outcome unknown.
+    /// Cancels every call in flight with RST_STREAM, which leaves each call's outcome unknown.
     pub(crate) struct Cancel => PlannedCancel, "a cancellation" {
         /// the clients or nodes whose outgoing calls are cancelled
         target: Target,
@@ -57,7 +57,7 @@ arguments! {
     }
 }
 
-/// Draws a target that makes calls, which is more often clients than nodes.
+/// Draws the target of a fault that affects outgoing calls. It picks clients more often than nodes.
 fn callers(rng: &mut SeededStream) -> Target {
     rng.pick(&[
         Target::Clients,

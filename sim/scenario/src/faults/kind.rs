@@ -73,7 +73,7 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
     const NAME: &'static str;
     /// The kind's family.
     const FAMILY: Family;
-    /// An example, in YAML.
+    /// An example of the fault, in YAML.
     const EXAMPLE: &'static str;
     /// Whether the fault can target clients as well as nodes.
     const TAKES_CLIENTS: bool = false;
@@ -99,10 +99,10 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
     }
 }
 
-/// The behaviour of a planned fault. It is implemented by the struct of the planned arguments.
+/// The behaviour of a planned fault. Implement it for the struct of the fault's planned arguments.
 pub(crate) trait PlannedEffects {
-    /// Returns the fault's effects, each with its delay from the fault's start. Returns none if no
-    /// target matches.
+    /// Returns the fault's effects, each with its delay from the fault's start. The list is empty
+    /// if no target matches.
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)>;
 
     /// Returns the longest time that the fault can last.

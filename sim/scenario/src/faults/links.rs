@@ -28,7 +28,7 @@ words! {
         Peers = "peers",
         /// Links between nodes and clients.
         Clients = "clients",
-        /// Both kinds.
+        /// Both links between nodes and links between nodes and clients.
         All = "all",
     }
 }
@@ -55,12 +55,12 @@ arguments! {
     }
 }
 
-/// Rejects `links` if the target consists only of clients.
+/// Reports an error if the `links` key is given although the target consists only of clients.
 pub(super) fn check(target: &Target, check: &mut Check<'_>) {
     if check.is_given("links") && target.is_only_clients() {
         check.error(
             "links",
-            "`links` has no effect: clients have links only to nodes",
+            "`links` has no effect on a target of only clients: all their links lead to nodes",
         );
     }
 }
@@ -106,7 +106,8 @@ pub(super) fn draw_peer_links(rng: &mut SeededStream) -> (Target, LinkSelector) 
 }
 
 impl LinkSelector {
-    /// Returns the directed links that are selected in the current state of the cluster.
+    /// Returns the directed links of `target` that this selector matches in the current state of
+    /// the cluster.
     pub(super) fn pairs(&self, target: &PlannedTarget, view: &ClusterView) -> Vec<Link> {
         let inside: BTreeSet<Party> = target.resolve(view).into_iter().collect();
         let mut pairs = BTreeSet::new();

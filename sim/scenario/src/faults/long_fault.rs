@@ -68,8 +68,8 @@ pub(crate) fn draw(
     }
 }
 
-/// Returns a partition in which the leader reaches only one follower, and the only connected quorum
-/// of followers needs that follower.
+/// Returns a partition in which the leader can reach only one follower. The followers can form a
+/// connected quorum only if it includes that follower.
 fn leader_behind_a_bridge(nodes: u32) -> Shape {
     let follower = |number| Target::Chosen(PlannedTarget::Follower(number));
     let majority = nodes / 2 + 1;

@@ -23,7 +23,7 @@ arguments! {
     /// Cuts the links between sets of nodes. Segments are dropped silently and retransmitted, so
     /// they may arrive late, after the partition ends.
     pub(crate) struct Partition => PlannedPartition, "a partition" {
-        /// the links to cut
+        /// the shape of the partition, which determines the links to cut
         @flat shape: Shape,
         /// the traffic to cut: in both directions, only to the first side, or only from it
         direction: Direction = Direction::Both,
@@ -55,7 +55,7 @@ fn check(args: &Partition, check: &mut Check<'_>) {
     if names_links && (check.is_given("links") || args.links != Links::Peers) {
         check.error(
             "links",
-            "`links` has no effect: this shape determines its own links",
+            "`links` has no effect: this partition shape already specifies the links to cut",
         );
     }
 }
@@ -149,7 +149,8 @@ impl Kind for Partition {
 }
 
 impl PlannedPartition {
-    /// Returns the groups of nodes. If there is only one, all other nodes form the second side.
+    /// Returns the groups of nodes that the partition separates. If the shape has only one group,
+    /// all other nodes form the second side.
     fn sides(&self, view: &ClusterView) -> Vec<BTreeSet<NodeId>> {
         let groups: Vec<BTreeSet<NodeId>> = match &self.shape {
             PlannedShape::Isolate(target) => vec![target.nodes(view).into_iter().collect()],

@@ -19,7 +19,7 @@ pub struct FaultKind {
     pub name: &'static str,
     /// The kind's family.
     pub family: Family,
-    /// An example, in YAML.
+    /// An example of the fault, in YAML.
     pub example: &'static str,
     /// Whether the fault can cause a process to exit.
     pub(crate) ends_processes: bool,
@@ -45,7 +45,7 @@ impl FaultKind {
         }
     }
 
-    /// Returns a short description.
+    /// Returns a short description of the fault kind.
     pub fn about(&self) -> String {
         join_doc_lines(self.about)
     }
@@ -56,8 +56,8 @@ impl FaultKind {
     }
 }
 
-/// The keys under which kinds are nested. For example, `clock-jump` is written `clock: { jump: ...
-/// }`.
+/// The YAML keys that group several fault kinds. For example, `clock-jump` is written `clock: {
+/// jump: ... }`.
 pub const GROUPS: &[&str] = &["clock", "disk", "load"];
 
 impl FaultKind {

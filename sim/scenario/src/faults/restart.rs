@@ -11,8 +11,8 @@ use squall_history::SeededStream;
 use std::time::Duration;
 
 arguments! {
-    /// Kills nodes with SIGKILL and starts them again immediately. It also starts nodes that are
-    /// already down, unless another fault is due to.
+    /// Kills nodes with SIGKILL and starts them again immediately. It also starts a node that is
+    /// already down, unless another fault is scheduled to restart that node.
     pub(crate) struct Restart => PlannedRestart, "a restart" {
         /// the nodes to restart
         target: NodeTarget,

@@ -16,7 +16,7 @@ use std::time::Duration;
 arguments! {
     /// Restarts the nodes one at a time.
     pub(crate) struct RollingRestart => PlannedRollingRestart, "a rolling restart" {
-        /// the order of the restarts. A list restarts only the listed nodes
+        /// the order of the restarts. If it is a list of nodes, only those are restarted
         order: Order = Order::Ascending,
         /// the time for which each node is down
         down: Span = Span::millis(500, 500),
@@ -135,8 +135,8 @@ impl Kind for RollingRestart {
     }
 }
 
-/// The largest initial cluster size. It is assumed if the size is unknown, as when a saved plan is
-/// read.
+/// The maximum initial number of nodes. This size is assumed if the actual size is unknown, as when
+/// a saved plan is read.
 const NODES_MAX: u32 = 9;
 
 impl PlannedEffects for PlannedRollingRestart {

@@ -18,7 +18,8 @@ arguments! {
         key: Option<AnyKey>,
         /// the destination group, counted from 1. If omitted, a random other group
         to: Option<Number<1, 16>>,
-        /// the seed that picks an omitted shard or destination; planning fills it in
+        /// the seed for choosing the shard or destination if `key` or `to` is omitted. If the seed
+        /// is omitted, planning draws one
         seed: Seed,
     }
 }

@@ -1,7 +1,7 @@
 //! Macros that derive the parser, printer, planner, schema and documentation of scenario values.
 
-/// Implements the planning items of [`Value`](crate::language::Value) for a type that planning
-/// leaves unchanged.
+/// Implements `Planned`, `plan`, `planned` and `unplanned` of [`Value`](crate::language::Value) for
+/// a type that has no random choices for planning to resolve.
 #[macro_export]
 macro_rules! as_written {
     () => {

@@ -50,8 +50,8 @@ pub trait Value: Clone + Debug + PartialEq + Send + Sync + 'static {
     /// The form of the value after a seed has resolved its random choices.
     type Planned: Clone + Debug + PartialEq + Send + Sync + 'static;
 
-    /// Whether a key of this type appears in suggestions and the reference. It is false for keys
-    /// that only plans have.
+    /// Whether a key of this type appears in suggestions and the reference manual. It is false for
+    /// keys that appear only in plans.
     const OFFERED: bool = true;
 
     /// Returns the value to use if the key is omitted, or `None` if the key is required.
@@ -74,13 +74,15 @@ pub trait Value: Clone + Debug + PartialEq + Send + Sync + 'static {
     /// Resolves the value's random choices.
     fn plan(&self, rng: &PlanRng) -> Self::Planned;
 
-    /// Returns the planned form, or `None` if the value contains a random choice.
+    /// Returns the value in the form that a plan holds, or `None` if it still contains a random
+    /// choice.
     fn planned(&self) -> Option<Self::Planned>;
 
-    /// Converts a planned value back into its written form.
+    /// Converts a planned value back into the form that a scenario holds.
     fn unplanned(planned: &Self::Planned) -> Self;
 
-    /// Calls `visit` with each part that the shrinker may change, and the key that holds it.
+    /// Calls `visit` with each part of the value that the shrinker may change, and with the YAML
+    /// key of that part.
     fn parts(&mut self, _key: &'static str, _visit: &mut Visit<'_>) {}
 }
 
@@ -95,7 +97,7 @@ pub trait Arguments: Clone + Debug + PartialEq + Send + Sync + 'static {
     /// The lines of the mapping's description.
     const ABOUT: &'static [&'static str];
 
-    /// Takes the arguments' keys from `fields` and decodes their values.
+    /// Removes the arguments' keys from `fields` and decodes their values.
     fn take(decoder: &mut Decoder, fields: &mut Fields<'_>) -> Option<Self>;
 
     /// Writes the arguments that differ from their defaults into a mapping.
@@ -104,28 +106,29 @@ pub trait Arguments: Clone + Debug + PartialEq + Send + Sync + 'static {
     /// Appends a description of each argument, for the reference manual and the schema.
     fn describe(into: &mut Vec<Argument>);
 
-    /// Returns the keys that have two spellings.
+    /// Returns the renamed keys, each with its original and its standard spelling.
     fn aliases() -> Vec<Alias> {
         vec![]
     }
 
-    /// Resolves the random choices. Each argument has its own stream, so changing one never affects
-    /// another.
+    /// Resolves the arguments' random choices. Each argument has its own random stream, so changing
+    /// one argument never affects another.
     fn resolve(&self, rng: &PlanRng) -> Self::Planned;
 
-    /// Returns the planned form, or `None` if an argument contains a random choice.
+    /// Returns the arguments in the form that a plan holds, or `None` if one of them still contains
+    /// a random choice.
     fn fixed(&self) -> Option<Self::Planned>;
 
-    /// Converts planned arguments back into their written form.
+    /// Converts planned arguments back into the form that a scenario holds.
     fn unfix(planned: &Self::Planned) -> Self;
 
-    /// Calls `visit` with each part that the shrinker may change.
+    /// Calls `visit` with each part of the arguments that the shrinker may change.
     fn each(&mut self, visit: &mut Visit<'_>);
 
     /// Returns copies of the arguments, each with one argument reset to its default.
     fn leaner(&self) -> Vec<Self>;
 
-    /// Validates the arguments together, and reports errors to `check`.
+    /// Checks that the arguments are consistent with each other, and reports errors to `check`.
     fn check(&self, check: &mut Check<'_>);
 }
 
@@ -187,7 +190,8 @@ impl<A: Arguments> Value for A {
     }
 }
 
-/// Returns a hint for a single value that should be a mapping, as in `kill: leader`.
+/// Returns a hint for the error that a single value was given instead of a mapping, as in `kill:
+/// leader`.
 fn mapping_hint(arguments: &[Argument], found: &Node) -> String {
     let mut needed = arguments
         .iter()
@@ -209,7 +213,8 @@ fn mapping_hint(arguments: &[Argument], found: &Node) -> String {
     }
 }
 
-/// Returns the descriptions of a struct's arguments in order, under their standard keys.
+/// Returns the descriptions of a struct's arguments in order, using the standard spelling of each
+/// key.
 pub fn arguments_of<A: Arguments>() -> Vec<Argument> {
     let mut all = Vec::new();
     A::describe(&mut all);
@@ -222,8 +227,8 @@ pub fn arguments_of<A: Arguments>() -> Vec<Argument> {
     all
 }
 
-/// The context for validating decoded arguments together. It reports each error at the location of
-/// the argument concerned.
+/// The context for checking that decoded arguments are consistent with each other. It reports each
+/// error at the source location of the offending argument.
 pub struct Check<'c> {
     decoder: &'c mut Decoder,
     locations: Vec<(&'static str, SourceLocation)>,
@@ -257,7 +262,7 @@ impl<'c> Check<'c> {
             .expect("an error was just pushed")
     }
 
-    /// Returns whether the mapping has keys that have not been taken.
+    /// Returns whether the mapping has unknown keys, which no argument has consumed.
     pub fn has_unknown_keys(&self) -> bool {
         self.has_unknown_keys
     }
@@ -271,7 +276,7 @@ impl<'c> Check<'c> {
             .map(|service| service.gives)
     }
 
-    /// Returns whether the mapping has `key`, even with its default value.
+    /// Returns whether the mapping contains `key`, even if the value given equals the default.
     pub fn is_given(&self, key: &str) -> bool {
         self.locations.iter().any(|(name, _)| *name == key)
     }
@@ -303,7 +308,7 @@ pub fn is_consistent<A: Arguments>(arguments: &A) -> bool {
     decoder.mistakes.is_empty()
 }
 
-/// Takes and decodes one argument. Used by [`arguments!`].
+/// Removes one argument from `fields` and decodes it. Used by [`arguments!`].
 pub fn take<T: Value>(
     d: &mut Decoder,
     fields: &mut Fields<'_>,

@@ -18,11 +18,11 @@ pub enum Part<'a> {
     Time(&'a mut Duration),
     /// A duration or a range of durations.
     Span(&'a mut Span),
-    /// A number, followed by its minimum and maximum.
+    /// A number, with the minimum and the maximum that it may be set to.
     Number(&'a mut u64, u64, u64),
     /// A boolean.
     Flag(&'a mut bool),
 }
 
-/// A callback that receives each [`Part`] of a value, and the key that holds it.
+/// A callback that receives the YAML key and the [`Part`] for each part of a value.
 pub type Visit<'v> = dyn FnMut(&'static str, Part<'_>) + 'v;

@@ -14,12 +14,12 @@ pub struct PlanRng {
 }
 
 impl PlanRng {
-    /// Creates the source for the part of a scenario with this label.
+    /// Creates the source of random choices for the part of a scenario that `label` identifies.
     pub fn new(seed: u64, label: String, size: RunSize) -> PlanRng {
         PlanRng { seed, label, size }
     }
 
-    /// Returns the source for the argument `key` of this part.
+    /// Returns a derived source of random choices for the argument `key`.
     #[must_use]
     pub fn at(&self, key: &str) -> PlanRng {
         PlanRng {
@@ -28,7 +28,7 @@ impl PlanRng {
         }
     }
 
-    /// Returns the random stream for this seed and label, from its beginning.
+    /// Returns a new random stream for this seed and label. Every call yields the same sequence.
     pub fn stream(&self) -> SeededStream {
         stream(self.seed, &self.label)
     }

@@ -67,7 +67,7 @@ pub fn words<'w>(words: impl IntoIterator<Item = &'w str>) -> Json {
     json!({ "enum": words.into_iter().collect::<Vec<_>>() })
 }
 
-/// Returns the schema of one of the `known` names, or of any string if there are none.
+/// Returns a schema that accepts any of the `known` names, or any string if `known` is empty.
 pub fn names(known: &[&str], about: &str) -> Json {
     match known {
         [] => json!({ "type": "string", "description": about }),
@@ -99,7 +99,8 @@ pub fn one_of<'k>(keys: impl IntoIterator<Item = &'k str>) -> Json {
     json!({ "oneOf": keys.into_iter().map(|key| json!({ "required": [key] })).collect::<Vec<_>>() })
 }
 
-/// The most keywords that a description lists. Longer lists have their own table in the reference.
+/// The maximum number of keywords that a description lists inline. Longer lists have their own
+/// table in the reference manual.
 const LISTED_WORDS_MAX: usize = 8;
 
 /// Describes a choice of keywords, as in `both, to or from`. Returns `what` if there are too many

@@ -25,8 +25,9 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 arguments! {
     /// Client settings that apply until the faults end.
     pub struct ClientOptions, "`clients`" {
-        /// pins clients to one node: either all to the named node, or, with `each`, round-robin
-        /// across the nodes. If omitted, a client whose request fails tries the next node
+        /// the node that clients are pinned to: a node name pins all clients to that node, and
+        /// `each` assigns them to the nodes round-robin. If omitted, a client whose request fails
+        /// tries the next node
         sticky: Option<Sticky>,
         /// the timeout of one operation; at most 30s and at most half of `liveness.within`
         timeout: Duration = Duration::from_secs(1),
@@ -69,8 +70,9 @@ impl ClientOptions {
         })
     }
 
-    /// Returns the settings that clients use after the heal. They may use any node, and the timeout
-    /// is long enough for this network's latency and to observe a violation of the latency bound.
+    /// Returns the settings that clients use after the heal. Clients may then use any node. The
+    /// timeout is long enough both for this network's latency and for observing a violation of the
+    /// latency bound.
     pub fn after_heal(network: &Network, prompt: Option<&LatencyBound>) -> ClientOptions {
         let default = ClientOptions::default();
         let farthest = network.latency.0.max
@@ -95,7 +97,7 @@ impl ClientOptions {
             && node.0 > nodes
         {
             return Some(format!(
-                "`sticky` names {node}, but the last initial node may be n{nodes}"
+                "`sticky` names {node}, but the cluster may start with no node beyond n{nodes}"
             ));
         }
         (self.timeout != ClientOptions::default().timeout && self.timeout * 2 > liveness.within)

@@ -17,7 +17,8 @@ use std::time::Duration;
 arguments! {
     /// The configuration of the simulated cluster.
     pub struct Cluster, "`cluster`" {
-        /// the initial number of nodes. From a range or a list, each seed picks one
+        /// the initial number of nodes. If it is a range or a list, each seed picks one number from
+        /// it
         nodes: Nodes = Nodes(vec![5]),
         /// whether a node checks that it could win an election before it increases its term
         /// (Ongaro's thesis, section 9.6)
@@ -28,7 +29,8 @@ arguments! {
         /// random each time. A single duration T means T..2T
         election_timeout: SampledSpan = SampledSpan(Span::millis(300, 600)),
         /// whether the election timeout counts from the last heartbeat, as in etcd. If false, it
-        /// starts only after the leader's lease, which lasts the longest `election_timeout`
+        /// counts from the expiry of the leader's lease, whose length is the maximum of
+        /// `election_timeout`
         prompt_elections as "eager_elections": bool = false,
         /// the number of log entries between snapshots
         snapshot_every: Number<1, 1_000_000> = Number(500),
@@ -131,8 +133,8 @@ fn check(args: &Cluster, check: &mut Check<'_>) {
 }
 
 impl Cluster {
-    /// Returns the keys that differ from their default but that a system with these capabilities
-    /// ignores.
+    /// Returns the keys that are set to a non-default value although a system with these
+    /// capabilities ignores them.
     pub(crate) fn unsupported_keys(
         &self,
         capabilities: Capabilities,

@@ -88,7 +88,7 @@ arguments! {
         phases: Option<LocatedList<Phase>>,
         /// a random mix of faults, drawn for each seed
         swarm: Option<Located<SwarmSection>>,
-        /// the faults that planning removed to protect a quorum's data
+        /// the faults that planning removed because they would destroy data on too many nodes
         dropped: PlanOnly<Lines>,
         /// whether faults may destroy data on a majority of the nodes. If false, at most a minority
         /// of the disks is damaged: a plan lists the faults that it removed under `dropped`, and
@@ -109,7 +109,7 @@ arguments! {
         sometimes: LocatedList<Event>,
         /// the expected verdict
         expect: Expect,
-        /// a change, such as a planted bug, under which the scenario must fail
+        /// a change to the scenario, such as enabling a planted bug, that must make it fail
         bites as "sensitivity": Option<Sensitivity>,
     }
     check check_document
@@ -243,7 +243,7 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
     }
 }
 
-/// A list of one-line texts.
+/// A list of single-line strings.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Lines(pub(super) Vec<String>);
 
@@ -333,8 +333,8 @@ impl Scenario {
     }
 }
 
-/// Returns a scenario's tree with the standard spelling of each key, so that two trees can be
-/// merged by key. Lists are left alone, because a merge replaces them whole.
+/// Returns a scenario's YAML tree with each key in its standard spelling, so that two trees can be
+/// merged by key. Keys inside lists are not changed, because a merge replaces a list as a whole.
 pub(super) fn with_standard_keys(tree: &Node) -> Node {
     fn respell(node: &mut Node, aliases: Vec<Alias>) {
         for Alias { original, standard } in aliases {

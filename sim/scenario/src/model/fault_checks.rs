@@ -94,17 +94,17 @@ impl ScheduledFault {
         match (event.subject(), self.fault.takes_clients()) {
             (Some(EventSubject::Node), _) | (Some(EventSubject::Client), true) => None,
             (Some(EventSubject::Client), false) => Some(format!(
-                "`{}` concerns a client, but this fault applies only to nodes",
+                "the subject of `{}` is a client, but this fault applies only to nodes",
                 event.name()
             )),
             (None, _) => Some(format!(
-                "`{}` concerns no node or client, so it has no `subject`",
+                "the event `{}` has no `subject`: it is not about a node or a client",
                 event.name()
             )),
         }
     }
 
-    /// Returns whether `within` is empty or extends beyond `end`.
+    /// Returns whether the fault's `within` period is empty or extends beyond `end`.
     fn bad_within(&self, end: Option<Duration>) -> bool {
         let (When::Every { within, .. } | When::On(Trigger { within, .. })) = self.when else {
             return false;
@@ -121,10 +121,11 @@ pub(crate) fn check(d: &mut Decoder, faults: &[Located<ScheduledFault>], bounds:
         if it.bad_within(bounds.end) {
             let error = Diagnostic::new(
                 *place,
-                "`within` must be a range such as 5s..10s that ends by the end of the run or phase",
+                "`within` must be a range such as 5s..10s, and must not outlast the run or phase",
             );
-            d.mistakes
-                .push(error.help("both ends count from the start of the run or phase"));
+            d.mistakes.push(
+                error.help("both times in the range count from the start of the run or phase"),
+            );
         }
         if let Some(text) = it.bounds_error(bounds) {
             d.mistakes.push(Diagnostic::new(*place, text));
@@ -132,8 +133,8 @@ pub(crate) fn check(d: &mut Decoder, faults: &[Located<ScheduledFault>], bounds:
     }
 }
 
-/// Reports each fault that needs nodes which the run lacks. The times of `all` count from the start
-/// of the run.
+/// Reports each fault that needs nodes that the run does not have. The start times of the faults in
+/// `all` must count from the start of the run.
 pub(crate) fn check_nodes(
     d: &mut Decoder,
     all: &[(SourceLocation, ScheduledFault)],
@@ -149,10 +150,10 @@ pub(crate) fn check_nodes(
     }
 }
 
-/// Reports duplicate ids, and `{ as: NAME }` targets whose name no fault binds.
+/// Reports duplicate fault ids, and `{ as: NAME }` targets for which no fault has `as: NAME`.
 ///
-/// In a scenario it is also an error to use a name before it can be bound. In a plan it is not,
-/// because the times were drawn at random.
+/// In a scenario, it is also an error to use a name before the fault that defines it can start. A
+/// plan may do so, because its times were drawn at random.
 pub(crate) fn check_names(
     d: &mut Decoder,
     all: &[(SourceLocation, ScheduledFault)],
@@ -181,7 +182,7 @@ pub(crate) fn check_names(
             let Some(first) = binders.map(|(_, other)| other.when.earliest()).min() else {
                 let error = Diagnostic::new(*place, format!("no fault has `as: {name}`"));
                 d.mistakes
-                    .push(error.help("add it to the earlier fault, at the same level as its `at`"));
+                    .push(error.help("add `as` to the earlier fault, next to its `at` key"));
                 continue;
             };
             if let Some(last) = fault.when.latest()
@@ -190,11 +191,12 @@ pub(crate) fn check_names(
             {
                 let (last, first) = (format_duration(last), format_duration(first));
                 let text = format!(
-                    "this fault starts by {last}, but the fault with `as: {name}` does not \
-                     start before {first}"
+                    "this fault starts at {last} or earlier, but the fault with `as: {name}` \
+                     does not start before {first}"
                 );
                 d.mistakes.push(
-                    Diagnostic::new(*place, text).help("start the fault that has `as` first"),
+                    Diagnostic::new(*place, text)
+                        .help("schedule this fault after the one with `as`"),
                 );
             }
         }

@@ -13,16 +13,17 @@ use crate::{
 };
 use std::time::Duration;
 
-/// A node that joins under every seed, provided that the event it waits for occurs.
+/// A node that joins the cluster whatever the seed, provided that its fault's trigger event, if
+/// any, occurs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Join {
-    /// The earliest time at which it can start.
+    /// The earliest time at which the node can start.
     earliest: Duration,
-    /// Whether the cluster becomes larger. It does not when a node is replaced.
+    /// Whether the node makes the cluster larger. It is false if the node replaces another one.
     enlarges: bool,
 }
 
-/// The nodes that a run has under every seed.
+/// The nodes that a run has whatever the seed: the initial ones and those that faults add.
 pub(crate) struct Growth {
     initial: u32,
     /// The joining nodes, in order of time.
@@ -33,7 +34,8 @@ pub(crate) struct Growth {
 const ADDING: [(&str, bool); 2] = [("grow", true), ("replace", false)];
 
 impl Growth {
-    /// Computes the growth of a cluster of `initial` nodes under faults that end at `end`.
+    /// Determines the nodes that these faults add to a cluster of `initial` nodes. `end` is the
+    /// time at which faults end.
     pub(crate) fn new<'f>(
         initial: u32,
         faults: impl IntoIterator<Item = &'f ScheduledFault>,
@@ -71,7 +73,8 @@ impl Growth {
         Growth { initial, joins }
     }
 
-    /// Computes the growth of a scenario's smallest cluster.
+    /// Determines the nodes that a scenario's faults add, assuming its smallest initial cluster
+    /// size.
     pub(crate) fn of(scenario: &Scenario) -> Growth {
         Growth::new(
             scenario.cluster.smallest(),
@@ -89,10 +92,10 @@ impl Growth {
             .count() as u32
     }
 
-    /// Returns an error message and its fix if a fault needs nodes that the run lacks.
+    /// Returns an error message and a hint if a fault needs nodes that the run does not have.
     ///
-    /// A plan's times were drawn at random, so a fault may come before its node joins. It then
-    /// finds no target, which is not an error.
+    /// A plan's times were drawn at random, so a fault in a plan may fire before its target node
+    /// joins. The fault then matches nothing, which is not an error.
     pub(crate) fn missing(
         &self,
         scheduled: &ScheduledFault,
@@ -106,7 +109,8 @@ impl Growth {
             };
             let Some(join) = self.joins.get(index as usize) else {
                 let total = self.initial + self.joins.len() as u32;
-                let text = format!("this fault names {party}, but the last node may be n{total}");
+                let text =
+                    format!("this fault names {party}, but the nodes may only go up to n{total}");
                 return Some((
                     text,
                     "raise `cluster.nodes`, or add the node with a `grow` fault",
@@ -115,7 +119,8 @@ impl Growth {
             if let Some(latest) = latest.filter(|latest| *latest < join.earliest) {
                 let (latest, earliest) = (format_duration(latest), format_duration(join.earliest));
                 let text = format!(
-                    "this fault starts by {latest}, but {party} does not join before {earliest}"
+                    "this fault starts at {latest} or earlier, but {party} does not join before \
+                     {earliest}"
                 );
                 return Some((text, "start the fault after the node has joined"));
             }
@@ -139,8 +144,8 @@ impl Growth {
     }
 }
 
-/// Returns the earliest start of each occurrence that a fault has under every seed. `duration` is
-/// the length of one occurrence.
+/// Returns the earliest start time of each occurrence of a fault, counting only occurrences that
+/// happen whatever the seed. `duration` is the length of one occurrence.
 fn certain_starts(when: When, duration: Duration, end: Duration) -> Vec<Duration> {
     let first = when.earliest();
     match when {
@@ -202,7 +207,7 @@ pub(crate) fn last_possible_node(scenario: &Scenario) -> u32 {
             .len() as u32
 }
 
-/// Removes the nodes that a plan does not have from its zones.
+/// Removes from the plan's network zones any node that the plan does not have.
 pub(crate) fn prune_zones(plan: &mut Scenario) {
     let last = last_possible_node(plan);
     let Some(zones) = &mut plan.cluster.network.zones else {

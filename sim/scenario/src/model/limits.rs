@@ -12,5 +12,6 @@ pub(crate) const DURATION_MAX: Duration = Duration::from_secs(3600);
 /// a swarm stops drawing faults when it is reached.
 pub(crate) const FAULTS_MAX: usize = 10_000;
 
-/// The most nodes that can join during a run. The simulator reserves no more hosts than this.
+/// The maximum number of nodes that can join during a run. The simulator reserves only this many
+/// extra hosts.
 pub(crate) const JOINING_NODES_MAX: u32 = 12;

@@ -19,8 +19,7 @@ impl Value for Name {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let hint = || {
-            "use up to 80 of `A-Z`, `a-z`, `0-9`, `-` and `_`; free text belongs in `about`"
-                .to_string()
+            "use 1 to 80 ASCII letters, digits, `-` or `_`; put free text in `about`".to_string()
         };
         decoder.parsed(node, "a name of letters, digits and dashes", |text| {
             is_valid_name(text)
@@ -68,7 +67,8 @@ impl Value for Prose {
     }
 }
 
-/// An optional value that only plans have. Its key is left out of suggestions and the reference.
+/// An optional value that appears only in plans. Its key is left out of suggestions and the
+/// reference manual.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlanOnly<V>(pub Option<V>);
 
@@ -175,7 +175,8 @@ impl<V> LocatedList<V> {
 
 /// Reads a name that must be one of `names`. Any name is accepted if no system is registered.
 ///
-/// `of` lists the names that a system has, for the hint that the name belongs to another system.
+/// `of` returns the names that a given system defines. It is used to hint that an unknown name
+/// belongs to another system.
 fn read_known_name(
     decoder: &mut Decoder,
     node: &Node,

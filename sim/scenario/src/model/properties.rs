@@ -25,9 +25,9 @@ words! {
 arguments! {
     /// The requirement that the system recovers after the faults end.
     pub struct Liveness, "`liveness`" {
-        /// the repairs when the faults end: `all` repairs everything; `quorum` repairs the network
-        /// and a quorum of nodes, and leaves a minority down unless a membership change was
-        /// requested
+        /// the extent of the repairs when the faults end: `all` repairs everything; `quorum`
+        /// repairs the network and a quorum of nodes, and leaves a minority down unless a
+        /// membership change was requested
         heal: Heal = Heal::All,
         /// the time after the heal by which every client must have completed an operation
         within: Duration,
@@ -89,9 +89,9 @@ arguments! {
     /// The `latency_bound` section: a limit on the latency of each operation after the system has
     /// recovered from the faults.
     pub struct LatencyBound, "`latency_bound`" {
-        /// the maximum latency of an operation that starts after the faults have ended and every
-        /// client has been served again. Operations that block by design or change the membership
-        /// are exempt
+        /// the maximum latency of an operation that starts after recovery, that is, once the faults
+        /// have ended and every client has been served again. Operations that block by design or
+        /// change the membership are exempt
         within: Duration,
         /// the time for which the load continues after recovery, to check the bound
         lasts as "duration": Duration = Duration::from_secs(5),
@@ -126,7 +126,8 @@ impl LatencyBound {
         self.within + TIMEOUT_MARGIN
     }
 
-    /// Returns an error message if the bound is too long for `liveness.within`.
+    /// Returns an error message if the client timeout that this latency bound needs is more than
+    /// half of `liveness.within`.
     pub(crate) fn conflict(&self, liveness: &Liveness) -> Option<String> {
         (self.client_timeout() * 2 > liveness.within).then(|| {
             let (client_timeout, within) = (
@@ -146,7 +147,7 @@ arguments! {
     pub(crate) struct Violation, "`expect`" {
         /// the checker that must report the violation
         violation: CheckerName,
-        /// the number of seeds within which it must be found
+        /// the maximum number of seeds that it may take to find the violation
         within_seeds: Number<1, 1_000_000> = Number(100),
     }
 }
@@ -232,14 +233,14 @@ impl Value for Expect {
 }
 
 arguments! {
-    /// The `sensitivity` section: a change under which the scenario must fail. It shows that the
-    /// scenario can detect a bug.
+    /// The `sensitivity` section: a change to the scenario that must make it fail. It shows that
+    /// the scenario can detect a bug.
     pub struct Sensitivity, "`sensitivity`" {
         /// scenario keys to override, such as `bugs` or a cluster setting
         with: Part,
         /// the checker that must report a violation
         violation: CheckerName,
-        /// the number of seeds within which it must be found
+        /// the maximum number of seeds that it may take to find the violation
         within_seeds: Number<1, 1_000_000> = Number(20),
     }
 }

@@ -119,8 +119,8 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
     Some(scenario)
 }
 
-/// Checks the faults of a document that failed to decode against the parts that do decode, so that
-/// all errors are reported at once.
+/// Checks the faults of a document that failed to decode, using those sections that are valid. This
+/// lets all errors be reported at once.
 fn check_faults(d: &mut Decoder, tree: &Node) {
     let get = |key: &str| tree.get(key).filter(|node| !node.is_explicit_null());
     let mut scratch = Decoder {
@@ -266,7 +266,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     scenario
 }
 
-/// Reports each node in a zone that no run of the scenario has.
+/// Reports each node that a network zone lists but that no run of the scenario can have.
 fn check_zones(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     fn item(list: &Node, index: usize) -> Option<&Node> {
         if let Kind::List(items) = &list.kind {

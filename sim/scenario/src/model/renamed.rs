@@ -1,4 +1,4 @@
-//! Systems whose name was later given to a different system.
+//! Support for scenarios that use a system's former name, which now belongs to a different system.
 
 use crate::yaml::{Kind, Node};
 

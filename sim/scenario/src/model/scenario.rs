@@ -40,7 +40,8 @@ pub struct Scenario {
     /// The random mix of additional faults. It is `None` in a plan, which lists the drawn faults in
     /// `faults`.
     pub swarm: Option<Swarm>,
-    /// The conditions that some seeds of the swarm add. A plan has none.
+    /// The conditions, such as wide-area links, that the swarm adds for some seeds. It is empty in
+    /// a plan.
     pub(crate) conditions: Vec<Condition>,
     /// Whether faults may destroy data on a majority of the nodes. If false, at most a minority of
     /// the disks is damaged.
@@ -61,9 +62,9 @@ pub struct Scenario {
     pub sometimes: Vec<Event>,
     /// The expected verdict.
     pub expect: Expect,
-    /// The `sensitivity` section: a change under which the scenario must fail.
+    /// The `sensitivity` section: a change to the scenario that must make it fail.
     pub bites: Option<Sensitivity>,
-    /// This scenario with the `sensitivity` change applied, and a violation expected.
+    /// A copy of this scenario that has the `sensitivity` change applied and expects a violation.
     pub bitten: Option<Box<Scenario>>,
     /// The seed that the plan was made from. It is informational: the plan may have been edited or
     /// shrunk since.

@@ -41,7 +41,7 @@ impl PartialEq for ScheduledFault {
     }
 }
 
-/// The start of a planned fault.
+/// The time or event at which a planned fault starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PlannedStart {
     /// A fixed time, counted from the start of the run.
@@ -57,11 +57,11 @@ pub struct PlannedTrigger {
     pub event: Event,
     /// The number of occurrences of the event needed for each firing.
     pub count: u32,
-    /// The delay between the last of those occurrences and the fault.
+    /// The delay from the `count`-th occurrence of the event until the fault fires.
     pub after: Duration,
     /// The maximum number of firings.
     pub repeat: u32,
-    /// The period of the run outside which events are ignored.
+    /// The period of the run in which occurrences of the event count. Others are ignored.
     pub within: Option<Span>,
 }
 
@@ -127,8 +127,8 @@ impl ScheduledFault {
         }
     }
 
-    /// Moves the fault into the phase from `start` to `end`, so that its times count from the start
-    /// of the run.
+    /// Converts the schedule of a fault in the phase from `start` to `end`, so that its times count
+    /// from the start of the run instead of the phase.
     pub(crate) fn in_phase(mut self, start: Duration, end: Duration) -> ScheduledFault {
         let shifted = |span: Span| Span {
             min: start + span.min,

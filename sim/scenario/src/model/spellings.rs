@@ -1,10 +1,10 @@
-//! Widens the schema to the spellings that the decoder accepts everywhere: nulls, quoted numbers,
-//! `yes`, and words in any letter case.
+//! Extends the JSON Schema with the alternative spellings that the decoder accepts for any key:
+//! nulls, quoted numbers, `yes` for `true`, and keywords in any letter case.
 
 use crate::values::patterns::NUMBER;
 use serde_json::{Value as Json, json};
 
-/// Widens a schema and all its subschemas in place.
+/// Makes a schema and all its subschemas accept the decoder's alternative spellings of values.
 pub(crate) fn widen(schema: &mut Json) {
     let items = |list: &Json| list.as_array().cloned().unwrap_or_default();
     let constraints = items(&schema["allOf"]);
@@ -106,8 +106,8 @@ fn add_alternative(schema: &mut Json, alternative: Json) {
     }
 }
 
-/// Returns a pattern that matches these words in any letter case, with `_` for `-`. JSON Schema
-/// patterns have no case-insensitive flag.
+/// Returns a pattern that matches these words in any letter case, and accepts `_` in place of `-`.
+/// JSON Schema patterns have no case-insensitive flag.
 fn any_case(words: &[&str]) -> String {
     let class = |c: char| match c {
         '-' | '_' => "[-_]".to_string(),

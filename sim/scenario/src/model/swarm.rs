@@ -16,12 +16,12 @@ arguments! {
     pub struct Swarm, "`swarm`" {
         /// the number of fault kinds that each seed picks
         pick: KindCount = KindCount(1, 4),
-        /// the families to pick from. If omitted, all except `http2`
+        /// the fault families to pick from. If omitted, all except `http2`
         families: UniqueList<Family>,
-        /// the kinds to pick from. If omitted, all kinds of those families
+        /// the fault kinds to pick from. If omitted, all kinds in `families`
         kinds: UniqueList<KindName>,
-        /// families from which each seed picks up to two extra kinds, without changing the other
-        /// faults that it draws
+        /// fault families from which each seed picks up to two extra kinds. Adding these does not
+        /// change the seed's other faults
         also as "extra_families": UniqueList<Family>,
         /// settings that each seed randomizes, overriding the scenario's values
         vary: UniqueList<Vary>,
@@ -38,22 +38,23 @@ arguments! {
     pub(crate) struct SwarmSection, "`swarm`" {
         /// the mix of faults
         @flat faults: Swarm,
-        /// conditions that some seeds add. `wan`: links of 40ms to 150ms, with longer election and
-        /// client timeouts (one seed in three). `idle`: the run is extended by an idle period (one
-        /// in two). `long-fault`: the run is extended by one fault that leaves a quorum connected
-        /// and lasts 5s longer than `quorum_writes.within`, or else `liveness.within` (one in two)
+        /// conditions that are added for some seeds. `wan` (one seed in three) sets link latencies
+        /// of 40ms to 150ms, with longer election and client timeouts. `idle` (one in two) extends
+        /// the run by an idle period. `long-fault` (one in two) extends the run by one fault that
+        /// leaves a quorum connected and lasts 5s longer than `quorum_writes.within` or, if that is
+        /// not set, `liveness.within`
         conditions: UniqueList<Condition>,
     }
 }
 
 words! {
-    /// A condition that some seeds of a swarm add.
+    /// A condition, such as wide-area links, that a swarm adds to the runs of some seeds.
     pub(crate) enum Condition, "a condition of a swarm" {
         /// Wide-area links.
         Wan = "wan",
         /// An idle period after the swarm's faults.
         Idle = "idle",
-        /// One long fault at the end.
+        /// One long fault at the end of the run, which leaves a quorum connected.
         LongFault = "long-fault",
     }
 }
@@ -73,7 +74,8 @@ impl Swarm {
             .collect()
     }
 
-    /// Returns the kinds in `extra_families` that are not already candidates.
+    /// Returns the fault kinds of `extra_families` that are not among the
+    /// [`candidates`](Self::candidates).
     pub fn additions(&self) -> Vec<&'static faults::FaultKind> {
         let candidates = self.candidates();
         let is_new =
@@ -94,11 +96,15 @@ impl Value for KindCount {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        decoder.scalar(node, "a number from 1, or a range such as 1..4", |text| {
-            parse_integer_range(text)
-                .filter(|(low, _)| *low >= 1)
-                .map(|(low, high)| KindCount(low, high))
-        })
+        decoder.scalar(
+            node,
+            "a positive integer, or a range such as 1..4",
+            |text| {
+                parse_integer_range(text)
+                    .filter(|(low, _)| *low >= 1)
+                    .map(|(low, high)| KindCount(low, high))
+            },
+        )
     }
 
     fn write(&self) -> Yaml {
@@ -156,7 +162,8 @@ words! {
         Keys = "keys",
         /// The number of clients in each workload.
         Clients = "clients",
-        /// Whether everything is healed, or a minority stays down.
+        /// The heal mode: whether everything is repaired when the faults end, or a minority of the
+        /// nodes stays down.
         Heal = "heal",
     }
 }

@@ -1,4 +1,5 @@
-//! Tests of equivalent spellings, of the hints for other text, and of nodes that join during a run.
+//! Tests of alternative spellings, of the hints for invalid values, and of nodes that join during a
+//! run.
 
 use crate::{Diagnostic, Plan, plan, shrink::with_faults, testing::parse};
 
@@ -132,7 +133,7 @@ fn ambiguous_text_is_rejected_with_its_cause() {
         ("1ms..5ms", "1ms...5ms", "two dots"),
         ("-1s..2s", "-1s...2s", "two dots"),
         ("1ms..5ms", "[1ms, 5ms]", "MIN..MAX"),
-        ("1000", "1.000", "thousands or decimals"),
+        ("1000", "1.000", "a thousands separator"),
         ("1000", "1,000", "a comma ends the value"),
         (
             "1000",
@@ -378,7 +379,7 @@ fn nodes_that_never_join_in_time_are_rejected() {
     for (source, message) in [
         (
             growing("nodes: 3", &[GROW, "at: 4s, kill: { target: n6 }"]),
-            "the last node may be n5",
+            "the nodes may only go up to n5",
         ),
         (
             growing("nodes: 3", &[GROW, "at: 1200ms, kill: { target: n5 }"]),
@@ -403,7 +404,7 @@ fn nodes_that_never_join_in_time_are_rejected() {
                 "nodes: 3",
                 &["every: 1s..6s, grow: {}", "at: 9s, kill: { target: n5 }"],
             ),
-            "the last node may be n4",
+            "the nodes may only go up to n4",
         ),
         (
             growing(ZONE, &["at: 1s, grow: {}"]),

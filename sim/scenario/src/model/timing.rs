@@ -1,5 +1,4 @@
-//! Rejects timings with which no run can work: no leader can be elected, or no simulated time can
-//! pass.
+//! Rejects timing settings under which no leader can be elected or no simulated time can pass.
 
 use super::{cluster::Cluster, swarm::Vary};
 use crate::{
@@ -12,7 +11,7 @@ use crate::{
 use squall_history::{NodeId, Op};
 use std::time::Duration;
 
-/// Checks the timings of a scenario, except for those that its swarm replaces (`vary`).
+/// Checks a scenario's timing settings, except those that its swarm randomizes through `vary`.
 pub(super) fn check(
     cluster: &Cluster,
     workloads: &[Box<dyn Workload>],

@@ -74,18 +74,19 @@ impl When {
     }
 }
 
-/// An event trigger, which fires `after` the `count`-th occurrence of `event`.
+/// An event trigger. The fault fires with a delay of `after` once `event` has occurred `count`
+/// times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Trigger {
     /// The event to wait for.
     pub event: Event,
     /// The number of occurrences of the event needed for each firing.
     pub count: u32,
-    /// The delay between the last of those occurrences and the fault.
+    /// The delay from the `count`-th occurrence of the event until the fault fires.
     pub after: Span,
     /// The maximum number of firings.
     pub repeat: u32,
-    /// The period of the run outside which events are ignored.
+    /// The period of the run in which occurrences of the event count. Others are ignored.
     pub within: Option<Span>,
 }
 
@@ -135,15 +136,15 @@ arguments! {
     pub(crate) struct EventTrigger, "`when`" {
         /// the event to wait for
         event: Event,
-        /// the number of occurrences to wait for
+        /// the number of occurrences of the event to wait for
         count: Number<1, 1_000_000> = Number(1),
-        /// the delay after the last occurrence
+        /// the delay from the `count`-th occurrence of the event until the fault fires
         after: TriggerDelay = TriggerDelay(Span::fixed(Duration::ZERO)),
     }
 }
 
-/// The delay after an event. Unlike a [`Span`] argument, it is resolved when the fault is
-/// scheduled.
+/// The delay from a trigger event to its fault. Unlike a [`Span`] argument, it is drawn when the
+/// planner schedules the fault, not when it plans the fault's arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TriggerDelay(pub(super) Span);
 
@@ -173,7 +174,7 @@ pub(super) const SCHEDULE_KEYS: [&str; 4] = ["at", "every", "between", "when"];
 /// The value of `repeat`: the maximum number of occurrences.
 pub(super) type Repeat = Number<1, 10_000>;
 
-/// Takes the scheduling keys from a fault's mapping and decodes them.
+/// Removes the scheduling keys from a fault's mapping and decodes them.
 pub(super) fn read_when(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<When> {
     let repeat_node = fields.optional("repeat");
     let repeat = repeat_node.map_or(Some(None), |node| {

@@ -57,8 +57,8 @@ pub(super) fn with_script(plan: &Scenario, clients: u32, ops: Vec<ScriptOp>) -> 
     }
 }
 
-/// Returns the candidate if it is still valid after an edit. Nodes that it no longer has are
-/// removed from its zones.
+/// Returns an edited plan if it is still valid, after removing nodes that no longer exist from its
+/// network zones.
 pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
     prune_zones(&mut candidate);
     let growth = Growth::of(&candidate);
@@ -106,8 +106,9 @@ pub fn with_faults(plan: &Plan, keep: impl Fn(usize) -> bool) -> Option<Plan> {
 /// Returns the plan with only the first `count` of its initial nodes. Nodes that join later are
 /// renumbered to follow them.
 ///
-/// A fault on a single removed node moves to the last remaining one. Other faults lose the removed
-/// nodes, and are dropped if none is left.
+/// A fault that targets a single removed node is redirected to the last remaining node. In other
+/// faults, removed nodes are deleted from the target, and the fault is dropped if its target
+/// becomes empty.
 pub(super) fn with_nodes(plan: &Scenario, count: u32) -> Scenario {
     let initial = plan.cluster.smallest().max(count);
     let keep = |id: &mut NodeId| {

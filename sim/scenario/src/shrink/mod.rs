@@ -39,8 +39,9 @@ use std::time::Duration;
 pub use times::cut_off;
 use times::{cut, earlier, first_event, halve_gaps, round_up};
 
-/// Returns the smallest plan found that the oracle accepts, starting from a failing `plan`.
-/// `history` is that plan's run, and `violated` is the time at which its failure became certain.
+/// Shrinks a failing `plan`, and returns the smallest plan found that still fails according to the
+/// oracle. `history` is the history of the failing run, and `violated` is the time at which its
+/// failure became certain.
 pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dyn Oracle) -> Plan {
     // `sometimes` and `about` describe the scenario as a whole, not the shrunk plan.
     let stripped = Scenario {
@@ -112,12 +113,14 @@ fn to_candidate(edited: Scenario) -> Option<Plan> {
 struct Shrinker<'o> {
     best: Plan,
     oracle: &'o mut dyn Oracle,
-    /// The numbers of faults, operations and nodes when no more operations could be removed.
+    /// The numbers of faults, operations and nodes after the last attempt to remove operations. The
+    /// attempt is not repeated while these are unchanged.
     size_at_last_drop: Option<(usize, Option<usize>, u32)>,
 }
 
 impl Shrinker<'_> {
-    /// Adopts the candidate if the oracle accepts it. Returns whether it did.
+    /// Makes the candidate the best plan if the oracle finds that it still fails. Returns whether
+    /// the candidate was adopted.
     fn offer(&mut self, candidate: Scenario) -> bool {
         self.offer_first(vec![candidate])
     }
@@ -133,8 +136,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Looks for variations that fail under more timing seeds, and then requires later candidates
-    /// to be as reliable.
+    /// Looks for variations of the best plan that fail under more timing seeds, and then requires
+    /// later candidates to fail as reliably.
     fn stabilize(&mut self) {
         if self.oracle.is_spent() {
             return;
@@ -210,8 +213,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Tries small plans built from the failing run, and then the smallest of them with more timing
-    /// seeds. Returns whether one was accepted.
+    /// Tries sketches, which are small plans built from the failing run. If none fails, retries the
+    /// smallest ones with more timing seeds. Returns whether a sketch was adopted.
     fn sketch(&mut self, history: &[Entry], violated: SimTime) -> bool {
         let whole = if script_of(&self.best).is_some() {
             Some((*self.best).clone())
@@ -230,7 +233,8 @@ impl Shrinker<'_> {
         found
     }
 
-    /// Ends the plan soon after the violation, which later events cannot have caused.
+    /// Tries to shorten the plan so that it ends soon after the violation, because later events
+    /// cannot have caused the violation.
     fn cut_off(&mut self, violated: SimTime) {
         let whole = self.best.duration;
         let at = Duration::from_nanos(violated.0);
@@ -283,8 +287,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Minimizes a list by delta debugging: removes ever smaller chunks while the oracle accepts
-    /// the plans that `build` makes of the rest.
+    /// Minimizes a list by delta debugging: removes ever smaller chunks as long as the plan still
+    /// fails. `build` makes a plan from the remaining items.
     fn minimize<T: Clone>(&mut self, all: Vec<T>, build: impl Fn(&Scenario, Vec<T>) -> Scenario) {
         let mut left = all;
         if left.is_empty() {
@@ -400,9 +404,9 @@ impl Shrinker<'_> {
         self.offer_first(scripts::merged(&self.best));
     }
 
-    /// Reduces the script to two clients or one, if that fails under at least two thirds as many
-    /// timing seeds. Changing the clients changes the timing, so requiring the same score would
-    /// reject half of the equally good plans.
+    /// Reduces the script to two clients or one, if the result fails under at least two thirds as
+    /// many timing seeds as before. Changing the clients changes the timing, so requiring the same
+    /// number of failing seeds would reject half of the equally good plans.
     fn fewest_clients(&mut self) {
         let (score, before) = (self.oracle.score(&self.best), self.best.clients());
         let least = (2 * score / 3).max(2);

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 /// Runs the shrinker's candidates and decides which of them still fail.
 pub trait Oracle {
-    /// Returns the index of the first candidate that fails in the same way. Returns `None` if none
-    /// does, or if the budget is exhausted.
+    /// Returns the index of the first candidate that fails in the same way as the original plan.
+    /// Returns `None` if none does, or if the shrinking budget is exhausted.
     fn first(&mut self, candidates: &[Plan]) -> Option<usize>;
 
     /// Returns the history of a failing run of the last accepted plan, and the time at which the
@@ -17,21 +17,21 @@ pub trait Oracle {
         None
     }
 
-    /// Returns the preferred number of candidates per call.
+    /// Returns the preferred number of candidates to pass to each call of [`Oracle::first`].
     fn width(&self) -> usize;
 
-    /// Returns whether the budget is exhausted.
+    /// Returns whether the budget for running candidates is exhausted.
     fn is_spent(&self) -> bool;
 
-    /// Sets whether candidates are tried with more timing seeds while a single failing seed is
-    /// enough to accept them.
+    /// Sets whether to try each candidate with more timing seeds than usual before rejecting it.
+    /// This matters only while one failing seed is enough to accept a candidate.
     fn persist(&mut self, persist: bool);
 
     /// Returns the number of timing seeds, out of [`Oracle::trials`], under which the plan fails.
     fn score(&mut self, plan: &Plan) -> usize;
 
-    /// Returns the index and score of a candidate that fails under more timing seeds than `than`.
-    /// Ties go to the earlier candidate.
+    /// Returns the index and the [score](Oracle::score) of a candidate that fails under more timing
+    /// seeds than the plan `than` does. Ties go to the earlier candidate.
     fn steadier(&mut self, than: &Plan, candidates: &[Plan]) -> Option<(usize, usize)>;
 
     /// Returns the number of timing seeds that [`Oracle::score`] tries.

@@ -15,13 +15,14 @@ use crate::{
 use squall_history::Event;
 use std::time::Duration;
 
-/// The maximum number of faults for which each fault is varied individually.
+/// The maximum number of faults in a plan for which variations of individual faults are tried.
 const FAULTS_MAX: usize = 6;
 
-/// The maximum number of operations in a script after they are repeated.
+/// The maximum number of operations that a script may have after a variation repeats them.
 const OPS_MAX: usize = 8;
 
-/// Returns all variations, each with one change. The smallest changes come first.
+/// Returns all variations of the plan that may fail more reliably. Each has one change, and the
+/// smallest changes come first.
 pub(super) fn variations(plan: &Scenario) -> Vec<Scenario> {
     let mut all = Vec::new();
     if plan.faults.len() <= FAULTS_MAX {
@@ -96,8 +97,8 @@ pub(super) fn roles(plan: &Scenario, i: usize) -> Vec<Scenario> {
         .collect()
 }
 
-/// Returns variations with slower disks or links, or more frequent snapshots. These widen the
-/// window that a fault must hit.
+/// Returns variations of the plan with slower disks or links, or more frequent snapshots. These
+/// lengthen the time window in which a fault triggers the bug.
 fn wider_windows(plan: &Scenario) -> Vec<Scenario> {
     let c = &plan.cluster;
     let disk = Disk {

@@ -1,4 +1,5 @@
-//! Candidates that remove clients or operations from a script, and compensate with another change.
+//! Shrinking candidates that remove clients or operations from a script, and make another change to
+//! keep the failure reproducible.
 
 use super::{
     edits::{script_of, validated, with_script},
@@ -16,7 +17,7 @@ use std::{collections::BTreeMap, time::Duration};
 /// The maximum number of operations, and of faults, in a plan whose script counts as short.
 const SHORT_SCRIPT_MAX: usize = 3;
 
-/// Returns plans with the same operations on fewer clients, the fewest first.
+/// Returns plans that run the same operations on fewer clients, in ascending order of client count.
 pub(super) fn merged(plan: &Scenario) -> Vec<Scenario> {
     let Some(script) = script_of(plan) else {
         return vec![];
@@ -74,8 +75,8 @@ pub(super) fn sooner_snapshots(plan: &Scenario) -> Vec<Scenario> {
         .collect()
 }
 
-/// Returns variations of a short script for `clients` clients: with its last operation later, with
-/// all clients on one node, or with a fault at another time or on another node.
+/// Returns variations of a short script that use only `clients` clients. They delay the last
+/// operation, pin all clients to one node, or move a fault to another time or node.
 pub(super) fn variations_with_clients(plan: &Scenario, clients: u32) -> Vec<Scenario> {
     let is_short = |script: &Script| {
         script.count() > clients

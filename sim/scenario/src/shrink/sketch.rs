@@ -14,18 +14,19 @@ use crate::{
 };
 use std::{collections::BTreeMap, time::Duration};
 
-/// The numbers of faults and of operations that are tried.
+/// The fault counts (`FAULTS`) and operation counts (`OPS`) that sketches are built with.
 const FAULTS: [usize; 4] = [0, 1, 2, 4];
 const OPS: [usize; 7] = [0, 1, 2, 4, 8, 16, 32];
 
-/// The largest sketch to try. A sketch's size is the sum of its indices in `FAULTS` and `OPS`.
-/// Larger plans are found faster by reducing the original one.
+/// The maximum size of a sketch. The size is the index of its fault count in `FAULTS` plus the
+/// index of its operation count in `OPS`. Larger plans are found faster by reducing the original
+/// one.
 pub(super) const LARGEST: usize = 6;
 
-/// The largest sketch that is cheap enough to try with more timing seeds.
+/// The maximum size of a sketch that is cheap enough to retry with more timing seeds.
 pub(super) const SMALL: usize = 3;
 
-/// The time before the first fault from which operations are considered.
+/// The length of the period before a sketch's first fault from which it may also take operations.
 const LEAD_TIME: Duration = Duration::from_millis(300);
 
 /// The time to allow for the first election.
@@ -39,8 +40,8 @@ const SLOW_OPS: usize = 8;
 const SLOW_CLIENTS: u32 = 2;
 const SLOW_OP_INTERVAL: Duration = Duration::from_millis(15);
 
-/// Returns the sketches up to `size_max`, the smallest first. Returns none unless the plan has a
-/// script.
+/// Returns the sketches whose size is at most `size_max`, smallest first. The list is empty if the
+/// plan has no script.
 pub(super) fn sketches(plan: &Scenario, violated: Duration, size_max: usize) -> Vec<Scenario> {
     let Some(script) = script_of(plan) else {
         return vec![];
@@ -97,8 +98,8 @@ fn earliest_start(faults: &[ScheduledFault]) -> Option<Duration> {
         .min()
 }
 
-/// Returns samples of the operations, each with its index in `OPS`: evenly spaced ones, those
-/// around the first fault, and the last ones.
+/// Returns subsets of the operations: evenly spaced ones, those around the first fault, and the
+/// last ones. Each subset comes with the index of its length in `OPS`.
 fn original_op_samples(
     near: &[&ScriptOp],
     first_fault: Option<Duration>,
@@ -132,11 +133,11 @@ fn original_op_samples(
     all
 }
 
-/// Returns samples of the shortest writes, rescheduled in quick succession up to `until`, each with
-/// its index in `OPS`.
+/// Returns subsets of the shortest writes, rescheduled to run in quick succession until `until`.
+/// Each subset comes with the index of its length in `OPS`.
 ///
 /// Reads leave no state for a fault to damage, and complex writes may depend on state that does not
-/// exist so early.
+/// exist so early in a run.
 fn simplest_writes(
     script: &Script,
     near: &[&ScriptOp],
@@ -171,8 +172,8 @@ fn simplest_writes(
     sizes.map(|(size, many)| (size, in_turn(many))).collect()
 }
 
-/// Returns the plan with only these faults and operations and the clients that they need, moved to
-/// soon after the first election.
+/// Returns the plan reduced to these faults and operations and the clients that they need. Their
+/// times are shifted so that they start soon after the first election.
 fn sketch(
     plan: &Scenario,
     faults: &[ScheduledFault],
@@ -200,7 +201,8 @@ fn sketch(
     })
 }
 
-/// Slows down the plan's disks and links, which widens the window that a fault must hit.
+/// Slows down the plan's disks and links, which lengthens the time window in which a fault triggers
+/// the bug.
 fn slower(mut plan: Scenario) -> Scenario {
     if plan.service.gives.durable {
         plan.cluster.disk.sync = SampledSpan(Span::millis(20, 60));
@@ -215,7 +217,7 @@ fn slower(mut plan: Scenario) -> Scenario {
     plan
 }
 
-/// Returns variations of a plan with a single fault, in which that fault targets a role.
+/// Returns variations of a single-fault plan in which the fault targets a role, such as the leader.
 fn by_role(plan: &Scenario) -> Vec<Scenario> {
     let [only] = &plan.faults[..] else {
         return vec![];

@@ -234,8 +234,8 @@ fn script_is_taken_from_the_run_of_the_reduced_plan() {
     );
 }
 
-/// An oracle that gets a plan's score, out of eight, from a function. The second field is the
-/// required score.
+/// An oracle that calls a function to get the number of timing seeds, out of eight, under which a
+/// plan fails. The second field is the number required to accept a plan.
 struct ScoreOracle<F>(F, usize);
 
 impl<F: Fn(&Plan) -> usize> Oracle for ScoreOracle<F> {

@@ -34,8 +34,8 @@ fn with_ops(plan: Scenario, change: impl FnOnce(&mut Vec<ScriptOp>)) -> Scenario
     }
 }
 
-/// Returns the plan ending at `end`, without the faults and operations that would start then or
-/// later.
+/// Returns the plan shortened to end at `end`, without the faults and operations that would start
+/// at or after `end`.
 pub(super) fn cut(plan: &Scenario, end: Duration) -> Scenario {
     let mut plan = plan.clone();
     plan.duration = end;
@@ -83,8 +83,8 @@ pub(super) fn first_event(plan: &Scenario) -> Option<Duration> {
         .min()
 }
 
-/// Halves all times after the first fault or operation. Returns `None` if that does not shorten the
-/// plan.
+/// Halves the distance of every scheduled time from the first fault or operation. Returns `None` if
+/// that does not shorten the plan.
 pub(super) fn halve_gaps(plan: &Scenario) -> Option<Scenario> {
     let first = first_event(plan)?;
     let half = |at: Duration| first + at.saturating_sub(first) / 2;

@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_history::{ClientId, NodeId};
 
-/// The name of a node or a client, as a regular expression.
+/// A regular expression that matches the name of a node or a client.
 pub(super) const HOST: &str = "^[ncNC][1-9][0-9]*$";
 
 fn numbered(text: &str, letter: char) -> Option<u32> {
@@ -32,7 +32,7 @@ pub(super) fn party(text: &str) -> Option<Party> {
         .or_else(|| numbered(text, 'c').map(|id| Party::Client(ClientId(id))))
 }
 
-/// Nodes by name: `[n1, n3]`.
+/// A list of node names, such as `[n1, n3]`.
 impl Value for Vec<NodeId> {
     as_written!();
 
@@ -62,7 +62,7 @@ impl Value for Vec<NodeId> {
     }
 }
 
-/// Sets of nodes by name: `[[n1, n2], [n2, n3]]`.
+/// A list of sets of nodes, such as `[[n1, n2], [n2, n3]]`.
 impl Value for Vec<Vec<NodeId>> {
     as_written!();
 
@@ -96,7 +96,7 @@ impl Value for Vec<Vec<NodeId>> {
     }
 }
 
-/// Nodes and clients by name: `[n1, c3]`.
+/// A list of node and client names, such as `[n1, c3]`.
 impl Value for Vec<Party> {
     as_written!();
 

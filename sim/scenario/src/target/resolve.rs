@@ -39,9 +39,10 @@ pub enum PlannedTarget {
     /// The follower at this position, counted from 1 in order of node ids. The position wraps
     /// around.
     Follower(u32),
-    /// The node or client that the triggering `when` event concerns.
+    /// The node or client that is the subject of the `when` event that triggered the fault.
     Subject,
-    /// The client holding an exclusive resource. Holds the system's name for this target.
+    /// The client holding an exclusive resource, such as a lock. The field is the keyword that the
+    /// system defines for this target.
     Holder(&'static str),
     /// The most recent targets of the fault with this `as` name.
     Bound(String),
@@ -54,7 +55,7 @@ impl Target {
     pub const LEADER: Target = Target::Chosen(PlannedTarget::Leader);
     /// All nodes except the leader at the time that the fault fires.
     pub const FOLLOWERS: Target = Target::Chosen(PlannedTarget::Followers);
-    /// The node or client that the triggering `when` event concerns.
+    /// The node or client that is the subject of the `when` event that triggered the fault.
     pub const SUBJECT: Target = Target::Chosen(PlannedTarget::Subject);
 
     /// Returns the target that consists of these nodes and clients.

@@ -36,7 +36,7 @@ pub const TARGET_WORDS: &[(&str, &str)] = &[
     ("one-follower", "one random follower"),
     (
         "subject",
-        "the node or client that the `when` event concerns",
+        "the node or client that the `when` event is about",
     ),
     (
         "as: victim",
@@ -76,13 +76,13 @@ const NODE_COUNT: Alias = Alias {
     standard: "nodes",
 };
 
-/// Returns the system's holder target, if it has one.
+/// Returns the system's target for the client holding an exclusive resource, if it defines one.
 fn holder(service: &Service) -> Vec<HolderTarget> {
     service.holder.copied().into_iter().collect()
 }
 
-/// Returns a hint for an unknown word that means one node or client. The most similar valid word
-/// would be the plural, which means all of them.
+/// Returns a hint for an unknown target that seems to mean a single node or client. The usual
+/// spelling suggestion would be a plural such as `followers`, which selects all of them.
 fn singular_hint(text: &str) -> Option<String> {
     let lower = text.to_lowercase();
     let words: Vec<&str> = lower
@@ -167,7 +167,7 @@ impl Value for Target {
                     fields.one_of(decoder, &["fixed", "follower", "clients", "as"])?;
                 if key == "as" {
                     let name = decoder
-                        .text(value, "the name that another fault gives with `as`")
+                        .text(value, "a name defined by another fault's `as` key")
                         .map(str::to_string);
                     fields.finish(decoder);
                     return name.map(|name| Target::Chosen(PlannedTarget::Bound(name)));

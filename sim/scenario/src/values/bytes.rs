@@ -61,7 +61,9 @@ impl Value for ByteRate {
             node,
             "a rate such as 64KiB/s",
             |text| match units::byte_rate(text)? {
-                0 => Err("the rate must be at least 1B/s; `partition` cuts a link".to_string()),
+                0 => Err(
+                    "the rate must be at least 1B/s; to cut a link, use `partition`".to_string(),
+                ),
                 bytes => Ok(ByteRate(bytes)),
             },
         )

@@ -27,7 +27,7 @@ impl Range {
         Range { min: n, max: n }
     }
 
-    /// Draws `min` plus a random multiple of `step` from the range.
+    /// Draws a value from the range that equals `min` plus a multiple of `step`.
     fn draw(self, rng: &mut SeededStream, step: i64) -> i64 {
         if self.min == self.max {
             return self.min;
@@ -160,7 +160,7 @@ impl Value for RateError {
             let ppm = Some(numerator * scale)
                 .filter(|scaled| scaled.is_multiple_of(denominator))
                 .map(|scaled| scaled / denominator);
-            ppm.ok_or_else(|| "the finest step is 1ppm, which is 0.0001%".to_string())
+            ppm.ok_or_else(|| "the rate must be a multiple of 1ppm (0.0001%)".to_string())
         };
         Range::read(
             decoder,

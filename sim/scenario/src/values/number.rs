@@ -10,8 +10,8 @@ use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_input::units::Decimal;
 
-/// Parses a whole number: `1000`, `1_000`, `1e3` or `1000.0`. The error is a hint, which may be
-/// empty.
+/// Parses a whole number: `1000`, `1_000`, `1e3` or `1000.0`. On failure, returns a hint for the
+/// user, which may be empty.
 pub(super) fn parse_integer(text: &str) -> Result<u64, String> {
     if !text.contains(|c: char| c.is_ascii_digit()) {
         return Err(String::new());
@@ -19,7 +19,7 @@ pub(super) fn parse_integer(text: &str) -> Result<u64, String> {
     let (number, rest) = Decimal::split(text)?;
     if text.trim().ends_with(".000") {
         return Err(
-            "the point could separate thousands or decimals: write `1000`, `1_000` or `1`"
+            "`.` could be a decimal point or a thousands separator: write `1`, `1000` or `1_000`"
                 .to_string(),
         );
     }
@@ -60,7 +60,7 @@ impl<const MIN: u64, const MAX: u64> Number<MIN, MAX> {
     }
 }
 
-/// The maximum from which a number's bounds are left out of its description.
+/// The description of a [`Number`] omits its bounds if `MAX` is at least this large.
 const SHOWN_BOUND_MAX: u64 = 1_000_000;
 
 impl<const MIN: u64, const MAX: u64> Value for Number<MIN, MAX> {

@@ -11,8 +11,9 @@ use serde_yaml::Value as Yaml;
 use squall_effect::Probability;
 use squall_input::units::{self, Decimal};
 
-/// Parses `3%`, `0.03` or `3/100`. A fraction is kept as written. Any other spelling becomes whole
-/// percent if possible, and else a fraction in lowest terms, so that equal values give equal plans.
+/// Parses a probability written as `3%`, `0.03` or `3/100`. A fraction is kept as written. The
+/// other forms are normalized to whole percent if possible, or else to a fraction in lowest terms,
+/// so that equal values give equal plans.
 fn probability(text: &str) -> Result<Probability, String> {
     let too_fine = || "the denominator must fit into 32 bits: use fewer digits".to_string();
     let too_large = || "a probability can be at most 100%".to_string();

@@ -64,7 +64,8 @@ impl Value for AnyKey {
         "a key".to_string()
     }
 
-    /// Also accepts numbers and booleans, because a YAML parser may read an unquoted key as one.
+    /// Returns a schema that accepts numbers and booleans as well as strings, because a YAML parser
+    /// may read an unquoted key as a number or a boolean.
     fn schema(_vocabulary: &Vocabulary) -> Json {
         json!({ "type": ["string", "number", "boolean"], "minLength": 1, "maxLength": 200 })
     }

@@ -13,8 +13,8 @@ impl Decoder {
             .map_or(&self.scope.vocabulary.services[..], std::slice::from_ref)
     }
 
-    /// Reads one of `words`. If the text is instead a name that `select` lists for another system,
-    /// the error says so.
+    /// Decodes one of `words`. If the text is instead a name that `select` returns for another
+    /// system, the error names that system.
     pub(crate) fn word_of_service<T: Copy>(
         &mut self,
         node: &Node,
@@ -33,8 +33,8 @@ impl Decoder {
         read
     }
 
-    /// Returns a hint that another system has `name`, or else, if `has_none` is true, that this
-    /// system has no names of that kind.
+    /// Returns a hint that `name` belongs to another system. If no system defines it and `has_none`
+    /// is true, the hint says that the scenario's system defines no names of this kind.
     pub(crate) fn other_system_hint(
         &self,
         name: &str,
@@ -50,10 +50,15 @@ impl Decoder {
             .find(|other| select(other).contains(&name));
         match other {
             Some(other) => Some(format!(
-                "it belongs to the system `{}`, but this scenario tests `{}`",
+                "this name belongs to the system `{}`, but this scenario tests `{}`",
                 other.name, service.name
             )),
-            None => has_none.then(|| format!("the system `{}` has none", service.name)),
+            None => has_none.then(|| {
+                format!(
+                    "the system `{}` defines no names of this kind",
+                    service.name
+                )
+            }),
         }
     }
 }

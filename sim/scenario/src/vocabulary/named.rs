@@ -75,7 +75,7 @@ pub struct HolderTarget {
     pub name: &'static str,
     /// A description of the target, for the reference manual.
     pub about: &'static str,
-    /// The event that makes a client the holder.
+    /// The event that is emitted when a client acquires the resource.
     pub comes: Event,
 }
 

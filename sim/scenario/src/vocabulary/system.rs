@@ -49,24 +49,24 @@ pub(crate) fn collect_distinct<T: PartialEq>(
     all
 }
 
-/// A system under test, as the scenario language sees it.
+/// The description of a system under test that is needed to parse and plan its scenarios.
 #[derive(Clone, Debug)]
 pub struct Service {
-    /// The name by which a scenario's `system` key selects it.
+    /// The system's name, as written in a scenario's `system` key.
     pub name: &'static str,
     /// The optional features that the system supports.
     pub gives: Capabilities,
-    /// The kinds of workload that it offers.
+    /// The kinds of workload that the system offers.
     pub workloads: &'static [WorkloadKind],
-    /// The events that it defines, in addition to the built-in ones.
+    /// The events that the system defines, in addition to the built-in ones.
     pub events: &'static [EventInfo],
     /// The target for the client holding an exclusive resource, if the system has such a resource.
     pub holder: Option<&'static HolderTarget>,
     /// The planted bugs that can be enabled.
     pub bugs: Vec<NamedItem>,
-    /// The failpoints in its code.
+    /// The failpoints in the system's code.
     pub failpoints: &'static [Failpoint],
-    /// The names of the checkers that apply to it.
+    /// The names of the checkers that apply to the system.
     pub checkers: Vec<&'static str>,
 }
 
@@ -112,7 +112,7 @@ pub(crate) type ReadWorkload =
 pub struct WorkloadKind {
     /// The key that selects this kind in a scenario.
     pub name: &'static str,
-    /// An example, in YAML.
+    /// An example of the workload, in YAML.
     pub example: &'static str,
     pub(crate) about: &'static [&'static str],
     pub(crate) arguments: fn() -> Vec<Argument>,
@@ -160,7 +160,7 @@ pub struct ScriptSyntax {
     pub about: &'static str,
     /// The keys that select an operation. Each item of a script has exactly one of them.
     pub keys: &'static [&'static str],
-    /// Decodes the operation that is written under a key.
+    /// Decodes an operation from its key, such as `get`, and that key's value.
     pub read: fn(&mut Decoder, &str, &Node) -> Option<Op>,
     /// Encodes an operation as its key and value, or returns `None` if a script cannot express it.
     pub write: fn(&Op) -> Option<(&'static str, Yaml)>,
@@ -168,8 +168,8 @@ pub struct ScriptSyntax {
     pub schemas: fn(&Vocabulary) -> Map<String, Json>,
     /// Builds a read-only operation to test whether a client is being served.
     pub probe: &'static Probe,
-    /// Returns a copy of an operation with its values renamed. The shrinker uses it to shorten
-    /// them.
+    /// Returns a copy of an operation in which the callback has replaced each value. The shrinker
+    /// uses it to shorten values.
     pub renamed: fn(&Op, &mut Rename<'_>) -> Op,
 }
 
@@ -193,8 +193,8 @@ pub struct Argument {
     pub about: String,
     /// Whether the key is required.
     pub needed: bool,
-    /// Whether the key appears in suggestions and the reference. It is false for keys that only
-    /// plans have.
+    /// Whether the key appears in suggestions and the reference manual. It is false for keys that
+    /// appear only in plans.
     pub offered: bool,
     /// Returns the JSON Schema of the value.
     pub schema: fn(&Vocabulary) -> Json,

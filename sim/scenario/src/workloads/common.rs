@@ -155,10 +155,11 @@ impl<O: MixOperations> Mix<O> {
                 Some(left) => at = left,
             }
         }
-        unreachable!("a draw below the sum of the weights hits one of them")
+        unreachable!("a number below the total weight always selects an operation")
     }
 
-    /// Filters `all`, which has one item per operation, to the items whose weight is above 0.
+    /// Returns the items of `all` whose operation has a weight above 0. `all` must have one item
+    /// per operation, in order.
     pub fn used<T>(&self, all: impl IntoIterator<Item = T>) -> Vec<T> {
         all.into_iter()
             .zip(&self.0)

@@ -22,7 +22,7 @@ arguments! {
         clients: Clients = Number(4),
         /// the clients' pacing
         @flat pace: Pacing,
-        /// the seed that generates the operations; planning fills it in
+        /// the seed that generates the operations. If omitted, planning draws one
         seed: Seed,
     }
 }
@@ -52,9 +52,9 @@ pub type CustomSourceFn = dyn Fn(&PlannedCustomArguments, u32) -> Box<dyn OpSour
 pub struct CustomWorkload {
     /// The key that selects this workload in a scenario.
     pub name: &'static str,
-    /// The lines of a one-sentence description.
+    /// A one-sentence description of the workload, split into lines.
     pub about: &'static [&'static str],
-    /// An example, in YAML.
+    /// An example of the workload, in YAML.
     pub example: &'static str,
     /// A sample of each kind of operation that the workload may invoke.
     pub asks: Vec<Op>,

@@ -16,7 +16,7 @@ use std::{any::Any, fmt::Debug, time::Duration};
 pub trait Kind: Arguments<Planned: PlannedKind> {
     /// The key that selects this kind in a scenario.
     const NAME: &'static str;
-    /// An example, in YAML.
+    /// An example of the workload, in YAML.
     const EXAMPLE: &'static str;
 
     /// Returns the number of clients.
@@ -34,8 +34,8 @@ pub trait Kind: Arguments<Planned: PlannedKind> {
 
 /// The planned arguments of a workload, from which its clients' operations are generated.
 pub trait PlannedKind {
-    /// Returns the operations of `client`, counted from 1. Include `name` in written values to make
-    /// them unique.
+    /// Returns the operation generator for `client`, counted from 1. The generator should include
+    /// `name` in the values that it writes, to make them unique.
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource>;
 }
 
@@ -100,7 +100,7 @@ impl<K: Kind> Workload for K {
     }
 }
 
-/// The planned arguments of a kind.
+/// The planned arguments of a workload of kind `K`.
 struct Planned<K: Kind>(K::Planned);
 
 impl<K: Kind> Debug for Planned<K> {

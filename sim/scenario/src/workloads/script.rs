@@ -25,8 +25,8 @@ arguments! {
     pub struct Script => Scripted, "a script" {
         /// the number of clients. If omitted, the highest `client` of any operation
         clients: Option<Clients>,
-        /// the operations. Each has `client` (default 1), `at` (the time from the start, or later
-        /// if the client is still busy) and one of
+        /// the operations. Each has `client` (default 1), `at` (its start time; it starts later if
+        /// the client is still busy) and one of these keys:
         ops: Ops,
     }
     check check_script

@@ -6,11 +6,12 @@ use std::time::Duration;
 /// The time at which a client's next operation is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpTiming {
-    /// This long after the previous operation completed (a closed loop).
+    /// The operation is due this long after the previous one completed (a closed loop).
     AfterLast(Duration),
-    /// This long after the previous operation *started* (an open loop).
+    /// The operation is due this long after the previous one *started* (an open loop).
     AfterStart(Duration),
-    /// This long after the client started, or immediately if that time has passed.
+    /// The operation is due this long after the client started, or immediately if that time has
+    /// passed.
     At(Duration),
 }
 
@@ -20,14 +21,14 @@ pub trait OpSource: Send {
     /// should be drawn from its own random stream, labelled with its ordinal.
     fn next(&mut self) -> Option<(OpTiming, Op)>;
 
-    /// Returns a read-only operation. The run invokes it to test whether the client is served after
-    /// it has run out of operations.
+    /// Returns a read-only operation. Once the client has no more operations, the run invokes this
+    /// one to test whether the system still serves the client.
     fn probe(&self) -> Op;
 
-    /// Receives the response to an operation that succeeded.
+    /// Notifies the generator that `op` succeeded with this response.
     fn answered(&mut self, op: &Op, answer: &OpResponse);
 
-    /// Receives an operation that failed or whose outcome is unknown.
+    /// Notifies the generator that an operation failed or has an unknown outcome.
     fn unanswered(&mut self, _op: &Op) {}
 }
 
@@ -44,10 +45,10 @@ pub trait Source: Send {
     /// Returns a read-only operation. See [`OpSource::probe`].
     fn probe(&self) -> Self::Ask;
 
-    /// Receives the response to an operation that succeeded.
+    /// Notifies the generator that an operation succeeded with this response.
     fn answered(&mut self, _op: &Self::Ask, _answer: &OpResponse<Self::Answer>) {}
 
-    /// Receives an operation that failed or whose outcome is unknown.
+    /// Notifies the generator that an operation failed or has an unknown outcome.
     fn unanswered(&mut self, _op: &Self::Ask) {}
 }
 

@@ -27,10 +27,12 @@ pub trait Workload: Debug + Send + Sync {
     /// Resolves the workload's random choices, such as its seed.
     fn plan(&self, rng: &PlanRng) -> Box<dyn PlannedWorkload>;
 
-    /// Returns the planned form, or `None` if the workload contains a random choice.
+    /// Returns the workload in the form that a plan holds, or `None` if it still contains a random
+    /// choice.
     fn planned(&self) -> Option<Box<dyn PlannedWorkload>>;
 
-    /// Calls `visit` with each part that the shrinker or a swarm may change.
+    /// Calls `visit` with each part of the workload's arguments that the shrinker or a swarm may
+    /// change.
     fn parts(&mut self, visit: &mut Visit<'_>);
 
     /// Returns whether the arguments are consistent with each other.
@@ -60,11 +62,11 @@ pub trait PlannedWorkload: Debug + Send + Sync {
     /// Returns the number of clients.
     fn clients(&self) -> u32;
 
-    /// Returns the operations of `client`, counted from 1. `name` is included in written values to
-    /// make them unique.
+    /// Returns the operation generator for `client`, counted from 1. The generator includes `name`
+    /// in the values that it writes, to make them unique.
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource>;
 
-    /// Converts the workload back into its written form.
+    /// Converts the planned workload back into the form that a scenario holds.
     fn written(&self) -> Box<dyn Workload>;
 
     /// Returns a boxed clone.
@@ -77,9 +79,9 @@ impl Clone for Box<dyn PlannedWorkload> {
     }
 }
 
-/// Returns a copy of the workload with `change` applied to the number under `key`. The copy is
-/// unchanged if there is no such number or if the result would be invalid, for example with too few
-/// clients.
+/// Returns a copy of the workload with `change` applied to its numeric argument `key`. The copy is
+/// unchanged if there is no such argument or if the result would be invalid, for example with too
+/// few clients.
 pub(crate) fn with_number(
     workload: &dyn Workload,
     key: &str,

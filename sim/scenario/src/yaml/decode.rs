@@ -1,4 +1,5 @@
-//! Decodes the tree by hand, so that every error is found and reported with its position.
+//! Decodes the YAML tree without serde, so that every error is found and reported with its
+//! position.
 
 use super::{
     Alias, Diagnostic, Kind, Node, SourceLocation,
@@ -28,8 +29,8 @@ pub(crate) fn invalid(node: &Node, what: &str) -> Diagnostic {
     .maybe_help(node.as_text().and_then(lookalike))
 }
 
-/// Names the key in each error that [`invalid`] made. Readers see only their value, so the key is
-/// looked up by position.
+/// Inserts the name of the offending key into each error that [`invalid`] created. A decoding
+/// function sees only the value, so the key is looked up by the error's position.
 pub(crate) fn name_keys(errors: &mut [Diagnostic], tree: &Node) {
     fn collect<'n>(
         node: &'n Node,
@@ -83,12 +84,13 @@ pub struct Decoder<S> {
     pub mistakes: Vec<Diagnostic>,
     /// The key whose value is being decoded.
     pub(crate) key: &'static str,
-    /// The names that may be used.
+    /// The scope that defines which names, such as those of workloads and bugs, are valid.
     pub(crate) scope: S,
 }
 
 impl<S> Decoder<S> {
-    /// Records an error. Returns `None`, so that a decoding function can return the result.
+    /// Records an error. Always returns `None`, so that a decoding function can write `return
+    /// decoder.error(...)`.
     pub fn error<T>(&mut self, error: Diagnostic) -> Option<T> {
         self.mistakes.push(error);
         None
@@ -110,8 +112,8 @@ impl<S> Decoder<S> {
         read(self.text(node, what)?).or_else(|| self.error(invalid(node, what)))
     }
 
-    /// Like [`Decoder::scalar`], but the error of `read` is a hint on how to fix the text. An empty
-    /// hint is left out.
+    /// Like [`Decoder::scalar`], but `read` fails with a hint on how to fix the text. An empty hint
+    /// is not shown.
     pub(crate) fn parsed<T>(
         &mut self,
         node: &Node,
@@ -208,7 +210,8 @@ impl<S> Decoder<S> {
                     let error =
                         Diagnostic::new(key.place, format!("duplicate key `{}`", excerpt(name)));
                     self.mistakes.push(error.help(
-                        "remove one of them; if this starts a new list item, put `- ` before it",
+                        "remove the duplicate; if this key starts a new list item, \
+                         put `- ` before it",
                     ));
                 }
                 None => self.mistakes.push(Diagnostic::new(
@@ -238,8 +241,8 @@ fn excerpt_of_hint(hint: &str) -> String {
     }
 }
 
-/// A mapping whose keys are taken one by one. [`Fields::finish`] reports those that remain as
-/// unknown.
+/// A YAML mapping that is being decoded. Each known key is taken (removed) from it, and
+/// [`Fields::finish`] reports the remaining keys as unknown.
 pub struct Fields<'n> {
     what: &'static str,
     pub(crate) place: SourceLocation,
@@ -250,8 +253,8 @@ pub struct Fields<'n> {
 }
 
 impl<'n> Fields<'n> {
-    /// Accepts a second spelling for a key. Call this before taking the key, which the other
-    /// methods still identify by [`Alias::original`].
+    /// Accepts the standard spelling of a renamed key as well as the original one. Call this before
+    /// taking the key. The other methods still identify the key by [`Alias::original`].
     ///
     /// If the mapping has both spellings, reports an error at the later one.
     pub fn alias<S>(&mut self, decoder: &mut Decoder<S>, alias: Alias) {
@@ -277,7 +280,7 @@ impl<'n> Fields<'n> {
         alias.map_or(key, |alias| alias.standard)
     }
 
-    /// Returns the index in `left` of `key` in either spelling.
+    /// Returns the index of `key`, in either spelling, among the entries that have not been taken.
     fn index_of(&self, key: &str) -> Option<usize> {
         let spellings = [key, self.standard(key)];
         self.left
@@ -293,8 +296,8 @@ impl<'n> Fields<'n> {
         }
     }
 
-    /// Suggests which of `keys` was meant by the unknown key `name`. A misspelling of a deprecated
-    /// key leads to the standard one.
+    /// Suggests which of `keys` was meant by the unknown key `name`. If `name` resembles a
+    /// deprecated key, suggests that key's standard spelling.
     fn suggestion(&self, name: &str, keys: &[&str]) -> Option<String> {
         meant(name, keys).or_else(|| {
             let is_close = |alias: &&Alias| {
@@ -329,7 +332,7 @@ impl<'n> Fields<'n> {
         &self.taken
     }
 
-    /// Takes an optional key that only plans have. The key is left out of suggestions.
+    /// Takes an optional key that appears only in plans. The key is left out of suggestions.
     pub fn take_plan_only(&mut self, key: &'static str) -> Option<&'n Node> {
         let found = self.optional(key);
         self.known.pop();
@@ -367,8 +370,8 @@ impl<'n> Fields<'n> {
         }
     }
 
-    /// Takes the one key of `keys` that is present. Records an error if there is none, or more than
-    /// one.
+    /// Takes whichever one of `keys` the mapping has. Records an error if it has none of them, or
+    /// more than one.
     pub fn one_of<S>(
         &mut self,
         decoder: &mut Decoder<S>,
@@ -454,8 +457,8 @@ impl<'n> Fields<'n> {
                     if self.what == "a scenario" =>
                 {
                     format!(
-                        "to hold anchors, name it `x-{name}`: top-level keys that start \
-                         with `x-` are ignored"
+                        "to define YAML anchors here, rename the key to `x-{name}`: top-level \
+                         keys that start with `x-` are ignored"
                     )
                 }
                 _ if name.starts_with(|c: char| c.is_ascii_digit()) => {

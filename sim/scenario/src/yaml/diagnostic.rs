@@ -23,7 +23,7 @@ impl SourceLocation {
     };
 }
 
-/// One error.
+/// An error in a file, with its location and an optional hint.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Diagnostic {
     pub(crate) place: SourceLocation,
@@ -92,11 +92,12 @@ impl Diagnostics {
     }
 }
 
-/// The most characters of a source line that are shown.
+/// The maximum number of characters of a source line that a diagnostic shows.
 const LINE_MAX: usize = 240;
 
-/// Returns the part of a line around a column, and the column within that part. Characters are
-/// replaced one for one, so that the marker lines up.
+/// Returns the part of a source line around `column`, and the column's position within that part.
+/// Each unprintable character is replaced with exactly one character, so that the error marker
+/// stays aligned.
 fn window(line: &str, column: usize) -> (String, usize) {
     let skipped = if column > LINE_MAX * 3 / 4 {
         column - LINE_MAX / 2

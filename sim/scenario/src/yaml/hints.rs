@@ -2,8 +2,8 @@
 
 use super::SourceLocation;
 
-/// Pairs of a word that other tools use and Squall's equivalent. The first pair whose equivalent is
-/// valid at the position applies.
+/// Pairs of a word that other tools use and Squall's equivalent. A hint uses the first matching
+/// pair whose equivalent is valid in the context.
 const SYNONYMS: &[(&str, &str)] = &[
     ("crash", "kill"),
     ("stop", "pause"),
@@ -36,8 +36,8 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("half", "minority"),
 ];
 
-/// Words that destroy data or hit many nodes. They are suggested only for an obvious typo, never
-/// for a merely similar word.
+/// Keywords for faults and targets that destroy data or affect many nodes. They are suggested only
+/// for an obvious typo, never for a merely similar word.
 const DRASTIC: &[&str] = &[
     "all",
     "majority",
@@ -65,7 +65,7 @@ pub(super) fn quoted(words: &[&str]) -> String {
         .join(", ")
 }
 
-/// Returns whether two words differ only in letter case, or in `_` for `-`.
+/// Returns whether two words are equal, ignoring letter case and treating `_` as `-`.
 pub(crate) fn is_same_word(a: &str, b: &str) -> bool {
     let fold = |byte: u8| {
         if byte == b'_' {

@@ -68,15 +68,15 @@ impl Node {
         self.is_null() && self.as_text() == Some("")
     }
 
-    /// Returns whether this is `~` or `null`, which selects a key's default. An empty value does
-    /// not, because the author may have forgotten it.
+    /// Returns whether this is `~` or `null`, either of which selects a key's default. An empty
+    /// value does not count, because the author may have forgotten to fill it in.
     pub(crate) fn is_explicit_null(&self) -> bool {
         self.is_null() && !self.is_empty()
     }
 }
 
-/// Applies `from` to `into`: mappings are merged recursively, and any other value replaces the
-/// existing one.
+/// Returns `into` overridden by `from`: mappings are merged recursively, and any other value in
+/// `from` replaces the one in `into`.
 pub(crate) fn merged(into: &Node, from: &Node) -> Node {
     let (there, new) = match (&into.kind, &from.kind) {
         (Kind::Map(there), Kind::Map(new)) => (there, new),

@@ -1,8 +1,8 @@
-//! White space that people take for a space, but the YAML parser does not.
+//! Handles characters that look like a space but that the YAML parser does not treat as one.
 
 use std::borrow::Cow;
 
-/// A line, from 1, and a column in characters, from 0.
+/// A line number, counted from 1, and a column in characters, counted from 0.
 pub(super) type Position = (usize, usize);
 
 /// Replaces unusual white space with spaces: always in indentation, and elsewhere if `replace`

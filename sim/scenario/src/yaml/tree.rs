@@ -12,19 +12,19 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-/// The deepest nesting of lists and mappings.
+/// The maximum nesting depth of lists and mappings.
 const DEPTH_MAX: usize = 32;
 
-/// The most bytes in a scenario.
+/// The maximum size of a scenario file, in bytes.
 pub const SOURCE_MAX: usize = 16 << 20;
 
-/// The most values that all aliases of a file may expand to.
+/// The maximum total number of values that the aliases in a file may expand to.
 const EXPANDED_NODES_MAX: usize = 100_000;
 
-/// The most bytes of text that all aliases of a file may expand to.
+/// The maximum total number of bytes of text that the aliases in a file may expand to.
 const EXPANDED_BYTES_MAX: usize = 16 << 20;
 
-/// The most values in a scenario.
+/// The maximum number of YAML values in a scenario.
 const NODES_MAX: usize = 4_000_000;
 
 /// A parser event and its position.
@@ -82,11 +82,12 @@ pub(crate) fn parse_tree(source: &str) -> Result<Node, Diagnostic> {
     document.ok_or_else(|| Diagnostic::new(SourceLocation::START, "the file is empty"))
 }
 
-/// Parses a file into events.
+/// Parses a file into YAML parser events.
 ///
 /// A tab after a colon, a non-breaking space and similar characters count as spaces between tokens,
-/// and are kept inside scalars. To tell the two apart, the file is parsed with all of them
-/// replaced, and again with those inside scalars restored. Positions do not change.
+/// but are preserved inside scalars. To tell the two cases apart, the file is parsed twice: first
+/// with all such characters replaced by spaces, and then with those inside scalars restored.
+/// Positions do not change.
 fn events(source: &str) -> Result<Vec<Token>, Diagnostic> {
     let all_replaced = with_spaces(source, |_| true);
     if all_replaced == source {
@@ -135,8 +136,8 @@ fn extent((event, span): &Token, lines: &[&str]) -> Option<(Position, Position)>
     Some((start, (line, column)))
 }
 
-/// Parses the text. Stops early, without an error, when there are more values than the tree
-/// accepts.
+/// Runs the YAML parser on the text and returns its events. Stops early, without an error, if the
+/// text has more values than a scenario may have.
 fn scan(source: &str) -> Result<Vec<Token>, ScanError> {
     let mut tokens = Vec::new();
     let mut nodes = 0;
@@ -186,7 +187,7 @@ fn explain(error: &ScanError, source: &str) -> Diagnostic {
 /// Builds nodes from events. An alias is expanded by building its anchor's events again.
 struct Builder<'t> {
     tokens: &'t [Token],
-    /// The index of the first event of each anchored value that is complete.
+    /// The index of the first parser event of each fully parsed anchored value, by anchor id.
     anchors: BTreeMap<usize, usize>,
     /// The outermost alias that is being expanded.
     alias: Option<SourceLocation>,
@@ -251,7 +252,8 @@ impl Builder<'_> {
         Ok(Node { place: here, kind })
     }
 
-    /// Counts one value against the limits.
+    /// Counts one more value, and returns an error if a limit on depth, size or alias expansion is
+    /// exceeded.
     fn count(
         &mut self,
         event: &Event<'_>,
@@ -281,13 +283,14 @@ impl Builder<'_> {
                  MiB of text in total"
             );
             return Err(Diagnostic::new(alias, text)
-                .help("use fewer aliases inside anchored values; `every` repeats a fault"));
+                .help("use fewer aliases inside anchored values; to repeat a fault, use `every`"));
         }
         Ok(())
     }
 
-    /// Returns a copy of an anchored value. The copy is positioned at the alias, and its parts at
-    /// the anchor, where they can be edited.
+    /// Expands an alias into a copy of the anchored value. The copy gets the alias's source
+    /// position, while its nested values keep their positions at the anchor, where the user can
+    /// edit them.
     fn expand(
         &mut self,
         anchor: usize,
@@ -318,8 +321,8 @@ impl Builder<'_> {
         })
     }
 
-    /// Builds the entries of a mapping. Its own keys override those that `<<` merges in, and an
-    /// earlier merged mapping overrides a later one.
+    /// Builds the entries of a mapping. The mapping's own keys override those that `<<` merges in,
+    /// and an earlier merged mapping overrides a later one.
     fn entries(&mut self, at: &mut usize, depth: usize) -> Result<Vec<(Node, Node)>, Diagnostic> {
         let (mut entries, mut merges) = (Vec::new(), Vec::new());
         while !matches!(self.tokens[*at].0, Event::MappingEnd) {

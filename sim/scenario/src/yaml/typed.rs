@@ -34,8 +34,8 @@ impl<S> Decoder<S> {
     }
 }
 
-/// Serializes a value for a script. Returns `None` if the YAML would not be read back as an equal
-/// value.
+/// Serializes a value as YAML for use in a `script` workload. Returns `None` if the YAML would not
+/// be read back as an equal value.
 pub fn as_written<T: Serialize + DeserializeOwned + PartialEq>(value: &T) -> Option<Yaml> {
     let yaml = serde_yaml::to_value(serde_json::to_value(value).ok()?).ok()?;
     let again = T::deserialize(NodeDeserializer(&parse_tree(&emit(&yaml)).ok()?)).ok()?;
@@ -308,7 +308,7 @@ impl<'de> EnumAccess<'de> for Variant<'_> {
         seed: T,
     ) -> Result<(T::Value, Self), DeserializeError> {
         let name = NodeDeserializer(self.name).scalar().ok_or_else(|| {
-            NodeDeserializer(self.name).error("a name is expected here".to_string())
+            NodeDeserializer(self.name).error("expected the name of a variant".to_string())
         })?;
         let name: StrDeserializer<'_, DeserializeError> = name.into_deserializer();
         Ok((
@@ -423,7 +423,7 @@ mod tests {
                 "unknown field `colour`",
             ),
             ("peek", 1, 1, "unknown variant `peek`"),
-            ("? [put]\n: 1", 1, 3, "a name is expected here"),
+            ("? [put]\n: 1", 1, 3, "expected the name of a variant"),
             (
                 "[1]",
                 1,

@@ -1,4 +1,4 @@
-//! The shape of a partition, which one of four keys specifies.
+//! The shape of a partition, specified by one of the keys `isolate`, `shape`, `groups` and `cut`.
 
 use crate::{
     Decoder, Vocabulary,
@@ -28,15 +28,15 @@ words! {
     pub(crate) enum Word, "a partition shape" {
         /// Separates the first half of the nodes from the rest.
         Halves = "halves",
-        /// Separates a random half from the rest.
+        /// Separates a random half of the nodes from the rest.
         RandomHalves = "random-halves",
-        /// Separates a random majority from the rest.
+        /// Separates a random majority of the nodes from the rest.
         Majority = "majority",
-        /// Separates a random third from the rest.
+        /// Separates a random third of the nodes from the rest.
         MinorityThird = "minority-third",
         /// Lets each node reach a different majority.
         MajoritiesRing = "majorities-ring",
-        /// Leaves two halves connected through only one node.
+        /// Splits the nodes into two halves, with one node that can still reach both.
         Bridge = "bridge",
     }
 }
@@ -65,8 +65,8 @@ fn read_isolated(decoder: &mut Decoder, node: &Node) -> Option<Target> {
 fn no_links([a, b]: &[Target; 2]) -> Option<&'static str> {
     let is_one = matches!(a, Target::Chosen(PlannedTarget::Named(parties)) if parties.len() == 1);
     match (a.is_only_clients() && b.is_only_clients(), is_one && a == b) {
-        (true, _) => Some("a pair of `cut` needs a node: clients have no links to each other"),
-        (_, true) => Some("a pair of `cut` names the same node twice"),
+        (true, _) => Some("each pair in `cut` must include a node: no links exist between clients"),
+        (_, true) => Some("a pair in `cut` names the same node twice"),
         _ => None,
     }
 }
@@ -74,7 +74,7 @@ fn no_links([a, b]: &[Target; 2]) -> Option<&'static str> {
 fn read_cut(decoder: &mut Decoder, node: &Node) -> Option<Vec<[Target; 2]>> {
     let mut pairs = Vec::new();
     for item in decoder.list(node, "`cut`")? {
-        match decoder.list(item, "a pair of `cut`")? {
+        match decoder.list(item, "each item of `cut`")? {
             [a, b] => {
                 let (a, b) = (Target::read(decoder, a), Target::read(decoder, b));
                 let pair = [a?, b?];
@@ -86,7 +86,7 @@ fn read_cut(decoder: &mut Decoder, node: &Node) -> Option<Vec<[Target; 2]>> {
             _ => {
                 return decoder.error(Diagnostic::new(
                     item.place,
-                    "a pair of `cut` must be two targets, such as [leader, n2]",
+                    "each item of `cut` must be a pair of targets, such as [leader, n2]",
                 ));
             }
         }
