@@ -5,8 +5,8 @@
 //!
 //! The crate is pure, and depends on neither scenarios nor the machine.
 //!
-//! The `Display` output of [`Admin`], [`Signal`], [`FailpointAction`] and the `*Change` types is recorded
-//! in histories, so rewording it changes digests.
+//! The `Display` output of [`Admin`], [`Signal`], [`FailpointAction`] and the `*Change` types is
+//! recorded in histories, so rewording it changes digests.
 
 pub mod budget;
 mod clock;

@@ -164,7 +164,7 @@ mod tests {
             ("5ms", "unknown unit `ms`"),
             ("5s", "unknown unit `s`"),
             ("1.5B", "must be whole"),
-            ("1,5GB", "one point"),
+            ("1,5GB", "decimal point"),
             ("-1GB", "negative"),
             ("plenty", "a number and a unit"),
         ] {

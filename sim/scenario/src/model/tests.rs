@@ -125,7 +125,7 @@ fn equivalent_spellings_give_the_same_plan() {
 fn ambiguous_text_is_rejected_with_its_cause() {
     for (from, to, cause) in [
         ("50%", "50", "write `50%`"),
-        ("50%", "'0,5'", "one point"),
+        ("50%", "'0,5'", "decimal point"),
         ("120s", "120", "`120s` or `120ms`"),
         ("120s", "2M", "minutes or months"),
         ("120s", "\u{201c}2m\u{201d}", "typographic quote"),
