@@ -32,8 +32,8 @@ const CHECKERS: &[&str] = &[
     third_party::TODC,
 ];
 
-/// Each generated history's name, number of operations, number of clients, and operations per
-/// thousand with an unknown outcome.
+/// The histories to generate. Each entry holds a name, the number of operations, the number of
+/// clients, and how many operations per thousand have an unknown outcome.
 const GENERATED: [(&str, u64, u64, u64); 4] = [
     ("1,000,000 operations, 10 clients", 1_000_000, 10, 0),
     (
@@ -71,17 +71,17 @@ pub struct Row {
 }
 
 impl Row {
-    /// Returns the checker's verdict, if it gave one.
+    /// Returns the verdict that the checker reported, or `None` if the measurement gave no result.
     pub fn verdict(&self) -> Option<&str> {
         self.measured.as_ref()?["verdict"].as_str()
     }
 
-    /// Returns the measured value with this key, if there is one.
+    /// Returns the measured number stored under `key`, such as `check_ms`, if there is one.
     pub fn number(&self, key: &str) -> Option<f64> {
         self.measured.as_ref()?[key].as_f64()
     }
 
-    /// Returns true if Squall's own checker gave a wrong verdict, or none.
+    /// Returns true if this row measures Squall's own checker and its verdict is wrong or missing.
     pub fn is_failure(&self) -> bool {
         self.checker == SQUALL && self.verdict() != Some(&self.expected)
     }
@@ -135,7 +135,7 @@ fn run_child(args: &[&str], file: &Path) -> Option<Value> {
     serde_json::from_str(String::from_utf8_lossy(&output.stdout).lines().last()?).ok()
 }
 
-/// The rows measured so far.
+/// A running benchmark of the checkers, with the rows measured so far.
 struct Suite<'a> {
     times: u64,
     rows: Vec<Row>,
@@ -200,8 +200,9 @@ impl Suite<'_> {
         Ok(())
     }
 
-    /// Adds a row for the log `etcd_002`, and a row with the totals of all logs. The verdict of
-    /// that row is `valid` if every log got its expected verdict.
+    /// Measures `checker` on each recorded etcd log. Adds one row for the log `etcd_002`, and one
+    /// with the totals over all logs. The totals row has the verdict `valid` if every log got its
+    /// expected verdict.
     fn measure_logs(&mut self, logs: &[(PathBuf, &str)], checker: &'static str) {
         let (mut total_ms, mut peak_mb, mut all_correct, mut missing) = (0.0, 0f64, true, 0);
         for (file, expected) in logs {

@@ -3,7 +3,7 @@
 use squall_etcd_model::checks::linearizable;
 use squall_history::stream;
 
-/// The numbers of histories on which all algorithms agreed.
+/// The result of a test in which all algorithms agreed: the number of histories with each verdict.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Agreement {
     /// The number of linearizable histories.

@@ -13,33 +13,36 @@ use std::{
 /// The key of the default scenario in a baseline file.
 const DEFAULT_SCENARIO_KEY: &str = "bench world";
 
-/// The source of the counts to compare with.
+/// The binary or baseline file that provides the instruction counts to compare against.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Reference<'a> {
     /// Another Squall binary, which is measured too. It takes precedence over `baseline`.
     pub binary: Option<&'a Path>,
-    /// A file that [`write_baseline`] wrote.
+    /// A baseline file written by [`write_baseline`].
     pub baseline: Option<&'a Path>,
 }
 
-/// The instructions of one run of a scenario, including starting the process and parsing.
+/// The number of CPU instructions executed by one run of a scenario, including process startup and
+/// parsing.
 #[derive(Clone, Debug)]
 pub struct Count {
     /// The scenario's path, or `bench world` for the default scenario.
     pub scenario: String,
-    /// The count of the running program, in millions.
+    /// The number of instructions that the running program executed, in millions.
     pub millions: u64,
-    /// The reference's count, in millions, if it has one.
+    /// The instruction count of the reference binary or baseline, in millions, if it has one for
+    /// this scenario.
     pub reference: Option<u64>,
 }
 
 impl Count {
-    /// Returns the count divided by the reference's.
+    /// Returns this instruction count divided by the reference count, if there is a reference
+    /// count.
     pub fn ratio(&self) -> Option<f64> {
         Some(self.millions as f64 / self.reference? as f64)
     }
 
-    /// Returns true if the count exceeds the reference's by more than `percent`.
+    /// Returns true if this instruction count exceeds the reference count by more than `percent`.
     pub fn has_grown_by(&self, percent: f64) -> bool {
         let limit = 1.0 + percent / 100.0;
         self.ratio().is_some_and(|ratio| ratio > limit)

@@ -10,13 +10,13 @@ use squall_engine::{
 use squall_judge::VerdictKind;
 use std::{fmt, path::Path};
 
-/// The scenario on which the documented figures are measured.
+/// The built-in benchmark scenario, which the performance figures in the manual are based on.
 const DEFAULT_SCENARIO: &str = include_str!("simulator.yaml");
 
-/// Memory growth is measured from the end of this many runs.
+/// The number of warm-up runs. Memory growth is measured relative to the memory in use after them.
 const WARM_UP_RUNS: u64 = 10;
 
-/// The measurements of a series of valid runs. It displays as a short table.
+/// The speed and memory use measured over a series of valid runs. It displays as a short table.
 #[derive(Clone, Debug)]
 pub struct Summary {
     /// The scenario's name.
@@ -41,13 +41,14 @@ pub struct Summary {
 pub enum Outcome {
     /// All runs were valid.
     Measured(Summary),
-    /// This run was not valid, which ended the benchmark.
+    /// The benchmark stopped at this run, because its verdict was not `valid`.
     NotValid(Box<CheckedRun>),
 }
 
-/// Runs consecutive seeds of the scenario at `path`, or of the default one, in this process.
+/// Measures runs of consecutive seeds in this process, using the scenario at `path` or else the
+/// built-in one.
 ///
-/// `on_run` is called after each run. If it fails, so does the benchmark.
+/// `on_run` is called after each run. If it returns an error, the benchmark stops with that error.
 pub fn measure(
     path: Option<&Path>,
     first_seed: u64,

@@ -1,8 +1,9 @@
 //! Saves runs and loads them again.
 //!
-//! Each command gets a report directory, `reports/runs/<time>/`, and saves a run atomically in its
-//! `<scenario>/<seed>/`. The link `reports/latest` points to the newest report directory. It is
-//! outside `runs`, so that `reports/runs/*` matches each directory once.
+//! Each command creates a report directory, `reports/runs/<time>/`, and saves each run atomically
+//! in the subdirectory `<scenario>/<seed>/`. The link `reports/latest` points to the newest report
+//! directory. The link is outside `runs`, so that `reports/runs/*` matches each directory only
+//! once.
 //!
 //! ```no_run
 //! use squall_engine::{Error, Systems, artifacts::SavedRun, run};

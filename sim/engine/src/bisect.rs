@@ -29,8 +29,8 @@ const REPLAY: &str = r#"(eval "$BUILD") || exit 125; "$BINARY" replay "$PLAN""#;
 /// the harness.
 const FAILURE_CODES: [i32; 3] = [1, 5, 70];
 
-/// The script for `git bisect run`. A commit is bad only if it fails with the same exit code as the
-/// bad end. Commits with any other failure are skipped.
+/// The script for `git bisect run`. It marks a commit as bad only if the replay exits with the same
+/// code as at the `--bad` commit. Commits that fail in any other way are skipped.
 const STEP: &str = r#"sh -c "$REPLAY"
 case $? in
 0) result=0 ;;
@@ -61,9 +61,9 @@ pub struct BisectOptions {
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub enum BisectEvent {
-    /// This end of the range is about to be built and tested.
+    /// The good or the bad commit is about to be built and tested, to verify the range.
     Verifying(RangeEnd),
-    /// Both ends had the expected result, and the search is starting.
+    /// The plan passed at the good commit and failed at the bad one, so the search is starting.
     Searching,
 }
 
@@ -77,7 +77,8 @@ pub enum BisectOutcome {
         /// The first line of the commit's message.
         subject: String,
     },
-    /// The search ended without a single commit, usually because some commits had to be skipped.
+    /// The search could not identify the first failing commit, usually because some commits had to
+    /// be skipped.
     Inconclusive {
         /// The output of `git bisect log`.
         log: String,
@@ -183,8 +184,8 @@ pub fn bisect(
     })
 }
 
-/// Returns the hashes of the good and the bad commit. Names are resolved in the current directory,
-/// because `HEAD` means another commit in the worktree.
+/// Returns the hashes of the good and the bad commit. Their names are resolved in the current
+/// directory, because `HEAD` refers to a different commit in the temporary worktree.
 fn resolve_range(options: &BisectOptions) -> Result<(String, String), BisectError> {
     let here = Path::new(".");
     let resolve = |name: &str| {
@@ -214,7 +215,8 @@ fn resolve_range(options: &BisectOptions) -> Result<(String, String), BisectErro
     Ok((good_hash, bad_hash))
 }
 
-/// Interprets the exit code of [`REPLAY`] at one end. Returns `None` if it is as expected.
+/// Interprets the exit code of [`REPLAY`] at the good or the bad commit. Returns `None` if the plan
+/// passed or failed there as required.
 fn end_problem(end: RangeEnd, code: i32, binary: &Path) -> Option<EndProblem> {
     match code {
         0 => (end == RangeEnd::Bad).then_some(EndProblem::Passes),

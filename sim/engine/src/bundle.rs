@@ -13,7 +13,8 @@ use zip::{DateTime, ZipArchive, ZipWriter, write::SimpleFileOptions};
 /// The first bytes of a zip archive.
 const ZIP_MAGIC: &[u8] = b"PK";
 
-/// A saved run or plan that a user named, unpacked into a temporary directory if necessary.
+/// A saved run or plan that the user passed to a command. An archive or a stream is unpacked into a
+/// temporary directory.
 pub struct RunInput {
     /// The saved run's directory or the plan's file. It is valid until this value is dropped.
     pub path: PathBuf,
@@ -52,8 +53,8 @@ impl RunInput {
         Ok(opened(dir.path().to_path_buf(), Some(dir)))
     }
 
-    /// Returns the name to show for `file`, a file of this input. A temporary file is shown as the
-    /// path that the user gave.
+    /// Returns the name under which messages refer to `file`, which belongs to this input. For a
+    /// temporary file, that is the path that the user passed.
     pub fn display_name(&self, file: &Path) -> String {
         match self.unpacked {
             Some(_) => self.original.display().to_string(),
@@ -74,7 +75,10 @@ pub(crate) fn unzip(path: &Path) -> Result<TempDir, Error> {
     let bytes = fs::read(path).map_err(Error::io(path))?;
     let dir = tempfile::tempdir().map_err(Error::io(path))?;
     if !bytes.starts_with(ZIP_MAGIC) {
-        return Err(Error::invalid_file(path, "neither a directory nor a .zip"));
+        return Err(Error::invalid_file(
+            path,
+            "expected a directory or a .zip file",
+        ));
     }
     extract(bytes, &dir, path).map(|()| dir)
 }
@@ -84,7 +88,7 @@ pub(crate) fn unzip(path: &Path) -> Result<TempDir, Error> {
 pub struct Archive {
     /// The archive's path.
     pub path: PathBuf,
-    /// The number of files in it.
+    /// The number of files in the archive.
     pub files: usize,
 }
 
@@ -105,13 +109,13 @@ pub fn export(saved: &SavedRun, out: Option<&Path>) -> Result<Archive, Error> {
     Ok(Archive { path, files })
 }
 
-/// Names an archive after the last two components of `dir`.
+/// Returns the default file name of an archive, formed from the last two components of `dir`.
 fn default_name(dir: &Path) -> PathBuf {
     let parts: Vec<_> = dir.iter().map(|part| part.to_string_lossy()).collect();
     format!("{}.zip", parts[parts.len().saturating_sub(2)..].join("-")).into()
 }
 
-/// Atomically writes the files below `dir` into an archive, and returns their number.
+/// Atomically writes the files below `dir` into the archive `out`, and returns the number of files.
 fn write_archive(dir: &Path, out: &Path) -> io::Result<usize> {
     let mut zip = ZipWriter::new(Cursor::new(vec![]));
     let options = SimpleFileOptions::default().last_modified_time(DateTime::default());

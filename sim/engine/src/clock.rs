@@ -8,7 +8,7 @@ pub fn unix_ms() -> u64 {
     since_epoch.map_or(0, |elapsed| elapsed.as_millis() as u64)
 }
 
-#[allow(clippy::disallowed_methods, reason = "no run depends on this time")]
+#[allow(clippy::disallowed_methods, reason = "no simulation reads this clock")]
 pub(crate) fn now() -> SystemTime {
     SystemTime::now()
 }

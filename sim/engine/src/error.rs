@@ -19,7 +19,7 @@ pub const NONDETERMINISM_CAUSES: &str = "likely causes: iterating over a map who
     such as the time, random numbers or the environment; a thread started in `main`; a build \
     without --cfg tokio_unstable";
 
-/// An error that prevented an operation from completing.
+/// An error that prevented an engine function from completing.
 ///
 /// A violation that a checker finds is a result, not an error.
 #[derive(Debug, thiserror::Error)]
@@ -52,7 +52,7 @@ pub enum Error {
     History {
         /// The file.
         path: PathBuf,
-        /// The line and the problem.
+        /// The parse error, with its line number.
         error: ReadError,
     },
     /// A scenario has errors. They display as compiler-style diagnostics over several lines.
@@ -75,12 +75,12 @@ pub enum Error {
         /// The directory or archive.
         path: PathBuf,
     },
-    /// The operation needs a failing plan, but the plan's run has no violation.
+    /// The command needs a failing plan, but running the plan produced no violation.
     #[error("{name} does not fail: there is nothing to {operation}")]
     DoesNotFail {
         /// The path of the plan or its archive.
         name: String,
-        /// The operation, such as `shrink`.
+        /// The command that needs a failing plan, such as `shrink`.
         operation: &'static str,
     },
     /// A regression's name is empty or has a character that is not allowed.
@@ -101,10 +101,10 @@ pub enum Error {
     /// A recorded history cannot be checked.
     #[error(transparent)]
     Check(#[from] crate::check::CheckError),
-    /// A real cluster cannot be recorded.
+    /// Recording a history from a real cluster failed.
     #[error(transparent)]
     Record(#[from] crate::record::RecordError),
-    /// The requested part of a replayed run does not exist.
+    /// A replayed run does not contain the requested time, event or message.
     #[error(transparent)]
     Replay(#[from] crate::replay::ReplayError),
     /// An optimized program cannot be built.
@@ -118,7 +118,7 @@ pub enum Error {
         /// The program's error output.
         stderr: String,
     },
-    /// A file would be overwritten that Squall did not generate.
+    /// Writing the reference pages would overwrite a file that Squall did not generate.
     #[error(
         "{} exists and is not a generated page; remove it or choose another directory",
         path.display()
@@ -138,7 +138,8 @@ pub enum Error {
     /// The chosen report format cannot render this kind of result.
     #[error("{0}")]
     Format(UnsupportedReport),
-    /// An operation has to rebuild the program, but its sources are not in the current directory.
+    /// A command has to rebuild the program, but the program's sources are not in the current
+    /// directory.
     #[error(
         "`{program} {command}` rebuilds {program} and needs its sources, but {} has no \
          {manifest}. Run it in {expected_in}, or pass --build COMMAND",
@@ -151,7 +152,7 @@ pub enum Error {
         command: String,
         /// The current directory.
         dir: PathBuf,
-        /// The manifest that neither `dir` nor its ancestors contain.
+        /// The manifest file that was not found in `dir` or any of its ancestors.
         manifest: &'static str,
         /// A description of the directory to run the command in.
         expected_in: &'static str,
@@ -166,7 +167,7 @@ pub enum Error {
     #[error(transparent)]
     Night(#[from] NightError),
     /// A scheduled job was not generated because its sweep would fail with this error.
-    #[error("no job was written, because it could not sweep these scenarios")]
+    #[error("no job files were written, because a sweep of these scenarios would fail")]
     JobNotWritten(#[source] Box<Error>),
     /// The arguments are invalid in a way that no other variant describes.
     #[error("{0}")]
@@ -187,7 +188,8 @@ pub enum Error {
         "cannot start a worker process: call `squall_engine::serve_if_worker` at the top of `main`"
     )]
     WorkersNotEnabled,
-    /// A worker process returned an error that has no serializable variant.
+    /// A worker process failed with an error that cannot be serialized, so only its message and
+    /// exit code are available.
     #[error("{message}")]
     Worker {
         /// The exit code of the original error.
@@ -219,7 +221,8 @@ impl Error {
         Error::Run(RunError::Harness(message.into()))
     }
 
-    /// Returns the closest exit code that [`Exit`] has a variant for.
+    /// Returns the exit code for this error as an [`Exit`]. Aborted runs have more specific codes,
+    /// which only [`Error::code`] returns.
     pub fn exit(&self) -> Exit {
         match self {
             Error::NonDeterminism(_) => Exit::NonDeterminism,
@@ -245,8 +248,8 @@ impl Error {
 }
 
 impl From<RunError> for Error {
-    /// Converts the error. Call this on the thread that started the run, which holds the reason
-    /// for an abort.
+    /// Converts a run error, producing [`Error::Aborted`] if the simulator aborted the run. Call
+    /// this on the thread that started the run, because the abort reason is stored per thread.
     fn from(error: RunError) -> Error {
         match take_abort() {
             Some(abort) => Error::Aborted(Aborted {
@@ -299,7 +302,8 @@ impl Aborted {
         }
     }
 
-    /// Reverses [`Aborted::to_record`]. Returns `None` if the run was not aborted.
+    /// Recovers the abort from a record written by [`Aborted::to_record`]. Returns `None` if the
+    /// run was not aborted.
     pub(crate) fn from_record(record: &Record) -> Option<Aborted> {
         let fingerprint = record
             .fingerprint

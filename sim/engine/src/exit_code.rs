@@ -5,7 +5,7 @@ use std::process::ExitCode;
 /// The documented exit codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Exit {
-    /// Every run met its `expect`.
+    /// Every run had the result that its scenario's `expect` requires.
     Ok = 0,
     /// A checker found a violation, or a canary did not fail.
     Violation = 1,

@@ -1,4 +1,5 @@
-//! Finds what a failure needs, by rerunning its plan with one change at a time.
+//! Finds the faults and timing that a failure depends on, by rerunning its plan with one change at
+//! a time.
 //!
 //! The experiments show which faults are needed, which hosts and links they must affect, and when
 //! the failure becomes unavoidable.
@@ -32,8 +33,8 @@ use std::{
     time::Duration,
 };
 
-/// The fraction of the budget that the experiments with faults may use. The rest is reserved for
-/// the searches in time.
+/// The fraction of the CPU budget that the experiments on faults may use. The rest is reserved for
+/// finding the time at which the failure becomes unavoidable.
 const FAULT_BUDGET_SHARE: f64 = 0.7;
 
 /// Options for [`explain`].
@@ -75,8 +76,8 @@ pub struct Explanation {
 }
 
 impl Explanation {
-    /// Returns the text that follows the findings: the cost, and a command that traces the
-    /// interval of the damage.
+    /// Returns the closing text of the report: the number and CPU time of the runs, and a command
+    /// that traces the interval in which the failure becomes unavoidable.
     pub fn footer(&self) -> String {
         let note = match (self.cancelled, self.budget_spent) {
             (true, _) => " (interrupted: the results are partial)",

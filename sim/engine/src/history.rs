@@ -9,7 +9,7 @@ use std::{
     path::Path,
 };
 
-/// The number of common entries that [`first_difference`] shows as context.
+/// The number of matching entries that [`first_difference`] shows before the first difference.
 const CONTEXT_ENTRIES: usize = 10;
 
 /// Reads a history file, decoding its operations with `pack`.
@@ -40,7 +40,7 @@ pub(crate) fn encode(history: &[Entry]) -> String {
     String::from_utf8(lines).expect("JSON is UTF-8")
 }
 
-/// Reverses [`encode`].
+/// Decodes a history that [`encode`] produced.
 pub(crate) fn decode(lines: &str, pack: &dyn Pack) -> Result<History, Error> {
     read_jsonl(lines.as_bytes(), pack.dialect()).map_err(|error| {
         Error::harness(format!(

@@ -9,8 +9,8 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-/// The contents of the streams read so far. A stream can be read only once, but some commands read
-/// their input twice.
+/// A cache of the contents of each pipe or other stream read so far. A stream can be read only
+/// once, but some commands read their input twice.
 static STREAMS: Mutex<Vec<(PathBuf, Vec<u8>)>> = Mutex::new(Vec::new());
 
 /// Returns true if the path is `-`, a pipe or a device.
@@ -33,14 +33,16 @@ fn read_bytes(path: &Path) -> Result<Vec<u8>, Error> {
     Ok(bytes)
 }
 
-/// Reads the text of a scenario or plan. Bytes that are not text give [`Error::Scenario`].
+/// Reads the text of a scenario or plan. Fails with [`Error::Scenario`] if the file is not valid
+/// text.
 pub fn read(path: &Path) -> Result<String, Error> {
     squall_scenario::decode(&path.display().to_string(), read_bytes(path)?)
         .map_err(|errors| Error::Scenario(Box::new(errors)))
 }
 
-/// Replaces each stream among the paths with a copy in `<reports>/stdin`, which worker processes
-/// and later commands can read.
+/// Copies each stream in `paths`, such as standard input, to a file in `<reports>/stdin` that
+/// worker processes and later commands can read. Returns `paths` with each stream replaced by its
+/// copy.
 pub(crate) fn persist_streams(paths: &[PathBuf], reports: &Path) -> Result<Vec<PathBuf>, Error> {
     let persist = |path: &PathBuf| {
         if !is_stream(path) {

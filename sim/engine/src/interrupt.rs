@@ -9,7 +9,8 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
-/// Returns a flag that the first of these signals sets. A second signal exits the process at once.
+/// Returns a flag that is set on the first SIGINT (Ctrl-C), SIGTERM or SIGHUP. A second signal
+/// exits the process at once.
 ///
 /// The first call installs the signal handlers. Pass the flag as an operation's `cancel` argument,
 /// so that an interrupted operation still saves and returns its results.
@@ -40,7 +41,8 @@ pub fn ignoring_sigpipe<T>(work: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Returns true if this process ignores the signal, as under `nohup`. It needs `/proc`.
+/// Returns true if this process ignores the signal, as it does under `nohup`. The answer is read
+/// from `/proc`.
 fn is_ignored(signal: i32) -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let mask = status

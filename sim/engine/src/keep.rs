@@ -19,7 +19,7 @@ use std::{
 pub struct KeepOptions {
     /// The regression's name. By default it is the scenario's name and the seed.
     pub name: Option<String>,
-    /// The directory of regressions.
+    /// The directory in which the regression is saved.
     pub dir: PathBuf,
 }
 

@@ -58,8 +58,8 @@ impl Default for MergeOptions {
 
 /// Merges the sweeps in `paths` into a new report directory, with their records and saved runs.
 ///
-/// Each path is a sweep's directory, or a directory or zip archive that contains some. Missing runs
-/// are not an error, but the outcome reports them and does not pass.
+/// Each path is a sweep's directory, or a directory or zip archive that contains sweep directories.
+/// Missing runs do not cause an error, but the outcome lists them and does not count as a pass.
 pub fn merge(
     paths: &[PathBuf],
     options: &MergeOptions,

@@ -33,8 +33,8 @@ impl Project {
         }
     }
 
-    /// Returns the layout that builds the binary at `path`, or `None` if `path` is not in a
-    /// release directory.
+    /// Returns the project layout whose release directory contains the binary at `path`, or `None`
+    /// if `path` is not in a release directory.
     pub fn building(path: &str) -> Option<Project> {
         [WORKSPACE, HARNESS].into_iter().find(|project| {
             Path::new(path.trim_start_matches("./")).starts_with(project.release_dir)
@@ -55,8 +55,8 @@ pub fn program_name() -> &'static str {
         .unwrap_or("squall")
 }
 
-/// Checks that the current directory is inside the sources of the running program, which the
-/// subcommand `command` has to rebuild.
+/// Fails unless the current directory is inside the source tree of the running program. `command`
+/// is the subcommand that needs to rebuild the program, for the error message.
 pub fn require_sources(command: &str) -> Result<(), Error> {
     let name = program_name();
     let manifest = if name == "squall" {

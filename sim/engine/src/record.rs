@@ -26,13 +26,13 @@ use std::{
 /// machine may be slow.
 const OP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The time within which every client must be served after the workloads stop.
+/// The time after the workloads stop within which every client must get a successful response.
 const LIVENESS_LIMIT: Duration = Duration::from_secs(10);
 
 /// The time for which each final read is retried.
 const FINAL_READ_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The history of a real cluster's clients.
+/// The history that clients recorded against a real cluster.
 pub struct Recording {
     /// The history, in the same form as that of a simulated run.
     pub history: History,
@@ -51,7 +51,7 @@ pub struct RecordingReport {
 }
 
 impl Recording {
-    /// Runs the checkers that need only what clients observe.
+    /// Checks the history with the client-side checkers, which need no observations from the nodes.
     pub fn check(&self) -> RecordingReport {
         let (view, checkers) = (View::new(&self.history), self.pack.checkers());
         let succeeded = view.ops().iter().filter(|op| op.output().is_some()).count();

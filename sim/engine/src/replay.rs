@@ -54,7 +54,7 @@ pub struct Replay<'a> {
     systems: &'a Systems,
 }
 
-/// The state of the cluster at one time of a run.
+/// The state of the cluster at one point in simulated time.
 pub struct Snapshot {
     at: SimTime,
     history: History,
@@ -80,7 +80,8 @@ pub struct Occurrences {
 }
 
 impl Occurrences {
-    /// Returns the state that the nodes had reported at each occurrence.
+    /// Returns the cluster's state at each occurrence of the event, as the nodes had last reported
+    /// it.
     pub fn moments(&self) -> impl ExactSizeIterator<Item = Moment<'_>> {
         self.indexes.iter().map(|&index| Moment {
             at: self.history[index].t,
@@ -122,8 +123,8 @@ impl<'a> Replay<'a> {
         })
     }
 
-    /// Runs and checks the plan. Fails with [`Error::NonDeterminism`] if the same build saved a
-    /// different history.
+    /// Runs and checks the plan. Fails with [`Error::NonDeterminism`] if the history differs from
+    /// that of the saved run although the build is the same.
     pub fn run(&self) -> Result<CheckedRun, Error> {
         let checked = run_once(&self.plan, self.systems)?;
         if let Some(saved) = self.digest_mismatch(&checked.run)? {
@@ -132,8 +133,8 @@ impl<'a> Replay<'a> {
         Ok(checked)
     }
 
-    /// Returns the saved run's digest if `run` differs from the saved run. If either one was
-    /// stopped early, only their common prefix is compared.
+    /// Returns the saved run's digest if `run` differs from the saved run. If either run was
+    /// stopped early, only the entries that both runs reached are compared.
     pub fn digest_mismatch(&self, run: &Run) -> Result<Option<SavedDigest>, Error> {
         let saved_run = SavedRun::new(&self.input.path);
         let Some(saved) = saved_run.digest() else {
@@ -151,8 +152,8 @@ impl<'a> Replay<'a> {
         Ok((!matches).then_some(saved))
     }
 
-    /// Fails with [`Error::NonDeterminism`] unless a different build can explain a
-    /// [digest mismatch](Replay::digest_mismatch).
+    /// Handles a [digest mismatch](Replay::digest_mismatch): succeeds if the run was saved by a
+    /// different build, and otherwise fails with [`Error::NonDeterminism`].
     pub fn require_other_build(&self, saved: &SavedDigest) -> Result<(), Error> {
         if self.build_mismatch.is_some() {
             return Ok(());
@@ -164,8 +165,8 @@ impl<'a> Replay<'a> {
         )))
     }
 
-    /// Returns true if a sweep saved this plan because two of its runs differed. Reproducing that
-    /// takes two runs.
+    /// Returns true if a sweep saved this plan because two runs of it differed. The plan must be
+    /// run twice to reproduce such a failure.
     pub fn is_nondeterministic(&self) -> bool {
         self.input.path.join("b.jsonl").exists()
     }
@@ -213,8 +214,8 @@ impl<'a> Replay<'a> {
         Ok(checked)
     }
 
-    /// Runs the plan, and returns the chain of events that caused the last message to reach `host`
-    /// between two times.
+    /// Runs the plan, and returns the chain of events that led to the last message that `host`
+    /// received within the given interval.
     pub fn causes_of(
         &self,
         host: Party,

@@ -1,8 +1,8 @@
 //! Runs and checks plans.
 //!
-//! [`run_once`] and its variants simulate in the calling process. A system whose pack does not
-//! allow [`may_share_process`](squall_run::Pack::may_share_process) is deterministic only in the
-//! first such run of a process. [`run_seeds`], [`recheck`] and [`isolated_history`] use worker
+//! [`run_once`] and its variants simulate in the calling process. If a system's pack returns false
+//! from [`may_share_process`](squall_run::Pack::may_share_process), only the first such run in a
+//! process is deterministic. [`run_seeds`], [`recheck`] and [`isolated_history`] use worker
 //! processes for those systems.
 //!
 //! ```no_run

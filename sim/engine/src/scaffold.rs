@@ -12,7 +12,7 @@ pub(crate) fn is_valid_name(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(is_allowed)
 }
 
-/// Creates a `.yaml` file with a scenario for the default system, which is the first one.
+/// Creates a `.yaml` file with a starter scenario for the first registered system.
 ///
 /// The file's stem becomes the scenario's name. Fails if the file exists.
 pub fn create_scenario(path: &Path, systems: &Systems) -> Result<(), Error> {

@@ -74,8 +74,8 @@ pub(crate) fn is_plan(scenario: &Scenario) -> bool {
     Plan::try_from(scenario.clone()).is_ok()
 }
 
-/// Returns the expectations and coverage targets that a report checks `seeds` runs of the
-/// scenario against.
+/// Returns the scenario's expectations and coverage targets, which a report compares with the
+/// results. `seeds` is the number of runs planned for the scenario.
 pub fn expectations(scenario: &Scenario, path: &Path, seeds: u64) -> SelectedScenario {
     let listed = scenario.faults.iter().map(|entry| {
         let id = entry.id.clone();
@@ -125,8 +125,8 @@ fn is_scenario_file(path: &Path) -> bool {
         .is_some_and(|extension| extension == "yaml" || extension == "yml")
 }
 
-/// Searches `dir` in sorted order, following symbolic links. `visited` ensures that a directory is
-/// searched only once, however many links lead to it.
+/// Searches `dir` recursively for scenario files, in sorted order and following symbolic links.
+/// `visited` ensures that a directory is searched only once, however many links lead to it.
 fn search(
     dir: &Path,
     visited: &mut BTreeSet<PathBuf>,

@@ -1,10 +1,11 @@
-//! Searches for the smallest plan that fails in the same way as a given one.
+//! Searches for the smallest plan that fails in the same way as a given plan.
 //!
 //! [`squall_scenario::shrink`] proposes candidate plans, and this module runs them. A candidate is
 //! accepted if the same checker reports the same kind of witness.
 //!
 //! A plan that fails with only one timing seed is of little use, so the search also looks for
-//! variations that fail with more of 16 fixed seeds. Later candidates must preserve that rate.
+//! variations of the plan that fail with a larger share of 16 fixed timing seeds. Later candidates
+//! must preserve that failure rate.
 
 mod candidate_errors;
 mod oracle;
@@ -41,10 +42,11 @@ use std::{
 /// The number of timing seeds that the search uses, including the plan's own.
 const SEARCH_SEEDS: usize = 16;
 
-/// The number of other timing seeds with which the result's reproduction rate is measured.
+/// The number of additional timing seeds that are used to measure how reliably the shrunk plan
+/// fails.
 pub const VALIDATION_SEEDS: u64 = 20;
 
-/// The saved run of the shrunk plan includes all messages from this long before the plan ends.
+/// The length of the final part of the shrunk plan whose messages are included in its saved run.
 const TRACE_WINDOW: Duration = Duration::from_secs(10);
 
 /// The maximum length, in characters, of the witness summary in the shrunk plan's header.
@@ -76,16 +78,16 @@ impl Default for ShrinkOptions {
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct ShrinkReport {
-    /// The violation that both plans have.
+    /// The violation that both the original and the shrunk plan produce.
     pub violation: Violation,
     /// The size of the original plan.
     pub original_size: PlanSize,
-    /// The shrunk plan, with a timing seed with which it fails.
+    /// The shrunk plan. Its timing seed is one that makes it fail.
     pub plan: Plan,
     /// The file to which the shrunk plan was written.
     pub path: PathBuf,
-    /// The number of the [`VALIDATION_SEEDS`] with which the shrunk plan fails too. It is `None`
-    /// if the search was cancelled.
+    /// The number of timing seeds, out of [`VALIDATION_SEEDS`], with which the shrunk plan also
+    /// fails. It is `None` if the search was cancelled.
     pub reproductions: Option<usize>,
     /// The number of runs that the search made.
     pub runs: u64,
@@ -93,8 +95,8 @@ pub struct ShrinkReport {
     pub cpu_s: f64,
     /// True if the budget or a cancellation stopped the search, so that a smaller plan may exist.
     pub stopped_early: bool,
-    /// An error that did not prevent writing the shrunk plan: either its run could not be saved,
-    /// or some candidates got no verdict.
+    /// An error that did not prevent writing the shrunk plan: either the shrunk plan's run could
+    /// not be saved, or some candidate plans could not be checked.
     pub error: Option<Error>,
 }
 
@@ -253,7 +255,8 @@ fn describe_size(size: &PlanSize) -> String {
     )
 }
 
-/// A job that saves a run in this directory, with the messages of its last [`TRACE_WINDOW`].
+/// A job that runs a plan and saves the run in the given directory, including the messages sent
+/// during the final [`TRACE_WINDOW`].
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SaveTracedJob(OsString);
 

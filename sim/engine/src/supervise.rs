@@ -20,9 +20,9 @@ pub(crate) const MAX_STDERR_BYTES: usize = 8 << 10;
 /// The limits of a child process.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// The wall-clock time.
+    /// The limit on wall-clock time.
     pub timeout: Duration,
-    /// The resident memory, in bytes.
+    /// The limit on resident memory, in bytes.
     pub memory: u64,
 }
 
@@ -48,7 +48,7 @@ pub struct Output {
     pub termination: Termination,
     /// All of standard output.
     pub stdout: String,
-    /// The end of standard error.
+    /// The last part of the child's standard error output.
     pub stderr: String,
     /// The CPU time that the child had used when it was last sampled.
     pub cpu: Duration,
@@ -106,7 +106,8 @@ pub fn run(command: &mut Command, limits: Limits, cancel: &AtomicBool) -> io::Re
     })
 }
 
-/// Reads to the end of input, and returns at least its last [`MAX_STDERR_BYTES`].
+/// Reads to the end of the input, and returns its last part, which includes at least the final
+/// [`MAX_STDERR_BYTES`] bytes.
 fn read_tail(mut reader: impl Read) -> String {
     let (mut tail, mut buffer) = (Vec::new(), [0; 4096]);
     while let Ok(n @ 1..) = reader.read(&mut buffer) {
@@ -118,10 +119,11 @@ fn read_tail(mut reader: impl Read) -> String {
     String::from_utf8_lossy(&tail).into_owned()
 }
 
-/// Samples a process until `finished` is set, and calls `kill` if the process exceeds a limit or
-/// `cancel` is set. `kill` returns true if the process was still running.
+/// Polls a process's resource use until `finished` is set, and calls `kill` if the process exceeds
+/// a limit or `cancel` is set. `kill` returns true if the process was still running.
 ///
-/// Returns the reason for the kill, if there was one, and the CPU time used during the call.
+/// Returns the reason why the process was killed, if it was, and the CPU time that it used during
+/// this call.
 pub(crate) fn enforce_limits(
     pid: impl Fn() -> Option<u32>,
     kill: impl Fn() -> bool,

@@ -52,7 +52,7 @@ impl Systems {
 
     /// Reads a history file with the first pack that can decode it, and also returns that pack.
     ///
-    /// If no pack can, the error is that of the pack that decoded the most lines.
+    /// If no pack can decode the file, returns the error of the pack that decoded the most lines.
     pub fn read_history(&self, path: &Path) -> Result<(History, Arc<dyn Pack>), Error> {
         let mut furthest: Option<ReadError> = None;
         for pack in &self.0 {
@@ -71,7 +71,7 @@ impl Systems {
                 path: path.to_path_buf(),
                 error,
             },
-            None => Error::invalid_file(path, "no system is registered that could decode it"),
+            None => Error::invalid_file(path, "no system is registered to decode this history"),
         })
     }
 }

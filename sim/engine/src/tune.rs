@@ -26,7 +26,8 @@ use std::{
     time::Duration,
 };
 
-/// The number of times that the old and the new program are run alternately for the comparison.
+/// The number of rounds in the speed comparison. Each round runs both the original and the
+/// optimized program.
 const COMPARISON_ROUNDS: usize = 2;
 
 /// The interval at which a running build is polled.
@@ -59,7 +60,7 @@ impl Default for TuneOptions {
 pub enum TuneStep {
     /// Building a program that writes a profile.
     Instrument,
-    /// Sweeping the scenarios with that program.
+    /// Sweeping the scenarios with the instrumented program, to collect a profile.
     Profile,
     /// Building the optimized program, and comparing it with the running one.
     Optimize,
@@ -139,7 +140,7 @@ struct Tuner<'a> {
     cancel: &'a AtomicBool,
 }
 
-/// The fields of `sweep --json` that are compared.
+/// The parts of the output of `sweep --json` that are used to compare two builds.
 #[derive(Deserialize)]
 struct SweepSummary {
     records_digest: String,
@@ -206,7 +207,8 @@ impl Tuner<'_> {
         Ok(target_dir.join("release").join(project::program_name()))
     }
 
-    /// Sweeps the scenarios with `program`. An instrumented program writes into `profiles`.
+    /// Sweeps the scenarios with `program`. An instrumented program writes its raw profiles into
+    /// the directory `profiles`.
     fn sweep(&self, program: &Path, profiles: Option<&Path>) -> Result<SweepSummary, Error> {
         let mut command = Command::new(program);
         command
@@ -252,8 +254,8 @@ impl Tuner<'_> {
         Ok(profile)
     }
 
-    /// Verifies that the runs of `optimized` have `expected_digest`, and returns the value for
-    /// [`Tuned::cpu_ratio`].
+    /// Verifies that a sweep with the `optimized` program has `expected_digest`, and returns the
+    /// program's CPU time relative to the running program's (see [`Tuned::cpu_ratio`]).
     fn compare(&self, optimized: &Path, expected_digest: &str) -> Result<Option<f64>, Error> {
         let name = Path::new(project::program_name());
         let current = std::env::current_exe().map_err(Error::io(name))?;

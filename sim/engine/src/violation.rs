@@ -1,6 +1,7 @@
 //! Finds the violation in a failing plan, and tests whether modified plans reproduce it.
 //!
-//! Every run here is a [`Job`], so these functions can be called repeatedly for any system.
+//! Every run is executed as a [`Job`], in a worker process if necessary, so these functions can be
+//! called repeatedly for any system.
 
 use crate::{
     Error, Systems, history,
@@ -70,7 +71,7 @@ impl Violation {
     }
 }
 
-/// Returns the `index`th of a fixed sequence of timing seeds that is independent of any plan.
+/// Returns the timing seed at `index` in a fixed sequence that is the same for every plan.
 pub(crate) fn timing_seed(index: u64) -> u64 {
     stream(index, "a fresh world seed").bits() >> 1
 }
@@ -83,11 +84,12 @@ pub(crate) fn single_line(text: &str) -> String {
 /// The rule for choosing one of a run's violations.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Selection {
-    /// The violation that the plan expects if the run has it, or else the one in its fingerprint.
+    /// The violation that the plan's `expect` names, if the run has it. Otherwise, the violation
+    /// that determines the run's fingerprint.
     Primary,
     /// The first violation, which may have caused the others.
     Earliest,
-    /// Only this violation.
+    /// The given violation, if the run has it.
     Matching(Violation),
 }
 
@@ -164,7 +166,7 @@ pub(crate) fn find_failure(
     Ok(Some((failure, history::decode(&lines, &*pack)?)))
 }
 
-/// The job behind [`find_failure`]. It returns the history in encoded form.
+/// The job that implements [`find_failure`]. It returns the history in encoded form.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct FindFailureJob(Selection);
 
@@ -179,7 +181,7 @@ impl Job for FindFailureJob {
     }
 }
 
-/// The job behind [`Violation::test`].
+/// The job that implements [`Violation::test`].
 #[derive(Serialize, Deserialize)]
 pub(crate) struct CandidateJob(Violation);
 
@@ -194,7 +196,8 @@ impl Job for CandidateJob {
     }
 }
 
-/// The job behind [`Violation::test_with_overrides`], with the overrides in serializable form.
+/// The job that implements [`Violation::test_with_overrides`]. It holds the overrides in
+/// serializable form.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct VariantJob {
     violation: Violation,

@@ -2,7 +2,8 @@
 
 use crate::{Result, cargo, copy, output, remove_dir, root, target_dir};
 
-/// Each workspace of a generated project, and the template of its lock file.
+/// The directory of each workspace in a project written by `squall init`, and the file name of its
+/// lock file template.
 const LOCKS: &[(&str, &str)] = &[(".", "workspace.lock"), ("harness", "harness.lock")];
 
 pub(crate) fn run() -> Result {

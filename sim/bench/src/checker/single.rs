@@ -7,13 +7,14 @@ use squall_engine::{Error, process::peak_rss_mb};
 use squall_linear::{Effort, HistoryVerdict, MODELS, Options, RawHistory, formats};
 use std::{fs, path::Path, time::Duration};
 
-/// The CPU time after which a measurement is not repeated again. It is also porcupine-rs's timeout.
+/// The limit on the CPU time spent on one history: once it has passed, no further repetition of the
+/// check starts. It is also the timeout given to porcupine-rs.
 pub const TIME_LIMIT: Duration = Duration::from_secs(20);
 
-/// The name of Squall's checker, which stops at the verdict.
+/// The name under which Squall's checker is measured when it only computes the verdict.
 pub(super) const SQUALL: &str = "squall";
 
-/// The name of Squall's checker when it also minimizes the counterexample.
+/// The name under which Squall's checker is measured when it also minimizes the counterexample.
 pub(super) const SQUALL_EXPLAIN: &str = "squall-explain";
 
 fn elapsed_ms(since: ProcessTime) -> f64 {
@@ -75,7 +76,9 @@ fn check(
         }
     };
     let model = MODELS.iter().find(|known| known.name == model);
-    let check = model.expect("both models are built in").judge;
+    let check = model
+        .expect("cas-register and append-kv are built-in models")
+        .judge;
     let mut options = Options {
         explain,
         ..Options::default()

@@ -14,12 +14,13 @@ use todc_utils::{
 pub(super) const PORCUPINE: &str = "porcupine-rs";
 pub(super) const TODC: &str = "todc-utils";
 
-/// An operation on a register or on a text that supports appending, with its result.
+/// An operation and its result, on either a register or an appendable string.
 #[derive(Clone, Debug)]
 enum Op {
     Read(Value),
     Write(Value),
-    /// The expected value, the new value, and whether the swap succeeded (`None` if unknown).
+    /// A compare-and-swap: the expected value, the new value, and whether the swap succeeded
+    /// (`None` if unknown).
     Cas(Value, Value, Option<bool>),
     Append(String),
 }
@@ -38,7 +39,8 @@ fn text_of(value: &Value) -> &str {
     }
 }
 
-/// Returns whether `op` can have its result in `state`, and the next state.
+/// Applies `op` to `state`. Returns whether the recorded result of `op` is possible in that state,
+/// and the next state.
 fn step(state: &Value, op: &Op) -> (bool, Value) {
     match op {
         Op::Read(observed) => (observed == state, state.clone()),
@@ -49,7 +51,8 @@ fn step(state: &Value, op: &Op) -> (bool, Value) {
     }
 }
 
-/// Converts a call. Returns `None` if it neither had an effect nor observed anything.
+/// Converts a recorded call to an [`Op`]. Returns `None` if the call neither changed nor observed
+/// the state.
 fn to_op(call: &RawCall) -> Option<Op> {
     match (&*call.kind, &call.end) {
         ("read" | "get", RawOutcome::Ok(Some(value))) => Some(Op::Read(value.clone())),
@@ -90,7 +93,8 @@ fn has_appends(history: &RawHistory) -> bool {
     history.calls.iter().any(|call| &*call.kind == "append")
 }
 
-/// The model of one key. It starts as an empty text if `IS_TEXT`, and otherwise as nil.
+/// The model of one key. The key's initial value is the empty string if `IS_TEXT` is true, and nil
+/// otherwise.
 #[derive(Clone)]
 struct Key<const IS_TEXT: bool>;
 

@@ -11,7 +11,8 @@ use std::ffi::OsStr;
 /// The formats to which `check` can export a history.
 pub(crate) const EXPORTS: [&str; 1] = ["edn"];
 
-/// A clap parser for the name of a format that supports this kind of result.
+/// A clap value parser that accepts the name of any output format that can render the given kind of
+/// report.
 #[derive(Clone, Copy)]
 pub(crate) struct FormatOf(pub(crate) ReportKind);
 

@@ -37,7 +37,8 @@ enum Command {
     Replay(commands::replay::Args),
     /// Find the smallest plan that still fails in the same way
     Shrink(commands::shrink::Args),
-    /// Find out which faults and targets a failure needs, and when it became inevitable
+    /// Find out which faults and targets a failure depends on, and when the failure became
+    /// inevitable
     Explain(commands::explain::Args),
     /// Combine the shards of a sweep into one result
     Merge(commands::merge::Args),

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-/// Parses a non-empty range of seeds that excludes its end.
+/// Parses `A..B` as the seeds from `A` up to but excluding `B`. An empty range is an error.
 pub(crate) fn parse(text: &str) -> Result<Range<u64>, String> {
     let (from, to) = text.split_once("..").ok_or("expected a range, A..B")?;
     let number = |text: &str| text.parse::<u64>().map_err(|e| format!("{text}: {e}"));

@@ -37,15 +37,16 @@ pub(crate) struct Output {
     /// Also print the number of runs in which each fault and event occurred, and recovery times
     #[arg(long)]
     coverage: bool,
-    /// Exit with 4 on a coverage gap: a `sometimes` event that never happened, a named checker with
-    /// nothing to check, a fault that never fired, or a kind of operation that never succeeded
+    /// Exit with code 4 if there is a coverage gap: a `sometimes` event that never happened, a
+    /// checker that the scenario names but that had nothing to check, a fault that never fired, or
+    /// a kind of operation that never succeeded
     #[arg(long)]
     pub(crate) strict: bool,
 }
 
 impl Output {
-    /// Runs `command`, and ensures that the `--junit` file shows a failure unless the command
-    /// completes, even if the process is killed.
+    /// Calls `command`, after writing a placeholder failure to the `--junit` file. The file
+    /// therefore reports a failure unless the command completes, even if the process is killed.
     pub(crate) fn with_junit_guard(
         &self,
         command: impl FnOnce() -> Result<Exit, Error>,
@@ -79,12 +80,12 @@ impl Output {
             .map_err(Error::io(path))
     }
 
-    /// Prints and writes all reports, and returns the exit code. A failing verdict takes precedence
-    /// over a report that could not be written.
+    /// Prints and writes all reports, and returns the exit code. If the sweep failed and a report
+    /// could not be written, the exit code is that of the failed sweep.
     pub(crate) fn finish(&self, mut outcome: SweepOutcome) -> Result<Exit, Error> {
         if let Some(shard) = outcome.empty_shard {
             println!(
-                "shard {} of {} has nothing to do: the other shards have all runs\nrecords: {}",
+                "shard {} of {} has nothing to do: all runs belong to other shards\nrecords: {}",
                 shard.index(),
                 shard.count(),
                 outcome.dir.display()

@@ -47,7 +47,8 @@ pub(crate) fn print_error(error: &Error) {
     _ = write_unlocked(std::io::stderr(), &text);
 }
 
-/// Colours verdicts red, yellow or green, and the bars of faults magenta.
+/// Adds terminal colours to a report: red, yellow or green for verdicts, and magenta for the
+/// timeline bars that show faults.
 fn colorize(text: &str) -> String {
     text.split('\n')
         .map(colorize_line)
@@ -92,7 +93,7 @@ impl Progress {
         }
     }
 
-    /// Shows the current progress. `text` is called only if a line is due.
+    /// Shows the current progress. `text` is called only if it is time to print or redraw the line.
     pub(crate) fn update(&self, text: impl FnOnce() -> String) {
         let now = unix_ms();
         if self.is_terminal {

@@ -20,12 +20,12 @@ pub struct SavedRun {
     dir: PathBuf,
 }
 
-/// The digest that a saved run had.
+/// The history digest that is stored with a saved run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SavedDigest {
     /// The digest of the saved history.
     pub digest: String,
-    /// The number of entries that the digest covers, if the run was stopped early.
+    /// The number of history entries that the digest covers, if the run was stopped early.
     pub stopped_after: Option<usize>,
 }
 
@@ -41,7 +41,7 @@ pub struct BuildMismatch {
 }
 
 impl SavedRun {
-    /// Refers to the run saved in `dir`. This reads nothing yet.
+    /// Creates a handle to the run saved in `dir`, without reading any file.
     pub fn new(dir: impl Into<PathBuf>) -> SavedRun {
         SavedRun { dir: dir.into() }
     }
@@ -119,8 +119,8 @@ impl SavedRun {
         })
     }
 
-    /// Compares the build that saved the run with the running one. Returns `None` if they match or
-    /// there is no `run.json`.
+    /// Compares the build that saved the run with the running build. Returns `None` if the builds
+    /// match or there is no `run.json`.
     pub fn build_mismatch(&self) -> Result<Option<BuildMismatch>, Error> {
         let path = self.provenance_path();
         let Ok(text) = fs::read_to_string(&path) else {

@@ -13,8 +13,8 @@ use squall_run::Run;
 use squall_scenario::Plan;
 use std::{fs, io, path::Path};
 
-/// A run that used more CPU-seconds than this is not repeated to trace its messages, because the
-/// repetition counts towards a sweep's limits.
+/// The maximum CPU time, in seconds, of a run that is simulated again to trace its messages. Longer
+/// runs are not traced, because the second simulation counts towards a sweep's limits.
 const MAX_RETRACE_CPU_S: f64 = 10.0;
 
 /// Renders a run in this format. HTML also includes the violated rules, and the log lines and
@@ -102,8 +102,8 @@ pub(crate) fn save_plan(plan: &Plan, dir: &Path) -> Result<SavedRun, Error> {
     Ok(saved)
 }
 
-/// If `error` is [`Error::Aborted`], saves the plan below `reports` and adds the replay command to
-/// the error.
+/// Returns `error`. If it is an [`Error::Aborted`], first saves the plan below `reports` and adds
+/// the replay command to the error.
 pub fn save_plan_if_aborted(mut error: Error, plan: &Plan, reports: &Path) -> Error {
     if let Error::Aborted(aborted) = &mut error {
         let saved =
@@ -144,8 +144,8 @@ fn provenance(plan: &Plan, checked: &CheckedRun) -> Value {
     })
 }
 
-/// Returns the report with the log lines and messages around the violation. If the run was not
-/// traced, this repeats it up to the violation.
+/// Returns the run's report, with the log lines and messages around the violation added. If the run
+/// was not traced, this simulates the plan again up to the violation to obtain them.
 fn with_trace(plan: &Plan, checked: &CheckedRun, summary: &FailureSummary) -> RunReport {
     let mut report = checked.report.clone();
     let Some((from, to)) = summary
@@ -169,8 +169,8 @@ fn with_trace(plan: &Plan, checked: &CheckedRun, summary: &FailureSummary) -> Ru
     report
 }
 
-/// Moves `staging` to the directory of `target`. If another process saves the run there in the
-/// meantime, that copy is kept.
+/// Replaces the directory of `target` with the directory `staging`. If another process saves the
+/// same run there concurrently, the other process's copy is kept.
 fn replace(staging: &Path, target: &SavedRun) -> io::Result<()> {
     use io::ErrorKind::{AlreadyExists, DirectoryNotEmpty, NotFound};
     let is_race = |e: &io::Error| matches!(e.kind(), NotFound | DirectoryNotEmpty | AlreadyExists);

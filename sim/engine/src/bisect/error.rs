@@ -2,7 +2,7 @@
 
 use std::{fmt, path::PathBuf};
 
-/// An end of the range of commits. It displays as the flag that sets it.
+/// One of the two commits that bound a bisection. It displays as its flag, `--good` or `--bad`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RangeEnd {
     /// The commit at which the plan must pass.
@@ -20,14 +20,14 @@ impl fmt::Display for RangeEnd {
     }
 }
 
-/// A range of commits that cannot be bisected.
+/// The reason why a range of commits cannot be bisected.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum BisectError {
     /// Git cannot resolve this name to a commit.
     #[error("`{0}` is not a commit of this repository")]
     UnknownCommit(String),
-    /// Both ends resolve to the same commit.
+    /// `--good` and `--bad` resolve to the same commit.
     #[error("--good {good} and --bad {bad} are the same commit")]
     EmptyRange {
         /// The name of the good commit.
@@ -43,19 +43,19 @@ pub enum BisectError {
         /// The name of the bad commit.
         bad: String,
     },
-    /// The plan does not have the expected result at one end of the range.
+    /// The plan does not pass at the good commit, or does not fail at the bad commit.
     #[error("{end} {name}: {problem}")]
     UnusableEnd {
-        /// The end that was tested.
+        /// The end of the range that was tested: good or bad.
         end: RangeEnd,
-        /// The name of its commit.
+        /// The name of the tested commit.
         name: String,
         /// The unexpected result.
         problem: EndProblem,
     },
 }
 
-/// An unexpected result at one end of the range.
+/// The reason why the good or the bad commit cannot serve as an end of the range.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum EndProblem {

@@ -16,7 +16,8 @@ pub(super) fn git(dir: &Path, args: &[&str]) -> Result<String, Error> {
 pub(super) struct Worktree {
     /// The worktree's top directory.
     pub(super) path: PathBuf,
-    /// The parent of `path`, for files that must survive checkouts.
+    /// The temporary directory that contains the worktree. It also holds files that must survive
+    /// checkouts.
     pub(super) scratch: TempDir,
     repository: PathBuf,
 }

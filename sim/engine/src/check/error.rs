@@ -6,7 +6,8 @@ use std::{fmt::Display, path::Path};
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum CheckError {
-    /// Neither a general model nor a system's model has this name.
+    /// No model has this name, either among the general-purpose models or among those of the
+    /// registered systems.
     #[error("unknown model `{name}`; expected one of {}", known.join(", "))]
     UnknownModel {
         /// The requested name.

@@ -14,24 +14,27 @@ use std::{
     time::Duration,
 };
 
-/// The factor by which a check may exceed a limit before that counts as an overrun.
+/// The factor by which a check may exceed its time or memory limit before the watchdog reports an
+/// overrun.
 const OVERRUN_FACTOR: f64 = 1.02;
 
-/// The polling interval with a memory limit. A process can fill about a megabyte in this time.
+/// The watchdog's shortest polling interval, which is used whenever there is a memory limit. A
+/// process can fill about a megabyte in this time.
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// The longest polling interval, which bounds the delay in noticing a cancellation.
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The time that a cancelled check has to stop by itself.
+/// The grace period within which a cancelled check must stop before the watchdog reports an
+/// overrun.
 const CANCEL_GRACE: Duration = Duration::from_millis(300);
 
-/// The limits of one check, and the CPU clock that they refer to.
+/// The time and memory limits of one check, and the state needed to enforce them.
 pub(super) struct Limits<'a> {
     time: Option<Duration>,
-    /// Resident memory, in bytes.
+    /// The limit on resident memory, in bytes.
     memory: Option<u64>,
-    /// The process's CPU time when the clock started.
+    /// The process's CPU time at the moment from which the time limit is counted.
     started: Duration,
     cancel: &'a AtomicBool,
     /// Set by the watchdog once a limit is reached or the check is cancelled.
@@ -53,7 +56,7 @@ impl<'a> Limits<'a> {
         }
     }
 
-    /// Returns the CPU time that the process has used since the clock started.
+    /// Returns the CPU time used so far that counts towards the time limit.
     pub(super) fn cpu(&self) -> Duration {
         let now = ProcessTime::now().as_duration();
         now.saturating_sub(self.started)
@@ -80,15 +83,15 @@ impl<'a> Limits<'a> {
         format!("stopped by {}", flags.join(" or "))
     }
 
-    /// Returns true if either limit, multiplied by `factor`, has been reached.
+    /// Returns true if the CPU time or the memory use has reached its limit multiplied by `factor`.
     fn is_reached(&self, factor: f64) -> bool {
         let time = |limit: Duration| self.cpu().as_secs_f64() >= limit.as_secs_f64() * factor;
         let memory = |limit: u64| rss_mb() * f64::from(1 << 20) >= limit as f64 * factor;
         self.time.is_some_and(time) || self.memory.is_some_and(memory)
     }
 
-    /// Returns the time until the next poll. A single busy thread cannot use up the remaining CPU
-    /// time any sooner.
+    /// Returns how long the watchdog sleeps before its next poll. The interval is short enough that
+    /// a single busy thread cannot pass the time limit, multiplied by `factor`, during it.
     fn poll_interval(&self, factor: f64) -> Duration {
         let remaining_s = self.time.map_or(f64::MAX, |limit| {
             limit.as_secs_f64() * factor - self.cpu().as_secs_f64()
@@ -102,8 +105,9 @@ impl<'a> Limits<'a> {
         }
     }
 
-    /// Runs the watchdog until the sender of `finished` is dropped, calling `on_poll` after each
-    /// interval. Returns true earlier if the check overruns a limit or ignores a cancellation.
+    /// Runs the watchdog, calling `on_poll` after each polling interval. Returns true as soon as
+    /// the check overruns a limit or ignores a cancellation, or false when the check finishes and
+    /// drops the sender of `finished`.
     pub(super) fn wait_for_overrun(&self, finished: &Receiver<()>, on_poll: impl Fn()) -> bool {
         let finishes_within =
             |time: Duration| finished.recv_timeout(time) == Err(RecvTimeoutError::Disconnected);

@@ -1,4 +1,5 @@
-//! The ways to check a history: with a system's checkers, its own model, or a general model.
+//! Checks a history in one of three ways: with a system's checkers, with a system's own model, or
+//! with a general-purpose model.
 
 use super::{
     error::CheckError,
@@ -30,7 +31,8 @@ fn native_input(session: &Session<'_>) -> InputInfo {
 
 /// Checks a Squall history while reading it, without holding it in memory.
 ///
-/// Returns `None` if that cannot decide the history, which then needs the full check.
+/// Returns `None` if streaming cannot reach a verdict. The caller must then load the whole history
+/// and check it in memory.
 pub(super) fn streaming(
     session: &Session<'_>,
     check_stream: StreamingCheck,

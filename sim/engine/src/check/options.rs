@@ -8,10 +8,10 @@ use squall_linear::{
 };
 use std::time::Duration;
 
-/// By default, minimizing a counterexample stops when the whole check has used this much CPU time.
+/// The total CPU time of a check after which it stops minimizing the counterexample, by default.
 const DEFAULT_EXPLAIN_DEADLINE: Duration = Duration::from_secs(2);
 
-/// By default, minimizing a counterexample gets at least this much CPU time.
+/// The minimum CPU time that a check allows for minimizing the counterexample, by default.
 const MIN_EXPLAIN_TIME: Duration = Duration::from_millis(500);
 
 /// Options for [`check`](fn@crate::check::check).
@@ -25,18 +25,20 @@ pub struct CheckOptions {
     pub model: Option<String>,
     /// If true, the result for a valid history includes a linearization.
     pub witness: bool,
-    /// If true, a system's own model identifies the calls of a linearization only by number, which
-    /// saves converting the history.
+    /// If true, a check against a system's own model lists the calls of a linearization by number
+    /// only. This avoids the cost of converting the history to describe them.
     pub omit_call_details: bool,
     /// The CPU time after which the check stops, including parsing and minimizing.
     pub time_limit: Option<Duration>,
-    /// If true, CPU time is counted from the start of the process instead of from the call.
+    /// If true, CPU time is counted from the start of the process instead of from the start of the
+    /// check.
     pub count_startup_time: bool,
     /// The resident memory of the process, in bytes, at which the check stops.
     pub memory_limit: Option<u64>,
     /// If true, values are `[key value]` pairs, and each key is checked separately.
     pub independent: bool,
-    /// If true, a read of nil in EDN observed an absent value. By default its result is unknown.
+    /// If true, a read that returns nil in an EDN history means that the value was absent. By
+    /// default, the result of such a read is treated as unknown.
     pub nil_means_absent: bool,
     /// The initial state of the model. By default it is empty.
     pub initial: Option<InitialState>,
@@ -51,7 +53,8 @@ pub struct CheckOptions {
     pub records_checker: Option<RecordsChecker>,
 }
 
-/// A service's checker for Porcupine's operation records, which have `Call` and `Return` fields.
+/// A system-specific checker for Porcupine's operation records, which have `Call` and `Return`
+/// fields.
 #[derive(Clone, Copy, Debug)]
 pub struct RecordsChecker {
     /// A noun phrase for the input that the checker expects, for error messages.

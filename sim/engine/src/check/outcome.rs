@@ -15,7 +15,7 @@ pub struct CheckOutcome {
     pub(super) file: String,
     pub(super) results: Results,
     pub(super) cancelled: bool,
-    /// Held only so that the caller decides when it is freed.
+    /// The parsed history. It is never read; holding it lets the caller decide when to free it.
     pub(super) _history: Option<History>,
 }
 
@@ -24,7 +24,7 @@ pub(super) enum Results {
     Model(Box<ModelResult>),
     Checkers {
         verdicts: Vec<(&'static str, Verdict)>,
-        /// The reason why the remaining checkers did not finish, if they were stopped.
+        /// The reason why the check stopped before all checkers had finished, if it did.
         stopped: Option<String>,
         cpu: Duration,
     },
@@ -35,14 +35,15 @@ pub(super) struct ModelResult {
     pub(super) model: String,
     pub(super) input: InputInfo,
     pub(super) result: CheckResult,
-    /// The calls, for describing them. Without them, reports identify calls by number.
+    /// The history's calls, which reports use to describe each call. If this is `None`, reports
+    /// identify calls by number only.
     pub(super) calls: Option<RawHistory>,
     pub(super) witness: bool,
     pub(super) check_cpu: Duration,
     pub(super) peak_mb: f64,
 }
 
-/// The facts that are known about a history once it has been read.
+/// Information about the input file that is available once the history has been read.
 #[derive(Clone, Copy, Default)]
 pub(super) struct InputInfo {
     /// The name of the file's format. It is empty if reading did not finish.
@@ -118,7 +119,8 @@ pub enum CheckStage {
     Reading,
     /// A model is searching for a linearization.
     Searching {
-        /// The number of events of the current key that have been processed.
+        /// The number of history events that the search has processed for the key that it is
+        /// checking.
         events: usize,
     },
     /// A counterexample is being minimized.

@@ -16,17 +16,19 @@ use std::{
     time::Duration,
 };
 
-/// Progress is reported only after the check has used this much CPU time.
+/// The CPU time that a check uses before it starts to report progress.
 const PROGRESS_DELAY: Duration = Duration::from_secs(1);
 
-/// The results so far.
+/// The current stage of a check, with its partial results.
 pub(super) enum State {
     Reading,
     Model {
         input: InputInfo,
-        /// True if `events` is a position in the order that the system itself reported.
+        /// True if `events` is a position in the commit order that the system under test reported,
+        /// rather than a count for one key.
         has_positions: bool,
-        /// The number of events of the current key that have been processed.
+        /// The number of history events that the search has processed for the key that it is
+        /// checking.
         events: usize,
         /// The violation, while its counterexample is being minimized.
         violation: Option<Box<CheckResult>>,
@@ -36,7 +38,7 @@ pub(super) enum State {
     Finished,
 }
 
-/// One call of [`check`](fn@crate::check::check).
+/// The inputs, limits and progress of one call of [`check`](fn@crate::check::check).
 pub(super) struct Session<'a> {
     pub(super) path: &'a Path,
     pub(super) options: &'a CheckOptions,
@@ -85,7 +87,7 @@ impl Session<'_> {
         (self.on_event)(CheckEvent::Progress { stage, cpu });
     }
 
-    /// Records that the history has been read and that a model now checks it.
+    /// Records that reading has finished and that the check against a model has started.
     pub(super) fn start_model(&self, input: InputInfo, has_positions: bool) {
         *self.state() = State::Model {
             input,
@@ -103,7 +105,8 @@ impl Session<'_> {
         self.limits.should_continue()
     }
 
-    /// Calls `search` with options that honour the limits and report a violation early.
+    /// Calls `search` with search options that enforce the limits and that report a violation
+    /// before its counterexample is minimized.
     pub(super) fn search<T>(
         &self,
         reads: NilReads,
@@ -185,7 +188,8 @@ impl Session<'_> {
         self.checkers_outcome(verdicts, Some(reason))
     }
 
-    /// Returns the results so far after an overrun, or `None` if the check has finished anyway.
+    /// Returns the partial results of a check that has overrun a limit, or `None` if the check has
+    /// finished in the meantime.
     fn partial_outcome(&self, state: &State) -> Option<CheckOutcome> {
         let stopped = self.limits.stop_reason();
         let unknown = |input: InputInfo, reason: String| {

@@ -16,10 +16,10 @@ use std::{
     sync::Arc,
 };
 
-/// The most bytes to which gzip input may expand.
+/// The maximum size of gzip input after decompression, in bytes.
 const GZIP_LIMIT: u64 = 4 << 30;
 
-/// The maximum number of words of a parser's message that an error repeats.
+/// The maximum number of words of a parser's error message that are included in the reported error.
 const MESSAGE_WORDS_MAX: usize = 100;
 
 /// The contents of a history file.
@@ -30,8 +30,8 @@ pub(super) enum Source {
     Foreign(LossyText),
 }
 
-/// Returns true if `path` is a regular file that starts exactly as Squall writes a history. Such a
-/// file can be streamed, and opened again.
+/// Returns true if `path` is a regular file that begins with the exact bytes with which Squall
+/// starts a history. Such a file can be checked while streaming, and reopened afterwards.
 pub(super) fn is_native_file(path: &Path) -> Result<bool, Error> {
     const HEADER: &[u8] = b"{\"squall_history\"";
     if squall_input::is_stdin(path) || !fs::metadata(path).map_err(Error::io(path))?.is_file() {
@@ -98,7 +98,7 @@ pub(super) fn read(
     Ok(Source::Foreign(input))
 }
 
-/// Parses a Squall history with the first of `packs` that knows its operations.
+/// Parses a Squall history with the first of `packs` that can decode its operations.
 fn parse_native(
     path: &Path,
     input: LossyText,
@@ -126,7 +126,7 @@ fn parse_native(
         }
         let message = match furthest {
             Some(error) => error.to_string(),
-            None => "no system could have written this history".to_string(),
+            None => "no registered system can decode this history".to_string(),
         };
         let words = message.split(' ').map(squall_input::excerpt);
         let message = words.take(MESSAGE_WORDS_MAX).collect::<Vec<_>>().join(" ");
@@ -150,7 +150,7 @@ fn parse_native(
     })
 }
 
-/// Converts the operations of a Squall history to calls for the general models.
+/// Converts the operations of a Squall history to the calls that the general-purpose models check.
 pub(super) fn to_calls(
     path: &Path,
     pack: &dyn Pack,

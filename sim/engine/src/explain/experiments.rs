@@ -19,13 +19,15 @@ use std::{collections::BTreeSet, time::Duration};
 /// The maximum number of timing seeds with which each fault is tested.
 const FAILING_SEEDS_MAX: usize = 8;
 
-/// The maximum number of timing seeds that are tried to find failing ones.
+/// The maximum number of timing seeds that are tried in the search for seeds with which the plan
+/// fails.
 const TRIED_SEEDS_MAX: u64 = 24;
 
-/// The time after a violation that a plan needs to continue for the violation to be observed.
+/// The time for which a shortened plan keeps running after the violation, so that the violation is
+/// still observed.
 const OBSERVATION_MARGIN: Duration = Duration::from_millis(50);
 
-/// The shortest duration to which a plan is cut.
+/// The minimum duration of a shortened plan.
 const MIN_DURATION: Duration = Duration::from_millis(1);
 
 fn with_seeds(plan: &Plan, seeds: &[u64]) -> Vec<Variant> {
@@ -85,10 +87,11 @@ pub(super) fn test_faults(runner: &mut Runner<'_>, plan: &Plan, failing_seeds: &
     runner.report(Finding::Faults(results));
 }
 
-/// Runs the plan once for each host and link that a fault affected, exempting it from all faults.
+/// Runs the plan once for each host and link that a fault affected, with that host or link exempt
+/// from all faults.
 ///
-/// Only the plan's own timing seed is used, because a role such as `leader` may resolve to another
-/// host with another seed.
+/// Only the plan's own timing seed is used, because a role such as `leader` may resolve to a
+/// different host with a different seed.
 pub(super) fn test_targets(runner: &mut Runner<'_>, plan: &Plan, history: &[Entry]) {
     let affected = affected_targets(history);
     if affected.is_empty() {
@@ -130,7 +133,7 @@ fn affected_targets(history: &[Entry]) -> Vec<Exemption> {
 }
 
 /// Searches for the time at which the failure becomes unavoidable, and for the time after which
-/// timing no longer matters. Returns the interval in which the damage occurs, if it was found.
+/// timing no longer matters. Returns an interval that contains the former, if it was found.
 ///
 /// Only the plan's own timing seed is used, because other seeds fail at other times.
 pub(super) fn test_timing(
@@ -172,17 +175,19 @@ pub(super) fn test_timing(
     damage
 }
 
-/// Returns the plan shortened to end at `at`, or no variant if that is not a valid plan.
+/// Returns one variant, in which the plan is shortened to end at `at`. Returns an empty list if the
+/// shortened plan is not valid.
 fn ending_at(plan: &Plan, at: SimTime, overrides: Overrides) -> Vec<Variant> {
     let duration = at.since(SimTime(0)).min(plan.duration).max(MIN_DURATION);
     Vec::from_iter(cut_off(plan, duration).map(|plan| (plan, overrides)))
 }
 
-/// Returns the interval in which the damage occurs.
+/// Returns the interval in which the system does the damage that causes the violation.
 ///
-/// After the interval `inevitable`, ending the plan no longer prevents the failure. That may only
-/// be because a client is waiting for a response. The damage then occurs later, with the response,
-/// which this function finds out by also stopping the clients.
+/// After the interval `inevitable`, ending the plan early no longer prevents the failure. The
+/// reason may merely be that a client is already waiting for a response, and the damage occurs
+/// later, when that response is produced. This function detects that case by also stopping the
+/// clients.
 fn find_damage(
     runner: &mut Runner<'_>,
     plan: &Plan,

@@ -1,21 +1,22 @@
-//! Ranks faults by how often the failure reproduces without each one, and with that one alone.
+//! Ranks faults by how often the failure reproduces when a fault is removed, and when it is the
+//! only fault.
 
 use super::tally::{MIN_RUNS_FOR_CONCLUSION, Tally};
 
-/// A fault's part in a failure. Variants are ordered from most to least important.
+/// The importance of a fault for a failure. Variants are ordered from most to least important.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FaultRole {
-    /// No run fails without the fault, and every run fails with it alone.
+    /// No run fails without this fault, and every run fails when it is the only fault.
     NeededAndSufficient,
     /// No run fails without the fault.
     Needed,
-    /// Every run fails with the fault alone.
+    /// Every run fails when this is the only fault.
     Sufficient,
-    /// Only some runs fail without the fault.
+    /// Without this fault, some runs still fail and others do not.
     Contributes,
-    /// Every run fails without the fault.
+    /// Every run still fails when this fault is removed.
     NotNeeded,
-    /// The plan was not run without the fault.
+    /// The experiment that removes this fault was not run.
     Untested,
 }
 
@@ -24,14 +25,14 @@ pub enum FaultRole {
 pub struct FaultResult {
     /// The fault's identifier and trigger, such as `partition, at 3s`.
     pub name: String,
-    /// The runs with all faults except this one.
+    /// The results of the runs with all faults except this one.
     pub without: Tally,
-    /// The runs with only this fault.
+    /// The results of the runs with only this fault.
     pub alone: Tally,
 }
 
 impl FaultResult {
-    /// Returns the role that the results suggest.
+    /// Returns the importance of this fault, as indicated by the results.
     pub fn role(&self) -> FaultRole {
         match (self.without.none_failed(), self.alone.all_failed()) {
             (true, true) => FaultRole::NeededAndSufficient,
@@ -50,7 +51,7 @@ impl FaultResult {
             FaultRole::NeededAndSufficient => ("needed, and enough by itself", without.min(alone)),
             FaultRole::Needed => ("needed", without),
             FaultRole::Sufficient => ("enough by itself", alone),
-            FaultRole::Contributes => ("makes it more likely", without),
+            FaultRole::Contributes => ("makes the failure more likely", without),
             FaultRole::NotNeeded => ("not needed", without),
             FaultRole::Untested => return String::new(),
         };

@@ -9,7 +9,7 @@ use squall_history::{ClientId, SimTime};
 use squall_run::Exemption;
 use std::fmt;
 
-/// The number of timing seeds that [`Search::Rerandomize`] tries at each time.
+/// The number of timing seeds that [`Search::Rerandomize`] tries at each step of its binary search.
 pub(super) const RERANDOMIZED_RUNS: u64 = 12;
 
 /// An event of [`explain`](fn@crate::explain::explain).
@@ -40,14 +40,15 @@ pub enum PlanOrigin {
     ShrunkInArchive,
 }
 
-/// A change that a binary search applies to the run at different times.
+/// A change to the run that a binary search applies at different simulated times, to find out from
+/// when on it no longer prevents the failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Search {
-    /// Ends the plan at that time, so that the heal and the final reads follow.
+    /// Ends the plan at the tested time, after which all faults are healed and the final reads run.
     EndEarly,
     /// Like `EndEarly`, but also kills all clients, so that pending operations get no response.
     StopClients,
-    /// Uses other timing seeds from that time on.
+    /// Switches to different timing seeds from the tested time on.
     Rerandomize,
 }
 
@@ -60,11 +61,13 @@ pub enum Threshold {
     Always,
     /// The threshold lies between these times, which are at most 20 ms apart.
     Between(SimTime, SimTime),
-    /// The threshold lies between these times. The search stopped before it could narrow them.
+    /// The threshold lies between these times, but the search stopped before it had narrowed the
+    /// interval to 20 ms.
     Unfinished(SimTime, SimTime),
 }
 
-/// One part of an explanation. Printed in order, each followed by a newline, they form the report.
+/// One part of an explanation. The report consists of all findings, printed in order with a newline
+/// after each.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Finding {
@@ -93,15 +96,15 @@ pub enum Finding {
         /// The response, as text.
         response: String,
     },
-    /// The chain of messages that caused that response, as a table.
+    /// A table of the chain of messages that led to the preceding [`Finding::Response`].
     Messages(String),
-    /// That response involved neither another node nor a disk.
+    /// The preceding [`Finding::Response`] did not depend on another node or on a disk.
     LocalResponse,
-    /// The runs of the unchanged plan with other timing seeds.
+    /// The results of running the unchanged plan with other timing seeds.
     Reproducibility(Tally),
     /// The experiments with each of the plan's faults, the most important fault first.
     Faults(Vec<FaultResult>),
-    /// The experiments that exempt one host or link from all faults.
+    /// The results of the experiments that each exempt one host or link from all faults.
     Targets {
         /// The hosts and links that faults affected.
         affected: Vec<Exemption>,
@@ -111,13 +114,13 @@ pub enum Finding {
     },
     /// The start of a binary search.
     Search(Search),
-    /// One step of the current search.
+    /// One step of the current binary search.
     Step {
         /// The time at which the change was applied.
         at: SimTime,
-        /// The runs that were made.
+        /// The results of this step's runs.
         tally: Tally,
-        /// The number of runs that the step has if it does not stop early.
+        /// The number of runs planned for this step. Fewer are made if the step stops early.
         planned: usize,
     },
     /// The result of [`Search::EndEarly`].
@@ -135,7 +138,7 @@ pub enum Finding {
     },
 }
 
-const BUDGET_RAN_OUT: &str = "the budget ran out before that was narrowed down";
+const BUDGET_RAN_OUT: &str = "the budget ran out before this interval was narrowed down";
 
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -237,7 +240,7 @@ fn count_targets(targets: &[Exemption]) -> String {
 fn describe_needed(needed: Option<&[Exemption]>) -> String {
     match needed {
         None => "the budget ran out before all of them were tested".to_string(),
-        Some([]) => "no single one of them is needed".to_string(),
+        Some([]) => "the failure does not depend on any single one of them".to_string(),
         Some([target]) => format!("the failure needs the fault on {target}"),
         Some(targets) => {
             let names: Vec<String> = targets.iter().map(ToString::to_string).collect();
@@ -248,22 +251,22 @@ fn describe_needed(needed: Option<&[Exemption]>) -> String {
 
 fn describe_inevitable(threshold: Threshold) -> String {
     match threshold {
-        Threshold::Never => "The failure is not visible without the later part of the plan.".into(),
+        Threshold::Never => "The failure does not show if the plan ends early.".into(),
         Threshold::Always => {
-            "It fails even if the plan ends at once: startup and the final reads are enough.".into()
+            "The run fails even if the plan ends at once, with only startup and final reads.".into()
         }
         Threshold::Between(_, to) => {
             format!("From {to} on, ending the plan no longer prevents the failure in this run.")
         }
         Threshold::Unfinished(from, to) => {
-            format!("Ending the plan stops helping between {from} and {to}; {BUDGET_RAN_OUT}.")
+            format!("The failure becomes unavoidable between {from} and {to}; {BUDGET_RAN_OUT}.")
         }
     }
 }
 
 fn describe_timing(threshold: Threshold) -> String {
     match threshold {
-        Threshold::Never => "Timing matters until the violation.".into(),
+        Threshold::Never => "The failure depends on timing right up to the violation.".into(),
         Threshold::Always => format!(
             "Timing does not seem to matter: all {RERANDOMIZED_RUNS} re-randomized runs fail."
         ),

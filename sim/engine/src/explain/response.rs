@@ -12,7 +12,8 @@ use squall_history::{ClientId, Entry, OpEnd, OpId, Party, SimTime, View};
 use squall_run::{Destination, causal_chain};
 use squall_scenario::Plan;
 
-/// Reports the messages that caused the last successful response among `witness_ops`.
+/// Finds the last successful operation among `witness_ops`, and reports the chain of messages that
+/// led to its response.
 pub(super) fn trace_response(
     runner: &mut Runner<'_>,
     plan: &Plan,

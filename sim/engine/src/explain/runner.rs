@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-/// A binary search stops when its interval is this short.
+/// The interval length at which a binary search stops.
 const RESOLUTION: Duration = Duration::from_millis(20);
 
 /// A plan, and the overrides with which it is run.
@@ -22,12 +22,12 @@ pub(super) type Variant = (Plan, Overrides);
 /// The state that all experiments of one explanation share.
 pub(super) struct Runner<'a> {
     pub(super) systems: &'a Systems,
-    /// The violation that counts as a failure.
+    /// The violation being explained. A run counts as failing only if it has this violation.
     pub(super) violation: &'a Violation,
     pub(super) jobs: usize,
     pub(super) runs: usize,
     pub(super) cpu_s: f64,
-    /// No run is started once `cpu_s` has reached this value.
+    /// The CPU budget in seconds. No run is started once `cpu_s` has reached it.
     pub(super) budget_s: f64,
     pub(super) findings: Vec<Finding>,
     pub(super) cancel: &'a AtomicBool,
@@ -46,8 +46,8 @@ impl Runner<'_> {
         self.findings.push(finding);
     }
 
-    /// Runs at most `jobs` variants in parallel, and returns whether each one failed. Returns no
-    /// results if the runner has stopped.
+    /// Runs a batch of at most `jobs` variants in parallel, and returns whether each one failed.
+    /// Returns an empty list if the budget is spent or the explanation was cancelled.
     pub(super) fn run_batch(&mut self, batch: &[Variant]) -> Vec<bool> {
         if self.is_stopped() {
             return Vec::new();
@@ -87,8 +87,8 @@ impl Runner<'_> {
         tally
     }
 
-    /// Runs and reports one step of a search. Returns whether all variants fail, or `None` if too
-    /// few of them could be run to know.
+    /// Runs and reports one step of a binary search. Returns whether all variants fail, or `None`
+    /// if too few of them could be run to decide.
     fn step(&mut self, at: SimTime, variants: &[Variant]) -> Option<bool> {
         // One passing run decides a step. Time 0 is run in full to show the base failure rate.
         let tally = self.tally_while(variants, |tally| at == SimTime(0) || tally.all_failed());

@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-/// A conclusion that rests on fewer runs than this is reported as uncertain.
+/// The minimum number of runs that must support a conclusion. With fewer, it is reported as
+/// uncertain.
 pub(super) const MIN_RUNS_FOR_CONCLUSION: usize = 4;
 
 /// The results of the runs of one experiment. It displays as `3 of 8`.

@@ -4,7 +4,7 @@ use crate::sweep::{Shard, manifest::Manifest, records::is_done};
 use squall_report::Sweep;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The number of missing seeds that are listed for each scenario.
+/// The maximum number of missing seeds that are listed for each scenario.
 const MAX_LISTED_SEEDS: usize = 5;
 
 /// The runs of one scenario that no shard recorded.
@@ -14,8 +14,8 @@ struct MissingRuns {
     listed_seeds: Vec<String>,
 }
 
-/// Describes the missing runs and shards, if there are any. The runs that a shard skipped because
-/// it reached a limit are not missing.
+/// Describes the missing runs and shards, if there are any. Runs that a shard skipped because it
+/// reached a limit, such as its time budget, do not count as missing.
 pub(super) fn describe_missing(manifest: &Manifest, sweep: &Sweep) -> Option<String> {
     let mut missing: BTreeMap<&str, MissingRuns> = BTreeMap::new();
     for run in manifest.runs(None) {

@@ -21,8 +21,8 @@ type Batch = Vec<(Vec<u8>, Record)>;
 /// The number of records that the parsing thread sends at once.
 const BATCH_SIZE: usize = 256;
 
-/// Adds the records of `input` to `sweep` and `out`, and copies its saved runs into `dir`. Returns
-/// the number of records in `input`.
+/// Adds the records of the sweep `input` to the totals in `sweep`, writes them to `out`, and copies
+/// the saved runs into `dir`. Returns the number of records in `input`.
 pub(super) fn copy_sweep(
     input: &InputSweep,
     dir: &Path,
@@ -132,8 +132,8 @@ fn copy_dir(from: &Path, to: &Path, old_dir: &str, new_dir: &str) -> io::Result<
     Ok(())
 }
 
-/// Changes the paths in the `replay` commands of `text`. `escape` encodes text for the file's
-/// format.
+/// Replaces `old_dir` with `new_dir` in the `replay` commands of `text`. `escape` encodes text for
+/// the file's format.
 fn relocate(text: &str, old_dir: &str, new_dir: &str, escape: fn(&str) -> String) -> String {
     // The command's last argument. If that is quoted, the suffix is inside the quotes.
     let argument = |dir: &str, suffix: &str| {

@@ -32,10 +32,11 @@ pub enum MergeError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ShardDifference {
-    /// The builds differ, and have no commit in common.
+    /// The sweeps were run by different builds, which are not known to come from the same commit.
     #[error("different code")]
     Code,
-    /// The builds differ, but have the same commit. The option `trust_commit` accepts this.
+    /// The sweeps were run by different builds of the same commit. The option `trust_commit` allows
+    /// merging them anyway.
     #[error(
         "different builds of one commit. Build the program once for all shards, or pass \
          --trust-commit if the sources were identical"

@@ -27,7 +27,8 @@ pub(super) struct InputSweep {
     pub(super) dir: PathBuf,
     pub(super) manifest: Manifest,
     pub(super) record_files: Vec<PathBuf>,
-    /// The first record's text. Sorting by it makes the result independent of the argument order.
+    /// The text of the sweep's first record. Inputs are also sorted by it, so that the result does
+    /// not depend on the order of the arguments.
     first_record: String,
 }
 
@@ -91,8 +92,9 @@ fn find_sweeps(root: &Path) -> Result<Vec<PathBuf>, Error> {
     Ok(found)
 }
 
-/// Fills in the scenarios of sweeps from release 1657bdb, whose manifests have none. They are
-/// taken from an earlier merge among the inputs, or else inferred from the records.
+/// Fills in the list of scenarios for sweeps written by release 1657bdb, whose manifests lack it.
+/// The list is taken from an already merged sweep among the inputs, or else inferred from the
+/// records.
 fn complete_legacy_manifests(inputs: &mut [InputSweep]) -> Result<(), Error> {
     let is_legacy = |input: &InputSweep| input.manifest.scenarios.is_empty();
     let scenarios = match inputs.iter().find(|input| !is_legacy(input)) {
@@ -152,8 +154,9 @@ impl InputSweep {
         })
     }
 
-    /// Returns the shards in this directory, in which `record_count` records were found.
-    /// `any_sharded` is true if any input of the merge is a single shard.
+    /// Returns the shards that this sweep directory contains. `record_count` is the number of
+    /// records found in the directory, and `any_sharded` is true if any input of the merge is a
+    /// single shard.
     pub(super) fn shards(&self, record_count: usize, any_sharded: bool) -> Vec<MergedShard> {
         let manifest = &self.manifest;
         let mut shards = manifest.merged.clone();

@@ -8,10 +8,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The largest number of drafts that [`write_drafts`] writes.
+/// The maximum number of issue drafts that [`write_drafts`] writes.
 pub const MAX_DRAFTS: usize = 10;
 
-/// The largest number of lines in one excerpt.
+/// The maximum number of lines in one code block of an issue draft.
 const MAX_EXCERPT_LINES: usize = 120;
 
 /// Abbreviates a commit hash.
@@ -54,7 +54,7 @@ fn escape_markdown(text: &str) -> String {
 pub struct Drafts {
     /// The files that were written.
     pub files: Vec<PathBuf>,
-    /// The number of findings that got no draft because of [`MAX_DRAFTS`].
+    /// The number of findings for which no draft was written because [`MAX_DRAFTS`] was reached.
     pub skipped: usize,
 }
 
@@ -99,8 +99,8 @@ pub fn write_drafts(
     Ok(Drafts { files, skipped })
 }
 
-/// Returns a Markdown code block that `text` cannot break out of. Lines that a CI runner would take
-/// for a `::command` get a prefix.
+/// Wraps `text` in a Markdown code block whose fence the text cannot close. Lines that a CI runner
+/// would interpret as a `::command` are prefixed to disable them.
 fn code_block(language: &str, text: &str) -> String {
     let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or(0);
     let fence = "`".repeat((longest + 1).max(3));
@@ -140,7 +140,8 @@ fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
         _ => "It is new.".to_string(),
     };
     let mut text = format!(
-        "# {} in {}\n\n{}\nIn {} of {runs} runs at commit {}; {count} in total. {origin}\n\n",
+        "# {} in {}\n\n{}\nFound in {} of {runs} runs at commit {}; {count} failures in total. \
+         {origin}\n\n",
         escape_markdown(&last.fingerprint),
         escape_markdown(&last.scenario),
         code_block("", &escape_line(&last.why)),

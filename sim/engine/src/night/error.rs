@@ -6,10 +6,10 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum NightError {
-    /// A value cannot be embedded in every kind of job file.
+    /// An option's value is empty or contains characters that some job file formats cannot hold.
     #[error("job files cannot hold an empty value, `$`, control characters or repeated spaces")]
     NotEmbeddable,
-    /// A number of shards was given for cron.
+    /// A number of shards was given for a cron job, which always runs on one machine.
     #[error("cron runs on one machine and uses all its cores: remove --tasks")]
     ShardedCron,
     /// The number of shards exceeds GitLab's limit.
@@ -24,22 +24,22 @@ pub enum NightError {
     /// A repository was given for a scheduler that does not clone one.
     #[error("--repository applies only to Kubernetes")]
     UnusedRepository,
-    /// The time budget does not fit into a hosted runner's time limit.
+    /// The time budget is too long for the time limit of a hosted CI runner.
     #[error(
         "hosted runners stop a job after {limit_minutes} minutes, so --time-budget can be at most \
          {max_budget_minutes}m"
     )]
     BudgetTooLong {
-        /// The runner's time limit.
+        /// The runner's time limit for one job, in minutes.
         limit_minutes: u64,
-        /// The longest budget that fits.
+        /// The longest time budget that fits within the runner's limit, in minutes.
         max_budget_minutes: u64,
     },
     /// This output directory for scripts is not below the current directory.
-    #[error("--out {}: scripts must be written below this directory, where they run", .0.display())]
+    #[error("--out {}: must be inside the current directory, where the scripts run", .0.display())]
     OutputOutsideProject(PathBuf),
     /// This scenario path does not exist.
-    #[error("{} does not exist: name scenarios, or directories of them", .0.display())]
+    #[error("{} does not exist: pass scenario files, or directories of them", .0.display())]
     ScenariosNotFound(PathBuf),
     /// This job file already exists.
     #[error(
@@ -53,24 +53,26 @@ pub enum NightError {
          provides"
     )]
     UnusedGitSource,
-    /// This path is in Cargo's output directory, but is not a valid binary name.
+    /// This `--binary` path is inside Cargo's output directory, but its file name is not a valid
+    /// Cargo binary name.
     #[error("--binary {0}: Cargo does not build a program with such a name")]
     InvalidBinaryName(String),
     /// This program is not on `PATH`.
     #[error("`{0}` is not on PATH: pass its path with --binary")]
     BinaryNotOnPath(String),
-    /// The current directory is not the project that builds this program.
+    /// The job would have to build the named program, but the current directory is not that
+    /// program's project.
     #[error("the job cannot build `{0}`: run this in its project, or pass --binary with its path")]
     CannotBuild(String),
     /// The repository from which to install Squall is unknown.
     #[error(
-        "the job must install Squall, but this build does not know its origin: pass --git URL, or \
-         --binary PATH"
+        "the job must install Squall, but the repository of this build is unknown: pass --git \
+         URL, or --binary PATH"
     )]
     UnknownOrigin,
     /// The commit of Squall to install is unknown.
     #[error(
-        "the job must install Squall, but this build does not know its origin: pass --rev COMMIT"
+        "the job must install Squall, but the commit of this build is unknown: pass --rev COMMIT"
     )]
     UnknownCommit,
     /// This text is not a git URL.
@@ -80,7 +82,7 @@ pub enum NightError {
     #[error("cannot find this project's repository: pass --repository URL")]
     UnknownRepository,
     /// This scenario is not below the current directory, so a ConfigMap cannot hold it.
-    #[error("{}: a ConfigMap needs a path below this directory; copy the file here", .0.display())]
+    #[error("{}: a scenario for a ConfigMap must be inside the current directory; copy it there", .0.display())]
     ScenarioOutsideProject(PathBuf),
     /// No scenario files were found for the ConfigMap.
     #[error("there are no scenarios to copy into the job")]

@@ -76,7 +76,8 @@ pub fn add_sweeps(
 
 /// Marks a finding in the history file at `path` as known, so that it does not count as open.
 ///
-/// A fingerprint without its cause covers every cause. Fails if the history has no such finding.
+/// A fingerprint of the form `checker/kind` also covers every fingerprint that adds a cause to it.
+/// Fails if the history has no such finding.
 pub fn mark_known(
     path: &Path,
     known: KnownIssue,
@@ -116,7 +117,8 @@ pub fn write_page(
     fs::write(out, history.page(unix_ms())).map_err(Error::io(out))
 }
 
-/// Returns `dir/latest` if that is a sweep and `dir` is not, and otherwise `dir`.
+/// Returns `dir/latest` if it is a sweep directory and `dir` itself is not one. Otherwise returns
+/// `dir`.
 fn resolve_latest(dir: &Path) -> PathBuf {
     let latest = dir.join("latest");
     if !dir.join(MANIFEST_FILE).exists() && latest.join(MANIFEST_FILE).exists() {
@@ -126,7 +128,8 @@ fn resolve_latest(dir: &Path) -> PathBuf {
     }
 }
 
-/// Adds a file's lines to `history`. Damaged lines are skipped with a warning.
+/// Parses the history file at `path`, and adds its entries to `history`. Lines that cannot be
+/// parsed are skipped with a warning.
 fn read_into(
     history: &mut NightlyHistory,
     path: &Path,
@@ -140,7 +143,7 @@ fn read_into(
     Ok(())
 }
 
-/// Appends a line to a file, first ending any incomplete last line.
+/// Appends a line to a file. If the file does not end with a newline, one is added first.
 fn append(path: &Path, line: &str) -> Result<(), Error> {
     let is_torn = fs::read(path).is_ok_and(|text| !text.is_empty() && !text.ends_with(b"\n"));
     let text = format!("{}{line}\n", if is_torn { "\n" } else { "" });

@@ -1,4 +1,4 @@
-//! Generates the files with which a scheduler runs sweeps.
+//! Generates the job files that make a scheduler run sweeps.
 
 use super::{
     error::NightError,
@@ -20,15 +20,16 @@ use std::{
     time::Duration,
 };
 
-/// The minutes that a shard may take beyond its budget, for its last runs, shrinking and uploading.
+/// The extra minutes that a shard gets beyond its time budget, to finish its last runs, shrink
+/// failures and upload results.
 const SHARD_MARGIN_MINUTES: u64 = 45;
 
-/// The minutes allowed for building the program, and again for merging.
+/// The time limit, in minutes, of the build step and of the merge step.
 const STEP_MINUTES: u64 = 60;
 
 const DEFAULT_SHARDS: u64 = 8;
 
-/// GitLab's limit for `parallel`.
+/// The maximum number of shards on GitLab, which is the limit of its `parallel` keyword.
 const GITLAB_MAX_SHARDS: u64 = 200;
 
 /// The file that GitLab reads first.
@@ -113,7 +114,8 @@ pub fn generate_job(
 }
 
 impl Scheduler {
-    /// Returns the name and template of each file. The first file has the instructions.
+    /// Returns the name and template of each job file. The first file contains the usage
+    /// instructions.
     fn templates(self) -> &'static [(&'static str, &'static str)] {
         match self {
             Scheduler::Slurm => &[
@@ -156,7 +158,8 @@ impl Scheduler {
 }
 
 impl JobKind {
-    /// Returns the word that appears in the names of the job and its files.
+    /// Returns the short name of this kind of job, which is used in the names of the job and its
+    /// files.
     fn name(self) -> &'static str {
         match self {
             JobKind::PullRequest => "pr",
@@ -165,7 +168,8 @@ impl JobKind {
         }
     }
 
-    /// Returns the cron expression. It avoids the full hour, when schedulers are busiest.
+    /// Returns the job's schedule as a cron expression. Jobs do not start on the hour, when
+    /// schedulers are busiest.
     fn schedule(self) -> &'static str {
         match self {
             JobKind::Soak => "17 1 * * 6",
@@ -187,7 +191,7 @@ impl JobOptions {
         self.time_budget.unwrap_or(default)
     }
 
-    /// Returns the time limit of one shard.
+    /// Returns the scheduler's time limit for one shard, in minutes.
     fn shard_minutes(&self) -> u64 {
         self.budget().as_secs().div_ceil(60) + SHARD_MARGIN_MINUTES
     }
@@ -298,8 +302,9 @@ impl JobOptions {
     }
 }
 
-/// Returns the path from `out` back to the current directory, such as `/..`, and `out` as a quoted
-/// prefix for file names.
+/// Returns two strings for a script written to `out`: the path suffix that leads from `out` back to
+/// the current directory, such as `/..`, and `out` as a shell-quoted prefix for file names. Both
+/// are empty if `out` is the current directory.
 fn script_directory(out: &Path) -> Result<(String, String), NightError> {
     let mut up = String::new();
     for component in out.components() {

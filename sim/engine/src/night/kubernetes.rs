@@ -15,11 +15,13 @@ use std::{
     process::Command,
 };
 
-/// `kubectl apply` stores the whole object in an annotation, which is limited to 256 KiB.
+/// The maximum size of the scenarios in a ConfigMap, in bytes. `kubectl apply` stores the whole
+/// object in an annotation, which is limited to 256 KiB.
 const MAX_CONFIG_MAP_BYTES: usize = 200 << 10;
 
-/// Returns the template values for a repository to clone or, if none is needed, for a ConfigMap of
-/// the scenarios. All values are empty if the job's image already contains the files.
+/// Returns the template values that give the pods the project's files: a repository to clone or, if
+/// no clone is needed, a ConfigMap of the scenarios. All values are empty if the job's image
+/// already contains the files.
 pub(super) fn sources(
     options: &JobOptions,
     setup: &Setup,

@@ -24,15 +24,16 @@ pub enum Scheduler {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum JobKind {
-    /// A sweep of ten minutes for each change.
+    /// A ten-minute sweep for each pull request.
     PullRequest,
     /// A sweep of up to six hours each night.
     Nightly,
-    /// A weekly sweep that runs until 500 consecutive runs show nothing new.
+    /// A weekly sweep that runs until 500 consecutive runs show no new event, fault or failure.
     Soak,
 }
 
-/// Text that every kind of job file can hold after shell quoting. Create it with [`str::parse`].
+/// An option value that is safe to embed, shell-quoted, in every kind of job file. Create it with
+/// [`str::parse`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JobValue(String);
 
@@ -70,12 +71,14 @@ pub struct JobOptions {
     pub shards: Option<u64>,
     /// The time budget of each shard. The default depends on the kind and the scheduler.
     pub time_budget: Option<Duration>,
-    /// The largest number of seeds for each scenario. The default is more than the budget allows.
+    /// The maximum number of seeds for each scenario. The default is more than can run within the
+    /// time budget.
     pub seed_count: Option<u64>,
     /// The program that the job runs. The default is this project's release build, or else an
     /// installed `squall`.
     pub binary: Option<JobValue>,
-    /// The git repository from which to install Squall. The default is this build's origin.
+    /// The git repository from which to install Squall. The default is the repository that this
+    /// program was built from.
     pub git: Option<JobValue>,
     /// The commit of Squall to install. The default is this build's commit.
     pub rev: Option<JobValue>,

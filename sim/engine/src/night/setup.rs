@@ -22,11 +22,11 @@ const INSTALL_ROOT: &str = "squall-install";
 /// The environment in which a job runs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Host {
-    /// On this machine, or on one that shares its files.
+    /// The job runs on this machine, or on one that shares its file system.
     Local,
-    /// On a fresh machine.
+    /// The job runs on a freshly provisioned machine.
     Remote,
-    /// In an image that already contains the program.
+    /// The job runs in a container image that already contains the program.
     Image,
 }
 
@@ -181,8 +181,8 @@ impl Setup {
         })
     }
 
-    /// Returns commands that let `build` find this machine's Rust toolchain from a minimal
-    /// environment such as cron's.
+    /// Returns shell commands that set up the environment so that the build command finds this
+    /// machine's Rust toolchain, even in a minimal environment such as cron's.
     pub(super) fn local_toolchain(&self) -> String {
         if self.build.is_empty() {
             return String::new();
@@ -200,8 +200,8 @@ impl Setup {
     }
 }
 
-/// Returns the path of the release build of the project in the current directory, if that project
-/// provides the program to test.
+/// Returns the path at which the project in the current directory builds the program under test in
+/// release mode, or `None` if this project does not build that program.
 fn project_binary(executable: &Path, is_squall: bool) -> Option<String> {
     let is_built_here = env::current_dir().is_ok_and(|current_dir| {
         ["target", "harness/target"]
@@ -228,8 +228,8 @@ fn project_binary(executable: &Path, is_squall: bool) -> Option<String> {
     Some(format!("{}/{name}", Project::current().release_dir))
 }
 
-/// Returns commands that let a script find this machine's Slurm from a minimal environment such as
-/// cron's.
+/// Returns shell commands that set up the environment so that a script finds this machine's Slurm
+/// installation, even in a minimal environment such as cron's.
 pub(super) fn local_slurm() -> String {
     let path = find_on_path("sbatch").and_then(|sbatch| {
         Some(format!(
@@ -247,7 +247,8 @@ fn prepend_to_path(dir: &Path) -> String {
     format!("export PATH={}:\"$PATH\"", CommandLine::quote(dir))
 }
 
-/// Returns a command that gives an environment variable its current value, if it is set.
+/// Returns a shell command that exports the environment variable `name` with the value that it has
+/// in this process, or `None` if it is not set.
 fn export_command(name: &str) -> Option<String> {
     Some(format!(
         "export {name}={}",

@@ -6,15 +6,16 @@
 /// The values of a template's placeholders.
 pub(super) type Values = Vec<(&'static str, String)>;
 
-/// Returns a value for `%if` to test.
+/// Converts a Boolean to a template value for `%if`: non-empty if true, and empty if false.
 pub(super) fn flag(is_set: bool) -> String {
     if is_set { "yes" } else { "" }.to_string()
 }
 
-/// Renders `template`. Each further line of a value gets the placeholder's indentation, and a line
-/// with only an empty value is dropped.
+/// Renders `template`. The continuation lines of a multi-line value are indented like its
+/// placeholder. A line that holds only a placeholder with an empty value is dropped.
 ///
 /// # Panics
+///
 /// Panics if the template names an unknown value.
 pub(super) fn render(template: &str, values: &Values) -> String {
     let value = |name: &str| {

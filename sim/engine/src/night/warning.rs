@@ -9,19 +9,19 @@ pub(super) type OnWarning<'a> = &'a dyn Fn(NightWarning);
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum NightWarning {
-    /// The time budget does not fit into a hosted GitLab runner's time limit.
+    /// The time budget is too long for the time limit of a hosted GitLab runner.
     #[error(
         "hosted runners stop a job after {limit_minutes} minutes, so --time-budget can be at most \
          {max_budget_minutes}m, unless you use your own runners"
     )]
     BudgetTooLong {
-        /// The runner's time limit.
+        /// The runner's time limit for one job, in minutes.
         limit_minutes: u64,
-        /// The longest budget that fits.
+        /// The longest time budget that fits within the runner's limit, in minutes.
         max_budget_minutes: u64,
     },
-    /// This scenario path does not exist here, but may exist where the job runs.
-    #[error("{} is not here, so it was not checked", .0.display())]
+    /// This scenario path does not exist on this machine, but may exist where the job runs.
+    #[error("{} does not exist on this machine, so it was not validated", .0.display())]
     ScenariosNotChecked(PathBuf),
     /// The job fetches a repository that only this machine can reach.
     #[error(
@@ -31,10 +31,10 @@ pub enum NightWarning {
     LocalRepository {
         /// The repository's URL.
         url: String,
-        /// The command-line flag that sets another one.
+        /// The command-line flag that selects a different repository.
         flag: &'static str,
     },
-    /// The job neither builds nor installs this program.
+    /// The job runs the named program, but neither builds nor installs it.
     #[error("the job does not install `{0}`, so it must be on the runner's PATH")]
     BinaryNotInstalled(String),
     /// A line of a history file could not be parsed, and was skipped.

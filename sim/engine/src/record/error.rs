@@ -11,9 +11,9 @@ pub enum RecordError {
     #[error("cannot start the async runtime: {0}")]
     Runtime(io::Error),
     /// The scenario pins its clients to a node that has no endpoint.
-    #[error("the clients use only {node}, but the last endpoint is n{endpoints}")]
+    #[error("the scenario pins its clients to {node}, but --endpoints lists only {endpoints}")]
     NoEndpoint {
-        /// The node.
+        /// The node to which the clients are pinned.
         node: NodeId,
         /// The number of endpoints.
         endpoints: u32,

@@ -1,6 +1,6 @@
-//! Renders the entries of the registries as Markdown tables and sections.
+//! Renders the registered faults, workloads and other names as Markdown tables and sections.
 //!
-//! No function here returns a final newline.
+//! The returned strings do not end with a newline.
 
 use squall_history::{Event, EventSubject};
 use squall_scenario::{Service, TARGET_WORDS, language::Argument};
@@ -45,7 +45,8 @@ pub(super) fn names<'a>(
     )
 }
 
-/// Renders the keys of a mapping, leaving out those that are accepted but not advertised.
+/// Renders a table of the keys of a YAML mapping, leaving out keys that are accepted but
+/// undocumented.
 pub(super) fn keys(arguments: &[Argument]) -> String {
     let row = |argument: &Argument| {
         let required = if argument.needed { " (required)" } else { "" };

@@ -17,7 +17,7 @@ pub(super) struct Page {
 }
 
 impl Page {
-    /// Replaces each `{{name}}` in `template` by its table.
+    /// Creates a page from `template`, replacing each `{{name}}` with the table of that name.
     fn new(file: &str, summary: &str, template: &str, tables: &[(&str, String)]) -> Page {
         let text = tables
             .iter()
@@ -74,7 +74,7 @@ pub(super) fn pages(systems: &Systems) -> Vec<Page> {
     pages.extend(services.iter().map(|service| workload_page(service)));
     pages.push(Page::new(
         "faults.md",
-        "Every kind by family; triggers; naming a fault or its target",
+        "All kinds of fault, by family; triggers; naming a fault or its target",
         include_str!("pages/faults.md.in"),
         &[(
             "families",
@@ -97,7 +97,7 @@ pub(super) fn pages(systems: &Systems) -> Vec<Page> {
         ),
         Page::new(
             "phases.md",
-            "Runs in several parts; randomly generated faults",
+            "Runs with several phases; randomly generated faults",
             include_str!("pages/phases.md.in"),
             &[
                 ("phase keys", nested_keys("###", Topic::Phases)),
@@ -115,7 +115,7 @@ pub(super) fn pages(systems: &Systems) -> Vec<Page> {
         ),
         Page::new(
             "bugs.md",
-            "Defects that can be switched on",
+            "Deliberate bugs that a scenario can enable",
             include_str!("pages/bugs.md.in"),
             &[("bugs", tables::bugs(&services))],
         ),
@@ -145,7 +145,7 @@ pub(super) fn pages(systems: &Systems) -> Vec<Page> {
     pages
 }
 
-/// The part of the reference that documents a nested mapping of a scenario.
+/// The reference page on which a nested YAML mapping of a scenario is documented.
 #[derive(Clone, Copy, PartialEq)]
 enum Topic {
     Cluster,

@@ -2,7 +2,7 @@
 
 use squall_history::{Party, SimTime};
 
-/// The requested part of a replayed run does not exist.
+/// An error for a time, event or message that the replayed run does not contain.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReplayError {
@@ -19,7 +19,7 @@ pub enum ReplayError {
     NoSuchEvent {
         /// The requested name.
         event: String,
-        /// The names of the events that the run has.
+        /// The names of the events that did occur in the run.
         occurred: Vec<String>,
     },
     /// No message arrived at the host in the traced interval.

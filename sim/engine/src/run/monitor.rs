@@ -6,12 +6,13 @@ use squall_run::ContinueFn;
 use squall_scenario::{Expect, Plan};
 use std::{sync::mpsc, thread, time::Duration};
 
-/// The violations at which a run stops early.
+/// A condition that selects the violations at which a run stops early.
 #[derive(Clone, Debug)]
 pub struct StopAt {
     /// The checkers to watch. If it is empty, all are watched.
     checkers: Vec<String>,
-    /// The kind of witness to wait for. A checker may report other kinds before this one.
+    /// The kind of witness that stops the run, or `None` for any kind. A checker may report other
+    /// kinds before this one.
     kind: Option<String>,
 }
 
@@ -45,15 +46,16 @@ impl StopAt {
     }
 }
 
-/// A thread that checks a growing history. On the simulation's thread, the checkers' use of
-/// randomness and time would change the run.
+/// A thread that checks a history while it is being recorded. The checkers cannot run on the
+/// simulation's thread, because their use of randomness and time would change the run.
 pub(super) struct Monitor {
     thread: thread::JoinHandle<Duration>,
 }
 
 impl Monitor {
-    /// Starts the thread, and returns the callback that passes it new entries and returns false
-    /// to stop the run. The thread exits when the callback is dropped.
+    /// Starts the monitor thread, and returns it with a callback. The callback passes new history
+    /// entries to the thread, and returns false if the run should stop. The thread exits when the
+    /// callback is dropped.
     pub(super) fn start(
         stop_at: StopAt,
         pack_checkers: &'static [Checker],
@@ -92,7 +94,8 @@ mod tests {
     use squall_history::SimTime;
     use squall_judge::{Verdict, Witness};
 
-    /// Reports the kind `first` for a history of one entry, and `second` for a longer one.
+    /// A test checker that reports a witness of kind `first` for a history of one entry, and of
+    /// kind `second` for a longer history.
     static CHANGING: [Checker; 1] = [Checker {
         name: "changing",
         about: "",

@@ -13,7 +13,8 @@ use squall_scenario::Plan;
 #[derive(Serialize, Deserialize)]
 pub(crate) struct RerunJob {
     fail_fast: bool,
-    /// If the run has this digest, the job returns `None`.
+    /// The digest that the run is expected to have. If it matches, the job returns `None` instead
+    /// of the history.
     expected_digest: Option<String>,
 }
 
@@ -60,7 +61,8 @@ pub fn recheck(
         .unwrap_or_default();
     let seed = plan.seed.as_deref().unwrap_or_default();
     Err(Error::NonDeterminism(format!(
-        "seed {seed}: the same plan gave two runs, {} and {digest}; {difference}",
+        "seed {seed}: the same plan gave two runs that differ (digests {} and {digest}); \
+         {difference}",
         first.run.digest
     )))
 }

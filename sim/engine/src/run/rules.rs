@@ -2,8 +2,9 @@
 
 use squall_run::Pack;
 
-/// Returns the rule that a witness of this kind violates: the pack's wording, a general checker's,
-/// or else the checker's description.
+/// Returns a sentence that states the rule that a witness of this kind violates. It is the first
+/// available of: the pack's own wording, the wording for a built-in checker, and the checker's
+/// description.
 pub(super) fn rule(pack: &dyn Pack, checker: &str, kind: &str) -> Option<String> {
     let description = || {
         squall_judge::all_checkers(pack.checkers())
@@ -42,7 +43,7 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
              even during faults."
         }
         ("prompt", _) => {
-            "After the faults end, every operation must complete within `prompt.within`."
+            "After the faults end, every operation must complete within `latency_bound.within`."
         }
         ("no-panic", "panic") => "A node must not panic.",
         ("no-panic", "refusal") => "A node with a healthy disk must not exit with an error.",

@@ -23,7 +23,7 @@ use std::{
 /// Options for [`run_seeds`].
 #[derive(Clone, Debug)]
 pub struct SeedsOptions {
-    /// The seeds to run. A canary runs at most its `within_seeds` of them.
+    /// The seeds to run. For a canary, only the first `within_seeds` of them are run.
     pub seeds: Range<u64>,
     /// The number of parallel runs.
     pub jobs: u64,
@@ -33,9 +33,10 @@ pub struct SeedsOptions {
     pub fail_fast: bool,
     /// If true, each plan runs twice, and a difference is an error.
     pub recheck: bool,
-    /// The scenario's file, for the commands in reports.
+    /// The path of the scenario's file, used in the commands that reports print.
     pub path: PathBuf,
-    /// The planted bugs that were enabled after parsing, for the commands in reports.
+    /// The planted bugs that were enabled in addition to the scenario's own, used in the commands
+    /// that reports print.
     pub bugs: Vec<String>,
 }
 
@@ -75,7 +76,8 @@ pub enum SeedsEvent<'a> {
     },
 }
 
-/// A run that was invalid or undecided, or that caught a canary.
+/// A run that is worth reporting: its verdict was `invalid` or `unknown`, or it detected a canary's
+/// planted bug.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SeedFinding {
     /// The run's seed.
@@ -86,9 +88,10 @@ pub struct SeedFinding {
     pub verdict: String,
     /// The command that replays the run, or the reason why the run could not be saved.
     pub replay: String,
-    /// The CPU-seconds of all runs that had finished by then, including this one.
+    /// The total CPU-seconds of this run and of all runs that finished before it.
     pub total_cpu_s: f64,
-    /// False for an undecided run, after which the search continues.
+    /// True if a checker found a violation. False if the verdict was `unknown`, which does not stop
+    /// the remaining seeds.
     is_violation: bool,
     saved_in: Option<String>,
 }
@@ -97,17 +100,19 @@ pub struct SeedFinding {
 pub struct SeedsOutcome {
     /// The records of all finished runs. `cut_short` is set if the runs were cancelled.
     pub sweep: Sweep,
-    /// The violation with the lowest seed or, if there is none, the first undecided run.
+    /// The violation with the lowest seed or, if there is none, the first run whose verdict was
+    /// `unknown`.
     pub finding: Option<SeedFinding>,
     /// The number of finished runs.
     pub done: u64,
     /// The number of seeds that were to be run.
     pub total: u64,
-    /// The exit code. A canary that no seed caught gives [`Exit::Violation`] without a finding.
+    /// The exit code. If a canary did not fail with any seed, it is [`Exit::Violation`] although
+    /// `finding` is `None`.
     pub exit: Exit,
 }
 
-/// A job that runs one seed, and saves the run if it has a finding.
+/// A job that runs one seed, and saves the run if it produces a [`SeedFinding`].
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SeedJob {
     seed: u64,
@@ -157,7 +162,8 @@ struct Results {
 }
 
 impl Results {
-    /// Adds a finished run. Returns true if it ends the search.
+    /// Adds a finished run. Returns true if the run found a violation, so that no more seeds should
+    /// be started.
     fn add(&mut self, seed: u64, mut record: Record, finding: Option<SeedFinding>) -> bool {
         let is_violation = finding.as_ref().is_some_and(|found| found.is_violation);
         if let Some(mut finding) = finding {

@@ -34,7 +34,7 @@ impl CheckedRun {
         self.exit() == Exit::Ok
     }
 
-    /// Returns the exit code for this run on its own.
+    /// Returns the exit code for a command that executes only this run.
     pub fn exit(&self) -> Exit {
         let ending = RunStatus::of(&self.report);
         let canary = self.report.canary.as_deref();
@@ -55,7 +55,8 @@ impl CheckedRun {
             .expect("the text format supports runs")
     }
 
-    /// Returns each violation's rule, its likely triggers and the events that led to it.
+    /// Returns a summary with, for each violation, the violated rule, the likely triggers and the
+    /// events that led to it.
     pub fn failure_summary(&self) -> FailureSummary {
         FailureSummary::of(&self.report, &self.run.history, &|checker, kind| {
             rule(&*self.pack, checker, kind)
@@ -68,7 +69,8 @@ pub fn run_once(plan: &Plan, systems: &Systems) -> Result<CheckedRun, Error> {
     run_until(plan, None, systems)
 }
 
-/// Like [`run_once`], but ends the run at `stop_at`. The history is a prefix of the full run's.
+/// Like [`run_once`], but ends the run at the first violation that matches `stop_at`. The history
+/// is a prefix of the full run's history.
 pub fn run_until(
     plan: &Plan,
     stop_at: Option<StopAt>,
@@ -140,7 +142,8 @@ pub(crate) fn has_violation(
     Ok((found, cpu.as_secs_f64()))
 }
 
-/// Checks a finished run. `monitor_cpu` is the time already spent on checking it while it ran.
+/// Checks a finished run. `monitor_cpu` is the CPU time that the monitor thread spent on checking
+/// while the run was in progress.
 fn check(plan: &Plan, run: Run, monitor_cpu: Duration, pack: Arc<dyn Pack>) -> CheckedRun {
     let check_cpu = squall_run::cpu_clock();
     let seed = plan.seed.clone().unwrap_or_default();

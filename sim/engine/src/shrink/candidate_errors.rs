@@ -14,7 +14,8 @@ use std::{collections::BTreeMap, fs, path::Path, sync::Mutex};
 pub(super) struct CandidateErrors(Mutex<BTreeMap<String, String>>);
 
 impl CandidateErrors {
-    /// Returns the result of running `candidate`, or records the error and returns `None`.
+    /// Returns the value of `result`, which comes from running `candidate`. If it is an error,
+    /// records the error and returns `None`.
     pub(super) fn record<T>(&self, candidate: &Plan, result: Result<T, Error>) -> Option<T> {
         let message = match result {
             Ok(value) => return Some(value),
@@ -29,7 +30,8 @@ impl CandidateErrors {
         None
     }
 
-    /// Fails if any error was recorded, after saving the shortest such candidate at `path`.
+    /// Fails if any candidate had an error. In that case, first saves the shortest such candidate
+    /// at `path`.
     pub(super) fn check(&self, path: &Path) -> Result<(), Error> {
         let errors = self.0.lock().expect("this mutex is never poisoned");
         let Some((plan, error)) = errors.iter().min_by_key(|(plan, _)| plan.len()) else {

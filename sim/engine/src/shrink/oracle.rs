@@ -1,9 +1,9 @@
-//! Decides which candidates the shrinker accepts, by running each with as few timing seeds as the
-//! decision needs.
+//! Decides which candidate plans the shrinker accepts, by running each with as few timing seeds as
+//! the decision needs.
 //!
-//! Decisions depend neither on the number of parallel runs nor on the order in which seeds are
-//! tried, so the seeds that have rejected the most candidates go first. Throughout this file, a
-//! *slot* is an index into the oracle's list of timing seeds.
+//! A decision does not depend on the number of parallel runs or on the order in which seeds are
+//! tried. To save runs, the seeds that have rejected the most candidates are tried first.
+//! Throughout this file, a *slot* is an index into the oracle's list of timing seeds.
 
 use crate::{parallel, violation::Trial};
 use squall_history::{Entry, SimTime};
@@ -15,15 +15,16 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-/// The number of seeds with which a candidate is tried while a single failure is enough. A
-/// timing-dependent failure may need a different seed after the plan has changed.
+/// The number of timing seeds with which a candidate is tried when one failing seed is enough to
+/// accept it. A timing-dependent failure may need a different seed after the plan has changed.
 const ATTEMPTS: usize = 3;
 
-/// Replaces [`ATTEMPTS`] while the shrinker tries candidates that are cheap to run.
+/// The number of timing seeds that is used instead of [`ATTEMPTS`] while the shrinker tries
+/// candidates that are cheap to run.
 const PERSISTENT_ATTEMPTS: usize = 8;
 
-/// The maximum number of variations that are run with all seeds when searching for a plan that
-/// fails more reliably.
+/// The maximum number of plan variations that are run with all timing seeds in the search for a
+/// plan that fails more reliably.
 const FINALISTS: usize = 6;
 
 /// A progress event of [`shrink`](fn@crate::shrink::shrink). It displays as one line.
@@ -56,10 +57,11 @@ impl fmt::Display for ShrinkProgress {
     }
 }
 
-/// Tests a plan with a timing seed.
+/// A function that runs a plan with the given timing seed and reports whether it fails.
 type TrialFn<'a> = dyn Fn(&Plan, u64) -> Trial + Sync + 'a;
 
-/// Runs a plan with a timing seed and, if it fails, returns the history and the violation's time.
+/// A function that runs a plan with the given timing seed and, if the run fails, returns the
+/// history and the time of the violation.
 type RerunFn<'a> = dyn Fn(&Plan, u64) -> Option<(Vec<Entry>, SimTime)> + Sync + 'a;
 
 /// A plan to test.
@@ -80,7 +82,7 @@ impl<'p> Candidate<'p> {
 enum Decision {
     Accepted,
     Rejected,
-    /// The candidate must first be run in these slots.
+    /// Undecided: the candidate must first be run with the timing seeds at these indexes.
     Pending(Vec<usize>),
 }
 
@@ -90,15 +92,16 @@ pub(super) struct TrialOracle<'a> {
     pub(super) rerun: &'a RerunFn<'a>,
     pub(super) on_progress: &'a (dyn Fn(ShrinkProgress) + Sync),
     seeds: Vec<u64>,
-    /// The slot in which the smallest plan so far is known to fail.
+    /// The index of a timing seed with which the smallest plan so far is known to fail.
     failing_slot: usize,
-    /// For each slot, the number of candidates that did not fail in it.
+    /// For each timing seed, the number of candidates that did not fail with it.
     passes: Vec<u32>,
-    /// The number of slots in which a candidate must fail.
+    /// The number of timing seeds with which a candidate must fail to be accepted.
     required_failures: usize,
-    /// The number of slots in which a candidate is tried while `required_failures` is 1.
+    /// The number of timing seeds with which a candidate is tried while `required_failures` is 1.
     attempts: usize,
-    /// For each candidate's YAML and each slot: whether it failed, or `None` if it was not run.
+    /// The cached results, keyed by the candidate's YAML. For each timing seed, they hold whether
+    /// the candidate failed, or `None` if it has not been run with that seed.
     results: BTreeMap<String, Vec<Option<bool>>>,
     pub(super) runs: u64,
     pub(super) cpu_s: f64,
@@ -156,18 +159,21 @@ impl<'a> TrialOracle<'a> {
         (0..self.seeds.len()).collect()
     }
 
-    /// Returns whether the candidate failed in this slot, or `None` if it has not been run there.
+    /// Returns whether the candidate failed with the timing seed at index `slot`, or `None` if it
+    /// has not been run with that seed.
     fn result(&self, candidate: &Candidate<'_>, slot: usize) -> Option<bool> {
         self.results.get(&candidate.yaml)?[slot]
     }
 
-    /// Counts the `slots` in which the candidate is known to fail.
+    /// Counts the timing seeds, among those at the indexes `slots`, with which the candidate is
+    /// known to fail.
     fn count_failures(&self, candidate: &Candidate<'_>, slots: &[usize]) -> usize {
         let fails = |slot: &&usize| self.result(candidate, **slot) == Some(true);
         slots.iter().filter(fails).count()
     }
 
-    /// Runs each candidate in its slot, in parallel, and caches the results.
+    /// Runs each candidate with the timing seed at the paired index, in parallel, and caches the
+    /// results.
     fn run_batch(&mut self, batch: &[(&Candidate<'_>, usize)]) {
         let (trial, seeds) = (self.trial, &self.seeds);
         let trials = parallel::map(batch, self.jobs, |(candidate, slot)| {
@@ -189,7 +195,8 @@ impl<'a> TrialOracle<'a> {
         });
     }
 
-    /// Runs each candidate in each of `slots` that has no result yet, until the budget is spent.
+    /// Runs each candidate with each timing seed at the indexes `slots`, skipping cached results,
+    /// until the budget is spent.
     fn run_all(&mut self, candidates: &[&Candidate<'_>], slots: &[usize]) {
         let missing: Vec<_> = candidates
             .iter()
@@ -204,7 +211,8 @@ impl<'a> TrialOracle<'a> {
         }
     }
 
-    /// Decides from the cached results whether the candidate fails in `required` of `slots`.
+    /// Decides from the cached results whether the candidate fails with at least `required` of the
+    /// timing seeds at the indexes `slots`.
     fn decide(&self, candidate: &Candidate<'_>, slots: &[usize], required: usize) -> Decision {
         // When one failure is enough, results after a slot that was not run are ignored. The
         // first failing slot is then the same, whatever else happens to be cached.
@@ -227,7 +235,8 @@ impl<'a> TrialOracle<'a> {
         Decision::Pending(untried.take(fewest_runs).collect())
     }
 
-    /// Returns the index of the first candidate that fails in `required` of `slots`.
+    /// Returns the index of the first candidate that fails with at least `required` of the timing
+    /// seeds at the indexes `slots`.
     fn first_accepted(
         &mut self,
         candidates: &[Candidate<'_>],
@@ -259,7 +268,8 @@ impl<'a> TrialOracle<'a> {
     }
 }
 
-/// Returns the number of seeds with which all variations of `plan` are run before any is dropped.
+/// Returns the number of timing seeds with which every variation of `plan` is run before the least
+/// promising variations are discarded.
 ///
 /// Cheaper plans get more seeds. The cost is estimated from the plan, because measured CPU time
 /// would make the search nondeterministic.

@@ -18,10 +18,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The mode of a worker that forks for each request on its standard input.
+/// The command-line mode in which a worker process forks a child for each request on its standard
+/// input.
 pub(crate) const FORK_SERVER_MODE: &str = "fork-server";
 
-/// The mode of a worker that executes the one request in its arguments.
+/// The command-line mode in which a worker process executes a single request, given in its
+/// arguments.
 pub(crate) const SINGLE_RUN_MODE: &str = "single-run";
 
 /// A request for one run. It is sent as one line of JSON.
@@ -74,8 +76,8 @@ pub(crate) fn serve_single(json: &str, systems: &Systems) -> Result<(), Error> {
     execute(&RunRequest::parse(json)?, systems).map(drop)
 }
 
-/// Runs the request and writes the record on a new line, because the service may have left one
-/// unfinished.
+/// Runs the request and prints its record. A newline is printed first, because the service's own
+/// output may end in the middle of a line.
 fn execute(request: &RunRequest, systems: &Systems) -> Result<RunStatus, Error> {
     let started = cpu_time::ProcessTime::now();
     let loaded = scenario::load(&request.scenario, &request.bugs, systems)?;

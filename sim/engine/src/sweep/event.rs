@@ -33,7 +33,8 @@ pub enum SweepEvent<'a> {
     },
     /// The runs are about to start.
     Started {
-        /// The number of runs, including those that an earlier process has recorded.
+        /// The total number of runs, including those completed before the sweep was resumed or by
+        /// another process.
         total: usize,
     },
     /// A run has failed.
@@ -49,8 +50,8 @@ pub enum SweepEvent<'a> {
     },
     /// No more runs are in progress.
     RunsEnded,
-    /// Failures are about to be shrunk. Write reports of this result now, in case the process is
-    /// killed before the sweep returns.
+    /// Failures are about to be shrunk. The receiver should write its reports for these results
+    /// now, in case the process is killed during shrinking.
     BeforeShrinking(&'a Sweep),
     /// The run saved in this directory is about to be shrunk.
     Shrinking(&'a Path),

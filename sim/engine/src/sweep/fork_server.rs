@@ -1,12 +1,13 @@
-//! A fork server, as in AFL: a process that does the setup shared by all runs, then forks for each.
+//! A fork server, as in AFL: a process that does the setup shared by all runs, then forks a child
+//! for each run.
 //!
 //! A request is one line on the server's standard input. The forked process inherits the server's
-//! pipes, and first writes its process id on standard output. When it has exited, the server
-//! writes a status line to both standard output and standard error: [`MARKER`], then the exit code
-//! or `signal`. The status `ready` announces that the server has started.
+//! pipes, and first writes its process id on standard output. When it has exited, the server writes
+//! a status line to both standard output and standard error: [`MARKER`], then the exit code or
+//! `signal`. The status `ready` announces that the server has started.
 //!
 //! A forked process can be reused, as in AFL's persistent mode. It then writes the status [`IDLE`]
-//! itself and reads the next request, or an empty line on which it exits.
+//! itself and reads the next request. An empty line instead of a request makes it exit.
 
 use crate::{
     process::die_with_parent,
@@ -27,18 +28,20 @@ const MARKER: &str = "\n\u{1}squall: ";
 /// The status of a forked process that waits for another request.
 const IDLE: &str = "idle";
 
-/// The largest number of runs in one forked process.
+/// The maximum number of runs that one forked process executes.
 const MAX_RUNS_PER_PROCESS: u32 = 50;
 
-/// A process with more resident memory than this is not reused.
+/// The maximum resident memory, in bytes, of a forked process that is reused for another run.
 const MAX_REUSE_BYTES: u64 = 256 << 20;
 
-/// The time that an idle process gets to exit.
+/// The time allowed for an idle forked process to exit after it is asked to.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Runs the server's loop. Returns the request in each forked process.
+/// Runs the fork server's loop, forking once per request. In each forked child, this function
+/// returns the request to execute.
 ///
-/// In the server itself, it returns `None` once the requests end, or at once if it cannot fork.
+/// In the server process, it returns `None` when standard input ends, or immediately if the process
+/// cannot fork.
 pub(super) fn serve() -> io::Result<Option<String>> {
     // Only the forking thread exists in the child, so locks of other threads would stay locked.
     if std::fs::read_dir("/proc/self/task").map_or(0, Iterator::count) != 1 {
@@ -72,8 +75,8 @@ pub(super) fn serve() -> io::Result<Option<String>> {
     Ok(None)
 }
 
-/// Requests huge pages for the heap. This pays off only in a process that is reused, because
-/// zeroing the pages costs more than a single run gains.
+/// Requests huge pages for the heap. This pays off only in a process that executes several runs,
+/// because zeroing the pages costs more time than a single run saves.
 pub(super) fn use_huge_pages() {
     #[cfg(target_os = "linux")]
     {
@@ -140,8 +143,8 @@ fn write_status(status: &str) -> io::Result<()> {
 pub(super) struct ForkServer {
     process: Child,
     requests: io::PipeWriter,
-    /// The read end of `requests`. While it is open, a request to a dead server cannot kill the
-    /// sweep with SIGPIPE.
+    /// The read end of the `requests` pipe. It is held open so that writing to a dead server does
+    /// not kill the sweep with SIGPIPE.
     _requests_reader: io::PipeReader,
     stdout: ChildStdout,
     stderr: ChildStderr,
@@ -156,9 +159,9 @@ struct IdleProcess {
     runs: u32,
 }
 
-/// The server's output up to a status line.
+/// The fork server's output up to and including the next status line.
 struct Response {
-    /// The supervised process, or `None` if no process announced itself.
+    /// The id of the process that executed the request, or `None` if no process id was received.
     pid: Option<u32>,
     stdout: String,
     stderr: String,
@@ -203,10 +206,11 @@ impl ForkServer {
         Ok(response.status.map(|_| server))
     }
 
-    /// Executes one request, subject to `limits`.
+    /// Executes one request, subject to `limits`. An idle forked process is reused only if
+    /// `may_reuse` is true.
     ///
-    /// Returns the run's output, unless the server died without running it, and the server, if it
-    /// is still usable. An idle process is reused only if `may_reuse` is true.
+    /// Returns the run's output and the server. The output is `None` if the server died without
+    /// running the request, and the server is `None` if it is no longer usable.
     pub(super) fn run(
         mut self,
         request: &str,
@@ -270,8 +274,9 @@ impl ForkServer {
         Ok(response.status.as_deref() == Some("0") && response.killed.is_none())
     }
 
-    /// Reads up to the next status line while enforcing `limits` on a process: `pid`, or else the
-    /// one whose id is the first line of the output.
+    /// Reads the server's output up to the next status line, while enforcing `limits` on the forked
+    /// process. That process is `pid` or, if `pid` is `None`, the one whose id is the first line of
+    /// the output.
     fn read_response(
         &mut self,
         pid: Option<u32>,
@@ -323,7 +328,7 @@ impl Drop for ForkServer {
 }
 
 /// Reads up to a status line or the end of input, and calls `on_output` with the bytes so far after
-/// each read. Returns the last `max_bytes` before the status line, and the status.
+/// each read. Returns the last `max_bytes` bytes of output before the status line, and the status.
 fn read_until_status(
     reader: &mut impl Read,
     max_bytes: usize,

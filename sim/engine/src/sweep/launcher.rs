@@ -35,7 +35,8 @@ pub(super) struct Launcher<'a> {
     /// The sweep's directory.
     pub(super) dir: &'a Path,
     pub(super) cancel: &'a AtomicBool,
-    /// False once a fork server has failed to start. Each run then executes the program again.
+    /// False once a fork server has failed to start. Each run is then executed by starting this
+    /// program anew instead of by forking.
     pub(super) can_fork: AtomicBool,
 }
 
@@ -75,7 +76,8 @@ impl Launcher<'_> {
         }))
     }
 
-    /// Executes a run twice and compares the digests. Each run writes one of `histories`.
+    /// Executes a run twice and compares the digests. The two executions write their histories to
+    /// the two files in `histories`.
     fn run_twice(
         &self,
         run: &ScheduledRun<'_>,
@@ -97,8 +99,8 @@ impl Launcher<'_> {
         }))
     }
 
-    /// Saves both histories of a plan that gave two different runs, and returns a record that
-    /// includes the first run's findings.
+    /// Saves the two differing histories of a nondeterministic plan, and returns a record of the
+    /// failure that also includes the first run's violations.
     fn nondeterministic_record(
         &self,
         run: &ScheduledRun<'_>,
@@ -122,7 +124,7 @@ impl Launcher<'_> {
             Err(error) => format!("the histories could not be saved: {error}"),
         };
         let reason = format!(
-            "the same plan gave two runs, {} and {}; {difference}",
+            "the same plan gave two runs that differ (digests {} and {}); {difference}",
             first.digest, second.digest
         );
         let mut record =
@@ -193,8 +195,8 @@ impl Launcher<'_> {
         }))
     }
 
-    /// Sends a request to the fork server, which is started if necessary. Without a working
-    /// server, this executes the program again for the request.
+    /// Sends a request to the fork server, which is started if necessary. If no server is
+    /// available, starts a new process of this program for the request.
     fn send(
         &self,
         request: &RunRequest,
@@ -241,7 +243,8 @@ pub(super) fn remove_orphaned_histories(dir: &Path) {
     }
 }
 
-/// Prefixes `./` to a path that a command line would take for an option.
+/// Adds the prefix `./` to a path that starts with `-`, so that it is not parsed as a command-line
+/// option.
 pub(crate) fn without_leading_dash(path: &Path) -> PathBuf {
     if path.as_os_str().as_encoded_bytes().starts_with(b"-") {
         Path::new(".").join(path)

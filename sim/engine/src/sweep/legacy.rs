@@ -15,10 +15,11 @@ use std::{
 /// The last record format without a `canary` field.
 const OLD_FORMAT: u32 = 1;
 
-/// A placeholder for the checker of a canary that was never caught, which no old record names.
+/// The placeholder checker name for a canary that never failed. Old records name the checker only
+/// in a failing run.
 const UNKNOWN_CHECKER: &str = "its checker";
 
-/// The seeds and expectations of one scenario, as its records show them.
+/// The seeds and expectations of one scenario, as inferred from its records.
 #[derive(Default)]
 struct Observed {
     seeds: BTreeSet<String>,

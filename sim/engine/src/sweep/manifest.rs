@@ -32,28 +32,31 @@ pub(crate) struct Manifest {
     pub(crate) commit: Option<String>,
     /// The path and SHA-256 hash of each scenario file.
     pub(crate) files: Vec<(PathBuf, String)>,
-    /// The start and the excluded end of the range of seeds.
+    /// The range of seeds: the first seed, and the exclusive end.
     pub(crate) seeds: (u64, u64),
     pub(crate) shard: Option<Shard>,
     pub(crate) bugs: Vec<String>,
-    /// One entry per file. It is empty in sweeps of release 1657bdb: see the `legacy` module.
+    /// One entry per scenario file. The list is empty in sweeps written by release 1657bdb; see the
+    /// `legacy` module.
     #[serde(default)]
     pub(crate) scenarios: Vec<ScenarioEntry>,
-    /// The limit that stopped the sweep early. The runs that it skipped do not count as missing.
+    /// A description of the limit that stopped the sweep early, if one did. Runs skipped because of
+    /// it do not count as missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) ended: Option<String>,
-    /// The number of records when the sweep stopped. If fewer are found, some were lost.
+    /// The number of records that existed when the sweep stopped early. A merge that finds fewer
+    /// knows that records were lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) ended_after: Option<usize>,
     /// The settings. They are absent in sweeps of release 6ceb66f and earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) options: Option<Settings>,
-    /// In the result of a merge, the shards that it contains.
+    /// The shards that were combined, if this manifest describes the result of a merge.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) merged: Vec<MergedShard>,
 }
 
-/// A shard that went into a merge.
+/// One of the shards that a merged sweep was combined from.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct MergedShard {
     /// The shard, or `None` for a sweep that was not sharded.

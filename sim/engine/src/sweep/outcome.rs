@@ -17,7 +17,7 @@ pub struct SweepOutcome {
     pub sweep: Sweep,
     /// The report directory, which holds the records and the saved runs.
     pub dir: PathBuf,
-    /// This shard, if it had nothing to do because the other shards have all the runs.
+    /// The shard that was requested, if it had no runs because all runs belong to other shards.
     pub empty_shard: Option<Shard>,
     pub(super) is_cancelled: bool,
     /// The error that stopped the sweep after it had started.
@@ -59,8 +59,8 @@ impl SweepOutcome {
 
     /// Like [`SweepOutcome::exit`], but returns the error that stopped the sweep, if there was one.
     ///
-    /// If aborted runs are the only reason for [`Exit::Harness`], this returns one of them as
-    /// [`Error::Aborted`], which has a more specific exit code.
+    /// If the exit code would be [`Exit::Harness`] only because runs were aborted, this returns an
+    /// [`Error::Aborted`] for one of those runs, which has a more specific exit code.
     pub fn into_result(self) -> Result<Exit, Error> {
         let exit = self.exit();
         if let Some(error) = self.error {
@@ -87,7 +87,8 @@ pub(super) fn write_html(sweep: &Sweep, dir: &Path) -> Result<(), Error> {
     fs::write(&path, Format::HTML.sweep(sweep)?).map_err(Error::io(&path))
 }
 
-/// Returns the saved directory of the cheapest failure of each fingerprint.
+/// Returns the saved directory of one example failure per fingerprint: the failing run that used
+/// the least CPU time.
 fn example_dirs(sweep: &Sweep) -> Vec<String> {
     let groups = sweep.groups().into_iter();
     groups
@@ -95,8 +96,8 @@ fn example_dirs(sweep: &Sweep) -> Vec<String> {
         .collect()
 }
 
-/// Loads the summaries of the example failures and of their shrunk runs. Runs saved by older
-/// releases have none.
+/// Loads `failure.json` for the example failure of each fingerprint, and for its shrunk run. Runs
+/// saved by older releases have no such file.
 pub(crate) fn load_summaries(sweep: &mut Sweep, on_event: OnEvent<'_>) {
     for example in example_dirs(sweep).into_iter().map(SavedRun::new) {
         for saved in [example.shrunk_run(), example] {
@@ -116,7 +117,8 @@ pub(crate) fn load_summaries(sweep: &mut Sweep, on_event: OnEvent<'_>) {
     }
 }
 
-/// Loads the shrunk plan and story of each example failure that has been shrunk.
+/// Loads the shrunk plan and its `story.txt` for the example failure of each fingerprint, if that
+/// failure has been shrunk.
 pub(crate) fn load_shrunk_plans(sweep: &mut Sweep) {
     let load = |dir: String| {
         let saved = SavedRun::new(&dir);

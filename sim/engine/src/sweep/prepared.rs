@@ -34,7 +34,7 @@ pub struct PreparedSweep {
     jobs: Option<u64>,
     /// The existing directory of a resumed sweep.
     resumed_dir: Option<PathBuf>,
-    /// True if the sweep had stopped on its time budget, and was resumed without a new one.
+    /// True if the sweep had used up its time budget, and was resumed without a new budget.
     is_budget_spent: bool,
 }
 
@@ -205,7 +205,8 @@ impl PreparedSweep {
     }
 }
 
-/// Writes reports before shrinking, so that a job that is killed meanwhile still has them.
+/// Writes the reports before shrinking starts, so that they exist even if the process is killed
+/// during shrinking.
 fn write_interim_reports(sweep: &Sweep, dir: &Path, on_event: OnEvent<'_>) {
     let mut interim = sweep.clone();
     // Warnings and errors recur when the final reports are written.
@@ -214,7 +215,8 @@ fn write_interim_reports(sweep: &Sweep, dir: &Path, on_event: OnEvent<'_>) {
     on_event(SweepEvent::BeforeShrinking(&interim));
 }
 
-/// Shrinks the cheapest failure of each fingerprint, if it is a saved violation.
+/// For each fingerprint, shrinks the failing run that used the least CPU time, provided that it has
+/// a violation and was saved.
 fn shrink_examples(sweep: &Sweep, systems: &Systems, cancel: &AtomicBool, on_event: OnEvent<'_>) {
     for group in sweep.groups() {
         if let Some(dir) = group.cheapest.kept.as_deref().map(Path::new)

@@ -73,15 +73,16 @@ pub(crate) fn read_sweep(dir: &Path) -> Result<(Manifest, Sweep), Error> {
     Ok((manifest, sweep))
 }
 
-/// This process's record file, and the totals over the files of all processes.
+/// The record log of a sweep: the file that this process appends to, and the totals of the records
+/// from all processes.
 pub(super) struct RecordLog {
     file: File,
     path: PathBuf,
-    /// The number of bytes read so far from each file of another process.
+    /// The number of bytes read so far from each record file that another process writes.
     read_offsets: BTreeMap<PathBuf, u64>,
     pub(super) sweep: Sweep,
     pub(super) usage: Usage,
-    /// The number of this process's file, counted from 1.
+    /// The sequence number of this process's record file, counted from 1.
     pub(super) file_number: u32,
 }
 
@@ -163,7 +164,8 @@ impl RecordLog {
     }
 }
 
-/// Returns true if `sweep` has a record of the run, or the run's canary has already been caught.
+/// Returns true if the run need not be executed: `sweep` already has its record, or it belongs to a
+/// canary that has already failed as expected.
 pub(crate) fn is_done(sweep: &Sweep, run: &ScheduledRun<'_>) -> bool {
     sweep.has(run.scenario(), &run.seed_text())
         || (run.entry.expected.canary.is_some() && sweep.is_caught(run.scenario()))

@@ -14,7 +14,8 @@ use std::sync::{
     atomic::{AtomicUsize, Ordering},
 };
 
-/// The description of [`StopReason::TimeBudget`]. Resuming looks for it in `sweep.json`.
+/// The description of [`StopReason::TimeBudget`]. It is stored in `sweep.json`, and a resumed sweep
+/// compares against it.
 pub(super) const BUDGET_SPENT: &str = "the time budget is spent";
 
 /// The reason why a sweep stopped starting runs before the end of its schedule.
@@ -22,7 +23,7 @@ pub(super) const BUDGET_SPENT: &str = "the time budget is spent";
 pub(super) enum StopReason {
     MaxFailures,
     TimeBudget,
-    /// The `until_quiet` limit was reached.
+    /// The last `until_quiet` runs showed no new event, fault or failure.
     Quiet,
     Cancelled,
     /// The sweep itself had an error, such as a full disk.
@@ -35,7 +36,7 @@ impl StopReason {
             StopReason::MaxFailures => "reached --max-fail".to_string(),
             StopReason::TimeBudget => BUDGET_SPENT.to_string(),
             StopReason::Quiet => format!(
-                "nothing new in {} runs; the last was {}",
+                "nothing new in {} runs; the last new result was {}",
                 usage.quiet_runs, usage.last_new
             ),
             StopReason::Cancelled => "interrupted; continue with --resume".to_string(),
@@ -48,7 +49,7 @@ impl StopReason {
 pub(super) struct Execution {
     pub(super) log: RecordLog,
     pub(super) stop: Option<StopReason>,
-    /// The error behind [`StopReason::Error`].
+    /// The error that stopped the sweep, if the reason is [`StopReason::Error`].
     pub(super) error: Option<Error>,
 }
 
@@ -112,7 +113,8 @@ struct Runner<'a> {
 }
 
 impl Runner<'_> {
-    /// Takes and executes runs until none are left or the sweep is stopped.
+    /// Repeatedly takes the next run from the schedule and executes it, until the schedule is
+    /// exhausted or the sweep is stopped.
     fn work(&self) -> Result<(), Error> {
         let mut server = None;
         loop {
@@ -134,7 +136,8 @@ impl Runner<'_> {
         }
     }
 
-    /// Returns false if the run is already done, or if a limit is reached, which stops the sweep.
+    /// Returns whether `run` should be started. It should not if it is already done, or if a limit
+    /// has been reached; in the latter case this also stops the sweep.
     fn should_start(&self, run: &ScheduledRun<'_>, index: usize) -> Result<bool, Error> {
         let mut log = self.lock_log();
         // Refreshing for each run that is already recorded would make resuming slow.
@@ -149,7 +152,8 @@ impl Runner<'_> {
         Ok(limit.map(|reason| self.stop(reason)).is_none())
     }
 
-    /// Returns the limit that forbids starting `run`, which is at `index` of the schedule.
+    /// Returns the limit that prevents starting `run`, if one has been reached. `index` is the
+    /// run's position in the schedule.
     fn limit_reached(
         &self,
         log: &RecordLog,
@@ -174,7 +178,8 @@ impl Runner<'_> {
             .then_some(StopReason::Quiet)
     }
 
-    /// Prevents further runs from starting. The first reason is kept.
+    /// Prevents further runs from starting. If this is called more than once, the first `reason` is
+    /// kept.
     fn stop(&self, reason: StopReason) {
         _ = self.stop.set(reason);
     }

@@ -11,26 +11,30 @@ use std::{collections::BTreeMap, ops::Range, path::PathBuf};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ScenarioEntry {
     pub(crate) path: PathBuf,
-    /// For a plan, the seed that it came from. A plan runs once, and a scenario once per seed.
+    /// The seed from which the plan was generated, or `None` if the file is a scenario. A plan runs
+    /// once, whereas a scenario runs once per seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) plan: Option<String>,
-    /// For a canary, its number of seeds, which is independent of the sweep's.
+    /// For a canary, the maximum number of seeds to run. It is independent of the sweep's number of
+    /// seeds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) within_seeds: Option<u64>,
-    /// The scenario's expectations. Their `seeds` is 0, because that depends on the shard.
+    /// The scenario's expectations. Their `seeds` field is left at 0, because the number of runs
+    /// depends on the shard.
     pub(crate) expected: SelectedScenario,
     /// The value of [`squall_run::Pack::may_share_process`] for the scenario's system.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) may_share_process: bool,
 }
 
-/// One run of a sweep. It is kept small because a sweep can have millions.
+/// One run of a sweep. The struct is kept small because a sweep can have millions of runs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ScheduledRun<'a> {
     pub(crate) entry: &'a ScenarioEntry,
     /// The seed, or `None` for a plan.
     pub(super) seed: Option<u64>,
-    /// The run belongs to the shard whose zero-based index is this key modulo the shard count.
+    /// The number that assigns this run to a shard: the shard's zero-based index is this number
+    /// modulo the shard count.
     shard_key: u64,
 }
 
@@ -61,7 +65,7 @@ impl<'a> ScheduledRun<'a> {
 /// Returns the runs of a shard, or of the whole sweep, in order: plans, then canaries, then all
 /// other scenarios seed by seed.
 ///
-/// Canaries come early so that a sweep that stops on a budget has still decided them.
+/// Canaries come early so that they have a result even if the sweep runs out of time.
 pub(super) fn schedule(
     entries: &[ScenarioEntry],
     seeds: Range<u64>,

@@ -19,7 +19,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The largest number of seeds in one sweep. The list of runs is held in memory.
+/// The maximum number of seeds in one sweep. The limit exists because the list of runs is held in
+/// memory.
 pub const MAX_SEEDS: u64 = 2_000_000;
 
 /// The default number of seeds for each scenario.
@@ -90,7 +91,8 @@ pub(crate) fn regressions_dir() -> Option<PathBuf> {
     Some(PathBuf::from("scenarios/regressions")).filter(|dir| dir.is_dir())
 }
 
-/// Derives a seed from text, such as a date or a commit hash. It is the same on every machine.
+/// Derives a seed from text, such as a date or a commit hash. The same text gives the same seed on
+/// every machine.
 pub fn seed_from_text(text: &str) -> u64 {
     let hash = Sha256::digest(text.as_bytes());
     // 40 bits keep the seed readable, and a range that starts at it cannot overflow.
@@ -157,8 +159,9 @@ pub(super) fn load_entries<'a>(
     Ok(loaded.iter().map(entry).collect())
 }
 
-/// Returns true for plans that have different seeds and the same expectations, and are not
-/// canaries. Their records can be reported as runs of one scenario.
+/// Returns true if two files may have the same scenario name, so that their records are reported as
+/// runs of one scenario. Both must be plans that expect a valid run, with different seeds and the
+/// same `sometimes` events.
 fn may_share_name(a: &Scenario, b: &Scenario) -> bool {
     [a, b]
         .iter()

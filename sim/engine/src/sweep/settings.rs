@@ -6,14 +6,16 @@ use std::{path::PathBuf, time::Duration};
 
 /// The options that control how a sweep runs and when it stops.
 ///
-/// A limit that is `None` has its default or, in a resumed sweep, its original value.
+/// A limit that is `None` takes its default value or, in a resumed sweep, the value that the sweep
+/// was started with.
 #[derive(Clone, Debug)]
 pub struct SweepOptions {
     /// The directory below which a new sweep creates its report directory.
     pub reports: PathBuf,
     /// The number of parallel runs. The default is the number of cores.
     pub jobs: Option<u64>,
-    /// The time after which no new run starts. In a resumed sweep, it is counted from now.
+    /// The time budget: no new run starts after this much time. In a resumed sweep, it is counted
+    /// from the moment of resuming.
     pub time_budget: Option<Duration>,
     /// The number of consecutive runs without a new event, fault or failure after which the sweep
     /// stops.
@@ -26,7 +28,8 @@ pub struct SweepOptions {
     pub timeout: Option<Duration>,
     /// The memory limit for one run, in bytes. The default is 2 GiB.
     pub memory_limit: Option<u64>,
-    /// If true, the cheapest failure of each fingerprint is shrunk after the runs.
+    /// If true, one failure per fingerprint is shrunk after the runs: the one that used the least
+    /// CPU time.
     pub shrink: bool,
     /// If true, a coverage gap makes the sweep inconclusive.
     pub strict: bool,
@@ -54,8 +57,8 @@ impl Default for SweepOptions {
 #[serde(default)]
 pub(crate) struct Settings {
     pub(super) time_budget_ms: Option<u64>,
-    /// The start of the current time budget, in milliseconds since the Unix epoch. Earlier runs
-    /// were charged to an earlier budget.
+    /// The start of the current time budget, in milliseconds since the Unix epoch. Runs that
+    /// started earlier do not count against this budget.
     pub(super) budget_since: u64,
     pub(super) until_quiet: Option<u64>,
     pub(super) max_fail: u64,

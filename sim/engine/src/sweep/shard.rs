@@ -48,7 +48,7 @@ pub enum ShardError {
         /// The distance between indexes.
         step: u64,
     },
-    /// The task's index does not fit the number of tasks.
+    /// The task's index is out of range for the number of tasks.
     #[error(
         "{scheduler} reports task {task} of {count}, which is out of range (the first is {first})"
     )]
@@ -147,7 +147,8 @@ impl fmt::Display for Shard {
     }
 }
 
-/// Returns the shard according to the first scheduler whose index variable `env` has a value for.
+/// Detects the shard from the variables of the first scheduler whose index variable is set. `env`
+/// looks up an environment variable.
 fn detect(env: impl Fn(&str) -> Option<String>) -> Result<Shard, ShardError> {
     let scheduler = SCHEDULERS.into_iter().find(|s| env(s.index).is_some());
     let scheduler = scheduler.ok_or(ShardError::NoScheduler)?;

@@ -3,8 +3,8 @@
 use squall_report::Record;
 use std::collections::BTreeSet;
 
-/// The progress towards the `time_budget` and `until_quiet` limits. It is derived from the records,
-/// so it carries over to a resumed sweep.
+/// A sweep's progress towards its `time_budget` and `until_quiet` limits. It is derived from the
+/// records, so it carries over when the sweep is resumed.
 #[derive(Default)]
 pub(super) struct Usage {
     /// The start and end of each run, in milliseconds since the Unix epoch.

@@ -44,7 +44,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             Ok(Exit::Ok)
         }
         BisectOutcome::Inconclusive { log } => {
-            println!("no single commit was found:\n{log}");
+            println!("the first failing commit could not be identified:\n{log}");
             Ok(Exit::Inconclusive)
         }
         BisectOutcome::Cancelled => Ok(Exit::Interrupted),

@@ -62,8 +62,8 @@ pub(crate) struct Args {
     /// Read values as `[key value]` pairs, as in jepsen.independent, and check each key separately
     #[arg(long)]
     independent: bool,
-    /// Treat a read of nil as observing an absent value; by default in EDN its result is unknown,
-    /// as in Knossos
+    /// Treat a read that returns nil as proof that the value was absent; by default such a read in
+    /// EDN has an unknown result, as in Knossos
     #[arg(long, alias = "nil-is-seen")]
     nil_means_absent: bool,
     /// The initial state: a value (`0`), values by key (`x=0,y=0`), or `unknown` for an excerpt of
@@ -75,14 +75,14 @@ pub(crate) struct Args {
     /// `serializable`, `strong-session-serializable` or `strict-serializable` (the default)
     #[arg(long, value_name = "LEVEL", requires = "model", value_parser = parse_isolation)]
     isolation: Option<Level>,
-    /// Let the model bank accept negative balances, like Jepsen's `:negative-balances? true`
+    /// Allow negative balances in the `bank` model, like Jepsen's `:negative-balances? true`
     #[arg(long, requires = "model")]
     allow_negative_balances: bool,
     /// CPU time for minimizing the counterexample after the verdict: `0`, `10s`, or `full` for no
-    /// limit [default: until 2s have been used in total, and at least 500ms]
+    /// limit [default: until the whole check has used 2s, but at least 500ms]
     #[arg(long, value_name = "TIME", requires = "model", value_parser = parse_explain_time)]
     explain: Option<Duration>,
-    /// Print the history for other tools instead of checking it
+    /// Print the history in this format, for use by other tools, instead of checking it
     #[arg(long, value_name = "FORMAT", value_parser = EXPORTS)]
     #[arg(conflicts_with_all = ["model", "format", "json", "nil_means_absent"])]
     #[arg(conflicts_with_all = ["time_limit", "memory_limit"])]
@@ -195,7 +195,8 @@ impl Printer {
         }
     }
 
-    /// Prints the first part of the report, unless it has already been printed.
+    /// Prints the first part of the report, which holds the verdict, unless it has already been
+    /// printed.
     fn print_head(&self, outcome: &CheckOutcome) -> Result<(), Error> {
         self.progress.clear();
         let head = self.format.check_head(&outcome.report())?;
@@ -206,7 +207,7 @@ impl Printer {
         Ok(())
     }
 
-    /// Prints the parts of the report that are still missing, and returns the exit code.
+    /// Prints the parts of the report that have not been printed yet, and returns the exit code.
     fn print(&self, outcome: &CheckOutcome) -> Result<Exit, Error> {
         self.print_head(outcome)?;
         print!("{}", self.format.check_rest(&outcome.report())?);

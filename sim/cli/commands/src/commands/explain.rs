@@ -1,4 +1,5 @@
-//! `squall explain`: finds what a failure needs, by rerunning its plan with one change at a time.
+//! `squall explain`: finds the faults and timing that a failure depends on, by rerunning its plan
+//! with one change at a time.
 
 use crate::terminal::{Progress, show};
 use squall_engine::{

@@ -13,7 +13,7 @@ pub(crate) struct Args {
     /// The regression's name [default: the scenario's name and the seed]
     #[arg(long)]
     name: Option<String>,
-    /// The directory of regressions
+    /// The directory in which to save the regression
     #[arg(long, value_name = "DIR", default_value = "scenarios/regressions")]
     into: PathBuf,
 }
@@ -24,6 +24,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         dir: args.into.clone(),
     };
     let path = keep(&args.plan, &options, systems)?;
-    println!("{}: every sweep runs it first", path.display());
+    println!(
+        "{}: saved as a regression, which every sweep runs first",
+        path.display()
+    );
     Ok(Exit::Ok)
 }

@@ -38,7 +38,7 @@ enum Topic {
     Reference,
 }
 
-/// The keys that all kinds of fault share.
+/// The help text for the YAML keys that every kind of fault accepts.
 const TRIGGERS: &str = "\
 Each entry of `faults` has one kind and one trigger:
   at: 3s            once, this long after the start
@@ -209,7 +209,8 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     Ok(Exit::Ok)
 }
 
-/// Lists the kinds of result that a format can write, and the name of its file in a saved run.
+/// Describes which kinds of result `format` can render, and the name of the file that it writes in
+/// a saved run.
 fn describe_outputs(format: &Format) -> String {
     let kinds: Vec<String> = ReportKind::ALL
         .iter()

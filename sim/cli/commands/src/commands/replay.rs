@@ -8,7 +8,7 @@ use squall_input::units;
 use squall_report::{Format, Moment};
 use std::{path::PathBuf, time::Duration};
 
-/// The flags that apply only when the plan is run in full and reported.
+/// The flags that apply only to an ordinary replay, which runs the plan and prints its report.
 const REPORT_FLAGS: [&str; 4] = ["history", "recheck", "keep", "fail_fast"];
 
 #[derive(clap::Args)]
@@ -30,7 +30,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FROM..TO", value_parser = parse_window)]
     #[arg(conflicts_with_all = REPORT_FLAGS, conflicts_with_all = ["until", "diff", "json"])]
     trace: Option<(SimTime, SimTime)>,
-    /// With --trace, show only the chain of events that caused the last message to reach this
+    /// With --trace, show only the chain of events that led to the last message received by this
     /// client or node, such as c2 or n3
     #[arg(long, alias = "led-to", value_name = "HOST", value_parser = parse_host)]
     #[arg(requires = "trace", conflicts_with = "format")]
@@ -136,14 +136,15 @@ fn print_trace(
         ));
     } else {
         return Err(Error::Usage(format!(
-            "the format `{}` shows no messages: use text or html with --trace",
+            "--trace does not support the format `{}`: use text or html",
             format.name
         )));
     }
     Ok(())
 }
 
-/// Runs the whole plan and prints its report, after a warning if it differs from the saved run.
+/// Runs the whole plan and prints its report. A warning is printed first if this run differs from
+/// the saved run.
 fn print_report(replay: &Replay<'_>, args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let mut output = args.output.clone();
     output.recheck |= replay.is_nondeterministic();

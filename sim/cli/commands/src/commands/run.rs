@@ -17,7 +17,8 @@ use squall_run::Run;
 use squall_scenario::Plan;
 use std::{ops::Range, path::PathBuf};
 
-/// With fewer runs than this, a `sometimes` event may be missing by chance.
+/// The minimum number of runs from which a missing `sometimes` event counts as a coverage gap. With
+/// fewer runs, the event may be missing by chance.
 const MIN_RUNS_FOR_COVERAGE: u64 = 20;
 
 #[derive(clap::Args)]
@@ -62,7 +63,8 @@ pub(crate) struct Output {
     /// Save the run even if it is valid
     #[arg(long = "save", alias = "keep")]
     keep: bool,
-    /// End a run at its first violation. Checkers that need the whole run report `unknown`
+    /// End a run at its first violation. Checkers that need the complete history then report
+    /// `unknown`
     #[arg(long)]
     fail_fast: bool,
 }
@@ -119,12 +121,13 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     run_seeds(&loaded, seeds.clone(), args, systems)
 }
 
-/// The command on whose behalf [`run_and_print`] runs a plan.
+/// The subcommand that calls [`run_and_print`], which determines how the run is judged and saved.
 pub(crate) enum Mode<'a> {
-    /// The run must meet its `expect`. If it is not valid, it is saved with the scenario's text.
+    /// `squall run`: the run passes if it meets the plan's `expect`. A run that is not valid is
+    /// saved together with `source`, the scenario's text.
     Run { source: &'a str },
-    /// The run must be valid, whatever it expects. Its plan is already saved, and `command`
-    /// repeats it.
+    /// `squall replay`: the run passes only if it is valid, regardless of the plan's `expect`. The
+    /// plan is already saved, and `command` is the command line that replays it.
     Replay { command: String },
 }
 

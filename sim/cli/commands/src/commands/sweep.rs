@@ -39,7 +39,8 @@ pub(crate) struct Args {
     /// Stop after this many failures [default: 20]
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u64).range(1..))]
     max_fail: Option<u64>,
-    /// Start no new runs after this time, such as 30m. With --resume, a new budget that starts now
+    /// Start no new runs after this much time, such as 30m. With --resume, this sets a new budget
+    /// that starts now
     #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
     time_budget: Option<Duration>,
     /// Stop after this many consecutive runs with no new event, fault or failure
@@ -49,7 +50,7 @@ pub(crate) struct Args {
     /// SQUALL_SHARD_INDEX and SQUALL_SHARDS
     #[arg(long, value_name = "I/N")]
     shard: Option<Shard>,
-    /// Rerun this share of the seeds to detect nondeterminism [default: 5%]
+    /// Run this percentage of the seeds twice to detect nondeterminism [default: 5%]
     #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
     recheck: Option<u64>,
     /// Wall-clock limit for one run [default: 5m]
@@ -61,7 +62,8 @@ pub(crate) struct Args {
     /// Directory for records and failed runs
     #[arg(long, value_name = "DIR", default_value = "reports")]
     reports: PathBuf,
-    /// Continue a sweep with its options and the rest of its budget [default: the latest sweep]
+    /// Resume a sweep, using its original options and its remaining time budget [default: the
+    /// latest sweep]
     #[arg(long, value_name = "DIR", num_args = 0..=1, default_missing_value = "")]
     resume: Option<String>,
     /// Do not run scenarios/regressions
@@ -75,7 +77,7 @@ pub(crate) struct Args {
     sensitivity: bool,
     #[command(flatten)]
     output: Output,
-    /// Shrink the cheapest failure of each kind
+    /// For each kind of failure, shrink the failing run that used the least CPU time
     #[arg(long)]
     shrink: bool,
     /// Validate and list the selected scenarios without running them

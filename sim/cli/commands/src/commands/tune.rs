@@ -41,8 +41,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     };
     println!("{}", tuned.binary.display());
     match tuned.cpu_ratio {
-        Some(ratio) => println!("the same runs in {ratio:.2} times the CPU time"),
-        None => println!("not compared: this program was built from other sources or settings"),
+        Some(ratio) => {
+            println!("the optimized program runs the same seeds in {ratio:.2} times the CPU time")
+        }
+        None => println!("speed not compared: this program has other sources or build settings"),
     }
     Ok(Exit::Ok)
 }

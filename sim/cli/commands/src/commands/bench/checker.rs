@@ -11,11 +11,11 @@ use tabled::{builder::Builder, settings::Style};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// A directory of recorded histories: `etcd/*.log` with `etcd/VERDICTS`, and `kv/*.txt` with
-    /// the verdict in each name
+    /// A directory of recorded histories: `etcd/*.log`, with expected verdicts in `etcd/VERDICTS`,
+    /// and `kv/*.txt`, with the expected verdict in each file name
     #[arg(long, value_name = "DIR")]
     histories: Option<PathBuf>,
-    /// Number of measurements per row
+    /// Number of times to repeat each measurement
     #[arg(long, default_value_t = 9, value_parser = value_parser!(u64).range(1..=99))]
     times: u64,
     /// Write a generated history to this file instead of measuring
@@ -35,11 +35,11 @@ pub(crate) struct Args {
     #[arg(long, requires = "generate", default_value_t = 16)]
     #[arg(value_parser = value_parser!(u64).range(1..=1_000_000))]
     keys: u64,
-    /// Operations per thousand that have an unknown outcome
+    /// Number of generated operations per thousand that have an unknown outcome
     #[arg(long, requires = "generate", default_value_t = 0)]
     #[arg(value_parser = value_parser!(u64).range(0..=1000))]
     unknown_per_mille: u64,
-    /// Operations per thousand that read every key
+    /// Number of generated operations per thousand that read every key
     #[arg(long, requires = "generate", default_value_t = 0)]
     #[arg(value_parser = value_parser!(u64).range(0..=1000))]
     ranges_per_mille: u64,
@@ -52,7 +52,7 @@ pub(crate) struct Args {
     /// Measure only this history, in this process
     #[arg(long, hide = true)]
     measure: Option<PathBuf>,
-    /// The checker for --measure
+    /// The checker to run on the history given by --measure
     #[arg(long, hide = true, default_value = "squall")]
     engine: String,
 }

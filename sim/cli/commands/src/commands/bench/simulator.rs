@@ -29,11 +29,11 @@ pub(crate) struct Args {
     /// Compare with the instruction counts of this Squall binary
     #[arg(long, value_name = "BINARY", requires = "instructions")]
     against: Option<PathBuf>,
-    /// Compare with the counts in this file, and exit with code 1 if one has grown by more than
-    /// --at-most
+    /// Compare with the instruction counts in this file, and exit with code 1 if a count has grown
+    /// by more than --at-most
     #[arg(long, value_name = "FILE", requires = "instructions")]
     baseline: Option<PathBuf>,
-    /// The percentage by which a count may exceed its baseline
+    /// The percentage by which an instruction count may exceed its baseline
     #[arg(long, value_name = "PERCENT", default_value_t = 3.0)]
     #[arg(requires = "baseline")]
     at_most: f64,
@@ -94,7 +94,7 @@ fn count_instructions(args: &Args) -> Result<Exit, Error> {
     }
     if counts.iter().any(|count| count.has_grown_by(args.at_most)) {
         let (percent, baseline) = (args.at_most, baseline.display());
-        println!("a count is more than {percent} % above its baseline in {baseline}");
+        println!("an instruction count exceeds its baseline in {baseline} by over {percent} %");
         return Ok(Exit::Violation);
     }
     Ok(Exit::Ok)

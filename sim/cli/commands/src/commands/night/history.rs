@@ -23,7 +23,8 @@ pub(super) struct AddArgs {
         default_value = "nights.jsonl"
     )]
     history: PathBuf,
-    /// The commit that was tested [default: the one checked out here, or else the program's]
+    /// The commit that was tested [default: the commit checked out in the current directory, or
+    /// else the one in the sweep's records]
     #[arg(long, value_name = "COMMIT")]
     commit: Option<String>,
     /// Write issue drafts for up to ten new or regressed findings into this directory
@@ -84,7 +85,9 @@ pub(super) fn add(args: &AddArgs, warn: &dyn Fn(NightWarning)) -> Result<Exit, E
             println!("{}", path.display());
         }
         if let skipped @ 1.. = drafts.skipped {
-            eprintln!("note: {skipped} more findings have no draft; the limit is {MAX_DRAFTS}");
+            eprintln!(
+                "note: {skipped} findings got no issue draft; at most {MAX_DRAFTS} are written"
+            );
         }
     }
     let is_open = |finding: &Finding<'_>| finding.status.is_seen() && finding.known.is_none();

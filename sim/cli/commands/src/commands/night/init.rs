@@ -22,7 +22,8 @@ pub(super) struct Args {
     /// Time budget of each shard [default: depends on the mode and the scheduler's limits]
     #[arg(long, value_name = "TIME", value_parser = squall_input::units::time_limit)]
     time_budget: Option<Duration>,
-    /// The largest number of seeds for each scenario [default: more than the time budget allows]
+    /// Maximum number of seeds for each scenario [default: more than can run within the time
+    /// budget]
     #[arg(long, value_parser = value_parser!(u64).range(1..=MAX_SEEDS))]
     count: Option<u64>,
     /// The program that the job runs [default: this project's release build, or else an installed
@@ -35,12 +36,12 @@ pub(super) struct Args {
     /// Install this commit of Squall [default: the one this program was built from]
     #[arg(long, value_name = "COMMIT")]
     rev: Option<JobValue>,
-    /// The container image. For GitLab it needs Rust and git; for Kubernetes, the program and the
-    /// scenarios [default: rust:1]
+    /// The container image. For GitLab it must contain Rust and git; for Kubernetes it must contain
+    /// the program and the scenarios [default: rust:1]
     #[arg(long, value_name = "NAME")]
     image: Option<JobValue>,
-    /// Kubernetes only: clone the project from this git repository [default: its remote `origin`,
-    /// if the job must build it]
+    /// Kubernetes only: clone the project from this git repository [default: the remote `origin`,
+    /// if the job has to build the project]
     #[arg(long, value_name = "URL")]
     repository: Option<JobValue>,
     /// Directory for the generated files
@@ -70,12 +71,12 @@ enum Scheduler {
 
 #[derive(Clone, Copy, ValueEnum)]
 enum Mode {
-    /// Ten minutes for each change
+    /// A ten-minute sweep for each pull request
     Pr,
-    /// Six hours each night; five on GitHub and two on GitLab, whose hosted runners have time
-    /// limits
+    /// A six-hour sweep each night; five hours on GitHub and two on GitLab, whose hosted runners
+    /// have time limits
     Night,
-    /// Weekly, until 500 consecutive runs show nothing new
+    /// A weekly sweep that runs until 500 consecutive runs show no new event, fault or failure
     Soak,
 }
 
