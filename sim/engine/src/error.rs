@@ -167,7 +167,7 @@ pub enum Error {
     #[error(transparent)]
     Night(#[from] NightError),
     /// A scheduled job was not generated because its sweep would fail with this error.
-    #[error("no job files were written, because a sweep of these scenarios would fail")]
+    #[error("no job was written, because a sweep of these scenarios would fail")]
     JobNotWritten(#[source] Box<Error>),
     /// The arguments are invalid in a way that no other variant describes.
     #[error("{0}")]

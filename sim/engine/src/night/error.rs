@@ -36,7 +36,7 @@ pub enum NightError {
         max_budget_minutes: u64,
     },
     /// This output directory for scripts is not below the current directory.
-    #[error("--out {}: must be inside the current directory, where the scripts run", .0.display())]
+    #[error("--out {}: must be below this directory, because the scripts run here", .0.display())]
     OutputOutsideProject(PathBuf),
     /// This scenario path does not exist.
     #[error("{} does not exist: pass scenario files, or directories of them", .0.display())]
@@ -82,7 +82,7 @@ pub enum NightError {
     #[error("cannot find this project's repository: pass --repository URL")]
     UnknownRepository,
     /// This scenario is not below the current directory, so a ConfigMap cannot hold it.
-    #[error("{}: a scenario for a ConfigMap must be inside the current directory; copy it there", .0.display())]
+    #[error("{}: copy this scenario into the current directory for the ConfigMap", .0.display())]
     ScenarioOutsideProject(PathBuf),
     /// No scenario files were found for the ConfigMap.
     #[error("there are no scenarios to copy into the job")]

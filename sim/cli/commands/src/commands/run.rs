@@ -17,8 +17,8 @@ use squall_run::Run;
 use squall_scenario::Plan;
 use std::{ops::Range, path::PathBuf};
 
-/// The minimum number of runs from which a missing `sometimes` event counts as a coverage gap. With
-/// fewer runs, the event may be missing by chance.
+/// The number of runs below which the warning about missing `sometimes` events adds that they may
+/// be missing by chance.
 const MIN_RUNS_FOR_COVERAGE: u64 = 20;
 
 #[derive(clap::Args)]

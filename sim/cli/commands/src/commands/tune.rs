@@ -42,7 +42,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     println!("{}", tuned.binary.display());
     match tuned.cpu_ratio {
         Some(ratio) => {
-            println!("the optimized program runs the same seeds in {ratio:.2} times the CPU time")
+            println!("the same runs in {ratio:.2} times the CPU time of the original program")
         }
         None => println!("speed not compared: this program has other sources or build settings"),
     }
