@@ -8,7 +8,6 @@ use super::{
         transfer_reply_to_pb, vote_from_pb, vote_reply_to_pb, vote_request_from_pb, vote_to_pb,
     },
     handle::Raft,
-    planted,
     transport::decode_appends,
     types::Types,
 };
@@ -337,5 +336,74 @@ impl<E: Env> raft_server::Raft for ByGroup<RaftService<E>> {
         pre_vote(pb::VoteRequest) -> pb::VoteReply;
         install_snapshot(Streaming<pb::SnapshotChunk>) -> pb::SnapshotReply;
         transfer_leader(pb::TransferLeaderRequest) -> pb::TransferLeaderReply;
+    }
+}
+
+/// The faulty code of the planted bugs in this file. None of it runs unless its bug is enabled.
+mod planted {
+    use super::raft_error;
+    use crate::{
+        pb::raft as pb,
+        raft::{
+            Raft, StateMachine,
+            convert::{SnapshotMeta, vote_reply_to_pb},
+            types::Types,
+        },
+    };
+    use bytes::Bytes;
+    use openraft::{
+        raft::{VoteRequest, VoteResponse},
+        storage::RaftStateMachine as _,
+    };
+    use openraft_rt::WatchReceiver as _;
+    use squall_env::Env;
+    use tonic::Status;
+
+    /// Returns whether a vote request comes from a node outside the applied membership.
+    pub(super) fn is_from_non_member<E: Env>(
+        machine: &StateMachine<E>,
+        request: &VoteRequest<Types<E>>,
+    ) -> bool {
+        let state = machine.state();
+        let membership = state.membership.membership();
+        let candidate = request.vote.leader_id.voted_for;
+        // The membership is empty until the first election.
+        membership.nodes().next().is_some() && membership.get_node(&candidate).is_none()
+    }
+
+    /// Implements `removed-campaigns`: grants a pre-vote without any checks.
+    pub(super) fn grant_pre_vote<E: Env>(request: &VoteRequest<Types<E>>) -> pb::VoteReply {
+        vote_reply_to_pb::<E>(&VoteResponse {
+            vote: request.vote,
+            vote_granted: true,
+            last_log_id: request.last_log_id,
+        })
+    }
+
+    /// Implements `removed-campaigns`: adopts a candidate's higher term even though a leader is active,
+    /// as Raft does without section 4.2.3 of the thesis. The candidate gets an error instead of a vote.
+    pub(super) async fn adopt_term<E: Env>(
+        raft: &Raft<E>,
+        request: VoteRequest<Types<E>>,
+    ) -> Status {
+        let last_log_id = raft.data_metrics().borrow_watched().last_log;
+        let forced = VoteRequest {
+            last_log_id,
+            leadership_transfer: true,
+            ..request
+        };
+        let _ = raft.vote(forced).await;
+        raft_error("a vote for whoever is no member")
+    }
+
+    /// Implements `stale-snapshot-installs`: installs a snapshot without letting Raft check its age.
+    pub(super) async fn install_unchecked<E: Env>(
+        machine: &StateMachine<E>,
+        meta: &SnapshotMeta<E>,
+        data: &Bytes,
+    ) -> Result<(), Status> {
+        let mut machine = machine.clone();
+        let result = machine.install_snapshot(meta, data.clone()).await;
+        result.map_err(raft_error)
     }
 }

@@ -7,7 +7,6 @@ use super::{
     applied_state::AppliedState,
     convert::{LogId, SnapshotMeta, meta_to_pb},
     large_snapshot::LargeSnapshot,
-    planted,
     progress::{Progress, ProgressNotifier},
     recent::RecentChanges,
     report::{report_members, report_slot},
@@ -489,6 +488,64 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
                 .await?;
                 Ok(Some(openraft::Snapshot { meta, snapshot }))
             }
+        }
+    }
+}
+
+/// The faulty code of the planted bugs in this file. None of it runs unless its bug is enabled.
+mod planted {
+    use super::StateMachine;
+    use crate::{
+        mvcc::apply_once,
+        pb::internal,
+        raft::{
+            applied_state::AppliedState,
+            convert::SnapshotMeta,
+            snapshot::{self, encode_file},
+        },
+    };
+    use squall_env::{Disk, Env, File as _, OpenMode};
+    use std::io;
+
+    /// Implements `applied-ahead-of-data`: writes a snapshot's data, and only then reads the applied
+    /// index, which may have advanced meanwhile.
+    pub(super) async fn read_meta_after_writing_data<E: Env>(
+        machine: &StateMachine<E>,
+        disk: &E::Disk,
+        data: &internal::Snapshot,
+    ) -> io::Result<SnapshotMeta<E>> {
+        let path = format!("{}/data.tmp", snapshot::DIR);
+        let file = disk.open(&path, OpenMode::OrCreate).await?;
+        file.truncate(0).await?;
+        file.append(encode_file(data).to_vec()).await?;
+        file.sync_data().await?;
+        Ok(machine.state().meta())
+    }
+
+    /// Implements `snapshot-without-sessions`: drops the cached responses of all sessions.
+    pub(super) fn drop_cached_responses(snapshot: &mut internal::Snapshot) {
+        for session in &mut snapshot.sessions {
+            session.answers.clear();
+        }
+    }
+
+    /// Returns whether nothing has been applied since `state` was loaded from the durable snapshot.
+    pub(super) fn is_at_snapshot<E: Env>(
+        machine: &StateMachine<E>,
+        state: &AppliedState<E>,
+    ) -> bool {
+        state.recent.is_empty() && machine.durable_snapshot() == state.last_applied
+    }
+
+    /// Implements `diverged-but-ready`: applies a command one extra time, before the caller applies it
+    /// normally.
+    pub(super) fn apply_extra_time<E: Env>(
+        state: &mut AppliedState<E>,
+        command: &internal::Command,
+        term: u64,
+    ) {
+        if let Some(applied) = apply_once::<E>(&mut state.store, command, term) {
+            state.recent.record(&state.store, applied.revision);
         }
     }
 }
