@@ -50,7 +50,11 @@ pub fn current() -> &'static BuildInfo {
                 has_fallback_commit: false,
             };
         }
-        let commit = if is_squall { None } else { checked_out_commit() };
+        let commit = if is_squall {
+            None
+        } else {
+            checked_out_commit()
+        };
         BuildInfo {
             fingerprint: match fs::read(process::executable()) {
                 Ok(bytes) => hex::encode(Sha256::digest(bytes)),

@@ -219,8 +219,13 @@ fn check_writes(view: &View<'_>, healed: SimTime, last: SimTime, within: Duratio
             writes.iter().filter(|op| op.invoked >= last).count(),
             no_leader_hint(view),
         );
+        let start = if last == healed {
+            "the heal"
+        } else {
+            "a node's exit"
+        };
         let text = format!(
-            "reads succeed, but no write did within {} of the heal at {last} ({attempts} \
+            "reads succeed, but no write did within {} of {start} at {last} ({attempts} \
              tried){cause}",
             format_duration(within)
         );

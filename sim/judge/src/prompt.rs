@@ -22,8 +22,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "prompt",
     client_side: false,
     prefix: true,
-    about: "after recovery, every operation completes within `prompt.within`, regardless of other \
-            clients' load",
+    about: "after recovery, every operation completes within `latency_bound.within`, regardless of \
+            other clients' load",
     applies: &|view| {
         view.entries()
             .any(|(_, e)| matches!(e.what, EntryKind::Calm { .. }))
@@ -168,7 +168,7 @@ fn check(view: &View<'_>) -> Verdict {
             );
             let summary = format!(
                 "{op}, invoked at {invoked} with no fault active, had no response after {took}; \
-                 `prompt.within` is {within}"
+                 `latency_bound.within` is {within}"
             );
             return Verdict::Invalid(Box::new(Witness {
                 kind: "too-late",

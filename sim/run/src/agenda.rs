@@ -1,6 +1,6 @@
 //! The schedule of a run's faults and their follow-up effects.
 
-use crate::holds::{Firing, started_party};
+use crate::overlap::{Firing, started_party};
 use squall_effect::{Effect, Party, Span};
 use squall_history::{Event, FaultRef, SimTime};
 use squall_scenario::{PlannedFault, PlannedStart, PlannedTrigger};

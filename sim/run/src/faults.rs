@@ -2,8 +2,8 @@
 
 use crate::{
     agenda::{Action, Agenda},
-    holds::{FaultHolds, Firing, stopped_party},
     interpreter::Interpreter,
+    overlap::{FaultHolds, Firing, stopped_party},
 };
 use squall_effect::{Effect, FailpointAction, Party};
 use squall_history::{ClientId, EffectChange as Change, EffectResult, Event, FaultRef, SimTime};

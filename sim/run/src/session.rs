@@ -1,8 +1,8 @@
 //! One client: it takes operations from its workload, performs them and records their outcomes.
 
 use crate::{
+    due_time::{due, faster},
     op_queue::SharedOpQueue,
-    pace::{due, faster},
     pack::{Client, CurrentOp, NewClient},
     progress::Shared,
 };

@@ -11,7 +11,6 @@ mod escapes;
 mod event;
 mod fields;
 mod keyed;
-mod line;
 mod line_shape;
 mod maps;
 mod notes;
@@ -23,6 +22,7 @@ mod records;
 mod syntax;
 #[cfg(test)]
 mod tests;
+mod text_log;
 
 use crate::{
     conversion::{InitialState, NilReads},
@@ -349,7 +349,7 @@ impl Source<'_> {
             Format::of(layout) == Format::Json,
         );
         let result = match layout {
-            Layout::Lines(prefix) => line::read(text, self.lossy, prefix, pool, &mut builder),
+            Layout::Lines(prefix) => text_log::read(text, self.lossy, prefix, pool, &mut builder),
             Layout::Maps { json, start } => {
                 let banner = squall_input::lines(&text[..start]).map(line_shape::trim);
                 for line in banner.filter(|line| {

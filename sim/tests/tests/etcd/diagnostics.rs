@@ -897,6 +897,7 @@ const CASES: &[(&str, &str)] = &[
         "duration: 10s\n",
         "duration: 10s\nbites: { with: { bugs: [stale-read] }, violation: rafft }\n",
     ),
+    ("pick: 1..2", "also: [http2], extra_families: [http2]"),
     ("pick: 1..2", "vary: size"),
     ("pick: 1..2", "vary: [seize]"),
     ("swarm: {", "swarm: [] #"),
@@ -1156,6 +1157,7 @@ fn corpus_covers_every_diagnostic_message() {
             // These files produce no diagnostics, except `typed.rs`. That one parses the operations
             // of custom services, and its own tests cover its messages.
             if [
+                "compat.rs",
                 "plan.rs",
                 "conditions.rs",
                 "testing.rs",
@@ -1183,8 +1185,10 @@ fn corpus_covers_every_diagnostic_message() {
             }
         }
     }
-    // These describe value types in the reference manual and are not diagnostics.
-    missing.retain(|m| !m.ends_with("a list, each") && !m.ends_with("weights of"));
+    // These describe keys and value types in the reference manual and are not diagnostics.
+    missing.retain(|m| {
+        !m.ends_with("a list, each") && !m.ends_with("weights of") && !m.ends_with("; formerly `")
+    });
     // These need a system with fewer features. sim/scenario/src/reachability.rs tests them.
     missing.retain(|m| !m.contains("this system does not support `"));
     // The YAML parser reports an incomplete document before the tree can.
