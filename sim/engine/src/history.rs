@@ -26,7 +26,7 @@ pub fn write(history: &[Entry], path: &Path) -> Result<(), Error> {
     write_file(history, path).map_err(Error::io(path))
 }
 
-/// Like [`write`], but returns the plain I/O error.
+/// Writes a history file. Unlike [`write`], it returns the I/O error without adding the path.
 pub(crate) fn write_file(history: &[Entry], path: &Path) -> io::Result<()> {
     let mut file = BufWriter::new(File::create(path)?);
     write_jsonl(history, &mut file)?;

@@ -1,5 +1,5 @@
-//! Reads scenario and plan files, so that every command accepts the same encodings, gzip, `-` and
-//! pipes.
+//! Reads scenario and plan files. All commands use this module, so they all accept the same text
+//! encodings, gzip files, pipes and `-` for standard input.
 
 use crate::Error;
 use sha2::{Digest, Sha256};

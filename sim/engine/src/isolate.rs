@@ -1,9 +1,9 @@
 //! Runs a plan in a fresh process, so that a service's statics and thread-locals cannot carry over
 //! from one run to the next.
 //!
-//! An operation may simulate once in the calling process. Every further run is a [`Job`], which a
-//! worker process executes. A temporary file carries the request and then the response. Jobs of a
-//! pack that allows runs to share a process are executed directly.
+//! A command may run one simulation in the calling process. Every further run is a [`Job`], which a
+//! worker process executes. A temporary file carries the request and then the response. If the
+//! system under test allows runs to share a process, its jobs run in the calling process instead.
 
 use crate::{Aborted, Error, Exit, Systems, process, scenario};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -17,7 +17,8 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-/// The first argument of every worker process. The second one selects the worker's mode.
+/// The first command-line argument of every worker process. The second argument selects the
+/// worker's mode.
 pub(crate) const WORKER_FLAG: &str = "--squall-worker";
 
 /// The mode of a worker that executes one [`Job`].
@@ -27,7 +28,8 @@ pub(crate) const JOB_MODE: &str = "job";
 /// would run `main` as usual and start workers of its own, without end.
 static WORKERS_ENABLED: AtomicBool = AtomicBool::new(false);
 
-/// True if a system may depend on memory addresses, so that workers need fixed ones.
+/// True if workers must start without address space randomization, because the behaviour of a
+/// system under test may depend on memory addresses.
 static FIX_ADDRESSES: AtomicBool = AtomicBool::new(false);
 
 /// True in a process that was started for a [`Job`].
@@ -40,10 +42,11 @@ pub(crate) trait Job: Serialize + DeserializeOwned {
     /// The job's result.
     type Output: Serialize + DeserializeOwned;
 
-    /// Does the work in this process.
+    /// Executes the job in the current process.
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error>;
 
-    /// Does the work in a fresh process if the plan's system needs one, and otherwise in this one.
+    /// Executes the job and returns its result. A fresh worker process is used unless the plan's
+    /// system allows runs to share a process.
     fn run(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         if systems.get(&plan.system)?.may_share_process() {
             return self.execute(plan, systems);
@@ -74,14 +77,14 @@ fn worker_failed(reason: impl std::fmt::Display) -> Error {
     Error::harness(format!("a worker process gave no result: {reason}"))
 }
 
-/// Records that this program serves worker requests.
+/// Records that this program can act as a worker process, so that workers may be started.
 pub(crate) fn enable_workers(systems: &Systems) {
     let needs_isolation = systems.all().iter().any(|pack| !pack.may_share_process());
     FIX_ADDRESSES.store(needs_isolation, Ordering::Relaxed);
     WORKERS_ENABLED.store(true, Ordering::Relaxed);
 }
 
-/// Fails with [`Error::WorkersNotEnabled`] unless this program serves worker requests.
+/// Fails with [`Error::WorkersNotEnabled`] unless this program can act as a worker process.
 pub(crate) fn require_workers() -> Result<(), Error> {
     let enabled = WORKERS_ENABLED.load(Ordering::Relaxed);
     enabled.then_some(()).ok_or(Error::WorkersNotEnabled)
@@ -114,7 +117,7 @@ fn call_worker(job: &str, request: &[u8]) -> Result<Vec<u8>, Error> {
     fs::read(file.path()).map_err(Error::io(file.path()))
 }
 
-/// Executes the request in `file`, and replaces it with the response.
+/// Executes the job request stored in `file`, and overwrites the file with the response.
 pub(crate) fn serve<J: Job>(file: &Path, systems: &Systems) -> Result<(), Error> {
     IS_JOB_WORKER.store(true, Ordering::Relaxed);
     let request = fs::read(file).map_err(Error::io(file))?;
@@ -137,8 +140,8 @@ pub(crate) fn serve<J: Job>(file: &Path, systems: &Systems) -> Result<(), Error>
     fs::write(file, response).map_err(Error::io(file))
 }
 
-/// Returns the CPU-seconds to charge for a job that measured `cpu_s` itself. In a worker, this
-/// includes starting the process.
+/// Returns the CPU-seconds that a job used. In a worker, this is the CPU time of the whole process,
+/// including startup. Otherwise it is `cpu_s`, the job's own measurement.
 pub(crate) fn job_cpu_s(cpu_s: f64) -> f64 {
     if IS_JOB_WORKER.load(Ordering::Relaxed) {
         cpu_time::ProcessTime::now().as_duration().as_secs_f64()

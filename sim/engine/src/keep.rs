@@ -1,4 +1,4 @@
-//! Saves a failing plan as a regression, which every sweep runs first.
+//! Saves a failing plan as a regression test. Every sweep runs these tests first.
 
 use crate::{
     Error, Systems,
@@ -32,11 +32,11 @@ impl Default for KeepOptions {
     }
 }
 
-/// Saves the plan at `path` as a regression, and returns the new file's path.
+/// Saves the plan at `path` as a regression test, and returns the new file's path.
 ///
-/// `path` is a plan file or a saved run, whose shrunk plan is preferred. The plan is run once, and
-/// must fail. If it has a planted bug, the regression expects that failure. Otherwise it expects a
-/// valid run, so it fails until the bug is fixed.
+/// `path` is a plan file or a saved run. For a saved run, the shrunk plan is used if there is one.
+/// The plan is run once, and must fail. If the plan enables a planted bug, the test expects that
+/// failure. Otherwise the test expects a valid run, and so fails until the real bug is fixed.
 ///
 /// ```no_run
 /// use squall_engine::{Error, Systems, keep::{KeepOptions, keep}};

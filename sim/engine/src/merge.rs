@@ -42,7 +42,7 @@ pub struct MergeOptions {
     pub reports: PathBuf,
     /// If true, shards from different builds are accepted if they ran at the same commit.
     pub trust_commit: bool,
-    /// If true, a coverage gap makes the result inconclusive.
+    /// If true, the merged result is inconclusive if the sweep has a coverage gap.
     pub strict: bool,
 }
 
@@ -59,7 +59,7 @@ impl Default for MergeOptions {
 /// Merges the sweeps in `paths` into a new report directory, with their records and saved runs.
 ///
 /// Each path is a sweep's directory, or a directory or zip archive that contains sweep directories.
-/// Missing runs do not cause an error, but the outcome lists them and does not count as a pass.
+/// Missing runs do not cause an error. Instead, the returned outcome lists them and is not a pass.
 pub fn merge(
     paths: &[PathBuf],
     options: &MergeOptions,

@@ -1,4 +1,4 @@
-//! Generates scheduled sweep jobs, and tracks their findings over time.
+//! Generates scheduled sweep jobs, and tracks the failures that they find over time.
 //!
 //! [`generate_job`] writes the files that make a scheduler run a sweep. [`add_sweeps`] appends
 //! results to a history file, from which [`squall_report::findings`] derives which failures are

@@ -1,6 +1,7 @@
 //! Runs a function on several items in parallel.
 
-/// Applies `work` to each item, in batches of `jobs` threads, and returns the results in order.
+/// Applies `work` to each item, on up to `jobs` threads at a time, and returns the results in the
+/// order of the items.
 pub(crate) fn map<T: Sync, R: Send>(
     items: &[T],
     jobs: usize,

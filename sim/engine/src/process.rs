@@ -42,9 +42,11 @@ pub fn with_fixed_addresses(command: &mut Command) -> &mut Command {
     }
 }
 
-/// Restarts this program, with the same arguments, as [`with_fixed_addresses`] would start it.
+/// Restarts this program with the same arguments and without address space randomization. See
+/// [`with_fixed_addresses`] for the reason.
 ///
-/// Returns if randomization is already off or cannot be turned off.
+/// This function returns, without restarting, if randomization is already off or cannot be turned
+/// off.
 pub fn restart_with_fixed_addresses() {
     if disable_randomization_on_exec()
         && let (Ok(program), Some(name)) = (std::env::current_exe(), std::env::args_os().next())
@@ -55,7 +57,8 @@ pub fn restart_with_fixed_addresses() {
     }
 }
 
-/// Turns address space randomization off from the next `exec` on. Returns true if it was on.
+/// Disables address space randomization, starting with this process's next `exec`. Returns true if
+/// randomization was enabled before.
 fn disable_randomization_on_exec() -> bool {
     // SAFETY: these calls only read and set flags of this process.
     #[allow(unsafe_code, reason = "rustix has no `personality`")]
@@ -76,8 +79,8 @@ pub fn die_with_parent() {
     let _ = rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL));
 }
 
-/// Writes to standard output or error without taking its lock, which the thread of an aborted run
-/// may hold forever.
+/// Writes to standard output or standard error without locking the stream, because the thread of an
+/// aborted run may hold that lock forever.
 pub fn write_unlocked(stream: impl AsFd, text: &str) -> io::Result<()> {
     File::from(stream.as_fd().try_clone_to_owned()?).write_all(text.as_bytes())
 }

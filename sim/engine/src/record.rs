@@ -26,7 +26,7 @@ use std::{
 /// machine may be slow.
 const OP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The time after the workloads stop within which every client must get a successful response.
+/// The time that each client has, after the workloads stop, to get a successful response.
 const LIVENESS_LIMIT: Duration = Duration::from_secs(10);
 
 /// The time for which each final read is retried.
@@ -39,7 +39,8 @@ pub struct Recording {
     pack: Arc<dyn Pack>,
 }
 
-/// The verdicts on a [`Recording`]. It displays as one line per checker, with witnesses and totals.
+/// The checkers' verdicts on a [`Recording`]. It displays as one line per checker, with the
+/// evidence for violations and the operation counts.
 #[derive(Clone, Debug)]
 pub struct RecordingReport {
     /// The name and verdict of each checker. It is empty if no operation succeeded.
@@ -197,7 +198,7 @@ async fn run_clients(
     let final_reads = pack.leftovers();
     let connect: Connect = Arc::new(move |client: NewClient| {
         pack.connect(context(client.ordinal, client.sink))
-            .expect("the pack created a real client above")
+            .expect("`connect` already returned a client for this system")
     });
     let sink = Arc::new(RealTimeSink {
         started: TokioEnv::now(),

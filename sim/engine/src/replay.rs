@@ -25,8 +25,8 @@ use std::{
 
 /// A plan that has been loaded for replaying.
 ///
-/// Methods that run the plan do so in the calling process; see [`crate::run`] for the limits of
-/// that.
+/// Methods that run the plan do so in the calling process. For some systems, only the first run in
+/// a process is deterministic; see [`crate::run`].
 ///
 /// ```no_run
 /// use squall_engine::{Error, Systems, replay::Replay};
@@ -43,7 +43,8 @@ use std::{
 pub struct Replay<'a> {
     /// The plan.
     pub plan: Plan,
-    /// The differences from the build that saved the run, if there are any.
+    /// The differences between the current build of the program and the build that saved the run,
+    /// if there are any.
     pub build_mismatch: Option<BuildMismatch>,
     /// The command line that replays the plan.
     pub command: String,
@@ -152,8 +153,9 @@ impl<'a> Replay<'a> {
         Ok((!matches).then_some(saved))
     }
 
-    /// Handles a [digest mismatch](Replay::digest_mismatch): succeeds if the run was saved by a
-    /// different build, and otherwise fails with [`Error::NonDeterminism`].
+    /// Checks that a [digest mismatch](Replay::digest_mismatch) can be explained by a change of
+    /// build. Succeeds if a different build saved the run, and otherwise fails with
+    /// [`Error::NonDeterminism`].
     pub fn require_other_build(&self, saved: &SavedDigest) -> Result<(), Error> {
         if self.build_mismatch.is_some() {
             return Ok(());

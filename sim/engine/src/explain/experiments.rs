@@ -1,4 +1,5 @@
-//! The experiments of an explanation. Each one reruns the plan with one kind of change.
+//! The experiments that `explain` runs to find the cause of a failure. Each experiment reruns the
+//! failing plan with one kind of change.
 
 use super::{
     faults::{FaultResult, rank},
@@ -19,8 +20,7 @@ use std::{collections::BTreeSet, time::Duration};
 /// The maximum number of timing seeds with which each fault is tested.
 const FAILING_SEEDS_MAX: usize = 8;
 
-/// The maximum number of timing seeds that are tried in the search for seeds with which the plan
-/// fails.
+/// The maximum number of other timing seeds that are tried to find more failing runs of the plan.
 const TRIED_SEEDS_MAX: u64 = 24;
 
 /// The time for which a shortened plan keeps running after the violation, so that the violation is
@@ -35,7 +35,8 @@ fn with_seeds(plan: &Plan, seeds: &[u64]) -> Vec<Variant> {
     seeds.iter().map(variant).collect()
 }
 
-/// Returns timing seeds with which the unchanged plan fails, starting with the plan's own.
+/// Returns timing seeds (the seeds for latencies and scheduling) with which the unchanged plan
+/// fails. The plan's own timing seed comes first.
 pub(super) fn find_failing_seeds(runner: &mut Runner<'_>, plan: &Plan) -> Vec<u64> {
     let (mut failing, mut tally) = (vec![plan.world_seed()], Tally::default());
     let seeds: Vec<u64> = (1..=TRIED_SEEDS_MAX).map(timing_seed).collect();
@@ -132,8 +133,9 @@ fn affected_targets(history: &[Entry]) -> Vec<Exemption> {
     targets.into_iter().collect()
 }
 
-/// Searches for the time at which the failure becomes unavoidable, and for the time after which
-/// timing no longer matters. Returns an interval that contains the former, if it was found.
+/// Searches for the time at which the failure becomes unavoidable, and for the time after which the
+/// failure no longer depends on timing. Returns the interval in which the failure becomes
+/// unavoidable, if it was found.
 ///
 /// Only the plan's own timing seed is used, because other seeds fail at other times.
 pub(super) fn test_timing(
@@ -175,8 +177,8 @@ pub(super) fn test_timing(
     damage
 }
 
-/// Returns one variant, in which the plan is shortened to end at `at`. Returns an empty list if the
-/// shortened plan is not valid.
+/// Returns a list whose only element is `plan`, shortened to end at `at`, paired with `overrides`.
+/// The list is empty if the shortened plan is not valid.
 fn ending_at(plan: &Plan, at: SimTime, overrides: Overrides) -> Vec<Variant> {
     let duration = at.since(SimTime(0)).min(plan.duration).max(MIN_DURATION);
     Vec::from_iter(cut_off(plan, duration).map(|plan| (plan, overrides)))

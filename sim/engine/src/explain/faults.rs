@@ -1,5 +1,5 @@
-//! Ranks faults by how often the failure reproduces when a fault is removed, and when it is the
-//! only fault.
+//! Ranks a plan's faults by their importance for a failure. The ranking uses how often the plan
+//! fails without each fault, and with that fault alone.
 
 use super::tally::{MIN_RUNS_FOR_CONCLUSION, Tally};
 

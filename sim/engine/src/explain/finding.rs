@@ -12,7 +12,8 @@ use std::fmt;
 /// The number of timing seeds that [`Search::Rerandomize`] tries at each step of its binary search.
 pub(super) const RERANDOMIZED_RUNS: u64 = 12;
 
-/// An event of [`explain`](fn@crate::explain::explain).
+/// A progress update or a partial result that [`explain`](fn@crate::explain::explain) passes to its
+/// callback.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum ExplainEvent<'a> {
@@ -23,7 +24,7 @@ pub enum ExplainEvent<'a> {
         /// The CPU-seconds that those runs used.
         cpu_s: f64,
     },
-    /// The next part of the explanation is known.
+    /// A new part of the explanation is ready to be shown.
     Finding(&'a Finding),
 }
 
@@ -40,24 +41,27 @@ pub enum PlanOrigin {
     ShrunkInArchive,
 }
 
-/// A change to the run that a binary search applies at different simulated times, to find out from
-/// when on it no longer prevents the failure.
+/// A kind of binary search over simulated time. Each search applies one change to the run at
+/// different times, to find the earliest time at which that change no longer prevents the failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Search {
     /// Ends the plan at the tested time, after which all faults are healed and the final reads run.
     EndEarly,
-    /// Like `EndEarly`, but also kills all clients, so that pending operations get no response.
+    /// Ends the plan at the tested time and also kills all clients, so that pending operations get
+    /// no response.
     StopClients,
-    /// Switches to different timing seeds from the tested time on.
+    /// Uses different random seeds for latencies and other timing, starting at the tested time.
     Rerandomize,
 }
 
-/// The earliest time at which the change of a [`Search`] no longer prevents the failure.
+/// The result of a [`Search`]: the earliest time at which changing the run, for example by ending
+/// it early, no longer prevents the failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Threshold {
-    /// The change prevents the failure even at the latest time, or that time could not be tested.
+    /// No threshold was found. Either changing the run prevents the failure even at the latest time
+    /// searched, or that time could not be tested.
     Never,
-    /// The change does not prevent the failure even at the earliest time.
+    /// The run still fails even if it is changed at the earliest time searched.
     Always,
     /// The threshold lies between these times, which are at most 20 ms apart.
     Between(SimTime, SimTime),
@@ -80,14 +84,14 @@ pub enum Finding {
     },
     /// The plan's earliest violation.
     Violation {
-        /// The checker and the kind of witness.
+        /// The checker that failed, and the kind of violation that it found.
         violation: Violation,
         /// The time at which the checker could first detect the violation.
         at: SimTime,
-        /// The witness's summary.
+        /// A summary of the checker's evidence for the violation.
         summary: String,
     },
-    /// The last successful operation in the witness.
+    /// The last successful client operation in the checker's evidence for the violation.
     Response {
         /// The client that invoked the operation.
         client: ClientId,
@@ -102,30 +106,33 @@ pub enum Finding {
     LocalResponse,
     /// The results of running the unchanged plan with other timing seeds.
     Reproducibility(Tally),
-    /// The experiments with each of the plan's faults, the most important fault first.
+    /// The results of running the plan without each fault and with each fault alone. The most
+    /// important fault comes first.
     Faults(Vec<FaultResult>),
     /// The results of the experiments that each exempt one host or link from all faults.
     Targets {
         /// The hosts and links that faults affected.
         affected: Vec<Exemption>,
-        /// The hosts and links whose exemption prevents the failure. It is `None` if the budget
-        /// ran out.
+        /// The hosts and links that the failure depends on: exempting any one of them from faults
+        /// prevents the failure. The value is `None` if the CPU budget ran out.
         needed: Option<Vec<Exemption>>,
     },
-    /// The start of a binary search.
+    /// A binary search of this kind is starting. Its steps follow as separate findings.
     Search(Search),
     /// One step of the current binary search.
     Step {
-        /// The time at which the change was applied.
+        /// The simulated time at which this step changed the run, for example by ending it.
         at: SimTime,
         /// The results of this step's runs.
         tally: Tally,
         /// The number of runs planned for this step. Fewer are made if the step stops early.
         planned: usize,
     },
-    /// The result of [`Search::EndEarly`].
+    /// The time after which ending the plan early no longer prevents the failure, as found by
+    /// [`Search::EndEarly`].
     Inevitable(Threshold),
-    /// The result of [`Search::Rerandomize`].
+    /// The time after which different random timing no longer prevents the failure, as found by
+    /// [`Search::Rerandomize`].
     TimingMatters(Threshold),
     /// The interval in which the failure becomes unavoidable.
     Damage {
@@ -138,7 +145,7 @@ pub enum Finding {
     },
 }
 
-const BUDGET_RAN_OUT: &str = "the budget ran out before this interval was narrowed down";
+const BUDGET_RAN_OUT: &str = "the CPU budget ran out before this interval was narrowed down";
 
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -171,21 +178,24 @@ impl fmt::Display for Finding {
                 f.write_str("The response did not wait for another node or for a disk.")
             }
             Finding::Reproducibility(tally) if tally.total == 0 => {
-                f.write_str("\nNo other timing seed was tried.")
+                f.write_str("\nThe plan was not rerun with other timing seeds.")
             }
             // The faults are also ranked with the plan's own seed, which the tally does not count.
             Finding::Reproducibility(tally) if tally.failed + 1 < MIN_RUNS_FOR_CONCLUSION => {
                 write!(
                     f,
-                    "\nIt reproduces with {tally} other timing seeds, too rarely to rank the \
-                     faults reliably."
+                    "\nThe failure reproduces with {tally} other timing seeds, which is too rare \
+                     to rank the faults reliably."
                 )
             }
             Finding::Reproducibility(tally) => {
-                write!(f, "\nIt reproduces with {tally} other timing seeds.")
+                write!(
+                    f,
+                    "\nThe failure reproduces with {tally} other timing seeds."
+                )
             }
             Finding::Faults(results) if results.is_empty() => {
-                f.write_str("\nThe plan has no faults, so the failure needs none.")
+                f.write_str("\nThe plan has no faults, so the failure is not caused by a fault.")
             }
             Finding::Faults(results) => write!(f, "\n{}", table(results)),
             Finding::Targets { affected, needed } => write!(
@@ -196,13 +206,16 @@ impl fmt::Display for Finding {
             ),
             Finding::Search(search) => f.write_str(match search {
                 Search::EndEarly => {
-                    "\nEnding the plan early and healing everything (one run each, with this \
-                     timing seed):"
+                    "\nEnding the plan and healing all faults at each time below (one run per \
+                     time, with the plan's timing seed):"
                 }
-                Search::StopClients => "\nAlso stopping all clients at that time (one run each):",
+                Search::StopClients => {
+                    "\nEnding the plan and killing all clients at each time below (one run per \
+                     time):"
+                }
                 Search::Rerandomize => {
-                    "\nRe-randomizing latencies, disks and timeouts from a given time on (runs \
-                     that fail):"
+                    "\nNumber of runs that still fail if latencies, disks and timeouts are \
+                     re-randomized after each time below:"
                 }
             }),
             Finding::Step { at, tally, planned } => match (planned, tally.total) {
@@ -239,21 +252,26 @@ fn count_targets(targets: &[Exemption]) -> String {
 
 fn describe_needed(needed: Option<&[Exemption]>) -> String {
     match needed {
-        None => "the budget ran out before all of them were tested".to_string(),
-        Some([]) => "the failure does not depend on any single one of them".to_string(),
+        None => "the CPU budget ran out before every host and link was tested".to_string(),
+        Some([]) => "sparing any one host or link does not prevent the failure".to_string(),
         Some([target]) => format!("the failure needs the fault on {target}"),
         Some(targets) => {
             let names: Vec<String> = targets.iter().map(ToString::to_string).collect();
-            format!("the failure needs the fault on all of {}", names.join(", "))
+            format!(
+                "the failure needs the fault on each of these: {}",
+                names.join(", ")
+            )
         }
     }
 }
 
 fn describe_inevitable(threshold: Threshold) -> String {
     match threshold {
-        Threshold::Never => "The failure does not show if the plan ends early.".into(),
+        Threshold::Never => "The failure is not detected if the plan ends early.".into(),
         Threshold::Always => {
-            "The run fails even if the plan ends at once, with only startup and final reads.".into()
+            "The run fails even if the plan ends immediately, so that only startup and the final \
+             reads happen."
+                .into()
         }
         Threshold::Between(_, to) => {
             format!("From {to} on, ending the plan no longer prevents the failure in this run.")
@@ -271,8 +289,8 @@ fn describe_timing(threshold: Threshold) -> String {
             "Timing does not seem to matter: all {RERANDOMIZED_RUNS} re-randomized runs fail."
         ),
         Threshold::Between(_, to) => format!(
-            "Timing stops mattering at {to}: all {RERANDOMIZED_RUNS} runs re-randomized from then \
-             on fail."
+            "Timing stops mattering at {to}: all {RERANDOMIZED_RUNS} runs still fail when their \
+             timing is re-randomized after that point."
         ),
         Threshold::Unfinished(from, to) => {
             format!("Timing stops mattering between {from} and {to}.")

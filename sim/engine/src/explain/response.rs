@@ -1,4 +1,5 @@
-//! Traces the messages that caused the last response in a witness.
+//! Traces the messages that led to the last successful response in a checker's evidence for a
+//! violation.
 
 use super::{finding::Finding, runner::Runner};
 use crate::{

@@ -46,8 +46,8 @@ impl Runner<'_> {
         self.findings.push(finding);
     }
 
-    /// Runs a batch of at most `jobs` variants in parallel, and returns whether each one failed.
-    /// Returns an empty list if the budget is spent or the explanation was cancelled.
+    /// Runs a batch of at most `jobs` plan variants in parallel, and returns whether each one
+    /// failed. Returns an empty list if the CPU budget is spent or the explanation was cancelled.
     pub(super) fn run_batch(&mut self, batch: &[Variant]) -> Vec<bool> {
         if self.is_stopped() {
             return Vec::new();
@@ -69,7 +69,8 @@ impl Runner<'_> {
         self.tally_while(variants, |_| true)
     }
 
-    /// Like [`Runner::tally`], but stops after a batch if `should_continue` returns false.
+    /// Runs the variants in batches, within the CPU budget, and counts the failures. Stops early if
+    /// `should_continue` returns false after a batch.
     fn tally_while(
         &mut self,
         variants: &[Variant],
@@ -98,7 +99,8 @@ impl Runner<'_> {
         is_decided.then_some(tally.all_failed())
     }
 
-    /// Like [`Runner::search`], but first verifies that all variants fail at `to`.
+    /// Finds the earliest time at which all variants fail, by binary search. Tests `to` first, and
+    /// returns [`Threshold::Never`] unless all variants fail at that time.
     pub(super) fn verify_and_search(
         &mut self,
         (from, to): (SimTime, SimTime),
@@ -110,8 +112,8 @@ impl Runner<'_> {
         }
     }
 
-    /// Finds the earliest time at which all variants fail, by binary search. They are assumed to
-    /// fail at `to`.
+    /// Finds, by binary search, the earliest time for which every plan that `variants_at` returns
+    /// fails. Assumes that every plan for the time `to` fails.
     pub(super) fn search(
         &mut self,
         (mut from, mut to): (SimTime, SimTime),

@@ -6,7 +6,7 @@ use std::fmt;
 /// uncertain.
 pub(super) const MIN_RUNS_FOR_CONCLUSION: usize = 4;
 
-/// The results of the runs of one experiment. It displays as `3 of 8`.
+/// The number of failed runs and of all runs in one experiment. It displays as `3 of 8`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
     /// The number of runs that had the violation.

@@ -42,13 +42,13 @@ pub enum ShardDifference {
          --trust-commit if the sources were identical"
     )]
     Build,
-    /// The scenario files differ.
+    /// The two sweeps ran different scenario files.
     #[error("different scenarios")]
     Scenarios,
-    /// The planted bugs differ.
+    /// The two sweeps enabled different planted bugs.
     #[error("different planted bugs")]
     Bugs,
-    /// The ranges of seeds differ.
+    /// The two sweeps ran different ranges of seeds.
     #[error("different seeds")]
     Seeds,
 }

@@ -27,14 +27,15 @@ pub(super) struct InputSweep {
     pub(super) dir: PathBuf,
     pub(super) manifest: Manifest,
     pub(super) record_files: Vec<PathBuf>,
-    /// The text of the sweep's first record. Inputs are also sorted by it, so that the result does
-    /// not depend on the order of the arguments.
+    /// The text of the sweep's first record. It breaks ties when the inputs are sorted, so that the
+    /// merged result does not depend on the order of the arguments.
     first_record: String,
 }
 
-/// Loads the sweeps in `paths`, sorted by shard. There is at least one.
+/// Loads the sweeps in `paths`, sorted by shard. On success, the list has at least one sweep.
 ///
-/// Also returns the directories into which archives were extracted, which must outlive the merge.
+/// Also returns the temporary directories into which archives were extracted. The caller must keep
+/// them until the merge ends.
 pub(super) fn load_all(
     paths: &[PathBuf],
     trust_commit: bool,

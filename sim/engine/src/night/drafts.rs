@@ -1,4 +1,5 @@
-//! Writes issue drafts, in Markdown, for new and regressed findings.
+//! Writes Markdown drafts of bug reports for failures that are new, or that have returned after
+//! being resolved.
 
 use crate::{Error, artifacts::SavedRun, project::Project};
 use squall_report::{CommandLine, Finding, FindingStatus, NightlyHistory};
@@ -35,7 +36,8 @@ pub fn escape_line(text: &str) -> String {
         .collect()
 }
 
-/// Like [`escape_line`], but also escapes Markdown and HTML syntax.
+/// Escapes untrusted text so that it displays literally, as one line, in Markdown. Markdown and
+/// HTML syntax is escaped, as well as everything that [`escape_line`] escapes.
 fn escape_markdown(text: &str) -> String {
     escape_line(text)
         .chars()
@@ -49,7 +51,7 @@ fn escape_markdown(text: &str) -> String {
         .collect()
 }
 
-/// The result of [`write_drafts`].
+/// The issue drafts that [`write_drafts`] wrote, and the number that it skipped.
 #[derive(Debug)]
 pub struct Drafts {
     /// The files that were written.
@@ -134,7 +136,7 @@ fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
         .map_or(0, |scenario| scenario.runs);
     let origin = match status {
         FindingStatus::Regressed => format!(
-            "It first appeared at commit {}, was resolved, and has returned.",
+            "This failure first appeared at commit {}, was resolved, and has returned.",
             escape_markdown(short_commit(&first.commit))
         ),
         _ => "It is new.".to_string(),

@@ -1,4 +1,4 @@
-//! The errors that are specific to scheduled jobs and their history.
+//! The errors of generating scheduled jobs and of updating the history of their results.
 
 use std::path::PathBuf;
 
@@ -7,18 +7,21 @@ use std::path::PathBuf;
 #[non_exhaustive]
 pub enum NightError {
     /// An option's value is empty or contains characters that some job file formats cannot hold.
-    #[error("job files cannot hold an empty value, `$`, control characters or repeated spaces")]
+    #[error(
+        "job files cannot hold a value that is empty or that contains `$`, control characters or \
+         repeated spaces"
+    )]
     NotEmbeddable,
     /// A number of shards was given for a cron job, which always runs on one machine.
     #[error("cron runs on one machine and uses all its cores: remove --tasks")]
     ShardedCron,
     /// The number of shards exceeds GitLab's limit.
-    #[error("GitLab allows at most {max} --tasks")]
+    #[error("--tasks is too large: GitLab allows at most {max} parallel jobs")]
     TooManyShards {
         /// The largest allowed number.
         max: u64,
     },
-    /// An image was given for a scheduler that does not use one.
+    /// A container image was given for a scheduler that does not use one.
     #[error("--image applies only to GitLab and Kubernetes")]
     UnusedImage,
     /// A repository was given for a scheduler that does not clone one.
@@ -36,7 +39,11 @@ pub enum NightError {
         max_budget_minutes: u64,
     },
     /// This output directory for scripts is not below the current directory.
-    #[error("--out {}: must be below this directory, because the scripts run here", .0.display())]
+    #[error(
+        "--out {}: must be below this directory (the current one), because the generated scripts \
+         run in it",
+        .0.display()
+    )]
     OutputOutsideProject(PathBuf),
     /// This scenario path does not exist.
     #[error("{} does not exist: pass scenario files, or directories of them", .0.display())]
@@ -47,22 +54,26 @@ pub enum NightError {
         .0.display()
     )]
     FileExists(PathBuf),
-    /// A git source for Squall was given, but the job does not install Squall.
+    /// A git repository or commit from which to install Squall was given, but the job does not
+    /// install Squall.
     #[error(
-        "--git and --rev install Squall, but this job uses a program that --binary or --image \
-         provides"
+        "--git and --rev install Squall, but this job already gets its program from --binary or \
+         --image: remove --git and --rev"
     )]
     UnusedGitSource,
     /// This `--binary` path is inside Cargo's output directory, but its file name is not a valid
     /// Cargo binary name.
-    #[error("--binary {0}: Cargo does not build a program with such a name")]
+    #[error("--binary {0}: the file name is not a valid name for a Cargo binary")]
     InvalidBinaryName(String),
     /// This program is not on `PATH`.
     #[error("`{0}` is not on PATH: pass its path with --binary")]
     BinaryNotOnPath(String),
     /// The job would have to build the named program, but the current directory is not that
     /// program's project.
-    #[error("the job cannot build `{0}`: run this in its project, or pass --binary with its path")]
+    #[error(
+        "the job cannot build `{0}`: run this command in that program's project directory, or \
+         pass the program's path with --binary"
+    )]
     CannotBuild(String),
     /// The repository from which to install Squall is unknown.
     #[error(
@@ -82,20 +93,26 @@ pub enum NightError {
     #[error("cannot find this project's repository: pass --repository URL")]
     UnknownRepository,
     /// This scenario is not below the current directory, so a ConfigMap cannot hold it.
-    #[error("{}: copy this scenario into the current directory for the ConfigMap", .0.display())]
+    #[error(
+        "{} is outside the current directory, so the job's ConfigMap cannot include it: copy the \
+         scenario into the current directory",
+        .0.display()
+    )]
     ScenarioOutsideProject(PathBuf),
     /// No scenario files were found for the ConfigMap.
     #[error("there are no scenarios to copy into the job")]
     NoScenarios,
     /// The scenarios do not fit into a ConfigMap.
     #[error(
-        "the scenarios exceed the 200 KiB of a ConfigMap: pass --repository URL or --image NAME"
+        "the scenarios exceed the 200 KiB limit for the job's ConfigMap: pass --repository URL or \
+         --image NAME"
     )]
     ConfigMapTooLarge,
-    /// The sweep in this directory has no records.
+    /// The sweep in this directory recorded no runs.
     #[error("{}: the sweep has no runs", .0.display())]
     EmptySweep(PathBuf),
-    /// The history has no finding with this fingerprint.
+    /// The history of sweeps has no failure with the requested fingerprint, the identifier that
+    /// groups equal failures.
     #[error("{} has no finding `{fingerprint}`. Its findings: {}", path.display(), list(known))]
     UnknownFinding {
         /// The history file.

@@ -1,5 +1,5 @@
-//! Reads and extends `nights.jsonl`. The file is append-only, and concatenating two histories
-//! merges them.
+//! Reads and appends to `nights.jsonl`, the history of sweep results. Lines are only ever appended,
+//! and two histories can be merged by concatenating their files.
 
 use super::{
     drafts::escape_line,
@@ -74,10 +74,11 @@ pub fn add_sweeps(
     Ok(history)
 }
 
-/// Marks a finding in the history file at `path` as known, so that it does not count as open.
+/// Marks a finding in the history file at `path` as a known issue, so that it is no longer reported
+/// as open.
 ///
-/// A fingerprint of the form `checker/kind` also covers every fingerprint that adds a cause to it.
-/// Fails if the history has no such finding.
+/// A fingerprint of the form `checker/kind` also covers every fingerprint of the form
+/// `checker/kind/cause`. Fails if the history has no matching finding.
 pub fn mark_known(
     path: &Path,
     known: KnownIssue,
@@ -101,7 +102,7 @@ pub fn mark_known(
     append(path, &line.expect("a history line serializes to JSON"))
 }
 
-/// Renders the combined history files as an HTML page at `out`.
+/// Combines the given history files, and writes the result to `out` as an HTML page.
 pub fn write_page(
     paths: &[PathBuf],
     out: &Path,

@@ -35,7 +35,7 @@ const GITLAB_MAX_SHARDS: u64 = 200;
 /// The file that GitLab reads first.
 const GITLAB_MAIN_FILE: &str = ".gitlab-ci.yml";
 
-/// The result of [`generate_job`].
+/// The files that [`generate_job`] wrote, and the instructions for using them.
 #[derive(Debug)]
 pub struct GeneratedJob {
     /// The files that were written.
@@ -48,8 +48,8 @@ pub struct GeneratedJob {
 
 /// Writes the files of a scheduled job for the project in the current directory.
 ///
-/// If the job runs this program, its scenarios are validated first. An invalid selection gives
-/// [`Error::JobNotWritten`].
+/// If the job will run the same program as the current process, the job's scenarios are validated
+/// first. Fails with [`Error::JobNotWritten`] if they are invalid.
 pub fn generate_job(
     options: &JobOptions,
     systems: &Systems,
@@ -321,8 +321,8 @@ fn script_directory(out: &Path) -> Result<(String, String), NightError> {
     Ok((up, prefix))
 }
 
-/// Prepares a sweep without running it, so that an invalid selection is reported now rather than
-/// when the job runs.
+/// Prepares a sweep of `scenarios` without running it, so that invalid scenarios are reported now
+/// rather than when the job runs.
 fn validate_selection(scenarios: &[PathBuf], systems: &Systems) -> Result<(), Error> {
     let selection = Selection {
         paths: scenarios.to_vec(),

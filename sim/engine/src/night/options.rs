@@ -4,13 +4,13 @@ use super::error::NightError;
 use squall_report::CommandLine;
 use std::{ops::Deref, path::PathBuf, str::FromStr, time::Duration};
 
-/// The system that starts a job.
+/// The scheduler or CI service that starts a generated job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Scheduler {
     /// A Slurm array job, followed by a merge job.
     Slurm,
-    /// A Kubernetes CronJob with a pod for each shard and one that merges.
+    /// A Kubernetes CronJob with one pod for each shard, and one pod that merges their results.
     Kubernetes,
     /// Parallel GitLab jobs, followed by a merge job.
     Gitlab,
@@ -60,22 +60,22 @@ impl Deref for JobValue {
 /// Options for [`generate_job`](super::generate_job).
 #[derive(Clone, Debug)]
 pub struct JobOptions {
-    /// The system that starts the job.
+    /// The scheduler or CI service that starts the job.
     pub scheduler: Scheduler,
-    /// The job's purpose.
+    /// The kind of job: pull request, nightly or weekly soak.
     pub kind: JobKind,
     /// Scenarios, or directories of them. The default is `scenarios/nightly` if it exists, and
     /// otherwise `scenarios`.
     pub scenarios: Vec<JobValue>,
     /// The number of shards. The default is 8. It must be `None` for cron.
     pub shards: Option<u64>,
-    /// The time budget of each shard. The default depends on the kind and the scheduler.
+    /// The time budget of each shard. The default depends on `kind` and `scheduler`.
     pub time_budget: Option<Duration>,
-    /// The maximum number of seeds for each scenario. The default is more than can run within the
-    /// time budget.
+    /// The maximum number of seeds for each scenario. The default is so large that the time budget
+    /// runs out first.
     pub seed_count: Option<u64>,
-    /// The program that the job runs. The default is this project's release build, or else an
-    /// installed `squall`.
+    /// The program that the job runs. The default is this project's release build if the project
+    /// builds the program, and otherwise an installed `squall`.
     pub binary: Option<JobValue>,
     /// The git repository from which to install Squall. The default is the repository that this
     /// program was built from.

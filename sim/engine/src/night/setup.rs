@@ -43,7 +43,8 @@ pub(super) struct Setup {
     pub(super) program: String,
     /// True if `build` needs the project's sources.
     pub(super) needs_sources: bool,
-    /// True if the job's program accepts the same scenarios as the running program.
+    /// True if the job runs the same program as the current process, so that the job's scenarios
+    /// can be validated here.
     pub(super) is_this_program: bool,
 }
 
@@ -56,7 +57,8 @@ pub(super) fn warn_if_local(url: &str, flag: &'static str, on_warning: OnWarning
 }
 
 impl Setup {
-    /// Chooses the setup for a job that is generated in the current directory.
+    /// Decides how a job for the project in the current directory obtains its program: by building
+    /// it, installing it, or using an existing binary.
     pub(super) fn choose(
         options: &JobOptions,
         host: Host,
@@ -131,7 +133,7 @@ impl Setup {
         Ok(Setup::existing(&binary, is_this_program))
     }
 
-    /// Returns the setup for a program that the job neither builds nor installs.
+    /// Returns a `Setup` that runs an existing binary, without building or installing anything.
     fn existing(binary: &str, is_this_program: bool) -> Setup {
         Setup {
             program: CommandLine::quote(binary),

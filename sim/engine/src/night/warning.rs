@@ -25,8 +25,8 @@ pub enum NightWarning {
     ScenariosNotChecked(PathBuf),
     /// The job fetches a repository that only this machine can reach.
     #[error(
-        "the job fetches {url}, which exists only on this machine. Pass {flag} URL with a \
-         repository that it can reach"
+        "the job fetches {url}, which exists only on this machine. Pass {flag} with the URL \
+         of a repository that the job can reach"
     )]
     LocalRepository {
         /// The repository's URL.

@@ -1,4 +1,4 @@
-//! The errors of recording.
+//! The errors that can occur when recording a history from a real cluster.
 
 use squall_history::NodeId;
 use std::io;
@@ -10,21 +10,25 @@ pub enum RecordError {
     /// The tokio runtime could not be created.
     #[error("cannot start the async runtime: {0}")]
     Runtime(io::Error),
-    /// The scenario pins its clients to a node that has no endpoint.
-    #[error("the scenario pins its clients to {node}, but --endpoints lists only {endpoints}")]
+    /// The scenario makes its clients connect to one specific node, but no endpoint was given for
+    /// that node.
+    #[error(
+        "the scenario's clients must connect to {node}, but --endpoints has no address for that \
+         node (addresses given: {endpoints})"
+    )]
     NoEndpoint {
-        /// The node to which the clients are pinned.
+        /// The node that the scenario's clients must connect to.
         node: NodeId,
         /// The number of endpoints.
         endpoints: u32,
     },
-    /// The system's pack has no client for real connections.
-    #[error("the system `{system}` cannot be recorded: its clients are simulated only")]
+    /// The system has only simulated clients, which cannot connect to a real cluster.
+    #[error("the system `{system}` cannot be recorded: it has no client for a real cluster")]
     SimulatedOnly {
         /// The system's name.
         system: &'static str,
     },
-    /// The pack rejected the cluster, for example because its store is not empty.
+    /// The cluster is not suitable for recording, for example because its store is not empty.
     #[error("{0}")]
     UnsuitableCluster(String),
 }
