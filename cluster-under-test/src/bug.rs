@@ -41,8 +41,8 @@ bugs! {
     StaleRead = "stale-read",
     /// A follower does not truncate log entries that conflict with the leader's.
     KeepConflictingSuffix = "keep-conflicting-suffix",
-    /// Recovery does not verify the checksums of write-ahead log records, so it accepts torn ones
-    /// (seen in etcd).
+    /// Recovery does not verify the checksums of write-ahead log records, so it accepts partly
+    /// written records (seen in etcd).
     WalAcceptsTornTail = "wal-accepts-torn-tail",
     /// A node exits when its disk is full, instead of waiting for space (etcd before its space
     /// quota; many others).
@@ -64,13 +64,13 @@ bugs! {
     /// A restarted leader resumes leading in its old term without an election (openraft 0.10's
     /// default, see docs/findings).
     LeaderRestore = "leader-restore",
-    /// A candidate claims a longer log than it has, which defeats the up-to-date check (Raft
-    /// 5.4.1).
+    /// A candidate claims a longer log than it has, so nodes with a more up-to-date log vote for it
+    /// (Raft 5.4.1).
     CandidateLies = "candidate-lies",
     /// A snapshot records a newer applied index than its data reflects (etcd #13766, #14370).
     AppliedAheadOfData = "applied-ahead-of-data",
-    /// Compaction drops versions up to 8 revisions past the requested one, which are still readable
-    /// (like etcd #18667).
+    /// Compaction goes 8 revisions too far, and drops versions that clients may still read (like
+    /// etcd #18667).
     CompactTooMuch = "compact-too-much",
     /// Each write in a transaction gets its own revision instead of sharing one.
     TxnRevisionPerOp = "txn-revision-per-op",
@@ -86,18 +86,18 @@ bugs! {
     LeaseByWallClock = "lease-by-wall-clock",
     /// A lock is granted to a client whose lease has expired (etcd #11456, Jepsen's etcd 3.4.3).
     LockAfterExpiry = "lock-after-expiry",
-    /// A candidate is elected as soon as its predecessor leaves, even if earlier candidates remain
-    /// (microsoft/etcd3 #176).
+    /// In the Election API, a candidate wins once the one just ahead of it leaves, even if earlier
+    /// candidates remain (microsoft/etcd3 #176).
     CampaignWatchesOne = "campaign-watches-one",
-    /// Election Observe starts from local state, so it may report a leader that has resigned (etcd
-    /// #18163).
+    /// The Election API's Observe call starts from possibly stale local state, so it may report a
+    /// leader that has resigned (etcd #18163).
     ObserveOldLeader = "observe-old-leader",
-    /// Election Observe polls instead of following every change, so it misses leaders and
-    /// proclamations.
+    /// The Election API's Observe call polls instead of following every change, so it misses some
+    /// leaders and the values they proclaim.
     ObservePolls = "observe-polls",
     /// LeaseTimeToLive returns the granted TTL instead of the remaining time.
     LeftIsGranted = "left-is-granted",
-    /// Recovery discards the last log entry as if it were torn.
+    /// Recovery discards the last log entry as if it were only partly written.
     RecoverOneTooFew = "recover-one-too-few",
     /// A watch that falls behind drops events (etcd #17529).
     WatchDropsSlow = "watch-drops-slow",
@@ -115,18 +115,19 @@ bugs! {
     WatchResumeRepeats = "watch-resume-repeats",
     /// A key that is deleted and created again keeps its old create revision.
     CreatedSurvivesDelete = "created-survives-delete",
-    /// Compares against a non-zero create revision always succeed, so fencing tokens have no effect
-    /// (Jepsen's etcd 3.4.3).
+    /// A transaction's comparison with a non-zero create revision always succeeds, so fencing
+    /// tokens have no effect (Jepsen's etcd 3.4.3).
     NoFencing = "no-fencing",
     /// A keep-alive for an expired or revoked lease grants the lease again.
     LeaseRevives = "lease-revives",
     /// A lease's keys are deleted one per revision instead of atomically.
     LeaseKeysOneByOne = "lease-keys-one-by-one",
-    /// Election Resign responds before the resignation takes effect.
+    /// The Election API's Resign call responds before the resignation takes effect.
     ResignAnsweredEarly = "resign-answered-early",
     /// A linearizable MemberList is served from local state (etcd before 3.5).
     MemberListLocal = "member-list-local",
-    /// The greeting service shares state between requests, so it may greet another caller.
+    /// The greeting service shares state between requests, so a response may contain another
+    /// caller's name.
     GreetsAnother = "greets-another",
     /// A node skips some puts depending on its local clock, so replicas diverge (like etcd's
     /// inconsistency bugs).
@@ -152,8 +153,8 @@ bugs! {
     /// A node installs a snapshot that is older than its own state (camunda #6092, hashicorp/raft
     /// #85).
     StaleSnapshotInstalls = "stale-snapshot-installs",
-    /// A lease expiry from an earlier term is applied in a later term, which had reset the lease's
-    /// TTL.
+    /// A lease expiry that was decided in an earlier Raft term is still applied, although the new
+    /// term has reset the lease's TTL.
     ExpiryOutlivesTerm = "expiry-outlives-term",
     /// A request that is retried within a session is applied again (Raft thesis 6.3; etcd #18424).
     RetryAppliedTwice = "retry-applied-twice",
@@ -174,8 +175,8 @@ bugs! {
     /// A moving shard is deleted from its old group before it is durable in the new one (MadRaft,
     /// challenge 1).
     ShardGcEarly = "shard-gc-early",
-    /// Installing a snapshot replaces the epochs of moved shards with the snapshot's index, so the
-    /// node routes by wrong epochs.
+    /// Installing a snapshot overwrites each moved shard's epoch (its move counter) with the
+    /// snapshot's log index, so the node routes requests with wrong epochs.
     ShardEpochFromSnapshot = "shard-epoch-from-snapshot",
     /// After one failed snapshot transfer, the leader never sends that follower another snapshot.
     SnapshotNeverAgain = "snapshot-never-again",
@@ -185,8 +186,8 @@ bugs! {
     /// Each member has its own wait queue for a lock, so several clients can hold it at once
     /// (OVSDB's locks in a cluster).
     LockPerMember = "lock-per-member",
-    /// The leader expires all leases by the wall clock of any member that forwards a keep-alive
-    /// (PySyncObj's locks).
+    /// When a member forwards a keep-alive, the leader uses that member's wall clock to decide the
+    /// expiry of all leases (PySyncObj's locks).
     OneClockRulesAllLocks = "one-clock-rules-all-locks",
     /// A watch that resumes on a member with no other watches replays all retained history (OVSDB's
     /// monitors).
@@ -203,7 +204,7 @@ bugs! {
     /// (etcd 3.5.0, #13766).
     DivergedButReady = "diverged-but-ready",
     /// A leader transfers leadership to a dead or non-voting member, then redirects every request
-    /// to it (openraft 0.10).
+    /// to that member (openraft 0.10).
     FollowTheHint = "follow-the-hint",
     /// The commit index is synced before the entries, so after a power loss it can point past the
     /// end of the log (curvine #1368).
@@ -211,11 +212,11 @@ bugs! {
     /// The leader delays forwarded writes until no other writes arrive, which starves them (OVSDB
     /// in a cluster).
     StarvedWrite = "starved-write",
-    /// A follower's old response counts as recent contact, so a deposed leader serves reads
-    /// (openraft 0.10's alphas).
+    /// A leader takes a follower's delayed response as proof that it still leads, so it serves
+    /// reads after being deposed (openraft 0.10's alphas).
     StaleContact = "stale-contact",
-    /// A heartbeat is abandoned after one heartbeat interval. On slower links, an idle leader loses
-    /// its lease and rejects all writes.
+    /// A leader waits only one heartbeat interval for a heartbeat's response. If the round trip
+    /// takes longer, an idle leader loses its leader lease and rejects all writes.
     HeartbeatAbandoned = "heartbeat-abandoned",
     /// A leader without a quorum keeps sending heartbeats, so the followers that it reaches reject
     /// every candidate (openraft #2080).
@@ -247,8 +248,8 @@ bugs! {
     OpenraftTransfer = "openraft-transfer",
     /// Not a bug, but an openraft option: a removed voter remains as a learner.
     OpenraftRetain = "openraft-retain",
-    /// Not a bug, but an openraft option: a follower may return with a shorter log than it
-    /// acknowledged.
+    /// Not a bug, but an openraft option: the leader tolerates a follower that has lost log entries
+    /// which it had acknowledged.
     OpenraftLogReversion = "openraft-log-reversion",
 }
 

@@ -19,12 +19,12 @@ const IS_PADDED: u8 = 8;
 const HAS_PRIORITY: u8 = 0x20;
 /// The index of `:authority` in HPACK's static table.
 const AUTHORITY_INDEX: usize = 1;
-/// HTTP/2's default frame size limit. The server never raises it, so it rejects longer frames
-/// anyway.
+/// The maximum length of a frame, which is HTTP/2's default limit. The server never raises that
+/// limit, so it rejects longer frames anyway.
 const FRAME_BYTES_MAX: usize = 16 << 10;
 
-/// A URL scheme and its replacement, either plain or Huffman-coded. Only the first `bits` bits of
-/// `from` are compared.
+/// A rule that replaces a URL scheme at the start of a header value. `is_huffman` says whether
+/// `from` and `to` are Huffman-coded. Only the first `bits` bits of `from` must match the value.
 struct SchemeRewrite {
     is_huffman: bool,
     bits: usize,

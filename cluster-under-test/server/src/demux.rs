@@ -96,9 +96,9 @@ impl ProtocolDemux {
         }
     }
 
-    /// Spawns a task that detects the connection's protocol and passes it to the matching server.
-    /// Drops the connection if the connection limit is reached and no idle connection can be
-    /// evicted.
+    /// Spawns a task that detects the connection's protocol and passes the connection to the gRPC
+    /// or HTTP/1.1 server. Drops the connection if the connection limit is reached and no idle
+    /// connection can be evicted.
     fn dispatch(&self, plain: TcpStream, peer: SocketAddr) {
         let Some(slot) = self.slots.acquire() else {
             return;
@@ -138,7 +138,9 @@ fn is_out_of_files(error: &io::Error) -> bool {
     )
 }
 
-/// Returns the stream and whether it uses HTTP/2, based on ALPN or, without TLS, its first bytes.
+/// Detects a connection's protocol, and returns the stream and whether it uses HTTP/2. With TLS,
+/// this completes the handshake and checks the protocol negotiated by ALPN. Without TLS, it peeks
+/// at the first bytes.
 async fn detect_protocol(
     plain: TcpStream,
     tls: Option<Arc<Tls>>,

@@ -149,7 +149,8 @@ pub enum SetupError {
          it acknowledged are lost; remove the member and add a new one"
     )]
     Lost(u64),
-    /// The cluster to join has no member with this peer URL.
+    /// This member tried to join an existing cluster, but that cluster has no member with its peer
+    /// URL.
     #[error(
         "the cluster at {peers} has no member with the peer URL {url}; add it first with \
          `etcdctl member add {name} --peer-urls={url}`"
@@ -162,7 +163,7 @@ pub enum SetupError {
         /// This member's name.
         name: String,
     },
-    /// No member of the cluster to join responded.
+    /// This member tried to join an existing cluster, but none of the other members responded.
     #[error("cannot reach any cluster member at {peers}: {why}")]
     Nobody {
         /// The comma-separated peer URLs that were queried.
@@ -210,8 +211,8 @@ fn hash_id(parts: &[&str]) -> u64 {
 }
 
 impl Flags {
-    /// Adds a scheme to any URL in `given` that is only `host:port`, and logs a deprecation warning
-    /// for `flag` if there was one.
+    /// Returns the URLs in `given`, with a scheme added to each one that is only `host:port`. If
+    /// any URL lacked a scheme, logs a deprecation warning that names `flag`.
     fn urls(&self, flag: &str, given: &str) -> String {
         let urls = with_scheme(given, self.scheme());
         if urls != given {
@@ -265,8 +266,10 @@ impl Flags {
         url_addr(&self.urls(name, url)).map_err(flag_error(name))
     }
 
-    /// Derives the ids for a new cluster with the members in `cluster`. `stored` is the member id
-    /// and cluster id from the data directory, if it has any.
+    /// Returns the member and cluster ids for a new cluster with the members in `cluster`.
+    ///
+    /// `stored` holds the member id and cluster id from the data directory, if any. If an older
+    /// release derived them from URLs without a scheme, those ids are kept.
     fn founding_ids(
         &self,
         cluster: &BTreeMap<String, String>,

@@ -1,4 +1,4 @@
-//! The [`Env`] of the real server: tokio, with optional TLS.
+//! The [`Env`] that the real server runs in. It uses the tokio runtime and TCP, with optional TLS.
 
 use crate::{
     demux::{Accepted, Http1Handler, ProtocolDemux},

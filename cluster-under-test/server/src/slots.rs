@@ -7,7 +7,7 @@ use std::{
 };
 use tokio::sync::Notify;
 
-/// A fixed number of slots, each of which admits one connection.
+/// A limit on the number of open connections. Each connection holds one of a fixed number of slots.
 pub(crate) struct ConnectionSlots {
     capacity: usize,
     state: Mutex<SlotsState>,
@@ -16,8 +16,8 @@ pub(crate) struct ConnectionSlots {
 #[derive(Default)]
 struct SlotsState {
     last_ticket: u64,
-    /// The signals that evict idle connections, keyed by an increasing number. The first entry
-    /// therefore belongs to the connection that has been idle longest.
+    /// One eviction signal for each idle connection, keyed by the order in which the connections
+    /// became idle. The first entry belongs to the connection that has been idle longest.
     idle: BTreeMap<u64, Arc<Notify>>,
     busy: usize,
 }
@@ -76,7 +76,8 @@ impl ConnectionSlots {
 }
 
 impl Slot {
-    /// Puts this slot at the back of the eviction queue.
+    /// Marks this slot's connection as idle. Connections that have been idle longer are evicted
+    /// before it.
     fn mark_idle(&self) {
         let mut state = lock(&self.slots.state);
         state.last_ticket += 1;

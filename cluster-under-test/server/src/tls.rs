@@ -1,5 +1,5 @@
-//! TLS with rustls. One certificate serves both the server and client roles, and a CA enables
-//! mutual TLS.
+//! TLS configuration, using rustls. A node presents the same certificate as a server and as a
+//! client. If a CA is configured, clients must present a certificate too (mutual TLS).
 
 use rustls::{
     ClientConfig, RootCertStore, ServerConfig,

@@ -5,9 +5,9 @@
 //! `SQUALL_DIFFERENTIAL_FIRST` the first seed. `SQUALL_ETCD_35` is the directory of etcd 3.5's
 //! binaries. Member and cluster ids, terms, hashes and the batching of events are not compared.
 //!
-//! A second test uses a sharded cluster, with the same `{tag}` on every key. etcd has no shards, so
-//! that test skips requests that cover all keys (compactions and hashes) and ignores the revision
-//! in responses that involve no key (leases).
+//! A second test uses a sharded cluster, and gives every key the same `{tag}` prefix so that all
+//! keys are in one shard. etcd has no shards, so that test skips requests that cover all keys
+//! (compactions and hashes) and ignores the revision in responses that involve no key (leases).
 
 use crate::support::{
     Cluster, channel, program, ready,
@@ -56,7 +56,8 @@ struct WatchStream {
     progress: usize,
 }
 
-/// Formats a response or error for comparison. Of the header, only the revision is kept.
+/// Formats a response or error for comparison. Clears every field of the response header except the
+/// revision.
 fn normalize<T: Debug>(
     response: Result<tonic::Response<T>, Status>,
     header: impl Fn(&mut T) -> &mut Option<pb::ResponseHeader>,
@@ -327,8 +328,8 @@ fn number(response: &str, name: &str) -> Option<i64> {
         .ok()
 }
 
-/// Removes the header's revision from a formatted response. In a sharded cluster, leases have a
-/// separate revision.
+/// Removes the header's revision from a formatted response. This is needed because lease responses
+/// in a sharded cluster report a different revision counter than key responses.
 fn without_revision(response: &str) -> String {
     let Some((before, after)) = response.split_once("revision: ") else {
         return response.to_string();
@@ -403,7 +404,8 @@ async fn assert_same_watches(etcd: &mut Server, ours: &mut Server, context: &str
     );
 }
 
-/// Lets a lease expire on both servers while no other requests run.
+/// Grants a one-second lease with up to two keys on both servers, and waits until it has expired on
+/// both.
 async fn expire(g: &mut Generator, etcd: &mut Server, ours: &mut Server) {
     let id = g.rng.random_range(100..1_000_000);
     let keys = g.rng.random_range(0..3);

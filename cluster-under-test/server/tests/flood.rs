@@ -327,8 +327,9 @@ async fn a_node_survives_running_out_of_files() {
     out_of_files(Duration::ZERO).await;
 }
 
-/// Checks that a node keeps running when it runs out of file descriptors. `squall_rpc::serve` gives
-/// up on a listener that fails for 5 s, and this condition must not count as such a failure.
+/// Checks that a node keeps running when it runs out of file descriptors. `squall_rpc::serve` stops
+/// if its listener keeps failing for 5 s, so a lack of descriptors must not count as a listener
+/// failure.
 #[tokio::test]
 #[ignore = "exhaustive; CI runs it"]
 async fn full_a_node_survives_running_out_of_files() {

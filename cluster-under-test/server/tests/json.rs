@@ -118,7 +118,7 @@ impl Server {
         }
     }
 
-    /// Opens a stream of watches.
+    /// Posts the watch requests in `body` to `/v3/watch`, and returns the stream of responses.
     async fn watch(&mut self, body: &str) -> WatchStream {
         let addr = self.next();
         up_to_date(&channel(addr)).await;
@@ -456,8 +456,9 @@ impl Comparison {
         );
     }
 
-    /// Opens a stream with the same random watches on both servers. The final watch is on the key
-    /// `last`. The test later writes that key to mark the end of the events.
+    /// Opens a watch stream on each server, with the same random watches on both. The final watch
+    /// is on the key that `last` names. The test later writes that key to mark the end of the
+    /// events.
     async fn watch(&mut self, last: &str) -> (WatchStream, WatchStream) {
         use pb::watch_request::RequestUnion::{CreateRequest, ProgressRequest};
         self.generator.forget_watches();

@@ -120,7 +120,8 @@ struct StoreContents {
     kvs: Vec<Result<Vec<KeyValue>, String>>,
     /// The events since the compaction.
     events: Vec<Event>,
-    /// The compact revision and cancel reason for a watch that starts before the compaction.
+    /// The `compact_revision` and `cancel_reason` with which the server cancels a watch that starts
+    /// at a compacted revision.
     compacted_watch: (i64, String),
     leases: Vec<(i64, i64, Vec<Bytes>)>,
 }

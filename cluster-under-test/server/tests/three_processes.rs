@@ -165,7 +165,8 @@ async fn lagging_node_catches_up_from_snapshot_too_large_for_memory() {
     }
 }
 
-/// Wraps `message` in a request with the header that `WithRequireLeader` sets in etcd's Go client.
+/// Wraps `message` in a request that fails if the node has no leader. This sets the `hasleader`
+/// header, as `WithRequireLeader` does in etcd's Go client.
 fn requiring_a_leader<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
     request
@@ -315,8 +316,7 @@ async fn leader_first(cluster: &Cluster, running: &[usize]) -> Vec<(usize, u64)>
 }
 
 /// Removes member `id` through node `via`, and asserts that the response no longer lists that
-/// member. etcd 3.4 and 3.5 respond in the same way, and a member that they remove exits with code
-/// 0.
+/// member. This matches etcd 3.4 and 3.5, where the removed member also exits with code 0.
 async fn remove_member(cluster: &Cluster, via: usize, id: u64) {
     let endpoints = &[cluster.clients[via]];
     let removed = retry(endpoints, |channel| async move {
@@ -540,9 +540,9 @@ async fn shard_move_under_load_survives_death_of_source_leader() {
     );
 }
 
-/// Checks that a lease expires, and not before its TTL has passed. It does not check how late the
-/// lease expires, because that depends on machine load. The etcd pack's `leases.rs` tests that in
-/// simulated time.
+/// Checks that a lease expires, and not before its TTL has passed. This test sets no tight limit on
+/// how late the lease expires, because that depends on machine load.
+/// `sim/tests/tests/etcd/leases.rs` checks for late expiry in simulated time.
 #[tokio::test]
 async fn a_lease_expires_by_itself_and_never_early() {
     let cluster = Cluster::start(1);

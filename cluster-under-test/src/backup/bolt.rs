@@ -48,7 +48,8 @@ const PAGE: usize = 4096;
 const PAGE_HEADER: usize = 16;
 /// The size of the descriptor that gives the position and length of one entry's key and value.
 const ELEMENT: usize = 16;
-/// The maximum number of children of a branch. With etcd's short keys, they fit in one page.
+/// The maximum number of children of a branch page. etcd's keys are short enough for this many to
+/// fit in one page.
 const CHILDREN: usize = 100;
 
 const BRANCH: u16 = 1;
@@ -59,8 +60,8 @@ const IS_BUCKET: u32 = 1;
 
 const MAGIC: u32 = 0xed0c_daed;
 const VERSION: u32 = 2;
-/// The freelist page number that means "not stored", as in etcd. bbolt then finds the free pages
-/// when it opens the file.
+/// The value of a meta page's freelist field which means that the file stores no list of free
+/// pages, as in etcd. bbolt then finds the free pages when it opens the file.
 const NO_FREELIST: u64 = u64::MAX;
 
 /// A branch's reference to a child: the index of the child's first entry, and its page number.
@@ -99,7 +100,8 @@ struct Plan {
 }
 
 impl Plan {
-    /// Adds a page with `length` bytes of content.
+    /// Adds a page with `length` bytes of content to the plan, and returns a reference to that
+    /// page. `first` is the index of the page's first entry.
     fn add(&mut self, bucket: usize, first: usize, length: usize, content: Content) -> Child {
         let page = self.end;
         self.pages.push(Page { bucket, content });
@@ -107,7 +109,8 @@ impl Plan {
         Child { first, page }
     }
 
-    /// Adds the tree of a bucket, and returns its root page.
+    /// Adds the leaf and branch pages of a bucket to the plan, and returns the number of the
+    /// bucket's root page.
     fn tree(&mut self, bucket: usize, entries: &dyn Entries) -> u64 {
         let mut level = Vec::new();
         let (mut first, mut length) = (0, 0);

@@ -39,16 +39,18 @@ use tonic::{Status, metadata::MetadataValue};
 /// A response with a complete or streaming body.
 type HttpResponse = Response<UnsyncBoxBody<Bytes, Infallible>>;
 
-/// The time limit for receiving a request's headers. It also closes idle connections.
+/// The time limit for receiving a request's headers. A connection that stays idle for this long is
+/// also closed.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The time limit for each gRPC call that a health probe makes.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The HTTP/2 flow-control window, which limits the data buffered for a client that does not read.
+/// The size of the HTTP/2 flow-control window, which limits the data buffered for a client that
+/// does not read.
 ///
-/// The HTTP/2 library treats a large number of small unread messages as an attack, because of their
-/// per-message overhead. This window is small enough that they never reach that number.
+/// The HTTP/2 library treats too many small unread messages as an attack, because each one adds
+/// overhead. This window is too small to hold that many messages.
 const WINDOW_BYTES: u32 = 64 << 10;
 
 /// The size limit of a connection's read buffer, and therefore of a request's headers.

@@ -19,8 +19,8 @@ struct Method {
     started: IntCounter,
 }
 
-/// The counters of started and completed gRPC calls from clients. The `started` counter lists every
-/// etcd method, even before its first call.
+/// The counters of started and completed gRPC calls from clients. The `started` counter has a
+/// series for every etcd method, including methods that have not been called yet.
 #[derive(Debug)]
 pub(super) struct CallMetrics {
     /// The counted methods, by `package.Service/Method`.

@@ -33,10 +33,11 @@ pub fn free_ports(count: usize) -> Vec<SocketAddr> {
     (0..count).map(reserve).collect()
 }
 
-/// Finds `etcd` or `etcdctl` in the directory that `dir_variable` names or, if that is not set, on
-/// the `PATH`.
+/// Returns the path of the program `name` (`etcd` or `etcdctl`). Searches the directory in the
+/// environment variable `dir_variable`, or the `PATH` if that variable is not set.
 ///
-/// Panics if the program is missing, or is not of the version that the variable's name ends with.
+/// The program must be version 3.4 if `dir_variable` ends with `34`, and 3.5 otherwise. Panics if
+/// no such program is found.
 pub fn program(name: &str, dir_variable: &str) -> PathBuf {
     let version = if dir_variable.ends_with("34") {
         "3.4."

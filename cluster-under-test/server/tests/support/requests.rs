@@ -64,11 +64,12 @@ impl EtcdRequest {
     }
 }
 
-/// A generator of random requests. It uses few keys, so that requests interact.
+/// A generator of random requests. It uses only a few keys, so that requests often affect the same
+/// key.
 pub struct Generator {
     pub rng: ChaCha8Rng,
-    /// The prefix of every generated key. If it is empty, edge cases such as the empty key occur
-    /// too.
+    /// The prefix of every generated key. If the prefix is empty, the generator also produces edge
+    /// cases such as the empty key.
     pub tag: &'static str,
     /// The last observed revision of the store, which may be out of date.
     revision: i64,
@@ -90,7 +91,8 @@ impl Generator {
         }
     }
 
-    /// Records the store's revision from a response and, for a campaign, the new leader key.
+    /// Records the store revision that a response reported. If `request` is a successful election
+    /// campaign, also records its leader key for use in later requests.
     pub fn observe(
         &mut self,
         request: &EtcdRequest,
@@ -265,8 +267,9 @@ impl Generator {
         }
     }
 
-    /// Generates a transaction that both servers can handle. If it deletes an open-ended range, its
-    /// puts do not use `ignore_value` or `ignore_lease`.
+    /// Generates a transaction that both etcd and `squall-node` can handle. If the transaction
+    /// deletes a range with no upper bound, `ignore_value` and `ignore_lease` are cleared on all
+    /// its puts.
     fn comparable_txn(&mut self) -> pb::TxnRequest {
         fn scan_ops(txn: &mut pb::TxnRequest, strip: bool) -> bool {
             use pb::request_op::Request;
@@ -373,7 +376,8 @@ impl Generator {
         }
     }
 
-    /// Returns a lock or election name that is unique to `lease`, so that no request blocks.
+    /// Returns a lock or election name that only `lease` uses, so that a request never waits for
+    /// another holder.
     fn queue_name(&mut self, lease: i64) -> Bytes {
         format!("{}line{lease}", self.tag).into()
     }
@@ -393,9 +397,9 @@ impl Generator {
 
     /// Generates a request that creates or cancels a watch.
     ///
-    /// After a compaction cancels a watch, etcd reserves its id until the client cancels it too,
-    /// while `squall-node` frees the id. So only the ids of watches that no compaction can cancel
-    /// are reused.
+    /// A request reuses a watch id only if no compaction can cancel that watch, because the servers
+    /// differ after such a cancellation. etcd reserves the id until the client cancels the watch
+    /// too, while `squall-node` frees the id.
     pub fn watch(&mut self) -> pb::WatchRequest {
         use pb::watch_request::RequestUnion;
         let union = match self.rng.random_range(0..10) {
