@@ -58,8 +58,8 @@ impl Effect {
         }
     }
 
-    /// Returns the effect without the part that applies to the exempt host or link, or `None` if
-    /// nothing remains.
+    /// Returns this effect, narrowed so that it leaves the host or link `spared` alone. Returns
+    /// `None` if the effect applies only to `spared`.
     pub fn sparing(mut self, spared: Exemption) -> Option<Effect> {
         let party = self.party();
         match (&mut self, spared) {

@@ -1,4 +1,4 @@
-//! Disruptions at one end of HTTP/2 connections.
+//! Faults that one endpoint of an HTTP/2 connection causes, such as sending GOAWAY or RST_STREAM.
 
 use std::{fmt, time::Duration};
 
@@ -10,21 +10,21 @@ pub enum Http2Change {
         /// The minimum age of the connections to drain.
         age: Duration,
     },
-    /// Limits the concurrent streams of new incoming connections through SETTINGS, and drains the
-    /// existing ones.
+    /// Limits the number of concurrent streams on each new incoming connection, through a SETTINGS
+    /// frame. Existing incoming connections are drained.
     Limit {
         /// The maximum number of concurrent streams.
         streams: u32,
     },
     /// Undoes a [`Limit`](Http2Change::Limit).
     Unlimit {
-        /// The limit to undo.
+        /// The maximum number of concurrent streams that was set by the `Limit` being undone.
         streams: u32,
     },
     /// Cancels the host's outgoing calls with RST_STREAM.
     Cancel,
     /// Stops reading responses, so that the peer can send only until the flow-control window is
-    /// full. Reading resumes when each stop has been undone by a [`ReadOn`](Http2Change::ReadOn).
+    /// full. Reading resumes after one [`ReadOn`](Http2Change::ReadOn) for each `StopReading`.
     StopReading,
     /// Undoes one [`StopReading`](Http2Change::StopReading).
     ReadOn,

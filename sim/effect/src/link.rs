@@ -3,7 +3,7 @@
 use crate::Span;
 use std::fmt;
 
-/// A degradation of a link.
+/// A way to make a network link slower or less reliable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkChange {
     /// Adds one-way latency, drawn at random for each TCP segment.

@@ -46,9 +46,9 @@ pub enum FailpointAction {
     PowerLoss,
     /// Suspends the process for this long, as SIGSTOP does.
     Pause(Duration),
-    /// Delays the step after the failpoint by this long.
+    /// Makes the process wait this long at the failpoint before it performs the next operation.
     Delay(Duration),
-    /// Makes the step after the failpoint fail with this error.
+    /// Makes the operation that follows the failpoint fail with this error.
     Error(Errno),
 }
 
@@ -66,7 +66,8 @@ impl fmt::Display for FailpointAction {
     }
 }
 
-/// A failpoint that is armed on a node.
+/// A request to inject a failure when a node reaches a failpoint, which is a named place in its
+/// code.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ArmedFailpoint {
     /// The failpoint's name.

@@ -53,7 +53,8 @@ pub struct BisectOptions {
     /// The shell command that builds the program. By default it is a release build of the project
     /// in the current directory.
     pub build: Option<String>,
-    /// The path of the built program. By default it is the running program's release build.
+    /// The path of the executable that the build command produces. By default it is the path of a
+    /// release build of the running program.
     pub binary: Option<PathBuf>,
 }
 
@@ -215,8 +216,9 @@ fn resolve_range(options: &BisectOptions) -> Result<(String, String), BisectErro
     Ok((good_hash, bad_hash))
 }
 
-/// Interprets the exit code of [`REPLAY`] at the good or the bad commit. Returns `None` if the plan
-/// passed or failed there as required.
+/// Returns the reason why a commit cannot serve as the `end` of the range, given the exit code of
+/// [`REPLAY`] at that commit. Returns `None` if the plan passed at the good end or failed at the
+/// bad end, as required.
 fn end_problem(end: RangeEnd, code: i32, binary: &Path) -> Option<EndProblem> {
     match code {
         0 => (end == RangeEnd::Bad).then_some(EndProblem::Passes),

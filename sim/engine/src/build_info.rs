@@ -27,14 +27,15 @@ const SOURCE_HASH: Option<&str> = option_env!("SQUALL_SOURCE");
 pub struct BuildInfo {
     /// A SHA-256 hash that differs between builds of different code.
     ///
-    /// For `squall`, it identifies the sources, so it is the same on every machine. For any other
-    /// program, it covers the executable.
+    /// The `squall` binary derives it from its sources, so it is the same on every machine. Any
+    /// other program hashes its own executable.
     pub fingerprint: String,
     /// For `squall`, the commit that it was built from. For a custom harness, the commit that is
     /// checked out in the current directory. It is `unknown` if there is none.
     pub commit: String,
-    /// True if the fingerprint covers the executable and the commit is known. Builds with
-    /// different fingerprints may then still come from the same sources.
+    /// True if `commit` was read from the git checkout in the current directory, and `fingerprint`
+    /// is a hash of the executable. In that case, two builds of the same sources can have different
+    /// fingerprints.
     pub has_fallback_commit: bool,
 }
 
@@ -67,7 +68,8 @@ pub fn current() -> &'static BuildInfo {
     &CURRENT
 }
 
-/// Returns a hash that identifies Squall's sources, or `None` for a package without a commit.
+/// Returns a hash that identifies Squall's sources. Returns `None` if this crate was built from a
+/// package whose git commit is unknown.
 fn source_fingerprint() -> Option<String> {
     // All packages of one version are made from the same commit.
     let release = format!("{} {COMMIT} {LOCK_HASH}", env!("CARGO_PKG_VERSION"));

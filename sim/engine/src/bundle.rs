@@ -53,8 +53,9 @@ impl RunInput {
         Ok(opened(dir.path().to_path_buf(), Some(dir)))
     }
 
-    /// Returns the name under which messages refer to `file`, which belongs to this input. For a
-    /// temporary file, that is the path that the user passed.
+    /// Returns the name to show in messages for `file`, a file of this input. If the input was
+    /// unpacked into a temporary directory, this is the path that the user passed. Otherwise it is
+    /// the path of `file`.
     pub fn display_name(&self, file: &Path) -> String {
         match self.unpacked {
             Some(_) => self.original.display().to_string(),

@@ -60,7 +60,8 @@ pub enum Error {
     Scenario(Box<Diagnostics>),
     /// A plan was required, but the file is a scenario with unresolved random choices.
     #[error(
-        "{} is a scenario, not a plan ({reason}): use `squall run`, or `squall plan` it first",
+        "{} is a scenario, not a plan ({reason}): run it with `squall run`, or turn it into a \
+         plan with `squall plan`",
         path.display()
     )]
     NotAPlan {
@@ -83,13 +84,14 @@ pub enum Error {
         /// The command that needs a failing plan, such as `shrink`.
         operation: &'static str,
     },
-    /// A regression's name is empty or has a character that is not allowed.
+    /// The name given for a regression (a saved plan that every sweep runs first) is empty or has a
+    /// character that is not allowed.
     #[error("`{name}` is not a valid name: use only letters, digits, dashes and underscores")]
     InvalidName {
         /// The rejected name.
         name: String,
     },
-    /// A regression with this name already exists.
+    /// A regression (a saved plan that every sweep runs first) with this name already exists.
     #[error("{} exists: choose another --name", path.display())]
     RegressionExists {
         /// The existing file.
@@ -107,7 +109,7 @@ pub enum Error {
     /// A replayed run does not contain the requested time, event or message.
     #[error(transparent)]
     Replay(#[from] crate::replay::ReplayError),
-    /// An optimized program cannot be built.
+    /// The program could not be rebuilt with profile-guided optimization.
     #[error(transparent)]
     Tune(#[from] crate::tune::TuneError),
     /// An external program, such as git, failed.
@@ -163,10 +165,12 @@ pub enum Error {
     /// Sweeps could not be merged.
     #[error(transparent)]
     Merge(#[from] MergeError),
-    /// A scheduled job could not be generated, or its history could not be updated.
+    /// The files for a scheduled sweep job could not be generated, or the file of that job's past
+    /// results could not be updated.
     #[error(transparent)]
     Night(#[from] NightError),
-    /// A scheduled job was not generated because its sweep would fail with this error.
+    /// The files for a scheduled sweep job were not written, because the sweep would fail with this
+    /// error.
     #[error("no job was written, because a sweep of these scenarios would fail")]
     JobNotWritten(#[source] Box<Error>),
     /// The arguments are invalid in a way that no other variant describes.
@@ -221,8 +225,8 @@ impl Error {
         Error::Run(RunError::Harness(message.into()))
     }
 
-    /// Returns the exit code for this error as an [`Exit`]. Aborted runs have more specific codes,
-    /// which only [`Error::code`] returns.
+    /// Returns the exit code for this error as an [`Exit`]. For a run that the simulator aborted,
+    /// this is [`Exit::Harness`], and [`Error::code`] returns a more specific code.
     pub fn exit(&self) -> Exit {
         match self {
             Error::NonDeterminism(_) => Exit::NonDeterminism,
@@ -237,7 +241,9 @@ impl Error {
         }
     }
 
-    /// Returns the process exit code. It differs from [`Error::exit`] only for aborted runs.
+    /// Returns the process exit code for this error. For a run that the simulator aborted, this is
+    /// [`Exit::NO_PROGRESS`] or [`Exit::UNSUPPORTED`]. Otherwise it is the value of
+    /// [`Error::exit`].
     pub fn code(&self) -> u8 {
         match self {
             Error::Aborted(aborted) if aborted.is_stuck => Exit::NO_PROGRESS,
@@ -289,7 +295,7 @@ impl Aborted {
     const UNSUPPORTED: &str = "harness/unsupported";
     const NO_PROGRESS: &str = "harness/no-progress";
 
-    /// Returns the sweep record for this run.
+    /// Returns the entry that represents this aborted run in a sweep's results.
     pub(crate) fn to_record(&self, scenario: &str, seed: &str) -> Record {
         let (ending, fingerprint) = if self.is_stuck {
             (RunStatus::TimedOut, Self::NO_PROGRESS)

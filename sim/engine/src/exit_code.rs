@@ -2,12 +2,12 @@
 
 use std::process::ExitCode;
 
-/// The documented exit codes.
+/// The exit code of a `squall` command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Exit {
     /// Every run had the result that its scenario's `expect` requires.
     Ok = 0,
-    /// A checker found a violation, or a canary did not fail.
+    /// A checker found a violation, or the planted bug of a canary scenario went undetected.
     Violation = 1,
     /// The arguments are invalid, or a file could not be read or written.
     Usage = 2,

@@ -81,7 +81,7 @@ impl Explanation {
     pub fn footer(&self) -> String {
         let note = match (self.cancelled, self.budget_spent) {
             (true, _) => " (interrupted: the results are partial)",
-            (false, true) => " (the budget is spent: raise --budget for more)",
+            (false, true) => " (the budget is spent: raise --budget to run more experiments)",
             (false, false) => "",
         };
         let runs = plural(self.runs, "run");
@@ -93,7 +93,9 @@ impl Explanation {
                 _ => ("", self.plan_name.as_str()),
             };
             let replay = CommandLine::replay(plan).option("--trace", format!("{from}..{to}"));
-            text += &format!("To see the messages of that interval{first_step}:\n  {replay}\n");
+            text += &format!(
+                "To see the messages sent as the failure becomes unavoidable{first_step}:\n  {replay}\n"
+            );
         }
         text
     }

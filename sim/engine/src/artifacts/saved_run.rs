@@ -166,7 +166,9 @@ pub fn plan_path(path: &Path) -> PathBuf {
     }
 }
 
-/// Like [`plan_path`], but prefers the shrunk plan, and fails if the directory has no plan.
+/// Returns the plan file for `path`. For a saved run's directory, that is the shrunk
+/// `plan.min.yaml` if it exists, and otherwise `plan.yaml`. Any other path is returned unchanged.
+/// Fails if the directory has neither file.
 pub fn smallest_plan_path(path: &Path) -> Result<PathBuf, Error> {
     if !path.is_dir() {
         return Ok(path.to_path_buf());

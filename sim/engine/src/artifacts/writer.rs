@@ -13,12 +13,12 @@ use squall_run::Run;
 use squall_scenario::Plan;
 use std::{fs, io, path::Path};
 
-/// The maximum CPU time, in seconds, of a run that is simulated again to trace its messages. Longer
-/// runs are not traced, because the second simulation counts towards a sweep's limits.
+/// The CPU time, in seconds, above which a run is not simulated a second time to trace its
+/// messages. A second simulation would count towards a sweep's limits.
 const MAX_RETRACE_CPU_S: f64 = 10.0;
 
-/// Renders a run in this format. HTML also includes the violated rules, and the log lines and
-/// messages around the violation.
+/// Renders the report of a run in `format`. An HTML report also includes the violated rules, and
+/// the log lines and messages around the violation.
 pub fn render(format: &Format, plan: &Plan, checked: &CheckedRun) -> Result<String, Error> {
     if format.name != Format::HTML.name {
         return Ok(format.run(&checked.report, &checked.run.history)?);

@@ -1,4 +1,4 @@
-//! The errors of bisecting.
+//! The errors that prevent bisecting a range of commits.
 
 use std::{fmt, path::PathBuf};
 
@@ -50,7 +50,7 @@ pub enum BisectError {
         end: RangeEnd,
         /// The name of the tested commit.
         name: String,
-        /// The unexpected result.
+        /// The reason why the tested commit cannot serve as this end of the range.
         problem: EndProblem,
     },
 }

@@ -1,4 +1,4 @@
-//! Enforces a check's limits on CPU time and memory, and its cancellation.
+//! Stops a check when it reaches its CPU time or memory limit, or is cancelled.
 //!
 //! Searches poll a flag and stop by themselves. Other stages, such as parsing and sorting, do not,
 //! so a watchdog thread also reports when a check overruns a limit by more than a small margin.
@@ -19,7 +19,7 @@ use std::{
 const OVERRUN_FACTOR: f64 = 1.02;
 
 /// The watchdog's shortest polling interval, which is used whenever there is a memory limit. A
-/// process can fill about a megabyte in this time.
+/// process's memory use can grow by about a megabyte in this time.
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// The longest polling interval, which bounds the delay in noticing a cancellation.
@@ -91,7 +91,7 @@ impl<'a> Limits<'a> {
     }
 
     /// Returns how long the watchdog sleeps before its next poll. The interval is short enough that
-    /// a single busy thread cannot pass the time limit, multiplied by `factor`, during it.
+    /// one busy thread cannot exceed `factor` times the time limit while the watchdog sleeps.
     fn poll_interval(&self, factor: f64) -> Duration {
         let remaining_s = self.time.map_or(f64::MAX, |limit| {
             limit.as_secs_f64() * factor - self.cpu().as_secs_f64()

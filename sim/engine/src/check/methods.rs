@@ -57,8 +57,10 @@ pub(super) fn streaming(
             (ops, HistoryVerdict::Linearizable(vec![]))
         }
         Some(StreamingVerdict::Stopped { ops, at }) => {
-            let reason =
-                format!("stopped at position {at}; the history is linearizable up to there");
+            let reason = format!(
+                "stopped at position {at} in the system's commit order; the history is \
+                 linearizable up to there, and the rest was not checked"
+            );
             (ops, HistoryVerdict::Unknown(reason))
         }
         Some(StreamingVerdict::Undecided) | None => {

@@ -8,7 +8,7 @@ use squall_linear::{
 };
 use std::time::Duration;
 
-/// The total CPU time of a check after which it stops minimizing the counterexample, by default.
+/// The default deadline for minimizing a counterexample, in CPU time since the check started.
 const DEFAULT_EXPLAIN_DEADLINE: Duration = Duration::from_secs(2);
 
 /// The minimum CPU time that a check allows for minimizing the counterexample, by default.
@@ -25,17 +25,20 @@ pub struct CheckOptions {
     pub model: Option<String>,
     /// If true, the result for a valid history includes a linearization.
     pub witness: bool,
-    /// If true, a check against a system's own model lists the calls of a linearization by number
-    /// only. This avoids the cost of converting the history to describe them.
+    /// If true, the reported linearization identifies calls only by number, which avoids the cost
+    /// of converting the history to describe them. This applies only when checking against a
+    /// system's own model.
     pub omit_call_details: bool,
-    /// The CPU time after which the check stops, including parsing and minimizing.
+    /// The CPU time after which the check stops. Time spent parsing the history and minimizing a
+    /// counterexample counts towards it.
     pub time_limit: Option<Duration>,
     /// If true, CPU time is counted from the start of the process instead of from the start of the
     /// check.
     pub count_startup_time: bool,
     /// The resident memory of the process, in bytes, at which the check stops.
     pub memory_limit: Option<u64>,
-    /// If true, values are `[key value]` pairs, and each key is checked separately.
+    /// If true, the value of each operation in the history is read as a `[key value]` pair, and
+    /// each key is checked separately.
     pub independent: bool,
     /// If true, a read that returns nil in an EDN history means that the value was absent. By
     /// default, the result of such a read is treated as unknown.
@@ -57,19 +60,21 @@ pub struct CheckOptions {
 /// fields.
 #[derive(Clone, Copy, Debug)]
 pub struct RecordsChecker {
-    /// A noun phrase for the input that the checker expects, for error messages.
+    /// A description of the input that the checker expects. Error messages insert it after "are
+    /// read as".
     pub input: &'static str,
     /// The name of the model that selects this checker.
     pub model: &'static str,
-    /// Checks the records.
+    /// The function that checks Porcupine's operation records and returns the verdict.
     pub check: fn(&RawHistory, &mut Options<'_>) -> Result<CheckResult, UnsupportedCall>,
     /// Rewrites the records as readable calls for reports.
     pub describe: fn(&RawHistory) -> RawHistory,
 }
 
 impl CheckOptions {
-    /// Returns the effort to spend on minimizing a counterexample. Bounded effort gives the same
-    /// counterexample on every machine, provided that it finishes in time.
+    /// Returns the effort to spend on minimizing a counterexample. The default, `Effort::Bounded`,
+    /// does a fixed amount of work, so every machine that finishes in time finds the same
+    /// counterexample.
     pub(super) fn explain_effort(&self) -> Effort {
         match self.explain_time {
             None | Some(DEFAULT_EXPLAIN_DEADLINE) => Effort::Bounded,
@@ -78,8 +83,8 @@ impl CheckOptions {
         }
     }
 
-    /// Returns the total CPU time at which minimizing stops, for a violation that was found after
-    /// `found_after` of CPU time.
+    /// Returns the deadline for minimizing a counterexample, given that the violation was found at
+    /// `found_after`. Both are CPU times since the check started.
     pub(super) fn explain_deadline(&self, found_after: Duration) -> Duration {
         match self.explain_time {
             Some(time) => found_after.saturating_add(time),
@@ -128,7 +133,10 @@ impl CheckOptions {
                  observes an absent key"
             )
         } else if self.explain_time.is_some() && is_transactional {
-            format!("--explain does not apply to {model}, where the cycle is the explanation")
+            format!(
+                "--explain does not apply to {model}, which already explains a violation by \
+                 showing a dependency cycle"
+            )
         } else if self.allow_negative_balances && model != "bank" {
             "--allow-negative-balances applies only to the model bank".into()
         } else if self.witness && model == "set-full" {

@@ -1,4 +1,4 @@
-//! The result and the events of checking a history.
+//! The result of checking a history, and the notifications that are sent during the check.
 
 use crate::Exit;
 use squall_history::History;
@@ -30,13 +30,14 @@ pub(super) enum Results {
     },
 }
 
-/// The owned form of [`ModelCheck`].
+/// The result of checking a history against a model. It owns the data that a [`ModelCheck`] report
+/// borrows.
 pub(super) struct ModelResult {
     pub(super) model: String,
     pub(super) input: InputInfo,
     pub(super) result: CheckResult,
-    /// The history's calls, which reports use to describe each call. If this is `None`, reports
-    /// identify calls by number only.
+    /// The parsed calls of the history, from which reports take the details of each call. If this
+    /// is `None`, reports identify calls by number only.
     pub(super) calls: Option<RawHistory>,
     pub(super) witness: bool,
     pub(super) check_cpu: Duration,
@@ -92,7 +93,8 @@ impl CheckOutcome {
     }
 }
 
-/// An event of [`check`](fn@crate::check::check).
+/// A notification that [`check`](fn@crate::check::check) sends to its caller while it runs, to
+/// report progress or an early result.
 #[non_exhaustive]
 pub enum CheckEvent<'a> {
     /// The check is still running. This is sent periodically after the first CPU-second.
@@ -117,7 +119,7 @@ pub enum CheckEvent<'a> {
 pub enum CheckStage {
     /// The history is being parsed.
     Reading,
-    /// A model is searching for a linearization.
+    /// The checker is searching for a linearization that the model accepts.
     Searching {
         /// The number of history events that the search has processed for the key that it is
         /// checking.
@@ -137,7 +139,7 @@ impl fmt::Display for CheckStage {
         match self {
             CheckStage::Reading => f.write_str("reading the history"),
             CheckStage::Searching { events } => {
-                write!(f, "checking: {events} events of the current key done")
+                write!(f, "checking: {events} events processed for the current key")
             }
             CheckStage::Minimizing => f.write_str("minimizing the counterexample"),
             CheckStage::Checkers { finished } => write!(f, "{finished} checkers finished"),

@@ -24,8 +24,8 @@ pub(super) enum State {
     Reading,
     Model {
         input: InputInfo,
-        /// True if `events` is a position in the commit order that the system under test reported,
-        /// rather than a count for one key.
+        /// True if the `events` field holds a position in the order in which the system under test
+        /// committed operations. False if it holds the number of events processed for one key.
         has_positions: bool,
         /// The number of history events that the search has processed for the key that it is
         /// checking.
@@ -105,8 +105,8 @@ impl Session<'_> {
         self.limits.should_continue()
     }
 
-    /// Calls `search` with search options that enforce the limits and that report a violation
-    /// before its counterexample is minimized.
+    /// Calls `search` and returns its result. The options passed to `search` make it stop at the
+    /// check's limits, and report a violation before minimizing the counterexample.
     pub(super) fn search<T>(
         &self,
         reads: NilReads,
@@ -229,9 +229,13 @@ impl Session<'_> {
                 let reason = match events {
                     0 => format!("{stopped} before any result was known"),
                     _ if *has_positions => format!(
-                        "{stopped} at position {events}; the history is linearizable up to there"
+                        "{stopped} at position {events} in the system's commit order; the history \
+                         is linearizable up to there, and the rest was not checked"
                     ),
-                    _ => format!("{stopped} after checking {events} events of the current key"),
+                    _ => format!(
+                        "{stopped} before reaching a verdict, after checking {events} events of \
+                         the current key"
+                    ),
                 };
                 unknown(*input, reason)
             }

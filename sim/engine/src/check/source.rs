@@ -48,7 +48,8 @@ pub(super) fn is_native_file(path: &Path) -> Result<bool, Error> {
 pub(super) fn reject_foreign_options(path: &Path, options: &CheckOptions) -> Result<(), Error> {
     if options.independent || options.nil_means_absent {
         let reason = "--independent and --nil-means-absent do not apply to Squall's own \
-                      histories, which record keys and empty reads";
+                      histories, which already state each operation's key and whether a read \
+                      found no value";
         return Err(CheckError::input(path, reason).into());
     }
     Ok(())
@@ -143,7 +144,7 @@ fn parse_native(
         match compact {
             Ok(compact) if compact.lines().count() != text.lines().count() => parse(
                 &compact,
-                "with one entry per line, as `jq -c` prints them, ",
+                "after reformatting the history to one entry per line, as `jq -c` does: ",
             ),
             _ => Err(error),
         }
@@ -158,7 +159,8 @@ pub(super) fn to_calls(
 ) -> Result<RawHistory, CheckError> {
     pack.calls()(view).ok_or_else(|| {
         let system = pack.name();
-        let reason = format!("the operations of `{system}` cannot be converted for other models");
+        let reason =
+            format!("histories of `{system}` cannot be checked against a general-purpose model");
         CheckError::input(path, reason)
     })
 }
@@ -200,18 +202,20 @@ fn mismatch(loaded: &Loaded, options: &CheckOptions) -> Option<String> {
     let reason = if options.nil_means_absent && !nil_is_ambiguous {
         format!(
             "--nil-means-absent applies only to EDN and history.txt; in {format} input, a read of \
-             nil is always checked"
+             nil already means that the value was absent"
         )
     } else if loaded.has_records && options.independent {
-        "--independent does not apply to records with `Call` and `Return`".into()
+        "--independent does not apply to Porcupine records (with `Call` and `Return` fields)".into()
     } else if loaded.has_records && options.records_checker.is_none() {
-        "this program cannot check records with `Call` and `Return`; use the `squall` binary".into()
+        "this program cannot check Porcupine records (with `Call` and `Return` fields); use the \
+         `squall` binary"
+            .into()
     } else if let Some(checker) = options.records_checker
         && loaded.has_records
         && model != checker.model
     {
         format!(
-            "records with `Call` and `Return` are read as {}; pass --model {}",
+            "Porcupine records (with `Call` and `Return` fields) are read as {}; pass --model {}",
             checker.input, checker.model
         )
     } else if loaded.looks_keyed {
