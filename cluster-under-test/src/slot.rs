@@ -18,14 +18,14 @@ pub const SLOTS: u16 = 64;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Slot(pub u16);
 
-/// Returns the group that owns a slot until it first moves. Groups 1 to `last` each start with an
-/// equal, contiguous range of slots.
+/// Returns the Raft group that initially owns a hash slot. The slots are divided into equal,
+/// contiguous ranges among groups 1 to `last`.
 pub(crate) fn initial_owner(Slot(slot): Slot, last: u64) -> u64 {
     1 + u64::from(slot) * last / u64::from(SLOTS)
 }
 
-/// Returns the routing key, and whether it ends in a delimiter. If it does, every key with that
-/// prefix has the same routing key.
+/// Returns the routing key (the part of `key` that is hashed to choose a slot), and whether that
+/// part ends in `}` or `/`. If so, all keys that start with it share a slot.
 fn routing_key(key: &[u8]) -> (&[u8], bool) {
     let upto = |byte: u8| key.iter().position(|b| *b == byte);
     let end = if key.first() == Some(&b'{') {
@@ -84,10 +84,11 @@ fn cross_shard_error(keys: String) -> Status {
 }
 
 impl<'r> SingleSlot<'r> {
-    /// Adds a key range.
+    /// Adds a key range to the set of keys that must share one hash slot.
     ///
     /// # Errors
-    /// Fails if the range spans several slots, or is in a different slot than earlier ones.
+    /// Fails if the range may span several slots, or is in a different slot than the ranges added
+    /// earlier.
     pub(crate) fn add(&mut self, key: &'r [u8], range_end: &'r [u8]) -> Result<(), Status> {
         let Some(slot) = slot_of_range(key, range_end) else {
             let range = describe_range(key, range_end);
@@ -111,7 +112,8 @@ impl<'r> SingleSlot<'r> {
     /// Adds every key range that a transaction may read or write.
     ///
     /// # Errors
-    /// Fails like [`SingleSlot::add`].
+    /// Fails if a range may span several slots, or is in a different slot than the ranges added
+    /// earlier.
     pub(crate) fn add_txn(&mut self, txn: &'r TxnRequest) -> Result<(), Status> {
         txn.compare
             .iter()
@@ -130,7 +132,7 @@ impl<'r> SingleSlot<'r> {
             })
     }
 
-    /// Returns the common slot, or `None` if nothing was added.
+    /// Returns the hash slot that all added keys share, or `None` if no key was added.
     pub(crate) fn slot(&self) -> Option<Slot> {
         self.first.map(|(slot, _)| slot)
     }

@@ -1,4 +1,4 @@
-//! Checks that the simulator's compiler flag is set.
+//! Checks that the build uses `--cfg madsim`, which the simulator requires.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");

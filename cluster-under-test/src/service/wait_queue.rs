@@ -29,7 +29,8 @@ use tonic::{Code, Status};
 /// matches the default of etcd's sessions.
 const SESSION_TTL: i64 = 60;
 
-/// The delay before retrying a failed resignation or route lookup.
+/// The delay before retrying after a failure to delete a ticket, or to look up the Raft group that
+/// owns its queue.
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A waiter's entry in a queue.
@@ -41,7 +42,7 @@ pub(crate) struct Ticket {
     pub(crate) lease: i64,
     /// The header of the transaction that created or found the key.
     pub(crate) header: Option<ResponseHeader>,
-    /// A response header whose revision is one at which this ticket was first in its queue.
+    /// The response header from the moment when this ticket was found to be first in its queue.
     pub(crate) acquired: Option<ResponseHeader>,
 }
 
@@ -108,7 +109,7 @@ impl<E: Env> Clone for WaitQueues<E> {
 }
 
 impl<E: Env> WaitQueues<E> {
-    /// Returns the slot of the queue with this prefix.
+    /// Returns the hash slot that holds the keys of the queue with this prefix.
     pub(crate) fn slot(&self, prefix: &Bytes) -> Result<Option<Slot>, Status> {
         self.lessor
             .shards
@@ -237,7 +238,8 @@ impl<E: Env> WaitQueues<E> {
         Ok(ticket)
     }
 
-    /// Changes a ticket's value. Returns `None` if its key was deleted or created again.
+    /// Sets the value of a ticket's key. Returns `None` if the key has been deleted, even if it was
+    /// then recreated.
     pub(crate) async fn proclaim(
         &self,
         ticket: &Ticket,
@@ -253,8 +255,8 @@ impl<E: Env> WaitQueues<E> {
         Ok(header.filter(|_| response.succeeded))
     }
 
-    /// Waits until the ticket is first in its queue. Returns a response header whose revision is
-    /// one at which the ticket was first.
+    /// Waits until the ticket is first in its queue. Returns a response header with a revision at
+    /// which the ticket was first.
     async fn wait_for_head(
         &self,
         prefix: &Bytes,
@@ -281,7 +283,9 @@ impl<E: Env> WaitQueues<E> {
         }
     }
 
-    /// Like [`Self::wait_for_head`], but fails if the queue's slot moves to another group.
+    /// Waits in the Raft group of `route` until the ticket is first in its queue, and returns the
+    /// response header at that point. Fails if the ticket is deleted, or if the queue's keys move
+    /// to another group.
     async fn wait_for_head_in_group(
         &self,
         route: &Route<E>,
@@ -337,7 +341,7 @@ impl<E: Env> WaitQueues<E> {
         if is_queued { Ok(header) } else { Err(lost()) }
     }
 
-    /// Deletes a ticket's key, unless the key was created again since.
+    /// Deletes a ticket's key. Does nothing if that key has already been deleted and recreated.
     pub(crate) async fn resign(&self, ticket: &Ticket) -> Result<Option<ResponseHeader>, Status> {
         let delete = op(OpRequest::RequestDeleteRange(DeleteRangeRequest {
             key: ticket.key.clone(),
@@ -376,7 +380,7 @@ impl<E: Env> WaitQueues<E> {
     }
 }
 
-/// Returns the head of a queue at `revision`.
+/// Returns the key and version of the oldest ticket in a queue, as of `revision`.
 pub(crate) fn head<'s>(
     store: &'s Store,
     prefix: &'s Bytes,

@@ -76,8 +76,8 @@ struct Flush<F> {
     on_flushed: OnFlushed,
 }
 
-/// A new log segment whose head record has been written. The file is renamed to its final name once
-/// that record and the previous segment are durable.
+/// A new log segment whose first record (its head) has been written. The file is renamed to its
+/// final name once that record and the previous segment are durable.
 struct NewSegment<F> {
     previous: Option<Arc<F>>,
     file: Arc<F>,
@@ -96,7 +96,8 @@ struct Segment {
     last_index: Option<u64>,
 }
 
-/// The write-ahead log of one Raft group. Its owner writes, and a separate flusher task syncs.
+/// The write-ahead log of one Raft group. The task that owns this value writes the records, and a
+/// background task (the flusher) syncs them to disk.
 pub(crate) struct Wal<E: Env> {
     disk: E::Disk,
     file: Arc<<E::Disk as Disk>::File>,
@@ -107,7 +108,8 @@ pub(crate) struct Wal<E: Env> {
     /// The number of bytes of the current segment that are known to be durable.
     durable: Arc<AtomicU64>,
     flusher: mpsc::UnboundedSender<FlusherRequest<<E::Disk as Disk>::File>>,
-    /// The latest vote. It is copied into each new segment's head, as are `committed` and `purged`.
+    /// The latest Raft vote. This field, `committed` and `purged` are copied into the first record
+    /// of each new segment.
     vote: Option<pb::VoteState>,
     committed: Option<pb::LogId>,
     purged: Option<pb::LogId>,
@@ -476,7 +478,8 @@ async fn activate_segment<E: Env>(
         .await
 }
 
-/// Runs the flusher task, which syncs once for all queued requests and completes them in order.
+/// Runs the background task that syncs the log to disk. One sync serves all queued flush requests,
+/// which are then completed in order.
 async fn run_flusher<E: Env>(
     disk: E::Disk,
     space: Arc<SegmentAllocator<<E::Disk as Disk>::File>>,

@@ -30,13 +30,14 @@ pub(crate) enum Record {
     Committed(pb::LogId),
 }
 
-/// The length of the fields before the payload: offset, durable and kind.
+/// The total length in bytes of a record's `offset`, `durable` and `kind` fields, which precede its
+/// payload.
 const BODY_HEADER_LEN: usize = 8 + 8 + 1;
 
 /// The bytes that end every record.
 pub(super) const END_MARK: [u8; 4] = [0xa5, 0x5c, 0xe7, 0x3d];
 
-/// The maximum record length in bytes. A request is at most 1.5 MiB.
+/// The maximum length of a record, in bytes. It is well above the 1.5 MiB limit on client requests.
 const LENGTH_MAX: u32 = 16 << 20;
 
 /// The way in which records are validated during recovery.
@@ -55,7 +56,8 @@ fn checksum(sequence: u64, body: &[u8]) -> u32 {
 /// A valid record and its position in the segment.
 pub(super) struct DecodedRecord {
     pub(super) record: Record,
-    /// The offset that is stored in the record.
+    /// The position in the segment at which the record was meant to be written, as stored in the
+    /// record itself.
     pub(super) offset: u64,
     /// The number of bytes of the segment that were durable when the record was written.
     pub(super) durable: u64,
@@ -75,8 +77,8 @@ impl Record {
         }
     }
 
-    /// Encodes the record for `offset` in segment `sequence`, of which `durable` bytes are known to
-    /// be on disk.
+    /// Encodes this record, to be written at `offset` in the segment numbered `sequence`. `durable`
+    /// is the number of bytes of that segment that are known to be on disk.
     pub(super) fn encode(&self, sequence: u64, offset: u64, durable: u64) -> Vec<u8> {
         let payload = if let Record::Entry(entry) = self {
             entry.encoded_len()
@@ -107,7 +109,8 @@ impl Record {
         out
     }
 
-    /// Returns the total length that the record at `offset` declares, if that length is plausible.
+    /// Returns the total size in bytes of the record at `offset`, according to its length field.
+    /// Returns `None` if that field is missing or out of range.
     pub(super) fn claimed_len(stream: &[u8], offset: usize) -> Option<usize> {
         let length = u32::from_le_bytes(stream.get(offset..offset + 4)?.try_into().ok()?);
         ((length as usize) >= BODY_HEADER_LEN && length <= LENGTH_MAX)

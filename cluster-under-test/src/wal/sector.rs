@@ -48,8 +48,9 @@ pub(super) fn file_len_for(stream: u64) -> u64 {
     stream.div_ceil(PAYLOAD as u64) * SECTOR as u64
 }
 
-/// Inserts sector guards into `bytes`, which start at offset `at` in the record stream. The result
-/// must be written at `file_offset(at)`.
+/// Returns `bytes` with a guard (a hash of the sector's position) inserted at each sector end.
+/// `bytes` start at offset `at` in the record stream, and the result must be written at
+/// `file_offset(at)`.
 pub(super) fn add_guards(sequence: u64, at: u64, bytes: &[u8]) -> Vec<u8> {
     let mut wrapped = Vec::with_capacity(bytes.len() + (bytes.len() / PAYLOAD + 1) * GUARD);
     let (mut at, mut rest) = (at as usize, bytes);
@@ -64,7 +65,8 @@ pub(super) fn add_guards(sequence: u64, at: u64, bytes: &[u8]) -> Vec<u8> {
     wrapped
 }
 
-/// The state of a sector, according to its guard.
+/// The state of a sector, judged by its guard: the last four bytes, which hold a hash of the
+/// sector's position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Guard {
     /// The sector is all zeros.
@@ -77,7 +79,8 @@ pub(super) enum Guard {
     Foreign,
 }
 
-/// Splits a file into its record stream and the state of each sector.
+/// Returns a segment file's record data without the guard at the end of each sector, and the state
+/// of each sector.
 pub(super) fn strip_guards(sequence: u64, file: &[u8]) -> (Vec<u8>, Vec<Guard>) {
     let (mut stream, mut guards) = (
         Vec::with_capacity(file.len()),

@@ -165,8 +165,9 @@ mod tests {
 
     const FILE: usize = 16 * SECTOR;
 
-    /// Builds a segment with a head and `entries` entries, of which the first `synced` were durable
-    /// when the rest were written. Also returns the end offset of each record.
+    /// Builds a segment with a head record and `entries` log entries, of which the first `synced`
+    /// were durable when the rest were written. Returns the segment and the end offset of each
+    /// record.
     fn segment(sequence: u64, entries: u64, synced: u64, size: usize) -> (Vec<u8>, Vec<usize>) {
         let (mut stream, mut ends) = (Vec::new(), Vec::new());
         let head = SegmentHead {

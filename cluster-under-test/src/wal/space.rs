@@ -74,7 +74,7 @@ impl<F: File> SegmentAllocator<F> {
         }
     }
 
-    /// Stops [`SegmentAllocator::maintain_spare`].
+    /// Stops the task that preallocates spare segment files ([`SegmentAllocator::maintain_spare`]).
     pub(super) fn close(&self) {
         self.closed.store(true, Ordering::Relaxed);
         self.spare_wanted.notify_one();

@@ -63,7 +63,7 @@ pub struct Row {
     pub history: String,
     /// The name of the checker.
     pub checker: &'static str,
-    /// The correct verdict.
+    /// The verdict that the checker is expected to report for this history.
     pub expected: String,
     /// A JSON object with `verdict`, `read_ms`, `check_ms` and `peak_mb`. It is `None` if the
     /// measuring process gave no result.
@@ -160,7 +160,8 @@ impl Suite<'_> {
         self.rows.push(row);
     }
 
-    /// Calls [`measure_one`] in a child process.
+    /// Measures `checker` on the history in `file` in a child process, and returns the JSON result
+    /// of [`measure_one`].
     fn measure(&self, file: &Path, checker: &str) -> Option<Value> {
         let times = self.times.to_string();
         let options = ["--engine", checker, "--times", &times, "--measure"];

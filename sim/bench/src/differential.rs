@@ -12,7 +12,8 @@ pub struct Agreement {
     pub invalid: u64,
 }
 
-/// A history on which two algorithms disagree, or whose witness is wrong.
+/// A history on which two linearizability algorithms disagree, or for which an algorithm gives
+/// incorrect evidence for its verdict.
 #[derive(Clone, Debug)]
 pub struct Disagreement {
     /// The seed that generates the history.
@@ -21,8 +22,9 @@ pub struct Disagreement {
     pub details: String,
 }
 
-/// Checks two random histories for each of `count` consecutive seeds: one of a general model, and
-/// one of the etcd model. Stops at the first disagreement.
+/// Compares the linearizability algorithms on two random histories for each of `count` consecutive
+/// seeds. One history tests the general-purpose checker, and the other tests the etcd checker.
+/// Stops at the first disagreement.
 pub fn run(first_seed: u64, count: u64) -> Result<Agreement, Disagreement> {
     let mut agreement = Agreement::default();
     for seed in (0..count).map(|index| first_seed.wrapping_add(index)) {

@@ -10,7 +10,8 @@ use std::{
     process::Command,
 };
 
-/// The key of the default scenario in a baseline file.
+/// The name under which a baseline file stores the instruction count of the built-in benchmark
+/// scenario.
 const DEFAULT_SCENARIO_KEY: &str = "bench world";
 
 /// The binary or baseline file that provides the instruction counts to compare against.
@@ -28,7 +29,7 @@ pub struct Reference<'a> {
 pub struct Count {
     /// The scenario's path, or `bench world` for the default scenario.
     pub scenario: String,
-    /// The number of instructions that the running program executed, in millions.
+    /// The number of instructions that this Squall binary executed for the run, in millions.
     pub millions: u64,
     /// The instruction count of the reference binary or baseline, in millions, if it has one for
     /// this scenario.
@@ -58,8 +59,9 @@ struct Baseline {
     scenarios: BTreeMap<String, u64>,
 }
 
-/// Counts the running program's instructions for each scenario, or for the default scenario if
-/// there are none. The program must have Squall's `bench` command.
+/// Counts the instructions that this binary executes for one run of each scenario, and pairs each
+/// count with its reference count. Uses the built-in scenario if none is given. This binary must
+/// have Squall's `bench` command.
 pub fn compare(
     scenarios: &[PathBuf],
     seed: u64,

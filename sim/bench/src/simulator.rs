@@ -37,7 +37,8 @@ pub struct Summary {
     pub final_mb: f64,
 }
 
-/// The result of [`measure`].
+/// The result of a simulator benchmark ([`measure`]): either the measurements, or the run that
+/// stopped the benchmark.
 pub enum Outcome {
     /// All runs were valid.
     Measured(Summary),

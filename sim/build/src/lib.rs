@@ -1,6 +1,7 @@
 //! Support for the build scripts of Squall's crates.
 //!
-//! This crate has no dependencies, so a build that lacks the simulator's flag fails within seconds.
+//! This crate has no dependencies, so a build script can report a missing `--cfg madsim` flag
+//! within seconds.
 
 mod origin;
 

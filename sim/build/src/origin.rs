@@ -16,8 +16,8 @@ pub struct Origin {
 }
 
 impl Origin {
-    /// Returns the origin of the running build script's package, and tells cargo when to rerun the
-    /// script.
+    /// Returns the git repository and commit of the package being built, and tells cargo when to
+    /// rerun the build script.
     ///
     /// The environment variable `SQUALL_GIT_URL` overrides the URL. If the variable is set but
     /// empty, no URL is recorded.

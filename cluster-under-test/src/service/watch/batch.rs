@@ -9,14 +9,16 @@ use prost::Message as _;
 const CHANGES_MAX: usize = 1000;
 const BYTES_MAX: usize = 1 << 20;
 
-/// The maximum number of changes to scan while holding the lock that blocks applying entries.
+/// The maximum number of key changes to scan for one batch. The scan holds the store's lock, so no
+/// Raft entry can be applied until it ends.
 const SCANNED_MAX: usize = 20_000;
 
-/// The maximum size of a fragment, for clients that accept fragments: etcd's request limit plus
-/// overhead.
+/// The maximum size in bytes of one fragment of a split watch response: etcd's request size limit
+/// plus 512 KiB.
 const FRAGMENT_BYTES: usize = REQUEST_BYTES_MAX + (512 << 10);
 
-/// The counters that decide when a batch of events is full. A batch always ends between revisions.
+/// The counters that decide when a batch of events is full. The events of one revision are never
+/// split across batches.
 #[derive(Default)]
 pub(super) struct Batch {
     scanned: usize,

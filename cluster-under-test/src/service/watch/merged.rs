@@ -34,12 +34,12 @@ struct GroupStream {
     creating: VecDeque<i64>,
 }
 
-/// The client's view of a watch stream in a sharded cluster.
+/// A client's watch stream in a sharded cluster, which merges the streams of several Raft groups.
 pub(super) struct MergedStream<E: Env> {
     service: WatchService<E>,
     requests: Option<Streaming<WatchRequest>>,
     streams: BTreeMap<u64, GroupStream>,
-    /// The group of each watch.
+    /// The id of the Raft group that serves each watch, by watch id.
     watches: BTreeMap<i64, u64>,
     next_id: i64,
     /// The group that responded last. For fairness, the others are polled first.

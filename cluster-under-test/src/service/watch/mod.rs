@@ -71,7 +71,8 @@ impl<E: Env> Clone for WatchService<E> {
 /// A client's watch request, with its routing information.
 struct RoutedRequest {
     request: WatchRequest,
-    /// The slot of a new watch, and the epoch in which this group should own it.
+    /// For a request that creates a watch: the hash slot of its keys, and the slot's expected epoch
+    /// (a counter that increases whenever the slot moves to another Raft group).
     mark: Option<SlotMark>,
 }
 
@@ -90,7 +91,8 @@ type RequestStream = Pin<Box<dyn Stream<Item = Result<RoutedRequest, Status>> + 
 type ResponseStream = Pin<Box<dyn Stream<Item = Result<WatchResponse, Status>> + Send>>;
 
 impl<E: Env> WatchService<E> {
-    /// Returns the response stream for requests whose keys all belong to one group.
+    /// Serves one stream of watch requests from `replica`, and returns the stream of responses. All
+    /// watched keys must belong to that replica's Raft group.
     fn responses(&self, replica: Replica<E>, requests: RequestStream) -> ResponseStream {
         let barrier_replica = replica.clone();
         let requests = requests.map_ok(move |request| {

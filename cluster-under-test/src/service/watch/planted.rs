@@ -1,4 +1,4 @@
-//! The faulty code of the planted bugs in watches.
+//! Deliberate bugs in the Watch service, which can be enabled to test that Squall detects them.
 
 use crate::Bug;
 use squall_env::Env;

@@ -144,8 +144,9 @@ impl<E: Env> StreamState<E> {
         }
     }
 
-    /// Responds to pending progress requests once all events up to their revision have been queued.
-    /// etcd 3.5 responds too early (etcd issue 15220).
+    /// Responds to pending progress requests, but only after all events up to the revision that
+    /// they wait for have been queued. etcd 3.5 has a bug in which it responds earlier (etcd issue
+    /// 15220).
     pub(super) fn serve_progress_requests(&mut self) {
         if let Some((revision, count)) = self.progress_requests
             && self.sent_revision >= revision

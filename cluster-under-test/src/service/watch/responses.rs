@@ -1,4 +1,4 @@
-//! Produces watch responses: new events, past events for unsynced watches, and progress
+//! Produces watch responses: new events, past events for watches that are catching up, and progress
 //! notifications.
 
 use super::{
@@ -12,7 +12,8 @@ use crate::{
 use squall_env::Env;
 use std::{collections::BTreeMap, ops::ControlFlow};
 
-/// The lag in revisions above which the planted bug `watch-drops-slow` drops events.
+/// The number of revisions that a stream may fall behind before the planted bug `watch-drops-slow`
+/// drops its events.
 const LAG_DROPPED: i64 = 10;
 
 impl<E: Env> StreamState<E> {
@@ -174,8 +175,8 @@ impl<E: Env> StreamState<E> {
         }
     }
 
-    /// Queues a progress notification for each watch that requested them, has caught up and has
-    /// been idle.
+    /// Queues a progress notification for each idle watch that has caught up and has progress
+    /// notifications enabled.
     pub(super) fn notify_progress(&mut self) {
         self.next_progress_at = E::now() + self.progress_interval;
         let unresponsive = self

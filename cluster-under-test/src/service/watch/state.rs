@@ -25,7 +25,7 @@ use std::{
 pub(super) struct StreamState<E: Env> {
     pub(super) replica: Replica<E>,
     pub(super) open: Arc<AtomicUsize>,
-    /// The client's requests, or `None` once it has closed its side.
+    /// The incoming requests, or `None` once the client has closed its side of the stream.
     pub(super) requests: Option<RequestStream>,
     pub(super) progress: Progress,
     pub(super) watches: BTreeMap<i64, Watch>,
@@ -33,7 +33,7 @@ pub(super) struct StreamState<E: Env> {
     pub(super) index: WatchIndex,
     /// The watches that have not caught up to `sent_revision`.
     pub(super) unsynced: BTreeSet<i64>,
-    /// The revision up to which events have been queued for all synced watches.
+    /// The revision up to which events have been queued for all watches that have caught up.
     pub(super) sent_revision: i64,
     /// The value of the store's `slot_changes` counter when this stream last checked whether the
     /// slots of its watches had moved.

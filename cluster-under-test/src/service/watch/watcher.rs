@@ -24,7 +24,8 @@ pub(super) struct Watch {
     /// The first revision whose events have not been sent. It is advanced only while the watch is
     /// catching up on past events.
     pub(super) next: i64,
-    /// The slot and epoch of the watched keys, or `None` if the cluster is not sharded.
+    /// The hash slot of the watched keys, and its epoch (a counter that increases whenever the slot
+    /// moves to another Raft group). `None` if the cluster is not sharded.
     pub(super) mark: Option<SlotMark>,
     /// True if events were sent since the last round of progress notifications.
     pub(super) sent_events: bool,

@@ -11,10 +11,11 @@ use std::{fs, path::Path, time::Duration};
 /// check starts. It is also the timeout given to porcupine-rs.
 pub const TIME_LIMIT: Duration = Duration::from_secs(20);
 
-/// The name under which Squall's checker is measured when it only computes the verdict.
+/// The benchmark's name for Squall's checker when it only computes the verdict.
 pub(super) const SQUALL: &str = "squall";
 
-/// The name under which Squall's checker is measured when it also minimizes the counterexample.
+/// The benchmark's name for Squall's checker when it computes the verdict and also minimizes the
+/// counterexample.
 pub(super) const SQUALL_EXPLAIN: &str = "squall-explain";
 
 fn elapsed_ms(since: ProcessTime) -> f64 {

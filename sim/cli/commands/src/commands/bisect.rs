@@ -9,7 +9,8 @@ use std::path::PathBuf;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// A saved run (its plan.min.yaml, or else its plan.yaml), a plan, or an exported zip
+    /// The plan to test: a plan file, an exported zip, or a saved run's directory (uses
+    /// plan.min.yaml if present, otherwise plan.yaml)
     plan: PathBuf,
     /// A commit at which the plan passes
     #[arg(long, value_name = "REV")]

@@ -36,12 +36,12 @@ pub(crate) struct Args {
     /// The history, or `-` for standard input: Squall's history.jsonl, EDN, JSON, or a Jepsen or
     /// Porcupine log; may be gzipped
     file: PathBuf,
-    /// The system that recorded a Squall history [default: the first one that can parse its
-    /// operations]
+    /// The system under test that a Squall history came from [default: the first system that can
+    /// parse the history's operations]
     #[arg(long, value_name = "NAME")]
     system: Option<String>,
-    /// The model to check against (see `squall list models`); without it, every checker runs on a
-    /// Squall history
+    /// The model to check against (see `squall list models`). If omitted for a Squall history, all
+    /// checkers are run
     #[arg(long, value_name = "NAME")]
     model: Option<String>,
     /// The output format (see `squall list formats`)

@@ -11,9 +11,10 @@ use std::{path::PathBuf, time::Duration};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// A saved run (its plan.min.yaml, or else its plan.yaml), a plan, or an exported zip
+    /// The failing plan: a plan file, an exported zip, or a saved run's directory (uses
+    /// plan.min.yaml if present, otherwise plan.yaml)
     plan: PathBuf,
-    /// The CPU time to spend; a bare number is seconds
+    /// The CPU time to spend on rerunning the plan; a number without a unit means seconds
     #[arg(long, value_name = "TIME", default_value = "120s")]
     #[arg(value_parser = squall_input::units::budget)]
     budget: Duration,

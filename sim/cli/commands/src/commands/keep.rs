@@ -1,4 +1,4 @@
-//! `squall keep`: saves a failing plan as a regression.
+//! `squall keep`: saves a failing plan as a regression test.
 
 use squall_engine::{
     Error, Exit, Systems,
@@ -8,12 +8,13 @@ use std::path::PathBuf;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// A saved run (its plan.min.yaml, or else its plan.yaml), or a plan
+    /// The failing plan: a plan file, or a saved run's directory (uses plan.min.yaml if present,
+    /// otherwise plan.yaml)
     plan: PathBuf,
-    /// The regression's name [default: the scenario's name and the seed]
+    /// The name of the regression test [default: the scenario's name and the seed]
     #[arg(long)]
     name: Option<String>,
-    /// The directory in which to save the regression
+    /// The directory in which to save the regression test
     #[arg(long, value_name = "DIR", default_value = "scenarios/regressions")]
     into: PathBuf,
 }
@@ -25,7 +26,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     };
     let path = keep(&args.plan, &options, systems)?;
     println!(
-        "{}: saved as a regression, which every sweep runs first",
+        "{}: saved as a regression test, which every sweep runs first",
         path.display()
     );
     Ok(Exit::Ok)

@@ -1,4 +1,5 @@
-//! `squall list`: prints the available faults, workloads and other names, or the reference.
+//! `squall list`: prints the available faults, workloads and other names, or the complete reference
+//! of the scenario language.
 
 use squall_engine::{Error, Exit, Systems, reference};
 use squall_history::Event;

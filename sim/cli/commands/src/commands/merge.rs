@@ -1,4 +1,5 @@
-//! `squall merge`: combines the shards of a sweep into one result.
+//! `squall merge`: combines the results of a sweep whose seeds were split among several jobs
+//! (shards).
 
 use crate::sweep_report::{Output, warn_damaged_summary};
 use squall_engine::{
@@ -10,13 +11,15 @@ use std::path::PathBuf;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Sweep directories, or directories and .zip files that contain them
+    /// The result directories of the sweeps to merge, or directories and .zip files that contain
+    /// them
     #[arg(required = true)]
     parts: Vec<PathBuf>,
     /// Directory for the merged result
     #[arg(long, value_name = "DIR", default_value = "reports")]
     reports: PathBuf,
-    /// Accept shards from different builds if they ran at the same commit
+    /// Merge results from different builds of the program, provided that they ran at the same
+    /// commit
     #[arg(long)]
     trust_commit: bool,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `squall night`: generates scheduled jobs, and tracks their findings over time.
+//! `squall night`: generates scheduled test jobs, and tracks the failures that they find over time.
 
 mod history;
 mod init;
@@ -15,13 +15,14 @@ pub(crate) struct Args {
 enum Command {
     /// Generate a scheduled job for cron, GitHub, GitLab, Kubernetes or Slurm
     Init(init::Args),
-    /// Add a sweep to the history, and report which findings are new, ongoing, resolved or
-    /// regressed
+    /// Add a sweep's results to the history of nightly runs, and report which findings (distinct
+    /// failures) are new, ongoing, resolved or regressed
     Add(history::AddArgs),
-    /// Mark a finding as known until a date, with a link to its issue
+    /// Mark a finding (a distinct failure) as a known issue until a given date, and link to that
+    /// issue
     #[command(aliases = ["know", "acknowledge"])]
     MarkKnown(history::MarkKnownArgs),
-    /// Render the history as an HTML page
+    /// Render the history of nightly runs as an HTML page
     Page(history::PageArgs),
 }
 

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// The scenario
+    /// The scenario file to generate a plan from
     scenario: PathBuf,
-    /// The seed
+    /// The seed that determines the scenario's random choices
     #[arg(long, default_value_t = 0)]
     seed: u64,
     /// Enable a planted bug; can be repeated

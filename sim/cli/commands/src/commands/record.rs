@@ -10,7 +10,7 @@ pub(crate) struct Args {
     /// The nodes' client addresses, separated by commas
     #[arg(long, value_delimiter = ',', default_value = "127.0.0.1:2379")]
     endpoints: Vec<SocketAddr>,
-    /// The seed
+    /// The seed that determines the scenario's random choices
     #[arg(long, default_value_t = 0)]
     seed: u64,
     /// Write the history as JSON lines to this file

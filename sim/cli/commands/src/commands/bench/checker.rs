@@ -46,7 +46,7 @@ pub(crate) struct Args {
     /// The seed for generated and random histories
     #[arg(long, default_value_t = 0)]
     seed: u64,
-    /// Print JSON: one object per row
+    /// Print each measurement as a JSON object
     #[arg(long)]
     json: bool,
     /// Measure only this history, in this process

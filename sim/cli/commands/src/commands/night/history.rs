@@ -12,10 +12,10 @@ use tabled::{builder::Builder, settings::Style};
 
 #[derive(clap::Args)]
 pub(super) struct AddArgs {
-    /// Sweep directories, or results of `merge`
+    /// The result directories to add, written by `squall sweep` or `squall merge`
     #[arg(default_value = "reports/latest")]
     sweeps: Vec<PathBuf>,
-    /// The history file
+    /// The file that stores the history of nightly runs
     #[arg(
         long,
         alias = "nights",
@@ -37,7 +37,7 @@ pub(super) struct AddArgs {
 
 #[derive(clap::Args)]
 pub(super) struct MarkKnownArgs {
-    /// The finding's fingerprint, such as liveness/not-served
+    /// The fingerprint that identifies the failure, such as liveness/not-served
     fingerprint: String,
     /// The issue that tracks the finding
     #[arg(long)]
@@ -45,7 +45,7 @@ pub(super) struct MarkKnownArgs {
     /// The last day on which the finding counts as known, such as 2027-01-31
     #[arg(long, value_name = "DATE", value_parser = parse_end_of_day)]
     until: u64,
-    /// The history file
+    /// The file that stores the history of nightly runs
     #[arg(
         long,
         alias = "nights",
@@ -57,7 +57,7 @@ pub(super) struct MarkKnownArgs {
 
 #[derive(clap::Args)]
 pub(super) struct PageArgs {
-    /// History files
+    /// The files that store the histories of nightly runs to render
     #[arg(default_value = "nights.jsonl")]
     histories: Vec<PathBuf>,
     /// The HTML file to write

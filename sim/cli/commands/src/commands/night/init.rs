@@ -13,13 +13,14 @@ pub(super) struct Args {
     /// The scheduler that starts the job
     #[arg(long, alias = "engine", value_enum)]
     scheduler: Scheduler,
-    /// The kind of job
+    /// The kind of job, which determines when it runs and for how long
     #[arg(long, value_enum, default_value = "night")]
     mode: Mode,
-    /// Number of shards; not for cron, which uses all cores of one machine [default: 8]
+    /// Number of parallel tasks that share the seeds; does not apply to cron, which uses all cores
+    /// of one machine [default: 8]
     #[arg(long, value_parser = value_parser!(u64).range(1..=256))]
     tasks: Option<u64>,
-    /// Time budget of each shard [default: depends on the mode and the scheduler's limits]
+    /// Time budget of each parallel task [default: depends on --mode and the scheduler's limits]
     #[arg(long, value_name = "TIME", value_parser = squall_input::units::time_limit)]
     time_budget: Option<Duration>,
     /// Maximum number of seeds for each scenario [default: more than can run within the time
@@ -57,15 +58,16 @@ pub(super) struct Args {
 
 #[derive(Clone, Copy, ValueEnum)]
 enum Scheduler {
-    /// An array job, followed by a merge job
+    /// A Slurm job array that runs the seeds, followed by a job that merges the results
     Slurm,
-    /// A CronJob with a pod for each shard and one that merges
+    /// A Kubernetes CronJob with parallel pods that run the seeds, and one pod that merges the
+    /// results
     Kubernetes,
-    /// Parallel jobs, followed by a merge job
+    /// Parallel GitLab CI jobs that run the seeds, followed by a job that merges the results
     Gitlab,
-    /// A job matrix, followed by a merge job
+    /// A GitHub Actions job matrix that runs the seeds, followed by a job that merges the results
     Github,
-    /// A script for one machine
+    /// A script that cron runs on one machine
     Cron,
 }
 
