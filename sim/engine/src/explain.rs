@@ -94,7 +94,8 @@ impl Explanation {
             };
             let replay = CommandLine::replay(plan).option("--trace", format!("{from}..{to}"));
             text += &format!(
-                "To see the messages sent as the failure becomes unavoidable{first_step}:\n  {replay}\n"
+                "To see the messages sent as the failure becomes unavoidable{first_step}:\n  \
+                 {replay}\n"
             );
         }
         text
