@@ -22,7 +22,8 @@ macro_rules! failpoints {
                 match self { $(Failpoint::$variant => concat!($($about),*).trim_ascii(),)* }
             }
 
-            /// Returns whether the code here can return an error, which `action: error` requires.
+            /// Returns whether an error can be injected at this failpoint. A scenario may use
+            /// `action: error` only at such failpoints.
             pub const fn can_fail(self) -> bool {
                 match self { $(Failpoint::$variant => $can_fail,)* }
             }
@@ -53,9 +54,10 @@ failpoints! {
     BeforeLeaseEnd = "before-lease-end", false;
     /// A watch is about to send events.
     BeforeWatchSend = "before-watch-send", false;
-    /// A shard move has begun, and the old group still serves the shard.
+    /// A shard has started to move between Raft groups, and its old group still serves it.
     BeforeShardFreeze = "before-shard-freeze", true;
-    /// A moving shard is frozen in its old group but not yet installed in the new one.
+    /// A moving shard is no longer served by its old Raft group, and is not yet installed in the
+    /// new one.
     BeforeShardInstall = "before-shard-install", true;
     /// A moving shard is installed in its new group, but requests are not yet routed there.
     BeforeShardMoved = "before-shard-moved", true;

@@ -41,7 +41,8 @@ pub enum IdentityError {
     Io(#[from] io::Error),
 }
 
-/// Reads the identity of a data directory. Returns `None` if the directory is new.
+/// Reads the ids of the cluster and member that a data directory belongs to. Returns `None` if the
+/// directory is new.
 pub async fn read<E: Env>(disk: &E::Disk) -> io::Result<Option<Identity>> {
     disk.create_dir(DIR).await?;
     if !disk.list(DIR).await?.iter().any(|name| name == "identity") {
@@ -62,7 +63,8 @@ pub async fn read<E: Env>(disk: &E::Disk) -> io::Result<Option<Identity>> {
     Identity::decode(body).map(Some).map_err(|_| damaged())
 }
 
-/// Writes this member's identity to a new data directory, or verifies an existing one.
+/// Writes this member's cluster id and member id to a new data directory. If the directory already
+/// has ids, checks that they match.
 pub(crate) async fn claim<E: Env>(
     disk: &E::Disk,
     cluster_id: u64,

@@ -121,7 +121,7 @@ pub(crate) fn channel_options(
     }
 }
 
-/// Returns a guard that rejects requests from another cluster.
+/// Returns a function that checks a request's headers and rejects requests from another cluster.
 ///
 /// Requests without a cluster id are accepted, because a joining member does not know the id yet.
 pub(crate) fn cluster_guard(

@@ -32,11 +32,13 @@ struct State<Q, A> {
 
 struct Waiter<A> {
     response: oneshot::Sender<Result<A, Status>>,
-    /// True once the transport has taken the request, so the peer may have received it.
+    /// True once the request has been handed to the gRPC stream. From then on, the peer may have
+    /// received the request.
     sent: bool,
 }
 
-/// The numbered requests to send over one stream.
+/// The outgoing half of a gRPC stream. It yields each request together with the number that
+/// identifies the request.
 pub(crate) struct RequestStream<Q, A> {
     requests: mpsc::UnboundedReceiver<(u64, Q)>,
     multiplexer: Multiplexer<Q, A>,
@@ -155,7 +157,8 @@ impl<Q, A> Multiplexer<Q, A> {
     }
 }
 
-/// A guard that removes a caller's waiter when the call completes or is cancelled.
+/// A guard that removes a call from the table of pending calls when the call completes or is
+/// cancelled.
 struct WaiterGuard<'e, Q, A> {
     multiplexer: &'e Multiplexer<Q, A>,
     number: u64,

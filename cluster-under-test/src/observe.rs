@@ -27,10 +27,10 @@ pub struct LogMark {
 
 /// A receiver of a node's state changes. Methods are called synchronously from the node's tasks.
 pub trait Observer: Send + Sync + 'static {
-    /// Returns the observer for another of the node's Raft groups. `self` observes group 0.
+    /// Returns the observer for the node's Raft group number `group`. `self` observes group 0.
     fn of_group(&self, group: u64) -> Arc<dyn Observer>;
-    /// Called after a vote is saved and before it is used. `committed` is true if a quorum granted
-    /// it.
+    /// Called after the node saves a vote and before Raft acts on that vote. `committed` is true if
+    /// a quorum has elected `voted_for`.
     fn vote(&self, term: u64, voted_for: u64, committed: bool);
     /// Called when the node's role changes.
     fn role(&self, term: u64, role: RaftRole, leader: Option<u64>);
@@ -38,8 +38,8 @@ pub trait Observer: Send + Sync + 'static {
     fn appended(&self, entries: &[LogMark]);
     /// Called when the log is durable up to `index`, before Raft is notified of the sync.
     fn synced(&self, index: u64);
-    /// Called right after [`Observer::appended`] for each membership entry. `voters` has one set
-    /// for each configuration, so two during a joint change.
+    /// Called right after [`Observer::appended`] for each membership entry. `voters` normally holds
+    /// one set of voters. During joint consensus it holds two: the old set and the new set.
     fn membership(&self, index: u64, voters: &[Vec<u64>], learners: &[u64]);
     /// Called when all entries after index `after` are removed. `None` means the whole log.
     fn truncated(&self, after: Option<u64>);
@@ -59,13 +59,13 @@ pub trait Observer: Send + Sync + 'static {
     fn snapshot_installed(&self, index: u64, term: u64, state: u32);
     /// Called at startup when the state is restored from a snapshot that ends at `index`.
     fn restored(&self, index: u64, term: u64, state: u32);
-    /// Called when a slot arrives in this group (`here`) or leaves it. `holds` is a hash of the
-    /// slot's data.
+    /// Called when a hash slot moves into this Raft group (`here` is true) or out of it (`here` is
+    /// false). `holds` is a hash of the slot's data.
     fn slot(&self, slot: u16, epoch: u64, here: bool, holds: u32);
     /// Called when the membership entry at `index` is applied. During a joint change, `voters` is
     /// the union of both configurations.
     fn members(&self, index: u64, voters: &[u64], learners: &[u64]);
-    /// Returns the hook that is notified of clients' gRPC calls.
+    /// Returns the hook that the node notifies of each gRPC call from a client.
     fn calls(&self) -> Calls {
         Calls::default()
     }

@@ -10,7 +10,7 @@ use crate::pb::{
 };
 
 /// The result of applying a command to the store, together with the store's revision afterwards.
-/// The response in it has no header.
+/// The response's `header` field is not filled in.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Applied {
     /// The response, or the reason that the command had no effect.
@@ -32,8 +32,8 @@ pub enum AppliedResponse {
     Compact(CompactionResponse),
     /// The response to a lease grant.
     LeaseGrant(LeaseGrantResponse),
-    /// The response to a lease revocation or expiry. It is also returned for the internal steps of
-    /// cross-group leases and slot moves.
+    /// The response to a lease revocation or expiry. Internal commands also return this variant
+    /// when they update a lease across Raft groups or move a hash slot.
     LeaseRevoke(LeaseRevokeResponse),
     /// A member's attributes after an update.
     Member(MemberInfo),

@@ -14,8 +14,10 @@ pub fn apply<E: Env>(store: &mut Store, request: &command::Request, term: u64) -
     apply_with_grants::<E>(store, request, &[], term)
 }
 
-/// Like [`apply`], but a put with a lease succeeds only if the lease has the grant number that
-/// `expected_grants` lists for it. Grant numbers distinguish leases that reuse an id.
+/// Applies a command and returns its result. `term` is the term of the command's log entry.
+///
+/// If `expected_grants` lists a lease, a put with that lease succeeds only if the lease has the
+/// listed grant number. Grant numbers distinguish leases that reuse an id.
 pub(super) fn apply_with_grants<E: Env>(
     store: &mut Store,
     request: &command::Request,

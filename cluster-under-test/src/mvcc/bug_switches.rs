@@ -1,6 +1,7 @@
-//! The switches of the store's planted bugs.
+//! Flags that say which of the store's planted (deliberate) bugs are enabled.
 //!
-//! They are read once per command, because the store is not generic over an `Env`.
+//! The flags are read from the `Env` once per command, because the store is not generic over an
+//! `Env`.
 
 use crate::Bug;
 use squall_env::Env;
@@ -19,18 +20,20 @@ pub(super) struct Bugs {
     pub(super) no_fencing: bool,
     /// If true, a lease's keys are deleted in separate revisions instead of atomically.
     pub(super) lease_keys_one_by_one: bool,
-    /// If true, this command's puts are skipped. The value depends on the node's local clock, so
+    /// If true, this command's puts are skipped. Each node sets this flag from its own clock, so
     /// replicas diverge.
     pub(super) by_local_clock: bool,
     /// If true, a range deletion also deletes the key at `range_end`.
     pub(super) delete_includes_end: bool,
     /// If true, reads of past revisions in a transaction return current data.
     pub(super) reads_now: bool,
-    /// If true, overwriting a key with the same lease detaches the key from that lease.
+    /// If true, a put that overwrites a key and keeps its lease wrongly detaches the key from that
+    /// lease.
     pub(super) overwrite_detaches: bool,
     /// If true, a lease expiry is applied even if it was decided in an earlier Raft term.
     pub(super) expire_in_any_term: bool,
-    /// If true, the cached responses of client sessions stay behind when their slot moves.
+    /// If true, a hash slot moves to another Raft group without the responses that client sessions
+    /// have cached for it.
     pub(super) sessions_stay: bool,
 }
 

@@ -16,8 +16,8 @@ impl ChangeIndex {
         self.changes.partition_point(|(at, _)| *at < revision)
     }
 
-    /// Adds a change as the last one of its revision, and returns its position within that
-    /// revision.
+    /// Records that `revision` changed `key`, after the revision's other changes. Returns the
+    /// position of the new change within the revision.
     pub(super) fn push(&mut self, revision: i64, key: Bytes) -> u32 {
         if self.changes.len() == self.changes.capacity() {
             // Grow by an eighth instead of doubling, to save memory.

@@ -72,7 +72,8 @@ pub enum RequestError {
     /// The keys now belong to another Raft group.
     #[error("squall: the shard has moved")]
     ShardMoved,
-    /// The shard is already moving, or is already in the target group.
+    /// The shard cannot be moved, because it is already moving or is already in the target Raft
+    /// group.
     #[error("squall: the shard moves already, or is there")]
     ShardMoving,
 }
@@ -179,8 +180,9 @@ pub fn check_command(request: &command::Request) -> Result<(), RequestError> {
     }
 }
 
-/// Validates a transaction. As in etcd, a nested transaction may use only the part of the operation
-/// limit that its parent leaves.
+/// Validates a transaction. `ops_left` and `depth_left` limit its number of operations and its
+/// nesting depth. As in etcd, a parent's operations count against the limit of its nested
+/// transactions.
 fn check_txn(txn: &TxnRequest, ops_left: usize, depth_left: usize) -> Result<(), RequestError> {
     let ops = txn
         .compare
@@ -230,8 +232,9 @@ impl Writes {
     }
 }
 
-/// Returns whether `key` is in the range. Like etcd's validation, this does not treat an `end` of
-/// `"\0"` as unbounded, so such a deletion conflicts with no put.
+/// Returns whether `key` is in `[start, end)`, or equals `start` if `end` is empty. As in etcd's
+/// validation, an `end` of `"\0"` does not mean unbounded here, so a deletion with that `end` never
+/// conflicts with a put.
 fn in_range(key: &[u8], start: &[u8], end: &[u8]) -> bool {
     match end {
         [] => key == start,

@@ -9,7 +9,8 @@ use crate::pb::{
 use std::collections::BTreeSet;
 
 impl WriteBatch<'_> {
-    /// Applies one step of the cross-group lease protocol.
+    /// Applies an internal command that tracks a lease whose keys are in other Raft groups than the
+    /// lease itself.
     pub(super) fn lease_step(
         &mut self,
         step: &LeaseStep,
@@ -35,8 +36,8 @@ impl WriteBatch<'_> {
         Ok(LeaseRevokeResponse::default())
     }
 
-    /// Allows keys in this store to be attached to lease `id` with grant number `grant`. Returns
-    /// false if that lease has already been revoked or has expired.
+    /// Allows keys in this store to be attached to lease `id`. `grant` distinguishes leases that
+    /// reuse the id. Returns false if the lease has already been revoked or has expired.
     pub(super) fn attach(&mut self, id: i64, grant: u64, ttl: i64) -> Result<bool, RequestError> {
         let local_grant = self.store.leases.get(&id).map(|lease| lease.grant);
         if local_grant < Some(grant) && !self.store.remote_leases.has_ended(grant) {

@@ -1,4 +1,4 @@
-//! The faulty code of the store's planted bugs.
+//! Deliberately faulty code, which runs only when one of the store's planted bugs is enabled.
 
 use super::{RequestError, Store, range, write_batch::WriteBatch};
 use crate::{
@@ -13,7 +13,8 @@ use crate::{
     slot::Slot,
 };
 
-/// Implements `txn-not-atomic`: applies a transaction's first write before any compare.
+/// Implements the planted bug `txn-not-atomic`: applies the first operation of a transaction's
+/// success branch, if it is a write, before the comparisons are evaluated.
 pub(super) fn apply_first_write(
     batch: &mut WriteBatch<'_>,
     txn: &TxnRequest,
@@ -28,7 +29,8 @@ pub(super) fn apply_first_write(
     }
 }
 
-/// Implements `txn-reads-now`: executes a range request at the current revision.
+/// Implements the planted bug `txn-reads-now`: executes a range request at the current revision
+/// instead of the requested one.
 pub(super) fn range_ignoring_revision(
     store: &Store,
     request: &RangeRequest,
@@ -47,9 +49,9 @@ pub(super) fn is_fencing_compare(compare: &Compare) -> bool {
         && !matches!(compare.target_union, Some(TargetUnion::CreateRevision(0)))
 }
 
-/// Returns whether the slot in `mark` has been frozen for the move that directly follows `mark`'s
-/// epoch. With the planted bug `shard-handoff-loses`, the store still accepts writes to such a
-/// slot.
+/// Returns whether the hash slot in `mark` left this store in the epoch right after `mark.epoch`.
+/// (Each move of a slot starts a new epoch.) With the planted bug `shard-handoff-loses`, the store
+/// still accepts writes to such a slot.
 pub(super) fn is_just_frozen(store: &Store, mark: &SlotMark) -> bool {
     store.slot_state(Slot(mark.slot as u16)) == (mark.epoch + 1, false)
 }

@@ -5,8 +5,8 @@ use crate::slot::{SLOTS, Slot, initial_owner};
 use std::collections::BTreeMap;
 
 impl Slots {
-    /// Starts slot moves so that the slot counts of Raft groups 1 to `last_group` will differ by at
-    /// most one. Only group 0's store calls this.
+    /// Starts moving hash slots between Raft groups 1 to `last_group`, so that the numbers of slots
+    /// that they own will differ by at most one. Only group 0's store calls this.
     ///
     /// This runs once per membership change, so a manually moved slot stays in place until the next
     /// membership change.

@@ -15,14 +15,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A store's state for leases that span several groups.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct RemoteLeases {
-    /// The data groups in which each live lease may have keys, by grant number. Used only in group
-    /// 0.
+    /// The Raft groups in which each live lease may have keys, indexed by the lease's unique grant
+    /// number. Used only in group 0, which owns the leases.
     key_groups: BTreeMap<u64, BTreeSet<u64>>,
     /// The revoked leases that may still have keys in data groups. Maps the grant number to the
     /// lease id and those groups. Used only in group 0.
     ending: BTreeMap<u64, (i64, BTreeSet<u64>)>,
-    /// The grant numbers of the leases that have been revoked or have expired. Used only in data
-    /// groups.
+    /// The unique grant numbers of the leases that have been revoked or have expired. Used only in
+    /// the Raft groups that store keys.
     ended: BTreeSet<u64>,
 }
 
@@ -68,7 +68,7 @@ impl RemoteLeases {
             .map(|(grant, (id, groups))| (*id, *grant, groups))
     }
 
-    /// Writes this state into a snapshot.
+    /// Writes the state of leases that span Raft groups into a snapshot.
     pub(super) fn to_snapshot(&self, snapshot: &mut internal::Snapshot) {
         let spread = |id, grant, groups: &BTreeSet<u64>, over| internal::LeaseSpread {
             id,
@@ -88,7 +88,7 @@ impl RemoteLeases {
         snapshot.over = self.ended.iter().copied().collect();
     }
 
-    /// Takes this state out of a snapshot.
+    /// Removes the state of leases that span Raft groups from `snapshot`, and returns that state.
     pub(super) fn from_snapshot(snapshot: &mut internal::Snapshot) -> RemoteLeases {
         let mut known = RemoteLeases {
             ended: std::mem::take(&mut snapshot.over).into_iter().collect(),
@@ -111,7 +111,7 @@ impl RemoteLeases {
         known
     }
 
-    /// Feeds this state to a hash function.
+    /// Feeds the state of leases that span Raft groups to a hash function.
     pub(super) fn hash_into(&self, mut feed: impl FnMut(&[u8])) {
         let ending = self
             .ending

@@ -23,8 +23,8 @@ pub(super) const RESPONSES_MAX: usize = 128;
 struct Session {
     /// The value of [`Sessions::uses`] when this session was last used.
     last_used: u64,
-    /// The sequence number below which the client has acknowledged all responses, so that they need
-    /// not be cached.
+    /// The client has acknowledged all responses with a sequence number below this one. Those
+    /// responses are no longer cached.
     acknowledged: u64,
     /// The cached responses, by sequence number.
     responses: BTreeMap<u64, CachedResponse>,
@@ -33,7 +33,7 @@ struct Session {
 /// The saved response to one request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct CachedResponse {
-    /// The encoded `internal::Applied`.
+    /// The response, as a protobuf-encoded `internal::Applied` message.
     applied: Bytes,
     /// The slot of the request's keys, if the command specified a slot.
     slot: Option<Slot>,
@@ -104,8 +104,8 @@ impl Sessions {
         }
     }
 
-    /// Returns the cached response to a request, or `None` if the request is new. Also drops the
-    /// responses that `mark` acknowledges.
+    /// Returns the cached response to the request that `mark` identifies, or `None` if the request
+    /// is new. Also drops the cached responses that the client acknowledges in `mark`.
     pub(super) fn cached_response(
         &mut self,
         mark: &SessionMark,
@@ -211,7 +211,7 @@ impl Sessions {
         (snapshot.sessions_opened, snapshot.sessions_used) = (self.opened, self.uses);
     }
 
-    /// Takes the sessions out of a snapshot.
+    /// Removes the client sessions from `snapshot` and returns them.
     pub(super) fn from_snapshot(snapshot: &mut internal::Snapshot) -> Sessions {
         let session = |session: internal::Session| {
             let responses = session.answers.into_iter().map(from_wire).collect();

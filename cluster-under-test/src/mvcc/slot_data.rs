@@ -9,8 +9,8 @@ use bytes::Bytes;
 use std::collections::BTreeSet;
 
 impl Store {
-    /// Imports a version from another store. `floor` is the compaction revision of the version's
-    /// slot.
+    /// Imports one version of a key from another Raft group's store. `floor` is the compaction
+    /// revision of the key's hash slot.
     pub(super) fn import_version(&mut self, v: internal::Version, floor: i64) {
         let (key, revision) = (v.key.clone(), v.mod_revision);
         self.fold(&key);

@@ -38,8 +38,8 @@ struct Pieces {
 }
 
 impl Pieces {
-    /// Returns the piece to which `length` more bytes should be added, starting a new one if
-    /// needed.
+    /// Returns the last piece of the slot's data, after starting a new piece if the last one has no
+    /// room for `length` more bytes.
     fn reserve(&mut self, length: usize) -> &mut SlotPiece {
         if self.bytes > 0 && self.bytes + length > PIECE_BYTES {
             self.all.push(SlotPiece::default());
@@ -51,8 +51,8 @@ impl Pieces {
 }
 
 impl Store {
-    /// Returns the Raft group that owns a slot and the slot's epoch, or `None` if the slot has
-    /// never moved. Only group 0's store tracks owners.
+    /// Returns the Raft group that owns a hash slot, and the slot's epoch, which increases with
+    /// each move. Returns `None` if the slot has never moved. Only group 0's store tracks owners.
     pub fn owner(&self, slot: Slot) -> Option<(u64, u64)> {
         self.slots.owners.get(&slot.0).copied()
     }
@@ -68,13 +68,15 @@ impl Store {
         self.slots.rebalanced_at
     }
 
-    /// Returns whether this store serves the slot in the given epoch.
+    /// Returns whether this store serves the hash slot that `mark` names, in the epoch that `mark`
+    /// names. Each move of a slot starts a new epoch.
     pub fn serves(&self, mark: &SlotMark) -> bool {
         self.slots.serves(mark)
     }
 
-    /// Returns the epoch in which a slot last moved into or out of this store, and whether the slot
-    /// is now in this store. Returns `(FIRST_EPOCH, true)` if the slot has never moved in or out.
+    /// Returns `(epoch, here)` for a hash slot. `epoch` numbers the slot's last move into or out of
+    /// this store, and `here` is true if the slot is now in this store. Returns `(FIRST_EPOCH,
+    /// true)` if the slot has never moved in or out.
     pub fn slot_state(&self, slot: Slot) -> (u64, bool) {
         self.slots
             .states
@@ -82,7 +84,8 @@ impl Store {
             .map_or((FIRST_EPOCH, true), |state| (state.epoch, state.here))
     }
 
-    /// Sets the epoch of every moved slot to `index`. Used only by a planted bug.
+    /// Overwrites the epoch (move counter) of every hash slot that has moved with `index`. Used
+    /// only by a planted bug.
     pub fn overwrite_epochs(&mut self, index: u64) {
         self.slots
             .owners
@@ -106,7 +109,8 @@ impl Store {
         self.slots.changes()
     }
 
-    /// Returns the revision at which a slot left this store, if it has.
+    /// Returns the revision at which a hash slot moved out of this store, or `None` if the slot
+    /// never left or has since returned.
     pub fn left_at(&self, slot: Slot) -> Option<i64> {
         self.slots
             .states
@@ -152,8 +156,8 @@ impl Store {
         hash
     }
 
-    /// Splits a slot's data into pieces to send to its new owner. Returns `None` unless the slot
-    /// has been frozen in this store for the move that begins `epoch`.
+    /// Splits a hash slot's data into pieces to send to its new owner. Returns `None` unless this
+    /// store has stopped serving the slot for the move numbered `epoch`.
     pub fn export(&self, slot: Slot, epoch: u64) -> Option<Vec<SlotPiece>> {
         self.slots
             .states

@@ -6,7 +6,8 @@ use crate::{
 };
 use std::collections::BTreeMap;
 
-/// The epoch of a slot that never moved.
+/// The epoch of a hash slot that has never moved between Raft groups. Each move increments the
+/// epoch.
 pub const FIRST_EPOCH: u64 = 1;
 
 /// A slot move in progress.
@@ -18,14 +19,14 @@ pub struct Move {
     pub from: u64,
     /// The target group.
     pub to: u64,
-    /// The epoch that begins with this move.
+    /// The slot's epoch after this move. Each move increments the epoch.
     pub epoch: u64,
     /// True once the target group serves the slot, so that the only remaining step is to delete the
     /// source group's copy.
     pub installed: bool,
 }
 
-/// A data group's state for a slot that has moved into or out of the group.
+/// A Raft group's record of a hash slot that has moved into or out of the group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct SlotState {
     pub(super) epoch: u64,
@@ -39,21 +40,23 @@ pub(super) struct SlotState {
 /// One store's record of the slots that have moved or are moving between Raft groups.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Slots {
-    /// The owning group and the epoch of each slot that has ever moved. Group 0 only.
+    /// The owning Raft group and the epoch (move counter) of each hash slot that has ever moved.
+    /// Used only in group 0.
     pub(super) owners: BTreeMap<u16, (u64, u64)>,
     /// The moves in progress. Group 0 only.
     pub(super) moves: BTreeMap<u16, Move>,
     /// The state of each slot that has moved into or out of this group. Used only in data groups.
     pub(super) states: BTreeMap<u16, SlotState>,
-    /// For each slot that is moving into this group, the epoch of the move and the pieces of data
-    /// received so far.
+    /// For each hash slot that is moving into this group, the slot's new epoch (move counter) and
+    /// the pieces of data received so far.
     pub(super) incoming: BTreeMap<u16, (u64, Vec<SlotPiece>)>,
     /// The log index of the membership change that last triggered a rebalance. Group 0 only.
     pub(super) rebalanced_at: u64,
 }
 
 impl Slots {
-    /// Returns whether this store serves the slot in the given epoch.
+    /// Returns whether this store serves the hash slot that `mark` names, in the epoch that `mark`
+    /// names. Each move of a slot starts a new epoch.
     pub(super) fn serves(&self, mark: &SlotMark) -> bool {
         match self.states.get(&(mark.slot as u16)) {
             None => mark.epoch == FIRST_EPOCH,
@@ -69,7 +72,8 @@ impl Slots {
             .sum()
     }
 
-    /// Returns the snapshot form, or `None` if there is no slot state.
+    /// Converts this record of moved and moving slots to its protobuf form for a snapshot. Returns
+    /// `None` if the record is empty.
     pub(super) fn to_snapshot(&self) -> Option<internal::Slots> {
         let owner = |(slot, (group, epoch)): (&u16, &(u64, u64))| internal::slots::Owner {
             slot: (*slot).into(),

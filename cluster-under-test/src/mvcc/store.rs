@@ -115,13 +115,14 @@ impl Store {
         &self.leases
     }
 
-    /// Returns the number of leases ever granted. Together with the number of live leases, it can
-    /// be used to detect any change to the set of leases.
+    /// Returns the number of leases ever granted. If neither this number nor the number of live
+    /// leases has changed, the set of leases has not changed.
     pub fn grants(&self) -> u64 {
         self.grants
     }
 
-    /// Returns the other groups in which the lease with this grant number may have keys.
+    /// Returns the other Raft groups in which a lease may have keys. `grant` is the lease's grant
+    /// number, which is unique even if lease ids are reused.
     pub fn key_groups(&self, grant: u64) -> impl Iterator<Item = u64> {
         self.remote_leases.key_groups(grant)
     }
@@ -198,7 +199,8 @@ impl Store {
         self.running_hash
     }
 
-    /// Folds bytes into the running hash.
+    /// Mixes `bytes` into the running hash of applied commands, which replicas use to detect
+    /// divergence.
     pub fn fold(&mut self, bytes: &[u8]) {
         self.running_hash = crc32c::crc32c_append(self.running_hash, bytes);
     }
@@ -272,7 +274,8 @@ impl Store {
             .filter_map(move |(key, versions)| Some((key, live(versions, revision)?)))
     }
 
-    /// Adds a locally written version, and folds it into the running hash.
+    /// Adds a key version that a command wrote in this store, and mixes it into the running hash of
+    /// applied commands.
     pub(super) fn push(&mut self, key: Bytes, version: Version) {
         let mut mark = [0u8; 17];
         mark[..8].copy_from_slice(&version.mod_revision.to_le_bytes());
@@ -287,8 +290,8 @@ impl Store {
         self.append(key, version);
     }
 
-    /// Adds a version that is newer than all other versions of its key, and sets its position
-    /// within its revision (`sub`).
+    /// Appends a version to the history of `key`, and sets `version.sub` to the change's position
+    /// within its revision. The version must be newer than all other versions of the key.
     pub(super) fn append(&mut self, key: Bytes, mut version: Version) {
         // A new key is copied, because it is a slice that would keep its whole request alive.
         let mut entry = match self.keys.entry(key) {
@@ -323,8 +326,9 @@ impl Store {
         versions.push(version);
     }
 
-    /// Replaces a stored value with `relocated`, a copy in other memory. Does nothing unless the
-    /// store still holds the same allocation as `value`.
+    /// Replaces the stored value of `version` with `relocated`, which holds the same bytes at
+    /// another address. Does nothing unless the stored value still points to the same memory as
+    /// `value`.
     pub(crate) fn relocate_value(
         &mut self,
         version: &internal::Version,
@@ -441,8 +445,8 @@ fn live(versions: &[Version], revision: i64) -> Option<&Version> {
         .filter(|v| v.value.is_some())
 }
 
-/// Returns the leading versions that satisfy `is_old_enough`. Checks the newest version before
-/// searching, because most requests read the current revision.
+/// Returns the longest prefix of `versions` that satisfies `is_old_enough`. Checks the newest
+/// version before searching, because most requests read the current revision.
 fn prefix(versions: &[Version], is_old_enough: impl Fn(&Version) -> bool) -> &[Version] {
     if versions.last().is_some_and(&is_old_enough) {
         versions

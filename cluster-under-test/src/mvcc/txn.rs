@@ -90,10 +90,10 @@ impl WriteBatch<'_> {
         Ok(())
     }
 
-    /// If `request` is a put, validates it. If it is a deletion, adds it to `deleted`.
+    /// Validates `request` if it is a put. Adds `request` to `deleted` if it is a deletion.
     ///
-    /// The deletions are tracked in order to reject a put that needs an existing key which the same
-    /// transaction has deleted. etcd detects that case too late.
+    /// A put with `ignore_value` or `ignore_lease` needs an existing key, so it is rejected if the
+    /// same transaction has already deleted the key. etcd detects that case too late.
     fn check_put<'t>(
         &self,
         request: &'t Request,
@@ -201,8 +201,8 @@ impl WriteBatch<'_> {
         Ok(responses)
     }
 
-    /// Returns the header of a response inside a transaction. As in etcd, it has only the revision
-    /// that the operation saw.
+    /// Returns the response header for one operation of a transaction. As in etcd, the header
+    /// contains only the revision that the operation saw.
     fn inner_header(&self) -> Option<ResponseHeader> {
         let revision = if self.changed {
             self.revision

@@ -18,8 +18,8 @@ pub(super) struct WriteBatch<'s> {
     pub(super) revision: i64,
     pub(super) changed: bool,
     pub(super) bugs: Bugs,
-    /// The grant number that each lease must have for a put to use it. A lease that is not listed
-    /// may have any grant number.
+    /// The grant number that each lease must have for a put to use that lease. Grant numbers
+    /// distinguish leases that reuse an id. A lease that is not listed may have any grant number.
     pub(super) expected_grants: &'s [LeaseMeant],
 }
 
@@ -179,9 +179,10 @@ impl WriteBatch<'_> {
         Ok(LeaseRevokeResponse { header: None })
     }
 
-    /// Revokes an expired lease. Fails unless `expiry` has the lease's current grant number and was
-    /// logged in the same term in which the leader found the lease expired. The term matters
-    /// because a new leader resets all lease deadlines.
+    /// Revokes an expired lease. `term` is the term of the command's log entry.
+    ///
+    /// Fails if the lease's id has since been reused, or if the leader found the lease expired in a
+    /// term other than `term`. The term matters because a new leader resets all lease deadlines.
     pub(super) fn expire(
         &mut self,
         expiry: &LeaseExpiry,
@@ -240,12 +241,12 @@ impl WriteBatch<'_> {
     }
 }
 
-/// The faulty code of the planted bugs that `WriteBatch` itself triggers.
+/// Deliberately faulty code, which `WriteBatch` calls only when a planted bug is enabled.
 pub(super) mod planted {
     use super::{Store, WriteBatch};
 
-    /// Implements `txn-revision-per-op` and `lease-keys-one-by-one`: starts a new revision if the batch
-    /// has already written.
+    /// Implements the planted bugs `txn-revision-per-op` and `lease-keys-one-by-one`: starts a new
+    /// revision if the batch has already changed a key.
     pub(in crate::mvcc) fn split_revision(batch: &mut WriteBatch<'_>) {
         if batch.changed {
             batch.store.revision = batch.revision;
@@ -253,7 +254,7 @@ pub(super) mod planted {
         }
     }
 
-    /// Implements `overwrite-detaches`: removes a key from its lease's set of keys.
+    /// Implements the planted bug `overwrite-detaches`: removes a key from its lease's set of keys.
     pub(super) fn detach(store: &mut Store, lease: i64, key: &[u8]) {
         if let Some(lease) = store.leases.get_mut(&lease) {
             lease.keys.remove(key);

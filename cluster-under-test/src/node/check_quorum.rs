@@ -14,8 +14,8 @@ use squall_env::{Env, LocalInstant};
 /// Decides whether the leader of one group, in one term, may send heartbeats.
 pub(super) struct CheckQuorum<E: Env> {
     term: u64,
-    /// The time at which the leader was elected or, if later, at which a probe for a quorum last
-    /// succeeded.
+    /// The last time that the leader confirmed that it can reach a quorum, either by being elected
+    /// or by probing its peers.
     confirmed: LocalInstant,
     probe: Option<E::JoinHandle<bool>>,
 }

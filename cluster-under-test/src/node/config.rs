@@ -58,8 +58,8 @@ pub struct NodeConfig {
     /// The interval at which a leader checks for expired leases. It should be 500 ms or divide 500
     /// ms evenly.
     pub lease_check: Duration,
-    /// The interval of automatic compaction and the number of revisions to keep. `None` disables
-    /// it.
+    /// The interval between automatic compactions, and the number of revisions that each one keeps.
+    /// `None` disables automatic compaction.
     pub auto_compaction: Option<(Duration, u64)>,
     /// The number of Raft groups that store keys. With more than one, an additional group 0 stores
     /// the leases and the owner of each shard.
@@ -111,8 +111,8 @@ impl NodeConfig {
         }
     }
 
-    /// Returns the time window in which this node starts an election after the last heartbeat. Used
-    /// if `from_last_heartbeat` is set.
+    /// Returns how long after the last heartbeat this node starts an election, as a range of times.
+    /// Used only if `from_last_heartbeat` is set.
     fn election_window(&self) -> ElectionWindow {
         // A joining member does not know its position among the members.
         match self
@@ -176,7 +176,8 @@ impl NodeConfig {
     }
 }
 
-/// Restores the openraft defaults that the enabled `openraft-*` switches select.
+/// Resets settings in `config` to openraft's defaults. Each enabled `openraft-*` bug switch selects
+/// the settings to reset.
 fn apply_openraft_defaults<E: Env>(mut config: Config, defaults: Config) -> Config {
     if E::bug(Bug::OpenraftPreVote) {
         config.enable_pre_vote = defaults.enable_pre_vote;
@@ -213,9 +214,11 @@ struct ElectionWindow {
 }
 
 impl ElectionWindow {
-    /// Returns the election window of the founding member at `position` among `members` members.
-    /// The windows do not overlap, because simultaneous candidates may split the vote. A gap after
-    /// each window gives the other members time to learn of an election.
+    /// Returns the range of times in which a founding member starts an election. `position` is the
+    /// member's index, and `members` is the number of founding members.
+    ///
+    /// The members' ranges do not overlap, because simultaneous candidates may split the vote. A
+    /// gap after each range gives the other members time to learn of an election.
     fn staggered(position: usize, members: usize) -> ElectionWindow {
         let spacing = 0.3 / members.max(4) as f64;
         let min = 1.0 + spacing * position as f64;
@@ -225,10 +228,11 @@ impl ElectionWindow {
         }
     }
 
-    /// Returns the election timeout range that makes openraft campaign within this window.
+    /// Returns the election timeout range to configure so that openraft starts an election within
+    /// this window. `timeout` is the minimum election timeout.
     ///
-    /// openraft first waits for the leader's lease, which equals the end of the range, and then for
-    /// a random time from the range.
+    /// openraft first waits for the leader's lease to expire, which takes as long as the upper
+    /// bound of the returned range. It then waits for a random duration from that range.
     fn openraft_range(self, timeout: Duration) -> Range<Duration> {
         let longest = self.max / 2.0;
         timeout.mul_f64(self.min - longest)..timeout.mul_f64(longest)

@@ -155,8 +155,8 @@ impl<E: Env> Group<E> {
 
     /// Waits until Raft stops, and returns the reason.
     ///
-    /// Watches the server metrics, which rarely change and close when Raft stops. The data metrics
-    /// change with every message.
+    /// This watches openraft's server metrics channel, which closes when Raft stops. That channel
+    /// rarely changes, whereas the data metrics channel changes with every message.
     pub(super) async fn stopped(replica: Replica<E>) -> String {
         let mut server = replica.raft.server_metrics();
         while server.changed().await.is_ok() {}

@@ -1,9 +1,9 @@
 //! Sends the heartbeats of all Raft groups on a node from a single timer.
 //!
-//! openraft's timer ticks five times per heartbeat, which costs more than all of an idle group's
-//! messages. So the groups that this node leads send their heartbeats together, and openraft's
-//! timer runs only in groups without contact with a leader. A heartbeat is skipped if all followers
-//! have just acknowledged entries.
+//! openraft's own timer ticks five times per heartbeat interval, and those ticks cost more than all
+//! the messages of an idle group. So one task sends the heartbeats of every group that this node
+//! leads. openraft's timer runs only in groups where the node has lost contact with the leader. A
+//! heartbeat is skipped if all followers have just acknowledged entries.
 
 use super::check_quorum::CheckQuorum;
 use crate::service::Replica;
@@ -11,7 +11,7 @@ use squall_env::Env;
 use std::time::Duration;
 
 /// Sends heartbeats for the groups that this node leads, until Raft stops. In the other groups,
-/// enables the election timer only while no leader is in contact.
+/// enables the election timer only while the node has not heard from a leader recently.
 pub(super) async fn send_heartbeats<E: Env>(replicas: Vec<Replica<E>>, interval: Duration) {
     let mut ticking = vec![true; replicas.len()];
     let mut checks: Vec<Option<CheckQuorum<E>>> = replicas.iter().map(|_| None).collect();

@@ -49,10 +49,10 @@ pub struct Node<E: Env> {
 }
 
 impl<E: Env> Node<E> {
-    /// Recovers from disk, binds the listeners and joins the cluster.
+    /// Starts a node: recovers its state from disk, binds the listeners and joins the cluster.
     ///
-    /// Also returns the future that serves requests. The caller must poll it, and it completes with
-    /// the reason if the node cannot continue.
+    /// Returns the node and a future that serves requests. The caller must poll the future. If the
+    /// node cannot continue, the future completes with the reason.
     pub async fn start(
         config: NodeConfig,
         net: E::Net,

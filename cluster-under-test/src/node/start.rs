@@ -43,7 +43,7 @@ pub(super) async fn open<E: Env>(
     Ok((log, machine))
 }
 
-/// Returns whether the disk has neither an identity nor a log.
+/// Returns whether the disk has neither an identity file (the cluster and member ids) nor a log.
 pub(super) async fn is_empty<E: Env>(disk: &E::Disk) -> Result<bool, StartError> {
     let stored = identity::read::<E>(disk)
         .await
@@ -51,8 +51,9 @@ pub(super) async fn is_empty<E: Env>(disk: &E::Disk) -> Result<bool, StartError>
     Ok(stored.is_none() && Wal::<E>::is_new(disk).await.map_err(WalError::Io)?)
 }
 
-/// Asks the peers whether this member should already have data, because it is a voter or has
-/// acknowledged log entries. Waits until a leader responds whose leadership a quorum has confirmed.
+/// Returns whether this member should already have data on disk, which is the case if the leader
+/// lists it as a voter or as having acknowledged log entries. Polls the peers until one responds
+/// that has confirmed its leadership with a quorum.
 ///
 /// The peers are polled concurrently, because some may be down or still starting. `others` must not
 /// be empty.
