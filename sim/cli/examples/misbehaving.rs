@@ -1,5 +1,6 @@
-//! A `squall` binary with custom packs, which are passed to [`squall::main`]. The packs crash,
-//! hang, exhaust memory or are nondeterministic, so that tests can check how a sweep copes.
+//! A `squall` binary that passes custom systems under test (packs) to [`squall::main`]. These
+//! systems crash, hang, exhaust memory or are nondeterministic, so that tests can check how a sweep
+//! copes.
 
 use squall_history::{Codec, Observation, Op, OpResponse, Outcome, Output};
 use squall_primary_backup::{PrimaryBackup, Ticket};

@@ -363,9 +363,9 @@ fn native_histories_are_checked_and_exported() {
     );
 }
 
-/// Checks that the search uses about as much CPU time as `--time-limit` allows before it stops,
-/// which holds even on a loaded machine. `full_time_and_memory_limits_apply_in_every_phase` checks
-/// that it does not run much longer.
+/// Checks that the search does not stop early: it uses about as much CPU time as `--time-limit`
+/// allows, even on a loaded machine. `full_time_and_memory_limits_apply_in_every_phase` checks that
+/// the search does not run much longer than the limit.
 #[test]
 fn time_limit_stops_the_search_but_not_early() {
     let dir = tempfile::tempdir().unwrap();

@@ -13,8 +13,9 @@ use std::{
     sync::Arc,
 };
 
-/// Returns the checkers that find a violation in a prefix of a history. The prefix must end before
-/// the final reads.
+/// Returns the names of the checkers that find a violation in `history`, which is a prefix of a
+/// run's history. The prefix must end before the final reads, which verify the data at the end of
+/// the run.
 fn violated_in_prefix(history: &[Entry]) -> BTreeSet<&'static str> {
     violations_so_far(&View::new(history), &[], CHECKERS)
         .into_iter()

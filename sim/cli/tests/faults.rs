@@ -1,4 +1,5 @@
-//! Checks in the history when each fault fires, which hosts it targets, and that it ends.
+//! Tests that inspect a run's history to check when each fault fires, which hosts it targets, and
+//! that it ends.
 
 use crate::support::{in_parallel, parse};
 use squall_etcd_model::checks::ALL as CHECKERS;

@@ -1,4 +1,5 @@
-//! Tests of `--format NAME`, which `run`, `replay`, `check` and `sweep` look up in one registry.
+//! Tests of `--format NAME`. The commands `run`, `replay`, `check` and `sweep` all look the name up
+//! in the same registry of formats.
 
 use crate::support::{binary, broken_store, expect_exit, quick, squall, text, write_short_first};
 use squall_report::{REGISTRY, ReportKind};
@@ -38,8 +39,8 @@ const COMMANDS: [(ReportKind, &[&str]); 5] = [
     (ReportKind::Check, &["check", "h.jsonl"]),
 ];
 
-/// Returns the report kind whose formats are listed by a command that writes a `kind` report. The
-/// two differ only for `run --seeds`, which lists the formats for a single run.
+/// Maps the kind of report that a command writes to the kind whose formats the command lists.
+/// Returns `kind` unchanged, except that `run --seeds` lists the formats for a single run.
 fn offered(kind: ReportKind) -> ReportKind {
     if kind == ReportKind::Runs {
         ReportKind::Run

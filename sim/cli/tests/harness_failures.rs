@@ -6,7 +6,7 @@ use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack, R
 use squall_scenario::{plan, workloads::WorkloadKind};
 use std::{path::Path, process::Command, sync::Arc};
 
-/// A pack whose nodes do nothing and whose clients panic.
+/// A system under test whose nodes do nothing and whose clients panic.
 struct PanickingPack;
 
 struct PanickingClient;

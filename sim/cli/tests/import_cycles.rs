@@ -41,7 +41,7 @@ fn source_dirs() -> Vec<(String, PathBuf)> {
     found
 }
 
-/// The source of each module of a crate, without comments and tests, by module path.
+/// A map from the path of each module in a crate to its source code, without comments and tests.
 type Modules = BTreeMap<String, String>;
 
 fn modules(src: &Path) -> Modules {

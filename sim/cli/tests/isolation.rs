@@ -3,8 +3,9 @@
 use crate::support::{squall, text};
 use std::fs;
 
-/// Turns `PROCESS OUTCOME F VALUE` rows into a sequential EDN history. An invocation repeats the
-/// value of its completion.
+/// Converts rows of the form `PROCESS OUTCOME F VALUE` to an EDN history in which no operations
+/// overlap. Each row becomes an invocation and a completion. Both carry `VALUE`, except that the
+/// invocation of a read carries `nil`.
 fn edn(rows: &[&str]) -> String {
     let call = |row: &&str| {
         let [process, outcome, f, value] = row.splitn(4, ' ').collect::<Vec<_>>()[..] else {

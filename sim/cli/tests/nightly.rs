@@ -19,8 +19,8 @@ use std::{collections::BTreeSet, fs};
 /// The cause of the failure in the second nightly run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Defect {
-    /// A canary scenario does not fail as expected. This case is cheap to test, because there is no
-    /// failure to shrink.
+    /// A scenario that is expected to fail (a canary) passes instead. This case is cheap to test,
+    /// because there is no failure to shrink.
     UncaughtCanary,
     /// A checker finds a violation in the store under test.
     Violation,

@@ -116,7 +116,8 @@ fn every_command_reports_invalid_utf8_at_its_position() {
     }
 }
 
-/// The cluster starts with only n1. The faults and a network zone refer to nodes that join later.
+/// Tests a cluster that starts with only n1, while its faults and a network zone refer to nodes
+/// that join later.
 #[test]
 fn faults_reach_nodes_that_joined_and_skip_those_that_have_not() {
     let dir = tempfile::tempdir().unwrap();

@@ -1,5 +1,5 @@
-//! Tests of sweeps and the commands that use their results. Completed runs survive a failure of
-//! another seed or of the sweep itself.
+//! Tests of sweeps and of the commands that use their results. They also check that the results of
+//! completed runs are kept when another run, or the sweep itself, fails.
 
 use crate::support::{
     binary, broken_store, expect_exit, in_parallel, misbehaving, quick, run, scenario, squall, text,
@@ -401,7 +401,7 @@ fn tune_rebuilds_a_program_with_a_profile_of_its_runs() {
         "an invalid scenario must be reported before the build"
     );
     assert!(
-        shown.contains("target/tuned/release/squall\nthe same runs in "),
+        shown.contains("target/tuned/release/squall\nthe optimized program needs "),
         "{shown}"
     );
     let flags = fs::read_to_string(dir.path().join("flags")).unwrap();

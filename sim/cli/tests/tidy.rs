@@ -91,7 +91,8 @@ fn metadata() -> serde_json::Value {
     serde_json::from_slice(&out.stdout).unwrap()
 }
 
-/// Returns each package's normal and build dependencies, and each package's name, both by id.
+/// Returns two maps keyed by package id: one to the package's normal and build dependencies, and
+/// one to its name.
 fn graph(
     metadata: &serde_json::Value,
 ) -> (BTreeMap<String, Vec<String>>, BTreeMap<String, String>) {
@@ -544,7 +545,8 @@ fn generic_crates_name_no_service() {
     );
 }
 
-/// The files that parse other programs' messages: those of libtest, Jepsen and an etcd server.
+/// The files that may match on the text of messages, because they parse the output of other
+/// programs: libtest, Jepsen or an etcd server.
 const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/harness/src/test/worker.rs",
     "sim/linear/src/formats/line.rs",

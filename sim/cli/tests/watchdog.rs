@@ -1,4 +1,5 @@
-//! Runs that make no simulated progress end with an error, whatever their pack.
+//! Tests that a run which makes no progress in simulated time ends with an error, for any system
+//! under test.
 
 use crate::support::{misbehaving, quick, text};
 use std::{fs, path::Path, process::Command};

@@ -19,12 +19,13 @@ use tonic::{Code, Status};
 
 /// The service-specific part of a client, which sends one request to one node.
 pub trait Stub<E: Env>: Send + 'static {
-    /// The type of operations.
+    /// The type of the operations that this stub sends.
     type Ask: OpRequest;
-    /// The type of responses.
+    /// The type of the responses that this stub returns.
     type Answer: Payload;
 
-    /// Returns the statuses with which the service rejects a request before it has any effect.
+    /// Returns the rules that identify the gRPC statuses with which the service rejects a request
+    /// before the request has any effect.
     fn refusals(&self) -> &RejectionRules;
 
     /// Sends the operation to the [current node](Nodes::current). `left` is the remaining time,
@@ -36,8 +37,8 @@ pub trait Stub<E: Env>: Send + 'static {
         left: Duration,
     ) -> impl Future<Output = Result<OpResponse<Self::Answer>, Status>> + Send;
 
-    /// Converts the status of a rejected request to a [`Failure`], whose code checkers and events
-    /// can match on. By default, that code is the name of the gRPC status code.
+    /// Converts the status of a rejected request to a [`Failure`]. Checkers and events can match on
+    /// the failure's code, which by default is the name of the gRPC status code.
     fn failure(&self, status: &Status) -> Failure {
         status_to_failure(status)
     }

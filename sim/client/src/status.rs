@@ -17,7 +17,7 @@ pub fn describe_status(status: &Status) -> String {
     format!("{:?}: {}", status.code(), status.message())
 }
 
-/// Wraps `message` in a request that times out after `left`.
+/// Wraps `message` in a gRPC request whose timeout is the duration `left`.
 pub fn request_with_timeout<T>(left: Duration, message: T) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(left);

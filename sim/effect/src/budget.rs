@@ -154,9 +154,10 @@ impl GroupState {
     }
 }
 
-/// The state that determines whether a node may be damaged or removed.
+/// A view of the cluster's membership and damage, used to decide whether another node may be
+/// damaged or removed without losing a quorum.
 pub struct Budget<'b> {
-    /// The configurations that are or may become active.
+    /// The Raft membership configurations that are or may become active.
     pub configurations: BTreeSet<Configuration>,
     /// The members that have permanently lost data.
     pub damaged: &'b Voters,
@@ -198,8 +199,8 @@ impl Budget<'_> {
             })
     }
 
-    /// Returns the number of voters that may stay down after the heal, in addition to the damaged
-    /// ones, without any voter set losing its quorum.
+    /// Returns the number of voters, in addition to the damaged ones, that may stay down after all
+    /// faults have ended without any voter set losing its quorum.
     pub fn max_dead_voters(&self) -> usize {
         let spare_voters = |set: &Voters| {
             ((set.len().max(1) - 1) / 2).saturating_sub(set.intersection(self.damaged).count())

@@ -15,19 +15,19 @@ pub enum DiskAccess {
 }
 
 impl DiskAccess {
-    /// Every variant, with its keyword in scenarios.
+    /// Every kind of disk operation, paired with the keyword that names it in a scenario file.
     pub const WORDS: &'static [(&'static str, DiskAccess)] = &[
         ("read", DiskAccess::Read),
         ("write", DiskAccess::Write),
         ("sync", DiskAccess::Sync),
     ];
 
-    /// Returns the variant's keyword.
+    /// Returns the keyword that names this operation in a scenario file, such as `read`.
     pub fn name(self) -> &'static str {
         DiskAccess::WORDS
             .iter()
             .find(|(_, a)| *a == self)
-            .expect("every access has a name")
+            .expect("every variant must be in `WORDS`")
             .0
     }
 }
@@ -44,7 +44,7 @@ pub enum Errno {
 }
 
 impl Errno {
-    /// Every variant, with its keyword in scenarios.
+    /// Every error, paired with the keyword that names it in a scenario file.
     pub const WORDS: &'static [(&'static str, Errno)] = &[
         ("EIO", Errno::Eio),
         ("ENOSPC", Errno::Enospc),
@@ -56,7 +56,7 @@ impl Errno {
         Errno::WORDS
             .iter()
             .find(|(_, e)| *e == self)
-            .expect("every error has a name")
+            .expect("every variant must be in `WORDS`")
             .0
     }
 
@@ -80,7 +80,8 @@ pub enum DiskChange {
         /// The number of bytes that can still be allocated.
         leaves: u64,
     },
-    /// Operations fail at random. As on Linux, a failed sync marks its pages clean.
+    /// Disk operations fail at random. As on Linux, a failed sync marks the cached pages as clean
+    /// although they were not written.
     Errors {
         /// The operations that can fail.
         on: Vec<DiskAccess>,

@@ -1,4 +1,5 @@
-//! The effects that a run can apply.
+//! Effects: the primitive changes, such as cutting a link or killing a node, that a run applies to
+//! the simulation.
 
 use crate::{ArmedFailpoint, ClockChange, Damage, DiskChange, Http2Change, LinkChange, Signal};
 use squall_history::{ClientId, Link, NodeId, Party, PowerLoss};
@@ -87,7 +88,7 @@ pub enum Effect {
         /// The degradation to undo.
         change: LinkChange,
     },
-    /// Resets every connection between the two ends of each link.
+    /// Resets every connection that runs over one of these links.
     ResetConnections(Vec<Link>),
     /// Makes a node's host refuse new connections, until each `Refuse` has been undone by an
     /// [`Accept`](Effect::Accept).
@@ -157,18 +158,18 @@ pub enum Effect {
         /// The change to apply.
         change: ClockChange,
     },
-    /// Disrupts the local end of a host's HTTP/2 connections.
+    /// Disrupts a host's HTTP/2 connections, at that host's end.
     Http2 {
         /// The node or client whose connections are affected.
         party: Party,
         /// The change to apply.
         change: Http2Change,
     },
-    /// Arms a failpoint.
+    /// Arms a failpoint, which is a named location in a node's code where a fault can be injected.
     Arm {
         /// The node on which to arm the failpoint.
         node: NodeId,
-        /// The failpoint and its action.
+        /// The failpoint to arm, and the action to take when the node reaches it.
         armed: ArmedFailpoint,
     },
     /// Undoes an [`Arm`](Effect::Arm).

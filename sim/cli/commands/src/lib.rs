@@ -37,12 +37,12 @@ enum Command {
     Replay(commands::replay::Args),
     /// Find the smallest plan that still fails in the same way
     Shrink(commands::shrink::Args),
-    /// Find out which faults and targets a failure depends on, and when the failure became
+    /// Find out which faults and fault targets a failure depends on, and when the failure became
     /// inevitable
     Explain(commands::explain::Args),
-    /// Combine the shards of a sweep into one result
+    /// Combine the results of a sweep that was split with --shard
     Merge(commands::merge::Args),
-    /// Generate scheduled sweep jobs, and track their findings over time
+    /// Generate jobs that run sweeps on a schedule, and track the failures that they find over time
     Night(commands::night::Args),
     /// Find the first commit at which a plan fails
     Bisect(commands::bisect::Args),
@@ -50,7 +50,7 @@ enum Command {
     Tune(commands::tune::Args),
     /// Write a saved run as one file, to replay on another machine
     Export(commands::export::Args),
-    /// Save a failing plan as a regression, which every sweep runs first
+    /// Save a failing plan as a regression test, which every sweep runs first
     Keep(commands::keep::Args),
     /// Run a scenario's workloads against a real cluster, and check the recorded history
     Record(commands::record::Args),
@@ -65,7 +65,7 @@ enum Command {
     /// Write the bundled scenarios: tutorial, smoke, nightly and more
     #[cfg(feature = "etcd")]
     Examples(commands::examples::Args),
-    /// Write a harness for your own service, with an example service and two scenarios
+    /// Create a project for testing your own service, with an example service and two scenarios
     Init(commands::init::Args),
     /// Print the JSON Schema for scenarios, for use in editors
     Schema,

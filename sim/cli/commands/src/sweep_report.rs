@@ -12,7 +12,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The JUnit report of a shard without runs.
+/// The JUnit report that is written when `--shard` selects no runs.
 const EMPTY_JUNIT: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
     <testsuites name=\"squall\" tests=\"0\" failures=\"0\" errors=\"0\"/>\n";
 
@@ -22,10 +22,10 @@ pub(crate) struct Output {
     /// The output format (see `squall list formats`)
     #[arg(long, value_name = "NAME", default_value = "text", value_parser = FormatOf(ReportKind::Sweep))]
     format: &'static Format,
-    /// Short for --format wide: more columns
+    /// Short for --format wide, which prints more columns
     #[arg(long, conflicts_with = "format")]
     wide: bool,
-    /// Short for --format json: one object for the sweep
+    /// Short for --format json, which prints one JSON object for the whole sweep
     #[arg(long, conflicts_with = "format")]
     json: bool,
     /// Also write JUnit XML to this file
@@ -45,8 +45,9 @@ pub(crate) struct Output {
 }
 
 impl Output {
-    /// Calls `command`, after writing a placeholder failure to the `--junit` file. The file
-    /// therefore reports a failure unless the command completes, even if the process is killed.
+    /// Writes a placeholder failure to the `--junit` file, and then calls `command`. If the command
+    /// does not complete, for example because the process is killed, the file still reports a
+    /// failure.
     pub(crate) fn with_junit_guard(
         &self,
         command: impl FnOnce() -> Result<Exit, Error>,

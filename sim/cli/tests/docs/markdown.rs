@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 pub struct Block {
     /// The line of the opening fence, counted from 1.
     pub line: usize,
-    /// The first word of the info string; empty if there is none.
+    /// The block's language: the first word after the opening fence, or empty if there is none.
     pub language: String,
-    /// The value of `title="..."` in the info string.
+    /// The value of `title="..."` after the opening fence.
     pub title: Option<String>,
     /// The script named by a `<!-- run by: SCRIPT -->` line before the block.
     pub run_by: Option<String>,
@@ -116,7 +116,8 @@ impl Page {
         page
     }
 
-    /// Adds the anchor that GitHub gives a heading. Repeated headings are numbered from 1.
+    /// Adds the link anchor that GitHub generates for `heading`. Repeats of a heading get the
+    /// suffixes `-1`, `-2` and so on.
     fn add_heading(&mut self, heading: &str) {
         let allowed = |c: &char| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_');
         let slug = heading
@@ -133,7 +134,7 @@ impl Page {
     }
 }
 
-/// Returns the value of every ` name="value"` in `text`.
+/// Returns the value of every HTML attribute called `name` in `text`.
 fn attribute(text: &str, name: &str) -> Vec<String> {
     text.split(&format!(" {name}=\""))
         .skip(1)
@@ -141,7 +142,7 @@ fn attribute(text: &str, name: &str) -> Vec<String> {
         .collect()
 }
 
-/// Returns the script in a `run by` comment on the last non-blank line of `before`.
+/// Returns `SCRIPT` if the last non-blank line of `before` is `<!-- run by: SCRIPT -->`.
 fn run_by(before: &str) -> Option<String> {
     let line = before.trim_end().lines().next_back()?.trim();
     Some(

@@ -48,7 +48,8 @@ pub fn assert_none(mut problems: Vec<Problem>) {
     );
 }
 
-/// Asserts that there is exactly one problem for each prefix, in order.
+/// Asserts that there are as many problems as prefixes, and that each problem's text starts with
+/// the prefix at the same index.
 #[track_caller]
 pub fn assert_reported(problems: &[Problem], prefixes: &[&str]) {
     let found: Vec<String> = problems.iter().map(Problem::to_string).collect();
@@ -117,7 +118,7 @@ impl Repository {
         }
     }
 
-    /// Returns every file except the frozen fixtures.
+    /// Returns the path of every file except those in `.ci/fixtures/`.
     pub fn files(&self) -> impl Iterator<Item = &str> {
         self.files
             .iter()

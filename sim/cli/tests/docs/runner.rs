@@ -57,7 +57,8 @@ fn run_page(page: &Page, mut shell: Shell, timeout: Duration) -> Vec<Problem> {
     problems
 }
 
-/// Describes how `outcome` differs from what the page shows.
+/// Describes how a command's actual `outcome` differs from the exit code and output that the page
+/// documents.
 fn difference(
     exit_code: i32,
     expected: &[String],
@@ -96,7 +97,8 @@ fn section(name: &str, text: &str) -> String {
     }
 }
 
-/// Runs a sample of the pages, or those that `SQUALL_DOCS` selects.
+/// Runs the commands of the pages that the `SQUALL_DOCS` environment variable selects, or of a
+/// fixed sample of pages if it is not set.
 #[test]
 fn commands_behave_as_documented() {
     run_pages(
@@ -111,7 +113,8 @@ fn full_set_of_commands_behaves_as_documented() {
     run_pages("");
 }
 
-/// Runs the pages whose paths contain one of the comma-separated parts of `filter`.
+/// Runs the commands of each page whose path contains one of the comma-separated substrings in
+/// `filter`.
 fn run_pages(filter: &str) {
     let mut pages = Repository::checkout().manual();
     pages.retain(|page| !steps(page).is_empty());

@@ -1,4 +1,4 @@
-//! Runs the steps of one page in one bash process, in a temporary directory.
+//! Runs the commands of one documentation page in a single bash process, in a temporary directory.
 
 use super::{ports::Ports, steps::Step};
 use crate::support::{binary, expect_exit, squall};

@@ -58,7 +58,8 @@ pub enum Step {
     Run(Invocation),
 }
 
-/// Returns the steps to run for `page`, in order. Malformed blocks are left to [`check_blocks`].
+/// Returns the steps to run for `page`, in order. Malformed blocks are not reported here, but by
+/// [`check_blocks`].
 pub fn steps(page: &Page) -> Vec<Step> {
     let mut steps = Vec::new();
     for block in &page.blocks {

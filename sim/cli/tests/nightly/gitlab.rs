@@ -34,8 +34,8 @@ pub fn jobs(site: &Site) -> Vec<(String, Value)> {
     jobs
 }
 
-/// Returns the `when` value of the job's first rule that matches the pipeline source `source`. A
-/// job without rules runs in every pipeline.
+/// Returns the `when` value of the job's first rule that matches `source`, the event that triggered
+/// the pipeline, or `None` if no rule matches. A job without rules runs in every pipeline.
 fn when(job: &Value, source: &str) -> Option<String> {
     let matches = |rule: &&Value| {
         scalar(&rule["if"])

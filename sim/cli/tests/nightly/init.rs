@@ -1,4 +1,5 @@
-//! The defaults and errors of `night init`, and Squall's own workflow.
+//! Tests of the defaults and errors of `squall night init`. They also check that the nightly
+//! workflow committed in this repository is up to date.
 
 use super::{
     gitlab,

@@ -33,7 +33,7 @@ pub struct Outcome {
     pub history: PathBuf,
 }
 
-/// Files by their relative paths, as in an artifact or a cache.
+/// A map from relative paths to file contents, which represents a CI artifact or cache.
 pub type Files = BTreeMap<PathBuf, Vec<u8>>;
 
 /// A fake `cargo` script, used because real builds would take minutes. It accepts only the three
@@ -53,7 +53,7 @@ mkdir -p "${program%/*}"
 cp "$HOME/built" "$program"
 "#;
 
-/// The search path of a machine without Rust or Squall.
+/// The `PATH` of a machine on which neither Rust nor Squall is installed.
 pub const MINIMAL_PATH: &str = "/usr/bin:/bin";
 
 pub struct Site {
@@ -99,12 +99,13 @@ impl Site {
         site
     }
 
-    /// Returns a path outside the project.
+    /// Returns the path of `name` in the test's temporary directory, outside the project.
     pub fn path(&self, name: &str) -> PathBuf {
         self.root.path().join(name)
     }
 
-    /// Writes an executable outside the project.
+    /// Writes `script` to the executable file `name` in the test's temporary directory, outside the
+    /// project.
     pub fn install(&self, name: &str, script: &str) {
         let path = self.path(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -132,7 +133,7 @@ impl Site {
         command
     }
 
-    /// Returns the search path of a CI runner or an image that has Rust.
+    /// Returns the `PATH` of a CI runner or container image on which Rust is installed.
     pub fn rust_path(&self) -> String {
         format!("{}:{MINIMAL_PATH}", self.path("home/.cargo/bin").display())
     }
@@ -194,7 +195,8 @@ impl Site {
             .unwrap()
     }
 
-    /// Generates a short nightly job with two shards.
+    /// Runs `squall night init` to generate a short nightly job for `scheduler`. The job is split
+    /// into two parallel tasks, except for cron.
     pub fn generate(&self, scheduler: &str) {
         let count = super::SEEDS.to_string();
         let mut args = vec![
@@ -229,14 +231,15 @@ impl Site {
     }
 }
 
-/// Returns a scalar as text.
+/// Converts a YAML scalar to a string, without quotes.
 pub fn scalar(value: &Value) -> String {
     value
         .as_str()
         .map_or_else(|| value.to_string(), str::to_string)
 }
 
-/// Returns the items of a list, of a single scalar, or of a missing value.
+/// Converts `value` to a list: an array gives its items, null gives an empty list, and any other
+/// value gives a list of one item.
 pub fn list(value: &Value) -> Vec<Value> {
     value.as_array().cloned().unwrap_or_else(|| {
         if value.is_null() {
@@ -270,7 +273,7 @@ pub fn collect(dir: &Path, paths: &[String]) -> Files {
         .collect()
 }
 
-/// Writes files below `dir`, without permission to execute them.
+/// Writes `files` below `dir`. The files are not executable.
 pub fn unpack(files: &Files, dir: &Path) {
     for (name, bytes) in files {
         let path = dir.join(name);

@@ -13,7 +13,8 @@ const REPORT_FLAGS: [&str; 4] = ["history", "recheck", "keep", "fail_fast"];
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// A plan, a saved run, an exported zip, or `-` for standard input
+    /// The run to replay: a plan file, a saved run, a zip from `squall export`, or `-` for standard
+    /// input
     plan: PathBuf,
     /// Stop at this time, such as 12.3s, and show each node's state, the active faults, the pending
     /// operations and the messages in flight
@@ -25,8 +26,8 @@ pub(crate) struct Args {
     #[arg(long, value_name = "EVENT", conflicts_with_all = REPORT_FLAGS)]
     #[arg(conflicts_with_all = ["until", "trace", "diff", "format"])]
     step: Option<String>,
-    /// Show the messages and log lines in this interval, such as 2s..2.5s. With --format html, they
-    /// are added to the report
+    /// Show the messages and log lines in this interval, such as 2s..2.5s. With --format html, add
+    /// them to the HTML report
     #[arg(long, value_name = "FROM..TO", value_parser = parse_window)]
     #[arg(conflicts_with_all = REPORT_FLAGS, conflicts_with_all = ["until", "diff", "json"])]
     trace: Option<(SimTime, SimTime)>,
@@ -39,7 +40,8 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE", conflicts_with_all = REPORT_FLAGS)]
     #[arg(conflicts_with_all = ["until", "step", "trace", "diff", "format", "json"])]
     packets: Option<PathBuf>,
-    /// Show the first history entry that differs from another run: a saved run, a history or a plan
+    /// Compare with another run, given as a saved run, a history or a plan, and show the first
+    /// history entry that differs
     #[arg(long, conflicts_with_all = REPORT_FLAGS, conflicts_with_all = ["format", "json"])]
     diff: Option<PathBuf>,
     #[command(flatten)]
@@ -156,8 +158,8 @@ fn print_report(replay: &Replay<'_>, args: &Args, systems: &Systems) -> Result<E
         mismatch = replay.digest_mismatch(run)?;
         Ok(mismatch.as_ref().map(|saved| {
             format!(
-                "DIFFERENT RUN  the run saved in {} had digest {}; the report below describes the \
-                 plan as this build runs it",
+                "DIFFERENT RUN  the run saved in {} had digest {}; this build ran the plan \
+                 differently, and the report below describes the new run",
                 args.plan.display(),
                 saved.digest
             )

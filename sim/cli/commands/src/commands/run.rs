@@ -17,15 +17,15 @@ use squall_run::Run;
 use squall_scenario::Plan;
 use std::{ops::Range, path::PathBuf};
 
-/// The number of runs below which the warning about missing `sometimes` events adds that they may
-/// be missing by chance.
+/// The number of runs needed to conclude that a `sometimes` event (one that the scenario expects in
+/// some run) does not happen. With fewer runs, the warning about missing events includes a caveat.
 const MIN_RUNS_FOR_COVERAGE: u64 = 20;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// A scenario or a plan
+    /// The scenario or plan file to run
     scenario: PathBuf,
-    /// The seed [default: 0]
+    /// The seed from which the run's random choices are derived [default: 0]
     #[arg(long, conflicts_with = "seeds")]
     seed: Option<u64>,
     /// Run the seeds A..B, excluding B, and stop at the first violation
@@ -35,7 +35,7 @@ pub(crate) struct Args {
     #[arg(long, default_value_t = 1, requires = "seeds")]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=256))]
     jobs: u64,
-    /// Enable a planted bug; can be repeated
+    /// Enable this deliberate bug in the system under test; can be repeated
     #[arg(long)]
     bug: Vec<String>,
     #[command(flatten)]
@@ -57,10 +57,11 @@ pub(crate) struct Output {
     /// Write the history as JSON lines to this file
     #[arg(long)]
     history: Option<PathBuf>,
-    /// Directory for the plan, history and reports of a run that is not valid
+    /// Directory in which to save the plan, history and reports of a run whose verdict is not
+    /// `valid`
     #[arg(long, default_value = "reports")]
     pub(crate) reports: PathBuf,
-    /// Save the run even if it is valid
+    /// Save the run even if its verdict is `valid`
     #[arg(long = "save", alias = "keep")]
     keep: bool,
     /// End a run at its first violation. Checkers that need the complete history then report
@@ -83,7 +84,7 @@ impl Output {
         }
     }
 
-    /// Runs the plan, with tracing if the format needs it.
+    /// Runs the plan. Network messages are traced if the output format needs them.
     fn run(&self, plan: &Plan, systems: &Systems) -> Result<CheckedRun, Error> {
         if !self.format().needs_messages {
             let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
@@ -121,13 +122,15 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     run_seeds(&loaded, seeds.clone(), args, systems)
 }
 
-/// The subcommand that calls [`run_and_print`], which determines how the run is judged and saved.
+/// The subcommand on whose behalf [`run_and_print`] runs a plan. The subcommand determines whether
+/// the run passes and how it is saved.
 pub(crate) enum Mode<'a> {
-    /// `squall run`: the run passes if it meets the plan's `expect`. A run that is not valid is
-    /// saved together with `source`, the scenario's text.
+    /// `squall run`: the run passes if its result matches the plan's `expect` field. If the verdict
+    /// is not `valid`, the run is saved together with `source`, the scenario's text.
     Run { source: &'a str },
-    /// `squall replay`: the run passes only if it is valid, regardless of the plan's `expect`. The
-    /// plan is already saved, and `command` is the command line that replays it.
+    /// `squall replay`: the run passes only if its verdict is `valid`, regardless of the plan's
+    /// `expect` field. The plan is already saved, and `command` is the command line that replays
+    /// it.
     Replay { command: String },
 }
 
@@ -242,7 +245,7 @@ fn run_seeds(
     if !missing.is_empty() {
         let caveat = match done {
             MIN_RUNS_FOR_COVERAGE.. => String::new(),
-            _ => format!(" (too few runs to tell: {MIN_RUNS_FOR_COVERAGE} are needed)"),
+            _ => format!(" (this may be chance: try at least {MIN_RUNS_FOR_COVERAGE} runs)"),
         };
         let missing = missing.join(", ");
         eprintln!("`sometimes` events that never happened in {done} runs: {missing}{caveat}");
@@ -252,7 +255,9 @@ fn run_seeds(
     }
     if outcome.exit == Exit::Violation && outcome.finding.is_none() {
         let name = &loaded.scenario.name;
-        eprintln!("{name}: the canary did not fail within {total} seeds");
+        eprintln!(
+            "{name}: a violation is expected, but the canary did not fail within {total} seeds"
+        );
     }
     Ok(outcome.exit)
 }

@@ -9,16 +9,16 @@ use std::{path::PathBuf, time::Duration};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// A saved run or a plan
+    /// The failing run to shrink: a saved run or a plan file
     plan: PathBuf,
-    /// The CPU time to spend; a bare number is seconds
+    /// The CPU time to spend on shrinking; a bare number is seconds
     #[arg(long, value_name = "TIME", default_value = "60s")]
     #[arg(value_parser = squall_input::units::budget)]
     budget: Duration,
     /// Number of parallel runs
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=64))]
     jobs: u64,
-    /// The file for the shrunk plan [default: plan.min.yaml in the saved run]
+    /// The file to write the shrunk plan to [default: plan.min.yaml in the saved run's directory]
     #[arg(long)]
     out: Option<PathBuf>,
 }

@@ -20,7 +20,7 @@ use std::{io::IsTerminal, ops::Range, path::PathBuf, time::Duration};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Scenarios, plans, or directories of them
+    /// The scenario or plan files to run, or directories that contain them
     #[arg(required_unless_present = "resume")]
     paths: Vec<PathBuf>,
     /// Run the seeds A..B, excluding B
@@ -43,11 +43,12 @@ pub(crate) struct Args {
     /// that starts now
     #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
     time_budget: Option<Duration>,
-    /// Stop after this many consecutive runs with no new event, fault or failure
+    /// Stop after this many consecutive runs that show no event, fault or failure that is new to
+    /// the sweep
     #[arg(long, value_name = "RUNS", value_parser = value_parser!(u64).range(1..))]
     until_quiet: Option<u64>,
-    /// Run shard I of N, such as 1/4. `auto` reads it from Slurm, Kubernetes, GitLab, or
-    /// SQUALL_SHARD_INDEX and SQUALL_SHARDS
+    /// Split the seeds into N parts and run only part I, such as 1/4. `auto` reads I and N from
+    /// Slurm, Kubernetes, GitLab, or SQUALL_SHARD_INDEX and SQUALL_SHARDS
     #[arg(long, value_name = "I/N")]
     shard: Option<Shard>,
     /// Run this percentage of the seeds twice to detect nondeterminism [default: 5%]
@@ -59,20 +60,21 @@ pub(crate) struct Args {
     /// Memory limit for one run [default: 2GiB]
     #[arg(long, value_name = "SIZE", value_parser = parse_memory_limit)]
     memory_limit: Option<u64>,
-    /// Directory for records and failed runs
+    /// Directory in which to save the result of each run, and the files of failed runs
     #[arg(long, value_name = "DIR", default_value = "reports")]
     reports: PathBuf,
     /// Resume a sweep, using its original options and its remaining time budget [default: the
     /// latest sweep]
     #[arg(long, value_name = "DIR", num_args = 0..=1, default_missing_value = "")]
     resume: Option<String>,
-    /// Do not run scenarios/regressions
+    /// Skip the regression plans in scenarios/regressions, which otherwise run first
     #[arg(long)]
     no_regressions: bool,
-    /// Enable a planted bug; can be repeated
+    /// Enable this deliberate bug in the system under test; can be repeated
     #[arg(long, value_name = "NAME")]
     bug: Vec<String>,
-    /// Apply each scenario's `sensitivity` section, and require the scenario to fail
+    /// Test that each scenario can detect a bug: apply its `sensitivity` section, and require the
+    /// scenario to fail
     #[arg(long, aliases = ["bites", "expect-detection"], conflicts_with = "resume")]
     sensitivity: bool,
     #[command(flatten)]
@@ -168,7 +170,8 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     })
 }
 
-/// Shows a sweep's events on standard error: a progress bar on a terminal, and lines in a log.
+/// Shows a sweep's progress and notices on standard error. Progress appears as a bar on a terminal,
+/// and as plain lines otherwise.
 struct EventPrinter<'a> {
     output: &'a Output,
     bar: ProgressBar,
@@ -182,7 +185,8 @@ impl<'a> EventPrinter<'a> {
         EventPrinter {
             output,
             shrinking: Progress::new(),
-            bar: ProgressBar::hidden().with_style(style.expect("the template is valid")),
+            bar: ProgressBar::hidden()
+                .with_style(style.expect("the progress bar template must be valid")),
             is_terminal: std::io::stderr().is_terminal(),
         }
     }

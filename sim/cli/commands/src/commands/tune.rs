@@ -42,9 +42,11 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     println!("{}", tuned.binary.display());
     match tuned.cpu_ratio {
         Some(ratio) => {
-            println!("the same runs in {ratio:.2} times the CPU time of the original program")
+            println!("the optimized program needs {ratio:.2} times the CPU time of the original")
         }
-        None => println!("speed not compared: this program has other sources or build settings"),
+        None => println!(
+            "speed not compared: the two programs differ in their sources or build settings"
+        ),
     }
     Ok(Exit::Ok)
 }
