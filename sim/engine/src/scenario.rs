@@ -1,4 +1,4 @@
-//! Finds, loads and plans scenarios.
+//! Finds and loads scenario files, and turns scenarios into plans.
 
 use crate::{Error, Systems, input};
 use squall_report::SelectedScenario;
@@ -20,7 +20,7 @@ pub struct LoadedScenario {
 }
 
 impl LoadedScenario {
-    /// Resolves the scenario's random choices with `seed`.
+    /// Returns the plan for `seed`: the scenario with all of its random choices resolved.
     pub fn plan(&self, seed: u64) -> Plan {
         squall_scenario::plan(&self.scenario, seed)
     }
@@ -74,8 +74,9 @@ pub(crate) fn is_plan(scenario: &Scenario) -> bool {
     Plan::try_from(scenario.clone()).is_ok()
 }
 
-/// Returns the scenario's expectations and coverage targets, which a report compares with the
-/// results. `seeds` is the number of runs planned for the scenario.
+/// Returns the data that a report compares with the scenario's results: the expected violation, if
+/// any, and the events, faults and checkers that the runs should exercise. `seeds` is the number of
+/// runs planned for the scenario.
 pub fn expectations(scenario: &Scenario, path: &Path, seeds: u64) -> SelectedScenario {
     let listed = scenario.faults.iter().map(|entry| {
         let id = entry.id.clone();

@@ -46,7 +46,8 @@ const SEARCH_SEEDS: usize = 16;
 /// fails.
 pub const VALIDATION_SEEDS: u64 = 20;
 
-/// The length of the final part of the shrunk plan whose messages are included in its saved run.
+/// The span of simulated time, at the end of the shrunk plan's run, for which network messages are
+/// traced and saved.
 const TRACE_WINDOW: Duration = Duration::from_secs(10);
 
 /// The maximum length, in characters, of the witness summary in the shrunk plan's header.
@@ -59,8 +60,8 @@ pub struct ShrinkOptions {
     pub budget: Duration,
     /// The number of parallel runs. It does not affect the result unless the budget runs out.
     pub jobs: usize,
-    /// The file for the shrunk plan. By default it is `plan.min.yaml` in the saved run, and a run
-    /// of the shrunk plan is saved too.
+    /// The file to write the shrunk plan to. If `None`, the plan is written to `plan.min.yaml` in
+    /// the original run's directory, and a run of the shrunk plan is also saved.
     pub out: Option<PathBuf>,
 }
 
@@ -118,7 +119,7 @@ impl fmt::Display for ShrinkReport {
         writeln!(f, "{}: {before} -> {after}", self.violation)?;
         let note = match (self.reproductions, self.stopped_early) {
             (None, _) => " (interrupted: this is the smallest plan found so far)",
-            (Some(_), true) => " (the budget is spent)",
+            (Some(_), true) => " (stopped early because the budget is spent)",
             (Some(_), false) => "",
         };
         let rate = describe_rate(self.reproductions);
@@ -157,7 +158,8 @@ pub fn shrink(
     if options.out.is_none() && !path.ends_with("plan.yaml") {
         // In a directory of scenarios, sweeps would run the shrunk plan under the scenario's name.
         return Err(Error::Usage(format!(
-            "{} is not in a saved run: pass --out to name the file for the shrunk plan",
+            "{} is not in the directory of a saved run: pass --out to name the file for the \
+             shrunk plan",
             path.display()
         )));
     }

@@ -17,7 +17,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The number of bytes to keep from the end of a child's standard error.
 pub(crate) const MAX_STDERR_BYTES: usize = 8 << 10;
 
-/// The limits of a child process.
+/// The time and memory limits of a child process.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// The limit on wall-clock time.
@@ -37,7 +37,7 @@ pub enum Termination {
     TimedOut,
     /// The child exceeded its memory limit.
     OutOfMemory,
-    /// The cancellation flag was set.
+    /// The child was killed because the cancellation flag was set.
     Cancelled,
 }
 

@@ -6,22 +6,22 @@ use squall_run::{Pack, service};
 use squall_scenario::Vocabulary;
 use std::{path::Path, sync::Arc};
 
-/// The systems that scenarios can test, one [`Pack`] each.
+/// The registry of systems that scenarios can test. Each system is represented by a [`Pack`].
 #[derive(Clone)]
 pub struct Systems(Vec<Arc<dyn Pack>>);
 
 impl Systems {
-    /// Creates a registry of these packs.
+    /// Creates a registry that contains the given systems.
     pub fn new(packs: Vec<Arc<dyn Pack>>) -> Systems {
         Systems(packs)
     }
 
-    /// Returns all packs, in the order in which they were registered.
+    /// Returns all systems, in the order in which they were registered.
     pub fn all(&self) -> &[Arc<dyn Pack>] {
         &self.0
     }
 
-    /// Returns the pack with this name, or [`Error::UnknownSystem`].
+    /// Returns the system with this name, or fails with [`Error::UnknownSystem`].
     pub fn get(&self, name: &str) -> Result<Arc<dyn Pack>, Error> {
         let pack = self.0.iter().find(|pack| pack.name() == name);
         pack.cloned().ok_or_else(|| Error::UnknownSystem {
@@ -50,9 +50,11 @@ impl Systems {
         all
     }
 
-    /// Reads a history file with the first pack that can decode it, and also returns that pack.
+    /// Reads a history file, trying each registered system's decoder in turn. Returns the history
+    /// and the first system that could decode it.
     ///
-    /// If no pack can decode the file, returns the error of the pack that decoded the most lines.
+    /// If no system can decode the file, returns the error from the one that decoded the most
+    /// lines.
     pub fn read_history(&self, path: &Path) -> Result<(History, Arc<dyn Pack>), Error> {
         let mut furthest: Option<ReadError> = None;
         for pack in &self.0 {

@@ -36,7 +36,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Options for [`tune`].
 #[derive(Clone, Debug)]
 pub struct TuneOptions {
-    /// The number of seeds of each scenario to profile.
+    /// The number of seeds to run for each scenario while collecting the profile.
     pub count: u64,
     /// The cargo command that builds the program; `--config` and `--target-dir` are appended. By
     /// default it is a release build of the project in the current directory.
@@ -71,8 +71,9 @@ pub enum TuneStep {
 pub struct Tuned {
     /// The path of the optimized program.
     pub binary: PathBuf,
-    /// The optimized program's CPU time divided by the running program's. It is `None` if their
-    /// runs differ, because the running program was built from other sources or settings.
+    /// The optimized program's CPU time divided by the running program's. It is `None` if the two
+    /// programs produce different runs, which means that the running program was built from other
+    /// sources or settings.
     pub cpu_ratio: Option<f64>,
 }
 
@@ -254,8 +255,9 @@ impl Tuner<'_> {
         Ok(profile)
     }
 
-    /// Verifies that a sweep with the `optimized` program has `expected_digest`, and returns the
-    /// program's CPU time relative to the running program's (see [`Tuned::cpu_ratio`]).
+    /// Returns the CPU time of the `optimized` program divided by that of the running program, or
+    /// `None` if the two produce different runs. Fails if the digest of a sweep with `optimized` is
+    /// not `expected_digest`.
     fn compare(&self, optimized: &Path, expected_digest: &str) -> Result<Option<f64>, Error> {
         let name = Path::new(project::program_name());
         let current = std::env::current_exe().map_err(Error::io(name))?;

@@ -1,4 +1,4 @@
-//! The errors of replaying.
+//! The errors that can occur when inspecting a replayed run.
 
 use squall_history::{Party, SimTime};
 
@@ -23,9 +23,9 @@ pub enum ReplayError {
         occurred: Vec<String>,
     },
     /// No message arrived at the host in the traced interval.
-    #[error("no message reached {host} from {from} to {to}")]
+    #[error("no message reached {host} between {from} and {to}")]
     NoMessage {
-        /// The client or node.
+        /// The client or node that received no message.
         host: Party,
         /// The start of the interval.
         from: SimTime,

@@ -11,13 +11,14 @@ use std::{sync::mpsc, thread, time::Duration};
 pub struct StopAt {
     /// The checkers to watch. If it is empty, all are watched.
     checkers: Vec<String>,
-    /// The kind of witness that stops the run, or `None` for any kind. A checker may report other
-    /// kinds before this one.
+    /// The kind of violation (the witness's `kind`) that stops the run, or `None` for any kind.
+    /// Violations of other kinds do not stop the run.
     kind: Option<String>,
 }
 
 impl StopAt {
-    /// Stops when `checker` reports a witness of this kind.
+    /// Returns a condition that stops the run when `checker` reports a violation of the given
+    /// `kind`.
     pub fn violation(checker: &str, kind: &str) -> StopAt {
         StopAt {
             checkers: vec![checker.to_string()],
@@ -25,7 +26,8 @@ impl StopAt {
         }
     }
 
-    /// Stops at the first violation that decides whether the plan meets its `expect`.
+    /// Returns a condition that stops the run at the first violation found by any of the plan's
+    /// checkers. If the plan expects a violation, only the checker named in `expect` is watched.
     pub fn first_violation(plan: &Plan) -> StopAt {
         let checkers = match &plan.expect {
             Expect::Violation { checker, .. } => vec![checker.clone()],

@@ -1,4 +1,5 @@
-//! Runs a plan again, in a worker process if its system needs one.
+//! Runs a plan again, using a worker process if the system under test cannot run repeatedly in one
+//! process.
 
 use super::{
     monitor::StopAt,
@@ -9,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use squall_history::History;
 use squall_scenario::Plan;
 
-/// A job that returns a run's digest and encoded history.
+/// A job that runs a plan again and returns the run's digest and encoded history.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct RerunJob {
     fail_fast: bool,
@@ -30,7 +31,8 @@ impl Job for RerunJob {
     }
 }
 
-/// Runs a plan, in a worker process if its system needs one, and returns the history.
+/// Runs a plan and returns its history. Uses a worker process if the system under test cannot run
+/// repeatedly in one process.
 pub fn isolated_history(plan: &Plan, systems: &Systems) -> Result<History, Error> {
     let job = RerunJob {
         fail_fast: false,

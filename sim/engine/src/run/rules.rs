@@ -1,10 +1,11 @@
-//! States the rule behind a violation in plain words.
+//! Provides a plain-English statement of the rule that each kind of violation breaks.
 
 use squall_run::Pack;
 
-/// Returns a sentence that states the rule that a witness of this kind violates. It is the first
-/// available of: the pack's own wording, the wording for a built-in checker, and the checker's
-/// description.
+/// Returns a sentence that states the rule broken by a violation of this `checker` and `kind`.
+///
+/// Prefers the sentence that `pack` provides, then the sentence for a built-in checker, and finally
+/// the checker's description.
 pub(super) fn rule(pack: &dyn Pack, checker: &str, kind: &str) -> Option<String> {
     let description = || {
         squall_judge::all_checkers(pack.checkers())

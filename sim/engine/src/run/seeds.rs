@@ -23,7 +23,8 @@ use std::{
 /// Options for [`run_seeds`].
 #[derive(Clone, Debug)]
 pub struct SeedsOptions {
-    /// The seeds to run. For a canary, only the first `within_seeds` of them are run.
+    /// The seeds to run. If the scenario expects a violation, only the first `expect.within_seeds`
+    /// seeds of this range are run.
     pub seeds: Range<u64>,
     /// The number of parallel runs.
     pub jobs: u64,
@@ -33,10 +34,10 @@ pub struct SeedsOptions {
     pub fail_fast: bool,
     /// If true, each plan runs twice, and a difference is an error.
     pub recheck: bool,
-    /// The path of the scenario's file, used in the commands that reports print.
+    /// The path of the scenario's file. Reports include it in the commands that reproduce a run.
     pub path: PathBuf,
-    /// The planted bugs that were enabled in addition to the scenario's own, used in the commands
-    /// that reports print.
+    /// The planted bugs that the caller enabled in addition to those in the scenario file. Reports
+    /// include them in the commands that reproduce a run.
     pub bugs: Vec<String>,
 }
 
@@ -60,31 +61,31 @@ impl Default for SeedsOptions {
 pub enum SeedsEvent<'a> {
     /// A run has finished.
     Finished(&'a Record),
-    /// The totals have changed.
+    /// A run has ended. The fields hold the current totals.
     Progress {
         /// The number of finished runs.
         done: usize,
         /// The number of seeds to run.
         total: u64,
-        /// The number of finished runs with a [`SeedFinding`].
+        /// The number of finished runs that found a violation or had the verdict `unknown`.
         findings: usize,
     },
     /// The run of this seed returned an error, so no more runs are started.
     Failed {
-        /// The seed.
+        /// The seed whose run returned the error.
         seed: u64,
     },
 }
 
-/// A run that is worth reporting: its verdict was `invalid` or `unknown`, or it detected a canary's
-/// planted bug.
+/// A run that is worth reporting: its verdict was `invalid` or `unknown`, or it found the violation
+/// that its scenario expects.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SeedFinding {
     /// The run's seed.
     pub seed: u64,
     /// The exit code for this run.
     pub exit: Exit,
-    /// The verdict and the violated checkers, such as `invalid (durable)`.
+    /// The verdict, followed by the checkers that found a violation, such as `invalid (durable)`.
     pub verdict: String,
     /// The command that replays the run, or the reason why the run could not be saved.
     pub replay: String,
@@ -98,7 +99,8 @@ pub struct SeedFinding {
 
 /// The result of [`run_seeds`].
 pub struct SeedsOutcome {
-    /// The records of all finished runs. `cut_short` is set if the runs were cancelled.
+    /// The records of all finished runs. The `cut_short` field of this value is set if cancellation
+    /// left some seeds unfinished.
     pub sweep: Sweep,
     /// The violation with the lowest seed or, if there is none, the first run whose verdict was
     /// `unknown`.
@@ -107,12 +109,13 @@ pub struct SeedsOutcome {
     pub done: u64,
     /// The number of seeds that were to be run.
     pub total: u64,
-    /// The exit code. If a canary did not fail with any seed, it is [`Exit::Violation`] although
-    /// `finding` is `None`.
+    /// The exit code. If the scenario expects a violation and no seed produced one, the code is
+    /// [`Exit::Violation`] even though `finding` is `None`.
     pub exit: Exit,
 }
 
-/// A job that runs one seed, and saves the run if it produces a [`SeedFinding`].
+/// A job that runs one seed, and saves the run to disk if it finds a violation or its verdict is
+/// `unknown`.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SeedJob {
     seed: u64,
@@ -220,7 +223,9 @@ pub fn run_seeds(
                 recheck: options.recheck,
             };
             let result = job.run(&loaded.plan(seed), systems);
-            let mut results = results.lock().expect("the event callback does not panic");
+            let mut results = results
+                .lock()
+                .expect("the event callback should not have panicked");
             let is_last = match result {
                 Ok((record, finding)) => {
                     on_event(SeedsEvent::Finished(&record));

@@ -23,13 +23,13 @@ pub struct CheckedRun {
     pub run: Run,
     /// The verdicts, witnesses and statistics.
     pub report: RunReport,
-    /// The system that was tested.
+    /// The system under test, with its workloads and checkers.
     pub pack: Arc<dyn Pack>,
 }
 
 impl CheckedRun {
-    /// Returns true if the run met its plan's `expect`: it is valid or, for a canary, the named
-    /// checker found a violation.
+    /// Returns true if the run had the result that its plan's `expect` requires: either a `valid`
+    /// verdict, or a violation found by the checker that `expect` names.
     pub fn meets_expectation(&self) -> bool {
         self.exit() == Exit::Ok
     }
@@ -69,8 +69,8 @@ pub fn run_once(plan: &Plan, systems: &Systems) -> Result<CheckedRun, Error> {
     run_until(plan, None, systems)
 }
 
-/// Like [`run_once`], but ends the run at the first violation that matches `stop_at`. The history
-/// is a prefix of the full run's history.
+/// Runs a plan until the first violation that matches `stop_at`, or to its end, and checks the
+/// history. The history is a prefix of the full run's history.
 pub fn run_until(
     plan: &Plan,
     stop_at: Option<StopAt>,
@@ -79,7 +79,8 @@ pub fn run_until(
     run_with_overrides(plan, Overrides::default(), stop_at, systems)
 }
 
-/// Like [`run_until`], with overrides applied to the plan.
+/// Runs a plan until `stop_at` is met or the plan ends, and checks the history. `overrides` alters
+/// the run, for example by exempting a host from faults.
 pub(crate) fn run_with_overrides(
     plan: &Plan,
     overrides: Overrides,
@@ -99,7 +100,8 @@ pub(crate) fn run_with_overrides(
         .unwrap_or_else(|_| Err(Error::harness("a checker or a report panicked")))
 }
 
-/// Like [`run_once`], but also traces the messages and log lines between two simulated times.
+/// Runs a plan to its end and checks the history. The report also includes a trace of the messages
+/// and log lines between the simulated times `from` and `to`.
 pub fn run_traced(
     plan: &Plan,
     (from, to): (SimTime, SimTime),
@@ -112,8 +114,8 @@ pub fn run_traced(
     Ok(checked)
 }
 
-/// Returns whether `checker` reports a witness of this kind for the plan, and the CPU-seconds
-/// used. No other checker runs, and the run ends as soon as the violation is found.
+/// Runs the plan, and returns whether `checker` reports a violation of the given `kind`, along with
+/// the CPU-seconds used. No other checker runs, and the run ends as soon as the violation is found.
 pub(crate) fn has_violation(
     plan: &Plan,
     (checker, kind): (&str, &str),

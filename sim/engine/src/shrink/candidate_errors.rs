@@ -30,8 +30,8 @@ impl CandidateErrors {
         None
     }
 
-    /// Fails if any candidate had an error. In that case, first saves the shortest such candidate
-    /// at `path`.
+    /// Returns an error if any candidate plan could not be checked, after saving the shortest such
+    /// plan at `path`.
     pub(super) fn check(&self, path: &Path) -> Result<(), Error> {
         let errors = self.0.lock().expect("this mutex is never poisoned");
         let Some((plan, error)) = errors.iter().min_by_key(|(plan, _)| plan.len()) else {
@@ -39,8 +39,8 @@ impl CandidateErrors {
         };
         fs::write(path, plan).map_err(Error::io(path))?;
         Err(Error::harness(format!(
-            "{error}. {} of the candidates got no verdict, so the result may not be minimal. One \
-             is saved as {}",
+            "{error}. {} of the candidate plans could not be checked, so the shrunk plan may not \
+             be minimal. One of those candidates is saved as {}",
             errors.len(),
             path.display()
         )))

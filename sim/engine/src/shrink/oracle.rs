@@ -19,23 +19,23 @@ use std::{
 /// accept it. A timing-dependent failure may need a different seed after the plan has changed.
 const ATTEMPTS: usize = 3;
 
-/// The number of timing seeds that is used instead of [`ATTEMPTS`] while the shrinker tries
-/// candidates that are cheap to run.
+/// The number of timing seeds with which a candidate is tried while the shrinker is testing plans
+/// that are cheap to run. It replaces [`ATTEMPTS`] during that phase.
 const PERSISTENT_ATTEMPTS: usize = 8;
 
-/// The maximum number of plan variations that are run with all timing seeds in the search for a
-/// plan that fails more reliably.
+/// The maximum number of variations of a plan that are run with every timing seed. The shrinker
+/// compares these variations to find the one that fails most reliably.
 const FINALISTS: usize = 6;
 
 /// A progress event of [`shrink`](fn@crate::shrink::shrink). It displays as one line.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct ShrinkProgress {
-    /// The number of candidate runs so far.
+    /// The number of runs of candidate plans so far.
     pub runs: u64,
-    /// The CPU-seconds that those runs used.
+    /// The CPU-seconds used so far to run candidate plans.
     pub cpu_s: f64,
-    /// The CPU-seconds available for candidate runs.
+    /// The total CPU-seconds that may be used to run candidate plans.
     pub budget_s: f64,
     /// The number of timing seeds with which a candidate must now fail to be accepted.
     pub required_failures: usize,
@@ -78,7 +78,7 @@ impl<'p> Candidate<'p> {
     }
 }
 
-/// The state of the decision about one candidate.
+/// The decision on whether to accept a candidate plan, which may still be pending.
 enum Decision {
     Accepted,
     Rejected,

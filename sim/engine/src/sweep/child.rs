@@ -30,7 +30,7 @@ pub(crate) const SINGLE_RUN_MODE: &str = "single-run";
 #[derive(Serialize, Deserialize)]
 pub(super) struct RunRequest {
     pub(super) scenario: PathBuf,
-    /// The seed, or `None` for a plan.
+    /// The seed to run, or `None` if the file is already a plan and needs no seed.
     pub(super) seed: Option<u64>,
     pub(super) bugs: Vec<String>,
     /// The sweep's directory, in which the run is saved if it fails.

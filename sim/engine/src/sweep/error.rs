@@ -35,7 +35,8 @@ pub enum SweepError {
     /// This directory has no `sweep.json`.
     #[error("{} is not a sweep directory: it has no sweep.json", .0.display())]
     NotASweep(PathBuf),
-    /// The sweep in this directory was started by a different build.
+    /// The sweep in this directory cannot be resumed, because a different build of the program
+    /// started it.
     #[error(
         "{} was started by a different build, so it cannot be resumed: start a new sweep",
         .0.display()

@@ -13,7 +13,8 @@ pub(crate) type OnEvent<'a> = &'a (dyn Fn(SweepEvent<'_>) + Sync);
 /// A progress event or warning from a sweep or a merge.
 #[non_exhaustive]
 pub enum SweepEvent<'a> {
-    /// A sensitivity sweep skipped the scenarios that have no `sensitivity` section.
+    /// Scenarios without a `sensitivity` section were skipped, because the sweep was started with
+    /// `--sensitivity`.
     ScenariosSkipped {
         /// The number of skipped scenarios.
         skipped: usize,
@@ -26,9 +27,9 @@ pub enum SweepEvent<'a> {
     DamagedRecord(&'a Path),
     /// A saved run's `failure.json` could not be parsed, so reports omit it.
     DamagedSummary {
-        /// The file.
+        /// The path of the `failure.json` file.
         path: &'a Path,
-        /// The parser's message.
+        /// The error message from the JSON parser.
         reason: String,
     },
     /// The runs are about to start.
@@ -48,14 +49,14 @@ pub enum SweepEvent<'a> {
         /// The number of failed runs.
         failures: usize,
     },
-    /// No more runs are in progress.
+    /// The sweep has finished executing runs, and will start no more.
     RunsEnded,
     /// Failures are about to be shrunk. The receiver should write its reports for these results
     /// now, in case the process is killed during shrinking.
     BeforeShrinking(&'a Sweep),
     /// The run saved in this directory is about to be shrunk.
     Shrinking(&'a Path),
-    /// The shrinker has made progress.
+    /// Progress in shrinking a failing plan, such as the number of runs and the CPU time so far.
     ShrinkProgress(ShrinkProgress),
     /// A run has been shrunk.
     Shrunk(&'a ShrinkReport),

@@ -25,7 +25,8 @@ use std::{
 /// The prefix of a status line. Its control character sets it apart from a service's output.
 const MARKER: &str = "\n\u{1}squall: ";
 
-/// The status of a forked process that waits for another request.
+/// The status that a forked process reports when it has finished a run and is waiting for another
+/// request.
 const IDLE: &str = "idle";
 
 /// The maximum number of runs that one forked process executes.
@@ -143,8 +144,8 @@ fn write_status(status: &str) -> io::Result<()> {
 pub(super) struct ForkServer {
     process: Child,
     requests: io::PipeWriter,
-    /// The read end of the `requests` pipe. It is held open so that writing to a dead server does
-    /// not kill the sweep with SIGPIPE.
+    /// The read end of the `requests` pipe. It is held open so that the sweep does not receive
+    /// SIGPIPE if it writes a request after the server has died.
     _requests_reader: io::PipeReader,
     stdout: ChildStdout,
     stderr: ChildStderr,

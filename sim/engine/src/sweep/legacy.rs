@@ -1,7 +1,8 @@
-//! Reads the sweep directories of release 1657bdb.
+//! Reads sweep directories in the old format of release 1657bdb.
 //!
-//! Their `sweep.json` lists files but not scenarios, and their records (format 1) do not mark
-//! canaries. Both are inferred from the records, because the scenario files may be gone.
+//! In that format, `sweep.json` lists files but not scenarios, and records do not say whether their
+//! scenario is a canary (one that is expected to fail). The missing information is inferred from
+//! the records, because the scenario files may no longer exist.
 
 use super::schedule::ScenarioEntry;
 use crate::Error;
@@ -12,11 +13,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The last record format without a `canary` field.
+/// The last version of the record format that has no `canary` field.
 const OLD_FORMAT: u32 = 1;
 
-/// The placeholder checker name for a canary that never failed. Old records name the checker only
-/// in a failing run.
+/// The text shown in place of a checker's name when a scenario was expected to fail but never did.
+/// Old records name the expected checker only if the run failed.
 const UNKNOWN_CHECKER: &str = "its checker";
 
 /// The seeds and expectations of one scenario, as inferred from its records.
@@ -156,7 +157,8 @@ fn match_files(
     entries
 }
 
-/// Converts an old record of a canary to the current format. Returns true if the record changed.
+/// Converts an old record to the current format if its scenario is a canary (one that is expected
+/// to fail). Returns true if the record changed.
 pub(crate) fn upgrade(record: &mut Record, scenarios: &[ScenarioEntry]) -> bool {
     if record.format > OLD_FORMAT || record.canary.is_some() {
         return false;

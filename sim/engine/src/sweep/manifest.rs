@@ -25,9 +25,11 @@ const FORMAT: u32 = 1;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Manifest {
     format: u32,
-    /// The build's fingerprint. Records of different builds are never mixed.
+    /// A SHA-256 hash that identifies the build of the program. Records from different builds are
+    /// never mixed.
     pub(crate) source_sha256: String,
-    /// The build's commit, if its fingerprint covers the executable rather than the sources.
+    /// The commit from which the program was built. It is set only if `source_sha256` is a hash of
+    /// the executable rather than of the sources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) commit: Option<String>,
     /// The path and SHA-256 hash of each scenario file.
@@ -48,7 +50,7 @@ pub(crate) struct Manifest {
     /// knows that records were lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) ended_after: Option<usize>,
-    /// The settings. They are absent in sweeps of release 6ceb66f and earlier.
+    /// The sweep's settings, or `None` if the manifest was written by release 6ceb66f or earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) options: Option<Settings>,
     /// The shards that were combined, if this manifest describes the result of a merge.
@@ -111,7 +113,8 @@ impl Manifest {
         serde_json::from_value(value).map_err(invalid)
     }
 
-    /// Like [`Manifest::read`], but fails if the build or a scenario file has changed.
+    /// Reads the manifest of the sweep in `dir`. Fails if the build or a scenario file has changed
+    /// since the sweep was started.
     pub(super) fn read_for_resume(dir: &Path) -> Result<Manifest, Error> {
         let manifest = Manifest::read(dir)?;
         if manifest.source_sha256 != build_info::current().fingerprint {

@@ -17,7 +17,7 @@ pub struct SweepOutcome {
     pub sweep: Sweep,
     /// The report directory, which holds the records and the saved runs.
     pub dir: PathBuf,
-    /// The shard that was requested, if it had no runs because all runs belong to other shards.
+    /// The requested shard, if none of the sweep's runs were assigned to it. Otherwise `None`.
     pub empty_shard: Option<Shard>,
     pub(super) is_cancelled: bool,
     /// The error that stopped the sweep after it had started.
@@ -36,7 +36,7 @@ impl SweepOutcome {
         }
     }
 
-    /// Returns the exit code for the worst verdict.
+    /// Returns the sweep's exit code, which is normally determined by the worst verdict of any run.
     pub fn exit(&self) -> Exit {
         let sweep = &self.sweep;
         let has_coverage_gap = sweep.context.strict && !sweep.has_full_coverage();
@@ -57,10 +57,10 @@ impl SweepOutcome {
         }
     }
 
-    /// Like [`SweepOutcome::exit`], but returns the error that stopped the sweep, if there was one.
+    /// Returns the sweep's exit code, or the error that stopped the sweep if there was one.
     ///
     /// If the exit code would be [`Exit::Harness`] only because runs were aborted, this returns an
-    /// [`Error::Aborted`] for one of those runs, which has a more specific exit code.
+    /// [`Error::Aborted`] for one of those runs. That error has a more specific exit code.
     pub fn into_result(self) -> Result<Exit, Error> {
         let exit = self.exit();
         if let Some(error) = self.error {
@@ -87,8 +87,8 @@ pub(super) fn write_html(sweep: &Sweep, dir: &Path) -> Result<(), Error> {
     fs::write(&path, Format::HTML.sweep(sweep)?).map_err(Error::io(&path))
 }
 
-/// Returns the saved directory of one example failure per fingerprint: the failing run that used
-/// the least CPU time.
+/// Returns the directory of one saved run for each group of failures with the same fingerprint. The
+/// run that used the least CPU time represents its group.
 fn example_dirs(sweep: &Sweep) -> Vec<String> {
     let groups = sweep.groups().into_iter();
     groups
@@ -96,8 +96,8 @@ fn example_dirs(sweep: &Sweep) -> Vec<String> {
         .collect()
 }
 
-/// Loads `failure.json` for the example failure of each fingerprint, and for its shrunk run. Runs
-/// saved by older releases have no such file.
+/// Loads `failure.json` for one example run of each distinct failure, and for the shrunk version of
+/// that run. Runs saved by older releases have no such file.
 pub(crate) fn load_summaries(sweep: &mut Sweep, on_event: OnEvent<'_>) {
     for example in example_dirs(sweep).into_iter().map(SavedRun::new) {
         for saved in [example.shrunk_run(), example] {
@@ -117,8 +117,8 @@ pub(crate) fn load_summaries(sweep: &mut Sweep, on_event: OnEvent<'_>) {
     }
 }
 
-/// Loads the shrunk plan and its `story.txt` for the example failure of each fingerprint, if that
-/// failure has been shrunk.
+/// Loads the shrunk plan and its `story.txt` for one example run of each distinct failure. Examples
+/// that have not been shrunk are skipped.
 pub(crate) fn load_shrunk_plans(sweep: &mut Sweep) {
     let load = |dir: String| {
         let saved = SavedRun::new(&dir);

@@ -215,8 +215,8 @@ fn write_interim_reports(sweep: &Sweep, dir: &Path, on_event: OnEvent<'_>) {
     on_event(SweepEvent::BeforeShrinking(&interim));
 }
 
-/// For each fingerprint, shrinks the failing run that used the least CPU time, provided that it has
-/// a violation and was saved.
+/// Shrinks one run from each group of failures with the same fingerprint: the run that used the
+/// least CPU time. That run is skipped if it has no violation or was not saved.
 fn shrink_examples(sweep: &Sweep, systems: &Systems, cancel: &AtomicBool, on_event: OnEvent<'_>) {
     for group in sweep.groups() {
         if let Some(dir) = group.cheapest.kept.as_deref().map(Path::new)

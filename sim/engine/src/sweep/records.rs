@@ -164,8 +164,8 @@ impl RecordLog {
     }
 }
 
-/// Returns true if the run need not be executed: `sweep` already has its record, or it belongs to a
-/// canary that has already failed as expected.
+/// Returns true if the run can be skipped: either `sweep` already has its record, or its scenario
+/// is expected to fail and has already done so.
 pub(crate) fn is_done(sweep: &Sweep, run: &ScheduledRun<'_>) -> bool {
     sweep.has(run.scenario(), &run.seed_text())
         || (run.entry.expected.canary.is_some() && sweep.is_caught(run.scenario()))

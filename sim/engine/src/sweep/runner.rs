@@ -14,8 +14,8 @@ use std::sync::{
     atomic::{AtomicUsize, Ordering},
 };
 
-/// The description of [`StopReason::TimeBudget`]. It is stored in `sweep.json`, and a resumed sweep
-/// compares against it.
+/// The text that describes [`StopReason::TimeBudget`]. A resumed sweep looks for this text in
+/// `sweep.json` to learn whether the budget ran out.
 pub(super) const BUDGET_SPENT: &str = "the time budget is spent";
 
 /// The reason why a sweep stopped starting runs before the end of its schedule.
@@ -23,7 +23,8 @@ pub(super) const BUDGET_SPENT: &str = "the time budget is spent";
 pub(super) enum StopReason {
     MaxFailures,
     TimeBudget,
-    /// The last `until_quiet` runs showed no new event, fault or failure.
+    /// The last `until_quiet` runs produced no event, fault or failure that had not been seen
+    /// before.
     Quiet,
     Cancelled,
     /// The sweep itself had an error, such as a full disk.
@@ -199,6 +200,8 @@ impl Runner<'_> {
     }
 
     fn lock_log(&self) -> MutexGuard<'_, RecordLog> {
-        self.log.lock().expect("the event callback does not panic")
+        self.log
+            .lock()
+            .expect("the event callback should not have panicked")
     }
 }

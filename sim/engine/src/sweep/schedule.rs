@@ -15,14 +15,15 @@ pub(crate) struct ScenarioEntry {
     /// once, whereas a scenario runs once per seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) plan: Option<String>,
-    /// For a canary, the maximum number of seeds to run. It is independent of the sweep's number of
-    /// seeds.
+    /// The maximum number of seeds to run, if the scenario expects a violation. This limit is
+    /// independent of the sweep's number of seeds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) within_seeds: Option<u64>,
-    /// The scenario's expectations. Their `seeds` field is left at 0, because the number of runs
-    /// depends on the shard.
+    /// The results and coverage that are expected of the scenario. The `seeds` field of this value
+    /// is left at 0, because the number of runs depends on the shard.
     pub(crate) expected: SelectedScenario,
-    /// The value of [`squall_run::Pack::may_share_process`] for the scenario's system.
+    /// True if the scenario's system allows several runs in one process; see
+    /// [`squall_run::Pack::may_share_process`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) may_share_process: bool,
 }
@@ -31,7 +32,7 @@ pub(crate) struct ScenarioEntry {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ScheduledRun<'a> {
     pub(crate) entry: &'a ScenarioEntry,
-    /// The seed, or `None` for a plan.
+    /// The seed to run, or `None` if the file is already a plan and needs no seed.
     pub(super) seed: Option<u64>,
     /// The number that assigns this run to a shard: the shard's zero-based index is this number
     /// modulo the shard count.
@@ -39,7 +40,8 @@ pub(crate) struct ScheduledRun<'a> {
 }
 
 impl<'a> ScheduledRun<'a> {
-    /// Returns true for a seed of an ordinary scenario, and false for a plan or a canary.
+    /// Returns true if the run is one seed of a scenario that is expected to pass. Returns false if
+    /// the file is a plan or expects a violation.
     pub(super) fn is_ordinary(&self) -> bool {
         self.seed.is_some() && self.entry.within_seeds.is_none()
     }
@@ -62,8 +64,8 @@ impl<'a> ScheduledRun<'a> {
     }
 }
 
-/// Returns the runs of a shard, or of the whole sweep, in order: plans, then canaries, then all
-/// other scenarios seed by seed.
+/// Returns the runs of a shard, or of the whole sweep, in order: plans, then canaries (scenarios
+/// that are expected to fail), then all other scenarios seed by seed.
 ///
 /// Canaries come early so that they have a result even if the sweep runs out of time.
 pub(super) fn schedule(
@@ -108,7 +110,8 @@ pub(super) fn schedule(
         .filter(move |run| run.is_in(shard))
 }
 
-/// Returns the expectations of each scenario that has a run in `runs`, with its number of runs.
+/// Returns an entry for each scenario that appears in `runs`. The entry holds the scenario's
+/// expected results and its number of runs.
 pub(crate) fn expectations<'a>(
     runs: impl Iterator<Item = ScheduledRun<'a>>,
 ) -> Vec<SelectedScenario> {

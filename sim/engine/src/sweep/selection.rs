@@ -29,7 +29,7 @@ pub const DEFAULT_SEED_COUNT: u64 = 20;
 /// The scenarios and seeds of a new sweep.
 #[derive(Clone, Debug)]
 pub struct Selection {
-    /// Scenarios, plans, or directories of them.
+    /// The scenario files, plan files and directories to sweep.
     pub paths: Vec<PathBuf>,
     /// The seeds for each scenario.
     pub seeds: Range<u64>,
@@ -39,8 +39,9 @@ pub struct Selection {
     pub bugs: Vec<String>,
     /// If true, the plans in `scenarios/regressions` run first. This is the default.
     pub regressions: bool,
-    /// If true, each scenario's `sensitivity` section is applied, and the scenario must fail.
-    /// Regressions and scenarios without that section are skipped.
+    /// If true, the sweep checks that each scenario can detect a failure: it applies the change in
+    /// the scenario's `sensitivity` section, such as a planted bug, and requires a violation.
+    /// Regression plans and scenarios without that section are skipped.
     pub sensitivity: bool,
 }
 
@@ -58,8 +59,8 @@ impl Default for Selection {
 }
 
 impl Selection {
-    /// Returns the files to sweep. Input from streams, and scenarios that are changed for a
-    /// sensitivity sweep, are written to files below `reports`.
+    /// Returns the files to sweep. Two kinds of input are first written to files below `reports`:
+    /// streams such as standard input, and scenarios modified by their `sensitivity` section.
     pub(super) fn files(
         &self,
         reports: &Path,
@@ -159,9 +160,9 @@ pub(super) fn load_entries<'a>(
     Ok(loaded.iter().map(entry).collect())
 }
 
-/// Returns true if two files may have the same scenario name, so that their records are reported as
-/// runs of one scenario. Both must be plans that expect a valid run, with different seeds and the
-/// same `sometimes` events.
+/// Returns true if `a` and `b` are allowed to have the same scenario name, in which case they are
+/// reported as runs of one scenario. Both must be plans that expect a valid run, with different
+/// seeds and the same `sometimes` events.
 fn may_share_name(a: &Scenario, b: &Scenario) -> bool {
     [a, b]
         .iter()

@@ -17,8 +17,8 @@ pub struct SweepOptions {
     /// The time budget: no new run starts after this much time. In a resumed sweep, it is counted
     /// from the moment of resuming.
     pub time_budget: Option<Duration>,
-    /// The number of consecutive runs without a new event, fault or failure after which the sweep
-    /// stops.
+    /// Stops the sweep after this many consecutive runs produce no event, fault or failure that has
+    /// not been seen before.
     pub until_quiet: Option<u64>,
     /// The number of failures after which the sweep stops. The default is 20.
     pub max_fail: Option<u64>,
@@ -28,10 +28,11 @@ pub struct SweepOptions {
     pub timeout: Option<Duration>,
     /// The memory limit for one run, in bytes. The default is 2 GiB.
     pub memory_limit: Option<u64>,
-    /// If true, one failure per fingerprint is shrunk after the runs: the one that used the least
-    /// CPU time.
+    /// If true, the sweep ends by shrinking one run from each group of failures with the same
+    /// fingerprint. It picks the run that used the least CPU time.
     pub shrink: bool,
-    /// If true, a coverage gap makes the sweep inconclusive.
+    /// If true, a gap in coverage, such as a fault that never fired or a `sometimes` event that
+    /// never occurred, makes the sweep's result inconclusive.
     pub strict: bool,
 }
 
@@ -86,7 +87,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Returns these settings, overridden by the options that are set.
+    /// Returns these settings, with each value replaced by the one in `options` if that one is set.
     pub(super) fn with(self, options: &SweepOptions) -> Settings {
         Settings {
             time_budget_ms: options.time_budget.map(millis).or(self.time_budget_ms),
@@ -101,7 +102,7 @@ impl Settings {
         }
     }
 
-    /// Returns the limits for one run.
+    /// Returns the time and memory limits for one run.
     pub(super) fn limits(&self) -> Limits {
         Limits {
             timeout: Duration::from_millis(self.timeout_ms),

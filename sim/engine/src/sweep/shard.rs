@@ -5,7 +5,8 @@ use std::{fmt, str::FromStr};
 
 /// One of several equal parts of a sweep.
 ///
-/// It displays as `1/4`. It parses from `1/4`, `slice:1/4`, or `auto` for [`Shard::from_env`].
+/// A shard is displayed as `1/4`, and can be parsed from `1/4` or `slice:1/4`. Parsing `auto`
+/// detects the shard with [`Shard::from_env`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Shard(u64, u64);
 
@@ -13,13 +14,13 @@ pub struct Shard(u64, u64);
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ShardError {
-    /// This text is not a shard.
-    #[error("`{0}` is not a shard such as 1/4, or `auto`")]
+    /// The given text is neither a valid shard, such as `1/4`, nor `auto`.
+    #[error("`{0}` is not a shard such as 1/4; pass INDEX/COUNT, or `auto` to detect the shard")]
     Syntax(String),
-    /// The environment has no variable of a known scheduler.
+    /// No environment variable of a supported job scheduler, such as Slurm, is set.
     #[error("cannot detect the shard: none of {} is set", SCHEDULERS.map(|s| s.index).join(", "))]
     NoScheduler,
-    /// Only some of a scheduler's variables are set.
+    /// Only some of the job scheduler's environment variables are set.
     #[error("{set} is set, but {missing} is not: set it to the number of tasks")]
     MissingVariable {
         /// The variable that is set.
@@ -35,22 +36,23 @@ pub enum ShardError {
         /// The variable's value.
         value: String,
     },
-    /// A Slurm array is not an evenly spaced range.
+    /// The task indexes of a Slurm job array do not form an evenly spaced range.
     #[error(
-        "task {task} is not in a range from {first} with step {step}: give the array as a range, \
-         such as --array=1-8"
+        "Slurm task {task} is not in the range that starts at {first} with step {step}: specify \
+         the job array as a range, such as --array=1-8"
     )]
     NotARange {
         /// This task's index.
         task: u64,
         /// The index of the first task.
         first: u64,
-        /// The distance between indexes.
+        /// The difference between consecutive task indexes.
         step: u64,
     },
     /// The task's index is out of range for the number of tasks.
     #[error(
-        "{scheduler} reports task {task} of {count}, which is out of range (the first is {first})"
+        "{scheduler} reports task {task} of {count}, which is out of range (tasks are numbered \
+         from {first})"
     )]
     OutOfRange {
         /// The scheduler's name.

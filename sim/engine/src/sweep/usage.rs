@@ -1,4 +1,4 @@
-//! Tracks how much of a sweep's budgets its recorded runs have used.
+//! Tracks how close a sweep is to its `time_budget` and `until_quiet` limits.
 
 use squall_report::Record;
 use std::collections::BTreeSet;
