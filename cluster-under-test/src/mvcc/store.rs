@@ -199,8 +199,7 @@ impl Store {
         self.running_hash
     }
 
-    /// Mixes `bytes` into the running hash of applied commands, which replicas use to detect
-    /// divergence.
+    /// Mixes `bytes` into the store's running hash of all applied commands and their effects.
     pub fn fold(&mut self, bytes: &[u8]) {
         self.running_hash = crc32c::crc32c_append(self.running_hash, bytes);
     }
