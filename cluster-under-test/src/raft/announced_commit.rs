@@ -11,12 +11,13 @@ use std::sync::{
 
 /// The highest commit index that this node has sent as leader. Clones share the value.
 ///
-/// Followers may apply those entries, and expose them to clients, before the leader does.
+/// Followers may apply the entries up to this index, and expose them to clients, before the leader
+/// does.
 #[derive(Clone, Default)]
 pub(crate) struct AnnouncedCommit(Arc<AtomicU64>);
 
 impl AnnouncedCommit {
-    /// Converts an append request for sending, and records its commit index.
+    /// Converts an append request to protobuf, and records the request's commit index as sent.
     pub(super) fn encode_append<E: Env>(
         &self,
         request: &AppendEntriesRequest<Types<E>>,

@@ -65,8 +65,8 @@ impl<E: Env> BeatClient<E> {
         }
     }
 
-    /// Sends a heartbeat of this group and waits for the response. The caller must apply a
-    /// deadline.
+    /// Sends a heartbeat for the Raft group `group` and waits for the response. The caller must
+    /// apply a deadline.
     pub(super) async fn beat(
         &self,
         group: u64,
@@ -200,8 +200,8 @@ pub(super) fn serve_beats<S: raft_server::Raft + PeerStatus>(
     )
 }
 
-/// Batches the items of `from` into messages. After receiving the first item of a batch, yields to
-/// other tasks `yields` times so that more items can arrive.
+/// Batches the items of the stream `from` into messages. After receiving the first item of a batch,
+/// yields to other tasks so that more items can arrive. `yields` is the number of times to yield.
 fn batched<S, M>(
     from: S,
     yields: usize,

@@ -1,13 +1,14 @@
-//! One group's heartbeats to one peer, for any round-trip time.
+//! Sends one Raft group's heartbeats to one peer, and tolerates responses that take longer than the
+//! heartbeat interval.
 //!
 //! openraft gives up on a heartbeat after one heartbeat interval. On a slower link it would never
 //! see a response, its quorum lease would lapse, and an idle leader would reject every write. So a
 //! heartbeat stays in flight after openraft has given up on it, and its response is returned for a
 //! later heartbeat.
 //!
-//! openraft then overestimates how recent the contact was, by up to one round trip. That only
-//! delays the leader's noticing that it has lost its quorum. Reads do not rely on the lease: they
-//! confirm leadership themselves (`service/read_index.rs`).
+//! openraft then overestimates how recent the contact was, by up to one round trip. As a result,
+//! the leader may take longer to notice that it has lost its quorum. Reads do not rely on the
+//! lease: they confirm leadership themselves (`service/read_index.rs`).
 
 use super::beats::BeatClient;
 use crate::{
@@ -28,7 +29,8 @@ use tonic::Status;
 /// A heartbeat that has no response yet.
 struct InFlight {
     sent: LocalInstant,
-    /// The last log entry that the peer was believed to have.
+    /// The id of the last log entry that the leader believed the peer to have when it sent this
+    /// heartbeat.
     prev_log_id: Option<pb::LogId>,
     response: BoxFuture<'static, Result<pb::AppendReply, Status>>,
 }
@@ -126,9 +128,9 @@ mod tests {
     use super::*;
     use std::{future, task::Waker};
 
-    /// Runs `poll_responses` on test heartbeats, each given as (index of the previous log entry,
-    /// response if one has arrived). Returns the newest usable response, and the number of
-    /// heartbeats still in flight.
+    /// Runs `poll_responses` on test heartbeats. Each heartbeat is a pair: the index of the
+    /// previous log entry, and the response if one has arrived. Returns the newest usable response,
+    /// and the number of heartbeats still in flight.
     fn poll(heartbeats: &[(u64, Option<Outcome>)]) -> (Option<Outcome>, usize) {
         let log_id = |index| {
             Some(pb::LogId {

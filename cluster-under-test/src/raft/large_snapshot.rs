@@ -15,7 +15,7 @@ pub(super) const HEADER_LEN: usize = 12;
 /// The approximate size of each write to a snapshot file.
 pub(super) const PART_BYTES: usize = 4 << 20;
 
-/// The tag of `Snapshot.versions`: field 6, length-delimited.
+/// The protobuf tag of the field `Snapshot.versions`: field number 6, length-delimited.
 const VERSIONS_TAG: u8 = 6 << 3 | 2;
 
 /// A snapshot and its layout in the file.
@@ -26,8 +26,9 @@ pub(super) struct LargeSnapshot {
     /// The file offset at which each encoded key version ends.
     ends: Vec<u64>,
     checksum: u32,
-    /// The mapped file of the previous snapshot, which holds many of the values. Its pages are
-    /// released regularly, so that reading all values does not make them all resident.
+    /// The memory-mapped file of the previous snapshot, which holds many of the store's values. Its
+    /// pages are released regularly, so that reading every value does not load the whole file into
+    /// memory.
     previous_file: Option<Mapped>,
 }
 
@@ -97,7 +98,8 @@ impl LargeSnapshot {
         })
     }
 
-    /// Returns each value with its version and its byte range in the file.
+    /// Returns each stored value, together with its key version record and its byte range in the
+    /// snapshot file.
     pub(super) fn values(
         &self,
     ) -> impl Iterator<Item = (&internal::Version, &Bytes, Range<usize>)> {

@@ -50,8 +50,8 @@ impl<E: Env> Clone for LogReader<E> {
 }
 
 impl<E: Env> LogReader<E> {
-    /// Returns the highest term in which this node has voted. It is updated before the vote is
-    /// sent.
+    /// Returns the highest term in which this node has voted. The value is updated before the vote
+    /// is sent to another node.
     pub(crate) fn vote_term(&self) -> u64 {
         locked(&self.cache)
             .vote

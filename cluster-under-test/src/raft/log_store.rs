@@ -32,13 +32,15 @@ use std::{
 /// The allocator that tracks the disk space available to a log.
 pub(crate) type LogSpace<E> = SegmentAllocator<<<E as Env>::Disk as Disk>::File>;
 
-/// The only writer of a group's log. Votes and entries share one sequence of records.
+/// The only writer of a Raft group's log. It stores both votes and log entries in the same
+/// write-ahead log.
 pub(crate) struct LogStore<E: Env> {
     id: u64,
     wal: Wal<E>,
     cache: Arc<Mutex<Cache<E>>>,
     committed: Option<LogId<E>>,
-    /// The extra file that the planted bug `committed-id-first` writes.
+    /// The file in which the planted bug `committed-id-first` saves the id of the last committed
+    /// entry. `None` unless that bug is enabled.
     commit_file: Option<CommitFile<E>>,
     /// A truncation that has been applied in memory but not yet on disk, given as the index of the
     /// last entry to keep. It is written to disk with the next append or purge.
@@ -70,7 +72,8 @@ fn report_memberships<'e, E: Env>(
 }
 
 impl<E: Env> LogStore<E> {
-    /// Opens the log of node `id`. `snapshot` is the last log id of its durable snapshot.
+    /// Opens the log of node `id`. `snapshot` is the id of the last entry that the node's durable
+    /// snapshot covers.
     pub(crate) async fn open(
         id: u64,
         disk: E::Disk,
@@ -170,7 +173,8 @@ impl<E: Env> LogStore<E> {
         })
     }
 
-    /// Sets the state machine whose snapshots [`Self::wait_for_covering_snapshot`] waits for.
+    /// Sets the state machine. [`Self::wait_for_covering_snapshot`] uses it to find the latest
+    /// durable snapshot.
     pub(crate) fn set_state_machine(&mut self, machine: StateMachine<E>) {
         self.machine = Some(machine);
     }

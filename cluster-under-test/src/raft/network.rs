@@ -65,7 +65,8 @@ pub(crate) struct Connections<E: Env> {
     /// The stream that carries the heartbeats of all groups to each peer.
     beats: Mutex<BTreeMap<SocketAddr, Arc<BeatClient<E>>>>,
     groups: u64,
-    /// The timeout for one round trip.
+    /// The timeout for one network round trip to a peer. It limits connecting, waiting for a ping's
+    /// response and opening the heartbeat stream.
     round_trip: Duration,
 }
 
@@ -140,14 +141,14 @@ impl<E: Env> Connections<E> {
     }
 }
 
-/// The factory for one group's peer clients.
+/// The factory that creates a client for each peer of one Raft group.
 pub(crate) struct NetworkFactory<E: Env> {
     pub(crate) connections: Arc<Connections<E>>,
     pub(crate) group: u64,
     /// The time to wait for an append's response before abandoning the stream.
     pub(crate) append_timeout: Duration,
-    /// The maximum time for which a commit index update may be delayed, if the peer has not
-    /// requested immediate updates.
+    /// The maximum time for which the leader may delay sending a new commit index to a peer that
+    /// has not asked for immediate updates.
     pub(crate) commit_delay: Duration,
     pub(crate) announced_commit: AnnouncedCommit,
 }

@@ -42,11 +42,12 @@ pub(super) struct Pipeline<E: Env, S> {
     /// A deferred request that only updates the commit index, and the time at which to send it. It
     /// is dropped if a request with entries is sent before then.
     pub(super) deferred: Option<(AppendEntriesRequest<Types<E>>, LocalInstant)>,
-    /// True if the peer's last response requested immediate commit index updates.
+    /// True if the peer's last response asked the leader to send each new commit index without
+    /// delay.
     pub(super) peer_awaits_commit: bool,
     /// True if the last request contained a membership entry.
     pub(super) sent_membership: bool,
-    /// The maximum time for which a request is deferred.
+    /// The maximum time for which a request that only updates the commit index is delayed.
     pub(super) commit_delay: Duration,
     pub(super) announced_commit: AnnouncedCommit,
     pub(super) timer: Option<(LocalInstant, E::Sleep)>,
@@ -56,7 +57,8 @@ pub(super) struct Pipeline<E: Env, S> {
 enum Step<E: Env> {
     Request(Option<AppendEntriesRequest<Types<E>>>),
     Reply(Result<Option<pb::AppendReply>, Status>),
-    /// The deferred request must be sent now.
+    /// The delay of a request that only updates the commit index has elapsed, so the request must
+    /// be sent now.
     DeferredDue,
     TimedOut,
 }
@@ -65,8 +67,8 @@ impl<E: Env, S> Pipeline<E, S>
 where
     S: Stream<Item = AppendEntriesRequest<Types<E>>> + Unpin,
 {
-    /// Sends requests until the next response arrives, and returns it. Returns `None` at the end of
-    /// the stream.
+    /// Sends append requests until the peer's next response arrives, and returns that response.
+    /// Returns `None` at the end of the stream.
     pub(super) async fn next(
         &mut self,
     ) -> Option<Result<StreamAppendResult<Types<E>>, RPCError<Types<E>>>> {
@@ -194,7 +196,8 @@ where
         Ok(())
     }
 
-    /// Waits for a response, a new request if the pipeline is not full, or a deadline.
+    /// Waits for the next event: the peer responds, a deadline passes, or openraft provides a new
+    /// request. New requests are accepted only while the pipeline is not full.
     async fn step(&mut self) -> Step<E> {
         let stream = self
             .stream

@@ -11,8 +11,8 @@ use prost::Message as _;
 use squall_env::{Disk, Env, File as _, OpenMode};
 use std::io;
 
-/// Implements `candidate-lies`: makes a vote request claim a log that is more up to date than any
-/// voter's.
+/// Implements the planted bug `candidate-lies`: makes a vote request claim a log that is more up to
+/// date than any voter's.
 pub(super) fn overstate_log<E: Env>(request: &mut VoteRequest<Types<E>>) {
     if let Some(last) = &mut request.last_log_id {
         last.leader_id.term = request.vote.leader_id.term;
@@ -26,8 +26,8 @@ const COMMIT_FILE: &str = "member/committed";
 /// The padded length of an encoded log id in the commit file, in bytes.
 const BODY_LEN: usize = 28;
 
-/// The file in which `committed-id-first` saves the id of the last committed entry. It is separate
-/// from the log, so it can become durable before the entries do.
+/// The file in which the planted bug `committed-id-first` saves the id of the last committed entry.
+/// The file is separate from the log, so the id can become durable before the entry does.
 pub(super) struct CommitFile<E: Env> {
     file: <E::Disk as Disk>::File,
 }
@@ -50,7 +50,8 @@ impl<E: Env> CommitFile<E> {
         ))
     }
 
-    /// Writes and syncs `id`, whether or not the log is durable up to it.
+    /// Writes `id` to the file and syncs the file, even if the log entry with that id is not
+    /// durable yet.
     pub(super) async fn save(&self, id: &LogId<E>) -> io::Result<()> {
         let mut body = log_id_to_pb::<E>(id).encode_length_delimited_to_vec();
         body.resize(BODY_LEN, 0);

@@ -1,7 +1,8 @@
-//! Notifies tasks when more entries have been applied.
+//! Notifies tasks when more log entries have been applied.
 //!
-//! While a node has *urgent* subscribers, its leader sends commit index updates immediately.
-//! Otherwise they wait for the next entries.
+//! A subscriber can be *urgent*. While a node has urgent subscribers, the leader sends it each new
+//! commit index immediately. Otherwise the leader may delay the commit index, to send it together
+//! with the next entries.
 
 use super::watch::{OrderedReceiver, OrderedSender, OrderedWatch};
 use openraft_rt::{
@@ -10,7 +11,7 @@ use openraft_rt::{
 };
 use std::sync::Arc;
 
-/// The sending side of progress notifications.
+/// The sender that notifies subscribers when more log entries have been applied.
 pub(super) struct ProgressNotifier {
     sender: OrderedSender<()>,
     receiver: OrderedReceiver<()>,
@@ -36,7 +37,8 @@ impl ProgressNotifier {
         let _ = self.sender.send(());
     }
 
-    /// Returns a subscription for which the leader sends commit index updates immediately.
+    /// Subscribes to notifications of applied entries. While the subscription exists, the leader
+    /// sends this node each new commit index immediately.
     pub(super) fn urgent(&self) -> Progress {
         Progress {
             receiver: self.receiver.clone(),
@@ -44,7 +46,8 @@ impl ProgressNotifier {
         }
     }
 
-    /// Returns a subscription that tolerates delayed commit index updates.
+    /// Subscribes to notifications of applied entries, without asking the leader to send each new
+    /// commit index immediately. Notifications may therefore arrive later.
     pub(super) fn lazy(&self) -> Progress {
         Progress {
             receiver: self.receiver.clone(),

@@ -1,4 +1,4 @@
-//! Reports from the state machine to its observer.
+//! Functions that report the state machine's membership and shard state to an [`Observer`].
 
 use super::types::Types;
 use crate::{mvcc::Store, observe::Observer, slot::Slot};
@@ -18,7 +18,8 @@ pub(super) fn report_members<E: Env>(
     observer.members(id.index, &voters, &learners);
 }
 
-/// Reports a slot's epoch, whether this store serves it, and a hash of its data.
+/// Reports the state of a hash slot to the observer: its epoch (which increases each time the slot
+/// moves), whether this store serves the slot, and a hash of the slot's data.
 pub(super) fn report_slot(observer: &dyn Observer, store: &Store, slot: Slot) {
     let (epoch, here) = store.slot_state(slot);
     observer.slot(slot.0, epoch, here, store.hash_slot(slot));

@@ -92,7 +92,8 @@ thread_local! {
     static NOW_OVERRIDE: Cell<Option<LocalInstant>> = const { Cell::new(None) };
 }
 
-/// Runs `act` while openraft's clock reads `instant`. `None` leaves the clock unchanged.
+/// Runs `act`, during which openraft sees `instant` as the current time. If `instant` is `None`,
+/// openraft sees the node's normal clock.
 pub(super) fn with_now<R>(instant: Option<LocalInstant>, act: impl FnOnce() -> R) -> R {
     /// A guard that restores the previous override, even on a panic.
     struct Restore(Option<LocalInstant>);

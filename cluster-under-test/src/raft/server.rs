@@ -371,7 +371,7 @@ mod planted {
         membership.nodes().next().is_some() && membership.get_node(&candidate).is_none()
     }
 
-    /// Implements `removed-campaigns`: grants a pre-vote without any checks.
+    /// Implements the planted bug `removed-campaigns`: grants a pre-vote without any checks.
     pub(super) fn grant_pre_vote<E: Env>(request: &VoteRequest<Types<E>>) -> pb::VoteReply {
         vote_reply_to_pb::<E>(&VoteResponse {
             vote: request.vote,
@@ -380,8 +380,9 @@ mod planted {
         })
     }
 
-    /// Implements `removed-campaigns`: adopts a candidate's higher term even though a leader is active,
-    /// as Raft does without section 4.2.3 of the thesis. The candidate gets an error instead of a vote.
+    /// Implements the planted bug `removed-campaigns`: adopts a candidate's higher term even though
+    /// a leader is active. This omits the safeguard in section 4.2.3 of Ongaro's Raft thesis. The
+    /// candidate gets an error instead of a vote.
     pub(super) async fn adopt_term<E: Env>(
         raft: &Raft<E>,
         request: VoteRequest<Types<E>>,
@@ -396,7 +397,8 @@ mod planted {
         raft_error("a vote for whoever is no member")
     }
 
-    /// Implements `stale-snapshot-installs`: installs a snapshot without letting Raft check its age.
+    /// Implements the planted bug `stale-snapshot-installs`: installs a snapshot without letting
+    /// Raft check whether the snapshot is outdated.
     pub(super) async fn install_unchecked<E: Env>(
         machine: &StateMachine<E>,
         meta: &SnapshotMeta<E>,

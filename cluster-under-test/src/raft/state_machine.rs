@@ -141,7 +141,8 @@ impl<E: Env> StateMachine<E> {
         self.shared.progress.urgent()
     }
 
-    /// Like [`Self::progress`], but lets the leader delay commit index updates.
+    /// Returns a subscription that is notified when more entries have been applied. Unlike
+    /// [`Self::progress`], it lets the leader delay sending this node a new commit index.
     pub(crate) fn lazy_progress(&self) -> Progress {
         self.shared.progress.lazy()
     }
@@ -151,7 +152,8 @@ impl<E: Env> StateMachine<E> {
         self.shared.members.lazy()
     }
 
-    /// Returns whether any subscription from [`Self::progress`] exists.
+    /// Returns whether any task needs immediate commit index updates, that is, holds a subscription
+    /// from [`Self::progress`].
     pub(crate) fn is_awaited(&self) -> bool {
         self.shared.progress.is_awaited()
     }
@@ -275,7 +277,8 @@ impl<E: Env> StateMachine<E> {
 pub struct SnapshotBuilder<E: Env> {
     machine: StateMachine<E>,
     meta: SnapshotMeta<E>,
-    /// The store in snapshot form. Cloning the store itself would allocate once for each key.
+    /// The store's contents as a protobuf snapshot message. The store itself is not cloned, because
+    /// that would allocate once for each key.
     snapshot: internal::Snapshot,
 }
 
@@ -507,8 +510,8 @@ mod planted {
     use squall_env::{Disk, Env, File as _, OpenMode};
     use std::io;
 
-    /// Implements `applied-ahead-of-data`: writes a snapshot's data, and only then reads the applied
-    /// index, which may have advanced meanwhile.
+    /// Implements the planted bug `applied-ahead-of-data`: writes a snapshot's data, and only then
+    /// reads the applied index, which may have advanced meanwhile.
     pub(super) async fn read_meta_after_writing_data<E: Env>(
         machine: &StateMachine<E>,
         disk: &E::Disk,
@@ -522,7 +525,8 @@ mod planted {
         Ok(machine.state().meta())
     }
 
-    /// Implements `snapshot-without-sessions`: drops the cached responses of all sessions.
+    /// Implements the planted bug `snapshot-without-sessions`: removes the cached responses of all
+    /// client sessions from a snapshot.
     pub(super) fn drop_cached_responses(snapshot: &mut internal::Snapshot) {
         for session in &mut snapshot.sessions {
             session.answers.clear();
@@ -537,8 +541,8 @@ mod planted {
         state.recent.is_empty() && machine.durable_snapshot() == state.last_applied
     }
 
-    /// Implements `diverged-but-ready`: applies a command one extra time, before the caller applies it
-    /// normally.
+    /// Implements the planted bug `diverged-but-ready`: applies a command one extra time, before
+    /// the caller applies it normally.
     pub(super) fn apply_extra_time<E: Env>(
         state: &mut AppliedState<E>,
         command: &internal::Command,

@@ -45,8 +45,8 @@ impl State {
 struct Shared<T> {
     value: RwLock<T>,
     state: Mutex<State>,
-    /// The number of times that the registered wakers have been removed in order to wake them.
-    /// Written only while `state` is locked.
+    /// The number of times that the channel has woken its receivers. Each wake-up unregisters their
+    /// wakers. The count is written only while `state` is locked.
     wake_count: AtomicU64,
 }
 
@@ -130,8 +130,8 @@ pub struct OrderedReceiver<T> {
 
 impl<T> OrderedReceiver<T> {
     /// Returns whether this task's waker is still registered, which implies that the channel has
-    /// not changed. This is the common case, because a task that waits for several things is often
-    /// woken by one of the others.
+    /// not changed. This is the common case, because a task that waits for several futures is often
+    /// woken by a different one.
     fn is_registered(&self, cx: &Context<'_>) -> bool {
         self.registered_at == Some(self.shared.wake_count.load(Ordering::Acquire))
             && self.waker.will_wake(cx.waker())

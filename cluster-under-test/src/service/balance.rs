@@ -1,9 +1,9 @@
 //! Balances load across members and Raft groups.
 //!
-//! Every member replicates every group, so its load depends on the groups that it leads. Once
-//! leadership has been stable for a while, the member that leads the most slots transfers a group
-//! to the one that leads the fewest. After a membership change, the leader of group 0 also
-//! rebalances slots across groups (see [`crate::mvcc`]).
+//! Every member replicates every group, so a member's load depends on the groups that it leads.
+//! Load is measured in hash slots. Once leadership has been stable for a while, the busiest member
+//! transfers the leadership of one group to the least busy member. After a membership change, the
+//! leader of group 0 also rebalances slots across groups (see [`crate::mvcc`]).
 
 use super::{Members, Shards, move_leader};
 use crate::{
@@ -16,7 +16,8 @@ use std::{collections::BTreeMap, time::Duration};
 /// The interval at which a member checks the distribution of leadership.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The number of consecutive checks that must show the same leaders before a transfer.
+/// The number of consecutive checks that must show the same leaders before any leadership is
+/// transferred.
 const STABLE_CHECKS: usize = 6;
 
 /// The id of a Raft group's leader, and the number of slots that the group owns.
@@ -44,7 +45,8 @@ fn next_transfer(groups: &[GroupLoad], voters: &[u64]) -> Option<(usize, u64)> {
 }
 
 impl<E: Env> Shards<E> {
-    /// Balances leadership and slots until Raft stops.
+    /// Periodically balances Raft group leadership across members, and hash slots across groups.
+    /// Runs until Raft stops.
     pub(crate) async fn run_balancer(self, transfer_timeout: Duration) {
         let (mut seen, mut stable) = (None, 0);
         let members = Members::of_node(&self);

@@ -54,7 +54,8 @@ const LEARNERS_MAX: usize = 1;
 /// The membership of a cluster, as one node sees it.
 pub(crate) struct Members<E: Env> {
     pub(crate) replica: Replica<E>,
-    /// The groups that copy this group's membership ([`super::mirror`]).
+    /// The node's other Raft groups, which copy the membership of `replica`'s group (see
+    /// [`super::mirror`]).
     pub(super) data_groups: Arc<[Replica<E>]>,
 }
 
@@ -323,7 +324,8 @@ impl<E: Env> Members<E> {
         .await
     }
 
-    /// Returns the voters, and whether `id` is a member.
+    /// Returns the ids of all voters, and whether node `id` is a member of the cluster (a voter or
+    /// a learner).
     fn voters(&self, id: u64) -> (BTreeSet<u64>, bool) {
         let state = self.replica.machine.state();
         let membership = state.membership.membership();
@@ -371,8 +373,8 @@ impl<E: Env> Members<E> {
             .is_some_and(|matched| matched.index + LAG_MAX >= metrics.last_log_index.unwrap_or(0))
     }
 
-    /// Returns whether this node is a voter in the target configuration of the latest membership
-    /// entry, which may not be applied yet.
+    /// Returns whether this node will still be a voter once the latest membership change in its log
+    /// completes. That change may not be applied yet.
     fn remains_voter(&self) -> bool {
         let metrics = self.replica.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -420,8 +422,9 @@ impl<E: Env> Members<E> {
         }
     }
 
-    /// While this node leads, promotes new voters that have caught up, and completes joint changes
-    /// that an earlier leader began. Runs until Raft stops.
+    /// While this node leads, promotes learners that were added as voters once they have caught up.
+    /// Also completes any joint-consensus membership change that an earlier leader began. Runs
+    /// until Raft stops.
     pub(crate) async fn run_promoter(self) {
         let mut joint_for = 0;
         while self.replica.is_running() {

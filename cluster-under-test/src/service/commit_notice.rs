@@ -12,8 +12,9 @@ use std::pin::pin;
 use tonic::Status;
 
 impl<E: Env> Replica<E> {
-    /// Returns an empty append with which the leader of `term` announces that `index` is committed.
-    /// Returns `None` if `index` is not applied here yet.
+    /// Returns an append request with no entries, which tells a follower that the log is committed
+    /// at least up to `index`. `term` is this leader's term. Returns `None` if this node has not
+    /// applied `index` yet.
     pub(super) fn commit_notice(&self, term: u64, index: u64) -> Option<AppendRequest> {
         // An applied entry is committed.
         let applied = self
@@ -37,8 +38,9 @@ impl<E: Env> Replica<E> {
         })
     }
 
-    /// Waits until `index` is applied on this node. If the leader sent a commit `notice`, passes it
-    /// to Raft so that the entry is applied sooner.
+    /// Waits until `index` is applied on this node. `notice` is an optional append request from the
+    /// leader that carries its commit index. The request is passed to Raft so that the entry is
+    /// applied sooner.
     pub(super) async fn wait_applied(
         &self,
         index: u64,

@@ -152,7 +152,7 @@ impl<E: Env> election_server::Election for ElectionService<E> {
     }
 }
 
-/// The delay before retrying a failed route lookup.
+/// The delay before retrying a failed lookup of the Raft group that holds an election's keys.
 const RETRY_INTERVAL: Duration = Duration::from_millis(300);
 
 /// The state of an `Observe` stream, which reports, in order, every new leader of an election and
@@ -165,7 +165,8 @@ struct LeaderObserver<E: Env> {
     prefix: Bytes,
     end: Bytes,
     progress: Progress,
-    /// The last revision examined, or `None` before the first check.
+    /// The last store revision that was checked for leader changes, or `None` before the first
+    /// check.
     seen: Option<i64>,
     leader: Option<Bytes>,
     pending: VecDeque<KeyValue>,
@@ -216,8 +217,8 @@ impl<E: Env> LeaderObserver<E> {
         }
     }
 
-    /// Queues the leader changes and proclamations since the last call. If their revisions have
-    /// been compacted, restarts from the current leader.
+    /// Queues a response for each new leader, and each value that a leader has proclaimed, since
+    /// the last call. If those revisions have been compacted, restarts from the current leader.
     fn collect_changes(&mut self) {
         let LeaderObserver {
             prefix,
@@ -276,7 +277,7 @@ mod planted {
     use squall_env::Env;
     use std::time::Duration;
 
-    /// Implements `resign-answered-early`: responds now, and resigns 200 ms later.
+    /// Implements the planted bug `resign-answered-early`: responds now, and resigns 200 ms later.
     pub(super) fn resign_later<E: Env>(queues: &WaitQueues<E>, ticket: Ticket) -> ResignResponse {
         let queues = queues.clone();
         let header = queues.lessor.replica.header_now();
@@ -287,8 +288,8 @@ mod planted {
         ResignResponse { header }
     }
 
-    /// Implements `observe-polls`: sleeps, and then reports only the current leader, if it has
-    /// changed.
+    /// Implements the planted bug `observe-polls`: sleeps, and then reports only the current
+    /// leader, if it has changed.
     pub(super) async fn poll_leader<E: Env>(observer: &mut LeaderObserver<E>) {
         observer.seen = None;
         E::sleep(Duration::from_millis(300)).await;

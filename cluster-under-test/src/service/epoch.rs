@@ -10,12 +10,13 @@ use tonic::{
     metadata::{Ascii, MetadataMap, MetadataValue},
 };
 
-/// The metadata key, in both requests and responses.
+/// The gRPC metadata key that carries a shard's epoch, in both requests and responses.
 const HEADER: &str = "squall-epoch";
 /// [`HEADER`] in parsed form, because a lookup by string would parse it on every request.
 static NAME: http::HeaderName = http::HeaderName::from_static(HEADER);
 
-/// Returns the metadata key and value that make a request valid only in this epoch of its shard.
+/// Returns the gRPC metadata key and value that make the server reject a request unless its shard's
+/// epoch equals `epoch`. A shard's epoch increases each time the shard moves to another Raft group.
 pub fn epoch_header(epoch: u64) -> (&'static str, MetadataValue<Ascii>) {
     (HEADER, epoch.into())
 }
@@ -31,7 +32,8 @@ pub fn epoch_of(metadata: &MetadataMap) -> Option<u64> {
 pub(crate) struct ShardTarget {
     /// The slot of the request's keys, or `None` if routing does not depend on slots.
     pub(super) slot: Option<Slot>,
-    /// The epoch that the client requires, if any.
+    /// The epoch that the client requires the shard to have, if any. The epoch increases each time
+    /// the shard moves.
     client_epoch: Option<u64>,
 }
 
@@ -81,7 +83,8 @@ impl ShardTarget {
         self.client_epoch > Some(epoch)
     }
 
-    /// Fails if the client requires an epoch other than `now`. The error's metadata carries `now`.
+    /// Fails if the client requires an epoch other than `now`, the shard's current epoch. The
+    /// error's metadata carries the current epoch.
     pub(super) fn check(self, now: u64) -> Result<(), Status> {
         if self.client_epoch.is_none_or(|epoch| epoch == now) {
             return Ok(());

@@ -25,8 +25,8 @@ impl<E: Env> Replica<E> {
                 .is_none()
     }
 
-    /// Returns the members that have acknowledged an entry, or `None` if this node is not the
-    /// leader.
+    /// Returns the ids of the members that have acknowledged at least one log entry to this leader.
+    /// Returns `None` if this node is not the leader.
     pub(crate) fn replicated(&self) -> Option<Vec<u64>> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -71,7 +71,8 @@ impl<E: Env> Replica<E> {
             .is_some_and(|at| at.elapsed() < within)
     }
 
-    /// Returns false until this node has founded a cluster or been contacted by a leader.
+    /// Returns whether this node has joined a cluster, either by founding it or by being contacted
+    /// by its leader.
     pub(crate) fn has_joined(&self) -> bool {
         self.leader().is_some()
             || self

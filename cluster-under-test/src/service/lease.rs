@@ -61,12 +61,12 @@ struct Deadlines {
     expires_at: BTreeMap<Grant, LocalInstant>,
     /// The leases whose expiry has been proposed. They can no longer be renewed.
     expiring: BTreeSet<Grant>,
-    /// The store's number of leases ever granted and of live leases when the deadlines were last
-    /// updated. A difference shows that the set of leases has changed.
+    /// Two counts from the store, taken when the deadlines were last updated: the leases ever
+    /// granted, and the live leases. If either count differs now, the set of leases has changed.
     store_version: Option<(u64, usize)>,
 }
 
-/// A lease's id and grant number.
+/// A lease's id and its grant number, which distinguishes leases that reuse the same id.
 type Grant = (i64, u64);
 
 /// The lease manager, which tracks deadlines while this node leads. Clones share the same state.
@@ -575,8 +575,8 @@ pub(super) mod planted {
     /// The metadata key under which a forwarded keep-alive carries the sender's wall clock.
     const TIME_HEADER: &str = "squall-time";
 
-    /// Implements `lease-revives`: grants a lease again if it is missing, and returns its new TTL.
-    /// Returns `None` if the lease exists.
+    /// Implements the planted bug `lease-revives`: grants a lease again if it is missing, and
+    /// returns its new TTL. Returns `None` if the lease exists.
     pub(super) async fn revive<E: Env>(lessor: &Lessor<E>, id: i64) -> Option<i64> {
         let machine = &lessor.replica.machine;
         if machine.state().store.leases().contains_key(&id) {
@@ -586,13 +586,14 @@ pub(super) mod planted {
         Some(granted.map_or(0, |granted| granted.ttl))
     }
 
-    /// Implements `one-clock-rules-all-locks` on a follower: sends its wall clock to the leader.
+    /// Implements the follower's part of the planted bug `one-clock-rules-all-locks`: adds the
+    /// follower's wall-clock time to the metadata of a request to the leader.
     pub(super) fn add_wall_clock<E: Env>(metadata: &mut MetadataMap) {
         metadata.insert(TIME_HEADER, E::wall_now().0.into());
     }
 
-    /// Implements `one-clock-rules-all-locks` on the leader: expires every lease whose deadline has
-    /// passed according to the follower's wall clock.
+    /// Implements the leader's part of the planted bug `one-clock-rules-all-locks`: expires every
+    /// lease whose deadline has passed according to the follower's wall clock.
     pub(crate) fn expire_by_peer_clock<E: Env>(lessor: &Lessor<E>, metadata: &MetadataMap) {
         let peer_time = metadata
             .get(TIME_HEADER)

@@ -16,7 +16,8 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// member is a voter or is waiting to be promoted to one.
 type MemberMap = BTreeMap<u64, (String, bool)>;
 
-/// Returns the membership that this replica has applied, or `None` during a joint change.
+/// Returns the membership that this replica has applied, or `None` while a joint-consensus
+/// membership change is in progress.
 fn applied_members<E: Env>(replica: &Replica<E>) -> Option<MemberMap> {
     let state = replica.machine.state();
     let membership = state.membership.membership();
@@ -90,8 +91,8 @@ impl<E: Env> Members<E> {
             .map_err(|_| timed_out())
     }
 
-    /// While this node leads the group, changes its membership step by step to match group 0's.
-    /// Runs until Raft stops.
+    /// While this node leads the Raft group, changes the group's membership step by step to match
+    /// that of group 0. Runs until Raft stops.
     pub(crate) async fn mirror_membership(self, first: Replica<E>) {
         while self.replica.is_running() {
             E::sleep(CHECK_INTERVAL).await;

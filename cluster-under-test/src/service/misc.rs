@@ -1,4 +1,5 @@
-//! The small services: gRPC health, a greeting, and a stub for etcd's Auth.
+//! Three small gRPC services: health checking, a "Hello" example service, and a stub for etcd's
+//! Auth service.
 
 use super::{planted, replica::Replica};
 use crate::Bug;
@@ -80,7 +81,7 @@ impl<E: Env> health_server::Health for HealthService<E> {
     }
 }
 
-/// The greeting service.
+/// An example gRPC service that responds to a name with `Hello {name}`.
 pub(crate) struct Greeter<E: Env> {
     /// The name in the latest request. Only a planted bug uses it.
     last: Mutex<String>,

@@ -1,5 +1,5 @@
-//! Drives slot moves between Raft groups from the leader of group 0. [`crate::mvcc`] applies the
-//! steps.
+//! Moves hash slots between Raft groups. The leader of group 0 proposes the steps of each move, and
+//! [`crate::mvcc`] applies them.
 //!
 //! Pending moves are stored in group 0 and each step is idempotent, so a new leader resumes where
 //! its predecessor stopped.
@@ -80,7 +80,8 @@ impl<E: Env> Shards<E> {
             .copied()
     }
 
-    /// Selects a data group other than the slot's owner, based on `seed`.
+    /// Uses `seed` to select a Raft group to which `slot` can move: any group except group 0 and
+    /// the slot's current owner.
     pub(crate) fn another_group(&self, slot: Slot, seed: u64) -> u64 {
         let (current, others) = (
             self.route(Some(slot)).replica.group,
@@ -120,7 +121,8 @@ impl<E: Env> Shards<E> {
         Ok((0..SLOTS).map(Slot).map(shard).collect())
     }
 
-    /// Replicates one step of a move in `group`.
+    /// Proposes one step of a slot move to the Raft group `group`, and waits until the step is
+    /// applied.
     async fn step(&self, group: u64, step: SlotStep) -> Result<(), Status> {
         let replica = &self.groups[group as usize];
         replica
@@ -132,7 +134,8 @@ impl<E: Env> Shards<E> {
             .map(drop)
     }
 
-    /// Drives all pending moves while this node leads group 0. Runs until Raft stops.
+    /// Carries out all pending slot moves between Raft groups while this node leads group 0. Runs
+    /// until Raft stops.
     pub(crate) async fn run_mover(self) {
         let in_progress: Arc<Mutex<BTreeSet<u16>>> = Arc::default();
         let mut progress = self.first().machine.lazy_progress();
@@ -161,7 +164,7 @@ impl<E: Env> Shards<E> {
         }
     }
 
-    /// Performs the remaining steps of a move.
+    /// Performs the remaining steps of moving a slot to another Raft group.
     async fn finish_move(&self, m: Move) -> Result<(), Status> {
         let step = |step: Step, piece| SlotStep {
             step: step.into(),
@@ -209,8 +212,8 @@ impl<E: Env> Shards<E> {
             .ok_or_else(|| LeaderError::NotLeader(None).into_status())
     }
 
-    /// Records that the slot's leases may have keys in the target group, so that revocation reaches
-    /// them.
+    /// Records in group 0 that the leases of a moving slot may have keys in the destination group
+    /// `to`, so that revoking a lease also deletes its keys there.
     async fn note_leases(&self, pieces: &[SlotPiece], to: u64) -> Result<(), Status> {
         for lease in pieces.iter().flat_map(|piece| &piece.leases) {
             let step = |step: lease_step::Step| LeaseStep {

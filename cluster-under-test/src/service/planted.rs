@@ -17,7 +17,8 @@ use squall_env::Env;
 use std::{sync::Mutex, time::Duration};
 use tonic::Status;
 
-/// Implements `starved-write`: waits until nothing has been appended to the log for 300 ms.
+/// Implements the planted bug `starved-write`: waits until nothing has been appended to the log for
+/// 300 ms.
 pub(super) async fn wait_until_log_is_idle<E: Env>(replica: &Replica<E>) {
     let last_index = || replica.raft.metrics().borrow_watched().last_log_index;
     loop {
@@ -29,8 +30,8 @@ pub(super) async fn wait_until_log_is_idle<E: Env>(replica: &Replica<E>) {
     }
 }
 
-/// Implements `stale-contact`: gets the read index from openraft, which accepts heartbeat responses
-/// that are older than the read.
+/// Implements the planted bug `stale-contact`: gets the read index from openraft, which accepts
+/// heartbeat responses that are older than the read.
 pub(super) async fn openraft_read_index<E: Env>(replica: &Replica<E>) -> Result<u64, LeaderError> {
     let result = replica
         .raft
@@ -45,8 +46,8 @@ pub(super) async fn openraft_read_index<E: Env>(replica: &Replica<E>) -> Result<
     Ok(linearizer.read_log_id().index())
 }
 
-/// Implements `retained-leader` and `silent-after-write`: returns a read index without contacting a
-/// quorum, if this node believes that it leads.
+/// Implements the planted bugs `retained-leader` and `silent-after-write`: returns a read index
+/// without contacting a quorum, if this node believes that it leads.
 ///
 /// `retained-leader` uses the applied index. `silent-after-write` uses the end of the log, so one
 /// write that cannot be committed blocks all reads.
@@ -68,27 +69,29 @@ pub(super) fn unconfirmed_read_index<E: Env>(replica: &Replica<E>) -> Option<u64
     })
 }
 
-/// Implements `serializable-header-late`: waits 2 ms and then builds the response header, whose
-/// revision may therefore be later than that of the read.
+/// Implements the planted bug `serializable-header-late`: waits 2 ms and then builds the response
+/// header, whose revision may therefore be later than that of the read.
 pub(super) async fn late_header<E: Env>(replica: &Replica<E>) -> Option<ResponseHeader> {
     E::sleep(Duration::from_millis(2)).await;
     replica.header_now()
 }
 
-/// Implements `lock-per-member`: returns a lock name that is specific to one member.
+/// Implements the planted bug `lock-per-member`: returns a lock name that is specific to one
+/// member.
 pub(super) fn per_member_name(name: &[u8], member: u64) -> Bytes {
     [name, format!("/{member}").as_bytes()].concat().into()
 }
 
-/// Implements `campaign-watches-one`: returns whether the waiter that was originally just ahead of
-/// this one is still queued. All other earlier waiters are ignored.
+/// Implements the planted bug `campaign-watches-one`: returns whether the waiter that was
+/// originally just ahead of this one is still queued. All other earlier waiters are ignored.
 ///
 /// `older` holds the create revisions of the waiters ahead. The first call sets `predecessor`.
 pub(super) fn predecessor_remains(older: &[i64], predecessor: &mut Option<i64>) -> bool {
     older.contains(predecessor.get_or_insert(older.iter().copied().max().unwrap_or(0)))
 }
 
-/// Implements `greets-another`: passes the name through state that concurrent requests overwrite.
+/// Implements the planted bug `greets-another`: stores `name` in `shared`, sleeps briefly, and
+/// returns the stored name. A concurrent request may have overwritten it by then.
 pub(super) async fn latest_name<E: Env>(shared: &Mutex<String>, name: String) -> String {
     *shared.lock().expect("mutex poisoned") = name;
     E::sleep(Duration::from_millis(2)).await;

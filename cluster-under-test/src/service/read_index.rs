@@ -20,8 +20,8 @@ use squall_env::{Env, timeout};
 use std::{collections::BTreeSet, net::SocketAddr};
 use tonic::Status;
 
-/// The voters of each active configuration, and the members that have confirmed the leader's term
-/// since the read began.
+/// The progress of a quorum check for a read. It holds the set of voters (two sets during joint
+/// consensus), and the members that have confirmed the leader's term since the read began.
 struct Quorum {
     voters: Vec<BTreeSet<u64>>,
     confirmed: BTreeSet<u64>,
@@ -197,8 +197,8 @@ impl<E: Env> Replica<E> {
         }
     }
 
-    /// Returns a `Quorum` with no confirmations for the latest membership in the log, and the ids
-    /// and addresses of the other voters.
+    /// Returns a new `Quorum` tracker for the latest membership in the log, with no confirmations
+    /// yet. Also returns the ids and addresses of the other voters.
     fn voters(&self) -> (Quorum, Vec<(u64, SocketAddr)>) {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();

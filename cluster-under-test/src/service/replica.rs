@@ -108,7 +108,8 @@ pub(crate) struct AppliedEntry {
     pub(crate) applied: Applied,
     pub(crate) index: u64,
     pub(crate) term: u64,
-    /// The leader's notice that the entry is committed, if the command was forwarded.
+    /// An append request from the leader that tells this node that the entry is committed. It is
+    /// present only if the command was forwarded to the leader.
     commit_notice: Option<pb::raft::AppendRequest>,
 }
 
@@ -211,10 +212,10 @@ impl<E: Env> Replica<E> {
         PeerClient::new(self.channel(addr)).max_decoding_message_size(usize::MAX)
     }
 
-    /// Runs an operation on the leader: `local` if this node leads, and otherwise `forward` with
-    /// the leader's address and the remaining time.
+    /// Runs an operation on the leader. If this node leads, calls `local`. Otherwise calls
+    /// `forward` with the leader's address and the remaining time.
     ///
-    /// Retries for as long as the operation certainly had no effect.
+    /// Retries after each failure in which the operation certainly had no effect.
     pub(crate) async fn at_leader<T, H, HF, A, AF>(&self, local: H, forward: A) -> Result<T, Status>
     where
         H: Fn() -> HF,
@@ -286,7 +287,8 @@ impl<E: Env> Replica<E> {
         self.propose_in_session(None, request).await
     }
 
-    /// Like [`Self::propose`], but optionally within a client session.
+    /// Proposes a request, and returns its response once it is applied. If `session` is set, the
+    /// request belongs to that client session.
     pub(crate) async fn propose_in_session(
         &self,
         session: Option<internal::SessionMark>,
@@ -300,7 +302,8 @@ impl<E: Env> Replica<E> {
         .await
     }
 
-    /// Like [`Self::propose`], but for a complete command.
+    /// Replicates `command` through Raft, and returns its response and a response header once it is
+    /// applied.
     pub(crate) async fn replicate(
         &self,
         command: internal::Command,
@@ -414,7 +417,8 @@ impl<E: Env> Replica<E> {
             .await
     }
 
-    /// Like [`Self::read_barrier`], but fails instead of forwarding if this node is not the leader.
+    /// Waits until this node has applied every write that was acknowledged before the call. Unlike
+    /// [`Self::read_barrier`], fails if this node is not the leader.
     pub(crate) async fn read_barrier_as_leader(&self) -> Result<(), LeaderError> {
         if E::bug(Bug::StaleRead) {
             return self

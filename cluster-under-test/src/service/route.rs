@@ -46,7 +46,12 @@ impl<E: Env> Shards<E> {
         self.slot(|all| all.add(key, range_end))
     }
 
-    /// Like [`Self::slot_of_range`], for all keys that a transaction may read or write.
+    /// Returns the hash slot of all keys that a transaction may read or write. Returns `None` if
+    /// the cluster is not sharded or the transaction has no keys.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the keys may span several slots.
     pub(crate) fn slot_of_txn(&self, txn: &TxnRequest) -> Result<Option<Slot>, Status> {
         self.slot(|all| all.add_txn(txn))
     }
@@ -76,8 +81,9 @@ impl<E: Env> Shards<E> {
         initial_owner(slot, self.groups.len() as u64 - 1)
     }
 
-    /// Like [`Self::route`], but first brings this node's copy of group 0 up to date if the client
-    /// requires a later epoch than this node knows.
+    /// Returns the route to the Raft group that owns the target's slot. If the client requires a
+    /// later epoch of the slot than this node knows, first brings this node's copy of group 0 up to
+    /// date.
     ///
     /// # Errors
     ///
@@ -96,7 +102,9 @@ impl<E: Env> Shards<E> {
     /// until the request timeout.
     ///
     /// # Errors
-    /// Fails like [`Self::checked_route`], or with the request's own error.
+    ///
+    /// Fails if the request itself fails, if this node cannot update its copy of the slot owners,
+    /// or if the client requires an epoch other than the slot's current one.
     pub(crate) async fn routed<T, F>(
         &self,
         target: impl Into<ShardTarget>,
@@ -122,9 +130,9 @@ impl<E: Env> Shards<E> {
         }
     }
 
-    /// Brings this node's copy of group 0, which records slot owners, up to date after a group has
-    /// rejected a request for a slot. If the route is unchanged, the slot is still moving, so this
-    /// sleeps briefly.
+    /// Updates this node's copy of group 0, which records slot owners. Call this after a group has
+    /// rejected a request because it does not serve the slot. If the route is unchanged, the slot
+    /// is still moving, so this function sleeps briefly.
     pub(crate) async fn refresh_route(
         &self,
         slot: Option<Slot>,

@@ -11,7 +11,7 @@ use tonic::{
     metadata::{Ascii, MetadataMap, MetadataValue},
 };
 
-/// The metadata key.
+/// The gRPC metadata key that places a request in a client session.
 const HEADER: &str = "squall-session";
 /// [`HEADER`] in parsed form, because a lookup by string would parse it on every request.
 static NAME: http::HeaderName = http::HeaderName::from_static(HEADER);

@@ -38,13 +38,14 @@ pub(crate) type Applied = (AppliedResponse, Option<ResponseHeader>);
 /// The destination of a request: the Raft group that owns its keys.
 pub(crate) struct Route<E: Env> {
     pub(crate) replica: Replica<E>,
-    /// The keys' slot and the epoch in which that group owns it, or `None` if routing does not
-    /// depend on slots.
+    /// The keys' hash slot and its epoch, which increases each time the slot moves. `None` if
+    /// routing does not depend on slots.
     pub(crate) mark: Option<SlotMark>,
 }
 
 impl<E: Env> Route<E> {
-    /// Fails if `store` does not serve the slot in this route's epoch.
+    /// Fails if `store` does not serve this route's slot, or serves it in a different epoch because
+    /// the slot has moved.
     pub(crate) fn check(&self, store: &Store) -> Result<(), RequestError> {
         let has = self.mark.as_ref().is_none_or(|mark| store.serves(mark))
             || E::bug(Bug::ShardOldOwnerServes);
@@ -131,9 +132,10 @@ impl<E: Env> Shards<E> {
             })
     }
 
-    /// Like [`Self::named`], but defaults to group 0.
+    /// Returns the Raft group that a request names in its metadata, or group 0 if it names none.
     ///
     /// # Errors
+    ///
     /// Fails if the named group does not exist.
     pub(crate) fn named_or_first<T>(&self, request: &Request<T>) -> Result<&Replica<E>, Status> {
         if requested_group(request)?.is_none() {
@@ -158,7 +160,8 @@ impl<E: Env> Shards<E> {
         .await
     }
 
-    /// Proposes a request on the given route, after attaching the request's leases to that group.
+    /// Proposes a request to the Raft group of the given route, and returns the response once it is
+    /// applied. First registers the leases that the request uses with that group.
     pub(crate) async fn propose_on_route(
         &self,
         Route { replica, mark }: Route<E>,
@@ -209,8 +212,8 @@ impl<E: Env> Shards<E> {
         self.delete_lease_keys(id).await.map_err(|_| timed_out())
     }
 
-    /// Allows a lease to have keys in `replica`'s group, and returns its grant number. Returns
-    /// `None` if the lease does not exist.
+    /// Allows lease `id` to have keys in `replica`'s group. Returns the lease's grant number, which
+    /// distinguishes leases that reuse an id, or `None` if the lease does not exist.
     async fn attach(&self, replica: &Replica<E>, id: i64) -> Result<Option<u64>, Status> {
         self.first().read_barrier().await?;
         let group = replica.group;
@@ -248,8 +251,8 @@ impl<E: Env> Shards<E> {
         Ok((is_attached || self.lease_step(replica, step(Step::Attach)).await?).then_some(grant))
     }
 
-    /// Replicates one step of the cross-group lease protocol. Returns false if the lease does not
-    /// exist.
+    /// Replicates one step of the protocol that lets a lease in group 0 have keys in other Raft
+    /// groups. Returns false if the lease does not exist.
     pub(super) async fn lease_step(
         &self,
         replica: &Replica<E>,
