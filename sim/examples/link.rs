@@ -1,5 +1,5 @@
-//! The build script of the example harnesses. squall-host and madsim both define some libc
-//! functions, and the first definition must win.
+//! The build script of the example harnesses. squall-host and madsim define some of the same libc
+//! functions, so this script tells the linker to allow duplicates and use the first definition.
 
 fn main() {
     println!("cargo::rerun-if-changed=Cargo.toml");

@@ -1,4 +1,5 @@
-//! Checks the compiler flags, and links this crate's tests and examples as squall-host requires.
+//! Fails the build unless `--cfg madsim` is set. Also lets this crate's tests and examples link
+//! with duplicate symbol definitions, which squall-host requires.
 
 const MISSING_FLAG: &str = "\
 A Squall harness must be built with `--cfg madsim`.

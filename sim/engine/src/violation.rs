@@ -23,7 +23,8 @@ use std::fmt;
 pub struct Violation {
     /// The name of the checker that reported the violation.
     pub checker: String,
-    /// The kind of the checker's witness.
+    /// The kind of violation, copied from the `kind` field of the evidence that the checker
+    /// reported.
     pub kind: String,
 }
 
@@ -46,12 +47,12 @@ impl Violation {
         checker == self.checker && witness.kind == self.kind
     }
 
-    /// Tests a plan for this violation, using only the violation's checker.
+    /// Runs `plan` with only this violation's checker, and returns whether the violation occurred.
     pub(crate) fn test(&self, plan: &Plan, systems: &Systems) -> Result<Trial, Error> {
         CandidateJob(self.clone()).run(plan, systems)
     }
 
-    /// Tests a plan for this violation, with `overrides` applied to the run.
+    /// Runs `plan` with `overrides` applied, and returns whether this violation occurred.
     pub(crate) fn test_with_overrides(
         &self,
         plan: &Plan,
@@ -71,7 +72,8 @@ impl Violation {
     }
 }
 
-/// Returns the timing seed at `index` in a fixed sequence that is the same for every plan.
+/// Returns element `index` of a fixed sequence of seeds, which are used to rerun a plan with
+/// different random timing. The sequence is the same for every plan.
 pub(crate) fn timing_seed(index: u64) -> u64 {
     stream(index, "a fresh world seed").bits() >> 1
 }
@@ -84,8 +86,8 @@ pub(crate) fn single_line(text: &str) -> String {
 /// The rule for choosing one of a run's violations.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Selection {
-    /// The violation that the plan's `expect` names, if the run has it. Otherwise, the violation
-    /// that determines the run's fingerprint.
+    /// Chooses the violation of the checker that the plan's `expect` names. If there is none,
+    /// chooses the violation whose `checker/kind` is the run's fingerprint.
     Primary,
     /// The first violation, which may have caused the others.
     Earliest,
@@ -139,15 +141,16 @@ pub(crate) struct Failure {
     pub(crate) violation: Violation,
     /// The time at which the checker could first detect the violation.
     pub(crate) at: SimTime,
-    /// The witness's summary, on one line.
+    /// A one-line summary of the violation, from the checker.
     pub(crate) summary: String,
-    /// The operations in the witness.
+    /// The operations that the checker gave as evidence of the violation.
     pub(crate) ops: Vec<OpId>,
     /// The CPU-seconds that the run took.
     pub(crate) cpu_s: f64,
 }
 
-/// Runs a plan and returns the selected violation with the history, or `None` if there is none.
+/// Runs `plan`, and returns the violation that `selection` chooses, along with the run's history.
+/// Returns `None` if the run has no such violation.
 pub(crate) fn find_failure(
     plan: &Plan,
     selection: Selection,
@@ -166,7 +169,8 @@ pub(crate) fn find_failure(
     Ok(Some((failure, history::decode(&lines, &*pack)?)))
 }
 
-/// The job that implements [`find_failure`]. It returns the history in encoded form.
+/// A job that runs a plan for [`find_failure`], and returns the selected violation and the encoded
+/// history.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct FindFailureJob(Selection);
 
@@ -181,7 +185,8 @@ impl Job for FindFailureJob {
     }
 }
 
-/// The job that implements [`Violation::test`].
+/// A job that runs a plan and returns whether the given violation occurred. [`Violation::test`]
+/// uses it.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct CandidateJob(Violation);
 
@@ -196,12 +201,13 @@ impl Job for CandidateJob {
     }
 }
 
-/// The job that implements [`Violation::test_with_overrides`]. It holds the overrides in
-/// serializable form.
+/// A job that runs a plan with overrides and returns whether the given violation occurred. It holds
+/// the arguments of [`Violation::test_with_overrides`] in serializable form.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct VariantJob {
     violation: Violation,
-    /// The time from which the run uses another timing seed, and that seed.
+    /// The simulated time at which the run switches to a new seed for its random timing, and the
+    /// new seed.
     rerandomize: Option<(SimTime, u64)>,
     /// The host, or the link between two hosts, that faults do not affect.
     spared: Option<(Party, Option<Party>)>,

@@ -12,15 +12,17 @@ use crate::{
 };
 use std::{ffi::OsString, path::Path, process::ExitCode};
 
-/// Does a worker's work and returns its exit code, if the engine started this process as a worker.
+/// If the engine started this process as a worker, executes the requested runs and returns the exit
+/// code. Otherwise, returns `None`.
 ///
-/// Call this at the top of `main`, and exit with the code if there is one. Until it has been
-/// called, operations that need a worker fail with [`Error::WorkersNotEnabled`]. It also records
-/// the program's name for the replay commands in reports.
+/// Call this function at the top of `main`, and exit with the code if there is one. Until it has
+/// been called, operations that need a worker fail with [`Error::WorkersNotEnabled`]. The function
+/// also records the program's name for the replay commands in reports.
 ///
-/// Workers for a custom service start without address space randomization. If the program also
-/// runs such a service in its own process, call
-/// [`restart_with_fixed_addresses`](crate::process::restart_with_fixed_addresses) after this.
+/// Workers for a custom service start without address space randomization. If the program also runs
+/// such a service in its own process, call
+/// [`restart_with_fixed_addresses`](crate::process::restart_with_fixed_addresses) after this
+/// function.
 ///
 /// ```no_run
 /// use squall_engine::Systems;

@@ -23,7 +23,7 @@ struct State {
     accepted: BTreeMap<u64, Entry>,
     /// The host's outgoing calls. A call stays registered until its response has been read.
     calls: BTreeMap<u64, Entry>,
-    /// The limit on concurrent streams from each active fault that sets such a limit.
+    /// The maximum number of concurrent streams that each active stream-limit fault allows.
     limits: Vec<u32>,
     /// The number of faults that stop the host from reading responses.
     read_stops: u32,
@@ -62,7 +62,8 @@ impl State {
         }
     }
 
-    /// Drains the connections that match `filter`. Returns their number and the wakers to wake.
+    /// Marks the connections that match `filter` as draining, so that they take no new calls.
+    /// Returns how many were marked, and the wakers that the caller must wake.
     fn drain(&mut self, filter: impl Fn(&Entry) -> bool) -> (usize, Vec<Waker>) {
         let drained: Vec<_> = self
             .accepted
@@ -113,8 +114,8 @@ impl Http2 {
         self.register(now, true)
     }
 
-    /// Drains the connections that are at least `age` old, and returns their number. A drained
-    /// connection takes no new calls, and closes when its last call ends.
+    /// Drains the connections that are at least `age` old, and returns how many were drained. A
+    /// drained connection takes no new calls, and closes when its last call ends.
     pub fn drain(&self, now: LocalInstant, age: Duration) -> usize {
         let (count, wakers) = self.lock().drain(|entry| now.since(entry.since) >= age);
         wake(wakers);
@@ -145,7 +146,8 @@ impl Http2 {
         wake(wakers);
     }
 
-    /// Reverts one [`Http2::limit`], and drains the connections that were accepted under a limit.
+    /// Removes a limit of `streams` concurrent streams that [`Http2::limit`] set, and drains the
+    /// connections that were accepted while any limit was in force.
     pub fn remove_limit(&self, streams: u32) {
         let mut state = self.lock();
         let Some(at) = state.limits.iter().position(|limit| *limit == streams) else {
@@ -163,7 +165,8 @@ impl Http2 {
         self.lock().read_stops += 1;
     }
 
-    /// Reverts one [`Http2::stop_reading`].
+    /// Cancels one earlier call to [`Http2::stop_reading`]. The host reads responses again once all
+    /// such calls have been cancelled.
     pub fn resume_reading(&self) {
         let mut state = self.lock();
         state.read_stops = state.read_stops.saturating_sub(1);
@@ -176,7 +179,7 @@ impl Http2 {
         wake(wakers);
     }
 
-    /// Reverts all stream limits, and resumes reading.
+    /// Removes all limits on concurrent streams, and lets the host read responses again.
     pub fn heal(&self) {
         let (limits, unread) = {
             let state = self.lock();

@@ -56,7 +56,8 @@ pub use time::{LocalInstant, WallTime};
 
 use std::{future::Future, io, net::SocketAddr, sync::Arc, time::Duration};
 
-/// The name of a planted bug. Code checks for the bug with [`Env::bug`].
+/// The name of a planted bug: a deliberate defect that a scenario can enable. Code checks whether
+/// the bug is enabled with [`Env::bug`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bug(pub &'static str);
 
@@ -68,8 +69,9 @@ pub struct Failpoint(pub &'static str);
 /// The environment of a node: its clocks, timers, tasks and randomness, and the types of its
 /// network and disk. See the [crate documentation](crate) for an example.
 ///
-/// The functions take no `self` and find their node from the running task, because openraft's
-/// `AsyncRuntime` and `Instant::now` take none either. Implementors are zero-sized marker types.
+/// The functions take no `self`, so that they can be called from openraft's `AsyncRuntime` and
+/// `Instant::now`, which have no `self` either. They act on the node that the current task belongs
+/// to. Implementors are zero-sized marker types.
 pub trait Env: Sized + Send + Sync + 'static {
     /// A timer on the node's own monotonic clock.
     type Sleep: Future<Output = ()> + Send + Sync + Unpin + 'static;
@@ -109,8 +111,9 @@ pub trait Env: Sized + Send + Sync + 'static {
         false
     }
 
-    /// Marks a failpoint. If a fault has armed it, this may delay, return an error, or pause or
-    /// kill the process. Outside a simulation it does nothing.
+    /// Marks a place in the code where a fault can be injected. If a fault targets this place, the
+    /// call may be delayed, return an error, or pause or kill the process, as the fault specifies.
+    /// Outside a simulation the call does nothing.
     #[inline(always)]
     fn failpoint(
         _point: impl Into<Failpoint> + Send,

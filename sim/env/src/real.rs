@@ -165,8 +165,8 @@ impl Listener for RealListener {
 #[derive(Clone, Debug)]
 pub struct RealDisk {
     root: Arc<PathBuf>,
-    /// The directory's lock, held until the last clone is dropped. Two processes on one directory
-    /// would corrupt it.
+    /// The lock that stops a second process from opening, and so corrupting, the directory. It is
+    /// held until the last clone of this disk is dropped.
     _lock: Arc<fs::File>,
 }
 

@@ -5,8 +5,9 @@ use squall_env::{
     real::{RealDisk, RealNet, TokioEnv},
 };
 
-/// The returned socket is bound but does not listen. It keeps the closed port from being assigned
-/// to another test.
+/// Returns the fixture for a network test, and a socket that is bound to the fixture's `closed`
+/// address but does not listen. Holding the socket keeps that port from being assigned to another
+/// test.
 fn fixture() -> (NetFixture<RealNet>, tokio::net::TcpSocket) {
     let addr = "127.0.0.1:0".parse().unwrap();
     let reserved = tokio::net::TcpSocket::new_v4().unwrap();

@@ -1,4 +1,5 @@
-//! Services that test the limits of the in-process host. The variable `HAZARD` selects what n2 does 100 ms after it boots.
+//! Services that misbehave, to test how the simulator copes with code that runs in its own process.
+//! The environment variable `HAZARD` selects what node n2 does 100 ms after it boots.
 
 #![allow(clippy::disallowed_methods, reason = "an ordinary tokio service")]
 
@@ -25,7 +26,8 @@ impl Operation for Op {
     }
 }
 
-/// Recurses while it holds the lock of standard error.
+/// A value whose `Display` implementation recurses forever. Printing it to standard error overflows
+/// the stack while that stream is locked.
 struct Recursive;
 
 impl std::fmt::Display for Recursive {

@@ -4,8 +4,9 @@ use crate::operation::{Operation, Response};
 use squall_run::BoxFuture;
 use std::{future::Future, net::SocketAddr, sync::Arc};
 
-/// The prefix of a [`CallError::Refused`] that was converted from a refused connection. Such an
-/// error covers only that connection, whereas [`CallError::refused`] covers the whole operation.
+/// The message prefix of a [`CallError::Refused`] that was converted from a refused connection.
+/// Such an error proves only that one connection carried no data, whereas [`CallError::refused`]
+/// asserts that the whole operation had no effect.
 pub(crate) const NOT_CONNECTED: &str = "could not connect: ";
 
 /// A client that sends operations to one node, and may keep a connection between them.
@@ -101,8 +102,9 @@ fn never_connected(error: &(dyn std::error::Error + 'static)) -> bool {
 }
 
 impl From<std::io::Error> for CallError {
-    /// Converts a refused connection to `Refused`, and any other error to `Unknown`. A refused
-    /// connection is recorded as unknown too if the same call had already sent data.
+    /// Converts a refused connection to `Refused`, and any other error to `Unknown`. If the client
+    /// call had already sent data before the connection was refused, the harness still treats the
+    /// call's outcome as unknown.
     fn from(error: std::io::Error) -> CallError {
         if never_connected(&error) {
             CallError::Refused(format!("{NOT_CONNECTED}{error}"))

@@ -1,6 +1,7 @@
 //! Runs the user's client in a task of its own, and passes operations to that task.
 //!
-//! The task may run on a tokio runtime, whereas the run's driver does not.
+//! A separate task is needed because the client may require a tokio runtime, and the simulator code
+//! that issues the operations does not run on one.
 
 use crate::{
     client::{CallError, Client, NOT_CONNECTED},
@@ -146,11 +147,12 @@ impl<E: Env, C: Client> Attempt for Call<'_, E, C> {
     }
 }
 
-/// The run's handle to a client task.
+/// The handle through which the simulator sends operations to a client task.
 pub(crate) struct ClientHandle<O, A>(mpsc::UnboundedSender<Request<O, A>>);
 
 impl<O: Operation, A: Response> ClientHandle<O, A> {
-    /// Returns a handle, and the task that the caller must spawn for it.
+    /// Returns a new handle and the client task that executes its operations. The caller must spawn
+    /// the task.
     pub(crate) fn new(
         factory: Arc<dyn ClientFactory<O, A>>,
         config: ClientConfig,

@@ -1,4 +1,5 @@
-//! The operations that end a run of a custom service: write probes and final reads.
+//! The operations that clients send to a custom service at the end of a run: a write that tests
+//! whether the service still accepts writes, and reads that verify the final state.
 
 use crate::{
     canonical::to_json,
@@ -9,13 +10,13 @@ use squall_history::{Op, OpRequest, stream};
 use squall_run::FinalReads;
 use std::collections::BTreeMap;
 
-/// The maximum number of operations to generate from each workload when looking for a write to use
-/// as the write probe.
+/// The maximum number of operations to generate from each workload when looking for a write with
+/// which to test, at the end of a run, that the service still accepts writes.
 const CANDIDATES: usize = 500;
 
 pub(crate) struct FinalOps<O> {
     generators: Vec<GenerateFn<O>>,
-    /// The distinct final reads, keyed by their JSON text.
+    /// The reads to send at the end of the run, keyed by their JSON text to remove duplicates.
     reads: BTreeMap<String, O>,
     last_write: Option<Op>,
 }

@@ -137,7 +137,8 @@ impl<O: Operation, A: Response> Harness<O, A> {
         self
     }
 
-    /// Declares a planted bug of a [`use_env`](Self::use_env) service, which tests for it with
+    /// Declares a planted bug: a deliberate defect that a scenario can enable by name. A service
+    /// that runs with [`use_env`](Self::use_env) checks whether the bug is enabled with
     /// `E::bug(Bug(NAME))`. Bugs named by [`bug!`](squall_host::bug) are declared automatically.
     pub fn bug(mut self, name: &str, about: &str) -> Self {
         self.bugs.push(NamedItem {
@@ -162,8 +163,8 @@ impl<O: Operation, A: Response> Harness<O, A> {
 
     /// Sets the function that creates a [`Client`] for the node at an address.
     ///
-    /// Each simulated client has one per node, and moves to the next node after an error. Client
-    /// code can use the same parts of tokio, tonic and std as the service.
+    /// Each simulated client holds one `Client` value for each node, and moves to the next node
+    /// after an error. Client code can use the same parts of tokio, tonic and std as the service.
     pub fn client<C: Client<Op = O, Answer = A>>(
         mut self,
         client: impl Fn(SocketAddr) -> C + Send + Sync + 'static,
@@ -252,11 +253,12 @@ impl<O: Operation, A: Response> Harness<O, A> {
         )
     }
 
-    /// Like [`model`](Self::model), with the model given as an initial state and a function.
+    /// Adds the `linearizable` checker, as [`model`](Self::model) does, for a model that consists
+    /// of the state `initial` and the transition function `step`.
     ///
-    /// `step` returns the state after an operation, or `None` if the response is impossible in the
-    /// given state. Its last argument is `None` if the outcome is unknown. A
-    /// [read](Operation::is_read) must leave the state unchanged.
+    /// `step` receives a state, an operation and its response, which is `None` if the outcome is
+    /// unknown. It returns the state after the operation, or `None` if the response is impossible
+    /// in the given state. A [read](Operation::is_read) must leave the state unchanged.
     pub fn specification<S: Clone + Eq + Hash + Debug + Send + Sync + 'static>(
         self,
         initial: S,

@@ -117,7 +117,8 @@ fn get_put(rng: &mut Rng) -> Op {
     }
 }
 
-/// Generates all operations. There are only five values, so that compare-and-swap often succeeds.
+/// Generates a get, put, delete or compare-and-swap. It uses only five distinct values, so that
+/// compare-and-swap often succeeds.
 fn all_ops(rng: &mut Rng) -> Op {
     let key = random_key(rng);
     let [expected, value] = [(); 2].map(|()| rng.in_range(1..=5).to_string());

@@ -1,4 +1,4 @@
-//! Leaked strings, for the `'static` names and descriptions that a pack needs.
+//! Leaks strings, because the `Pack` trait requires names and descriptions to be `&'static str`.
 
 /// Copies `text` and leaks the copy. A harness is built once per process, so little is leaked.
 pub(crate) fn leak(text: &str) -> &'static str {

@@ -90,14 +90,16 @@ impl Node {
         });
     }
 
-    /// Registers a function that returns the node's applied index and its state.
+    /// Registers a function that returns the index of the last log entry that the node applied, and
+    /// the node's state.
     ///
-    /// At the end of a run, replicas with the same index must have the same state (the
-    /// `replicas-equal` checker), and all must have the highest index (`liveness`). `replay
-    /// --until` displays the state at any time.
+    /// At the end of a run, the `replicas-equal` checker requires that replicas with the same index
+    /// have the same state, and the `liveness` checker requires that every replica has reached the
+    /// highest index. `replay --until` displays the state at any time.
     ///
-    /// The function must only read memory. Order is ignored in maps, hash sets and binary heaps,
-    /// and matters in other sequences. If the state fails to serialize, the run ends with an error.
+    /// The function must only read memory. When states are compared, order is ignored in maps, hash
+    /// sets and binary heaps, and matters in other sequences. If the state fails to serialize, the
+    /// run ends with an error.
     pub fn state_probe<S: Serialize>(&self, state: impl Fn() -> (u64, S) + Send + 'static) {
         let read = Arc::new(Mutex::new(state));
         let (state, node) = (read.clone(), self.0.context.id);

@@ -29,8 +29,9 @@ pub trait Operation:
         None
     }
 
-    /// Returns the read that verifies this operation after the faults have stopped. By default, a
-    /// read is repeated and a write has no final read.
+    /// Returns a read that clients send after the faults have stopped, to verify the data that this
+    /// operation accessed. By default, returns the operation itself if it is a read, and `None`
+    /// otherwise.
     fn final_read(&self) -> Option<Self> {
         #[allow(deprecated, reason = "earlier harnesses override the old name")]
         self.looked_at_by()
@@ -101,7 +102,8 @@ macro_rules! impl_formatting {
 
 impl_formatting!(OpPayload, ResponsePayload);
 
-/// The interned names of operations. An enum has one for each variant.
+/// The operation names seen so far, interned as `&'static str`. If the operation type is an enum,
+/// these are the names of its variants.
 static VERBS: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
 
 impl<O: Operation> OpRequest for OpPayload<O> {

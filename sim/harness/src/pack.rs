@@ -22,7 +22,8 @@ use squall_run::{
 use squall_scenario::{EventInfo, Failpoint, NamedItem, workloads::WorkloadKind};
 use std::{process::ExitCode, sync::Arc};
 
-/// The pack for a custom service.
+/// The [`Pack`] implementation through which the simulator runs a user's service, clients and
+/// checkers.
 pub(crate) struct CustomPack<O, A> {
     name: &'static str,
     about: &'static str,
@@ -31,7 +32,8 @@ pub(crate) struct CustomPack<O, A> {
     boot: Box<ServiceFn>,
     clients: Arc<dyn ClientFactory<O, A>>,
     workloads: &'static [WorkloadKind],
-    /// The workloads' generators, from which write probes are drawn.
+    /// The functions that generate each workload's operations. They also supply the write that
+    /// tests, at the end of a run, whether the service still accepts writes.
     generators: Vec<GenerateFn<O>>,
     checkers: &'static [Checker],
     bugs: Vec<NamedItem>,
@@ -148,7 +150,8 @@ impl<O: Operation, A: Response> Harness<O, A> {
     }
 }
 
-/// Returns the description of a named place in the code, or its file and line if it has none.
+/// Returns the description that was given for the source location `place`, or `file:line` if none
+/// was given.
 fn description(place: CodeSite) -> &'static str {
     if place.about.is_empty() {
         leak(&format!("{}:{}", place.file, place.line))
@@ -259,7 +262,7 @@ impl<O: Operation, A: Response> Pack for CustomPack<O, A> {
     }
 }
 
-/// Emits an event when a node reaches a `sometimes!` with that event's name.
+/// Emits the event called `NAME` when a node reaches a `sometimes!` call with the name `NAME`.
 struct PlaceEvents(&'static [EventInfo]);
 
 impl ServiceEvents for PlaceEvents {

@@ -15,8 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A group of nodes that can exchange data: one isolated node, or the whole cluster (`None`).
 type Group = Option<NodeId>;
 
-/// Identifies a period in which a group keeps its state: the group, and the number of times that it
-/// has lost all its state before.
+/// Identifies a period during which a group of nodes keeps its state. It consists of the group and
+/// the number of times that the group lost all its state before this period.
 type Lifetime = (Group, u32);
 
 /// Applies `check` to all operations. Returns `unknown` instead of `valid` if the operations are
@@ -57,8 +57,9 @@ pub(crate) fn check_isolated(
     Verdict::Valid
 }
 
-/// Groups the operations by lifetime. Returns an empty map if messages and disk reads could have
-/// carried data between all nodes and across all restarts.
+/// Groups the operations by [`Lifetime`], a period during which a group of nodes keeps its state.
+/// Returns an empty map if messages and disk reads could have carried data between all nodes and
+/// across all restarts.
 fn lifetimes(view: &View<'_>) -> BTreeMap<Lifetime, Vec<CompletedOp>> {
     let (mut no_messages, mut routed) = (false, false);
     let (mut restarted, mut never_read) = (BTreeSet::new(), BTreeSet::new());

@@ -13,10 +13,12 @@ pub enum TuneError {
          to its path"
     )]
     NoProfdata,
-    /// This build command failed. It has written its own errors to standard error.
+    /// A build command failed. The field holds the command, which has already written its own
+    /// errors to standard error.
     #[error("`{0}` failed: see its output above")]
     BuildFailed(String),
-    /// The program was built without instrumentation.
+    /// The program wrote no profile when it ran, because it was built without profiling
+    /// instrumentation.
     #[error(
         "the program wrote no profile: unset RUSTFLAGS, which replaces the flags that \
          `squall tune` passes to cargo"

@@ -114,8 +114,8 @@ async fn run_node(node: Node) -> Result<(), BoxError> {
     server.serve().await
 }
 
-/// The specification of one key. Returns its value after `op`, or `None` if `response` is wrong.
-/// `response` is `None` if the outcome is unknown.
+/// Models one key as a register. Returns the key's value after `op`, or `None` if `response` is
+/// impossible in `state`. `response` is `None` if the operation's outcome is unknown.
 fn register(state: &Option<u64>, op: &Op, response: Option<&Option<u64>>) -> Option<Option<u64>> {
     match op {
         Op::Put { value, .. } => Some(Some(*value)),

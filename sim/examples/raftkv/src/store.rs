@@ -43,8 +43,8 @@ fn read_if_exists(path: &Path) -> io::Result<Option<Vec<u8>>> {
     }
 }
 
-/// Reads a log's records, one per line. It stops at a line torn by a power loss, which was never
-/// acknowledged.
+/// Reads a log's records, one per line. Reading stops at a line that a power loss left incomplete.
+/// The record on such a line was never acknowledged.
 fn read_records<T: DeserializeOwned>(path: &Path) -> io::Result<Vec<T>> {
     let text = read_if_exists(path)?.unwrap_or_default();
     let complete_lines = text
@@ -111,7 +111,7 @@ impl LogInner {
 }
 
 impl Log {
-    /// Opens the log in `dir`, and creates both if necessary.
+    /// Opens the log in `dir`. Creates the directory and the log file if they do not exist.
     pub fn open(dir: &Path) -> io::Result<Log> {
         fs::create_dir_all(dir)?;
         // A new directory survives a power loss only once its parent is synced. An earlier start
@@ -204,8 +204,8 @@ impl RaftLogStorage<TypeConfig> for Log {
         Ok(self.lock().vote)
     }
 
-    /// Persists the commit index. A restarted leader resumes as leader with only the snapshot's
-    /// state, so without this it would serve stale reads.
+    /// Persists the commit index. Without that index, a leader that restarts would resume as leader
+    /// with only the state in its snapshot, and would serve stale reads.
     async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> StorageResult<()> {
         self.lock()
             .write(vec![Record::Committed(committed)])

@@ -1,4 +1,5 @@
-//! Builds a scenario in Rust. The result is YAML, so it is validated like a file.
+//! Builds a scenario in Rust code. The builder produces YAML, which is validated in the same way as
+//! a scenario file.
 
 use super::{Fault, Scenario, Trigger};
 use serde_json::{Value as Json, json};
@@ -13,7 +14,8 @@ pub struct Workload {
 }
 
 impl Workload {
-    /// Selects the harness's workload called `name`, with the default clients and pace.
+    /// Selects the harness's workload called `name`, with the default number of clients and the
+    /// default pause between operations.
     pub fn new(name: &str) -> Workload {
         Workload {
             name: name.to_string(),
@@ -75,8 +77,8 @@ impl ScenarioBuilder {
         self
     }
 
-    /// Like [`swarm`](Self::swarm), but only with faults of these families, such as `network`,
-    /// `process`, `clock` and `disk`.
+    /// Adds a random mix of faults, which is different for each seed. The faults come only from the
+    /// given `families`, such as `network`, `process`, `clock` and `disk`.
     pub fn swarm_of(mut self, families: &[&str]) -> Self {
         self.0["swarm"] = json!({ "families": families });
         self
@@ -98,7 +100,8 @@ impl ScenarioBuilder {
         self
     }
 
-    /// Returns the scenario as the text of a file, which the command line can run too.
+    /// Returns the scenario as YAML. If saved to a file, the YAML can also be run from the command
+    /// line.
     pub fn to_yaml(&self) -> String {
         serde_yaml::to_string(&self.0).expect("every JSON value can be written as YAML")
     }

@@ -17,11 +17,12 @@ pub enum Target {
     One,
     /// Every node.
     All,
-    /// The largest random set of nodes that leaves a quorum.
+    /// A random set of as many nodes as possible, such that the remaining nodes still form a
+    /// quorum.
     Minority,
-    /// The smallest random quorum.
+    /// A random set of just enough nodes to form a quorum.
     Majority,
-    /// The leader at the time of the fault. This and the next two targets require
+    /// The leader at the time of the fault. `Leader`, `Followers` and `OneFollower` require
     /// [`Harness::has_leaders`](crate::Harness::has_leaders).
     Leader,
     /// Every node except the leader.
@@ -85,7 +86,8 @@ impl Fault {
         Fault::other("kill", arguments)
     }
 
-    /// Like [`kill`](Self::kill), but the hosts lose power, so unsynced writes may be lost.
+    /// Cuts the power to the target's hosts, and restarts them after `downtime`. Unlike with
+    /// [`kill`](Self::kill), unsynced writes may be lost.
     pub fn power_loss(target: Target, downtime: Duration) -> Fault {
         let mut fault = Fault::kill(target, downtime);
         fault.arguments["power_loss"] = true.into();
@@ -172,7 +174,7 @@ impl Fault {
         }
     }
 
-    /// Returns the entry for a scenario's `faults` list.
+    /// Returns this fault and its `trigger` as a JSON entry for a scenario's `faults` list.
     pub(super) fn scheduled(self, trigger: &Trigger) -> Json {
         let mut entry = match trigger {
             Trigger::At(time) => json!({ "at": format_duration(*time) }),

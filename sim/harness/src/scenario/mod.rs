@@ -74,8 +74,9 @@ impl Scenario {
         ScenarioBuilder::new(name)
     }
 
-    /// Runs seeds 1 to `count`. The default is 20. `SQUALL_SEED` and `SQUALL_SEEDS` take
-    /// precedence. A scenario that expects a violation must use `within_seeds` instead.
+    /// Makes the test run the scenario with seeds 1 to `count`. The default is 20. The environment
+    /// variables `SQUALL_SEED` and `SQUALL_SEEDS` override this setting. A scenario that expects a
+    /// violation must set its number of seeds with `within_seeds` instead.
     ///
     /// # Panics
     /// Panics if `count` is 0.

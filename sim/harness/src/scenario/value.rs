@@ -1,4 +1,4 @@
-//! Writes durations as the scenario language spells them.
+//! Formats durations in the syntax of scenario files.
 
 use squall_scenario::format_duration;
 use std::{ops::RangeInclusive, time::Duration};
