@@ -26,7 +26,7 @@ impl Machine {
         self.lock().1.hosts[host.0].failpoints.push(failpoint);
     }
 
-    /// Disarms a failpoint, and returns how many times it was hit.
+    /// Disarms a failpoint, and returns how many times it triggered.
     pub fn disarm(&self, host: HostId, fault: &FaultRef, armed: &ArmedFailpoint) -> u32 {
         let traps = &mut self.lock().1.hosts[host.0].failpoints;
         let at = traps
@@ -52,7 +52,7 @@ impl Machine {
         }
     }
 
-    /// Returns the failpoint hits since the last call.
+    /// Removes and returns the records of the failpoints that have triggered since the last call.
     pub fn take_hits(&self) -> Vec<FailpointHit> {
         std::mem::take(&mut self.lock().1.hits)
     }

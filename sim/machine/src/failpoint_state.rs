@@ -12,7 +12,8 @@ pub(crate) struct FailpointState {
     pub(crate) armed: ArmedFailpoint,
     pub(crate) passes: u32,
     pub(crate) hits: u32,
-    /// Wakes the tasks that are delayed at the failpoint when it is disarmed.
+    /// A notification that is sent when the failpoint is disarmed, to wake the tasks that it
+    /// delays.
     pub(crate) disarmed: Arc<Notify>,
 }
 

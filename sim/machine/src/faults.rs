@@ -44,7 +44,7 @@ impl Machine {
         }
     }
 
-    /// Reverts all cuts, link changes and connection refusals.
+    /// Reverts all network faults: cut links, degraded links, and hosts that refuse connections.
     pub fn heal_all_links(&self) {
         let (now, mut state) = self.lock();
         state.net.heal_all();
@@ -56,7 +56,7 @@ impl Machine {
         self.lock().1.net.link(from.0, to.0).shape(change);
     }
 
-    /// Reverts one [`Machine::shape`] with the same arguments.
+    /// Reverts one link degradation that [`Machine::shape`] applied with the same arguments.
     ///
     /// # Panics
     /// If the link does not have this change.
@@ -72,12 +72,13 @@ impl Machine {
         }
     }
 
-    /// Replaces one directed link's behaviour.
+    /// Sets the base latency, loss rate and bandwidth of the link from `from` to `to`.
     pub fn set_link(&self, from: HostId, to: HostId, profile: LinkProfile) {
         self.lock().1.net.link(from.0, to.0).set_profile(profile);
     }
 
-    /// Makes a host reset new connections (`enable` is true), or reverts one such call.
+    /// If `enable` is true, makes `host` refuse new connections with a reset. If it is false,
+    /// reverts one earlier call that enabled refusal.
     ///
     /// # Panics
     /// If `enable` is false and the host is not refusing connections.
@@ -98,8 +99,9 @@ impl Machine {
 }
 
 impl Machine {
-    /// Applies `change` to a host's end of its HTTP/2 connections. Returns the number of
-    /// connections drained or calls cancelled, or `None` for other changes.
+    /// Applies `change` to a host's end of its HTTP/2 connections. Returns the number of drained
+    /// connections for `Drain`, the number of cancelled calls for `Cancel`, and `None` for any
+    /// other change.
     ///
     /// # Panics
     /// If [`MachineConfig::http2`](crate::MachineConfig::http2) is false.

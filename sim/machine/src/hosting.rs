@@ -1,5 +1,5 @@
-//! Support for `squall-host`, which runs ordinary code in a process: ending the process or the run
-//! from within, and helper threads.
+//! Support for `squall-host`, which runs ordinary code in a simulated process. Lets that code end
+//! its process, abort the run, and use helper threads.
 
 use crate::{abort::AbortKind, ids::HostId, process::Process, queue::TimerEvent};
 use rand_chacha::rand_core::Rng as _;
@@ -44,8 +44,9 @@ impl Process {
         live_process().is_some()
     }
 
-    /// Ends the current process as `exit(code)` does. The exit is recorded as a fatal error unless
-    /// it is a clean response to a signal.
+    /// Ends the current process as `exit(code)` does. On a node, the exit is recorded as a fatal
+    /// error, unless `code` is 0 and the process has been sent a signal. On a client host, it is
+    /// recorded as a panic.
     pub fn exit(code: i32) {
         let Some(process) = live_process() else {
             return;
@@ -88,8 +89,8 @@ impl Process {
         );
     }
 
-    /// Aborts the run as unsupported once the current poll returns. Calls from a dead process are
-    /// ignored.
+    /// Aborts the run because the process attempted something that the simulator does not support.
+    /// The run ends once the current poll returns. Calls from a dead process are ignored.
     pub fn unsupported(reason: &str) {
         let Some(process) = live_process() else {
             return;
@@ -106,9 +107,9 @@ impl Process {
         );
     }
 
-    /// Aborts the run as unsupported and blocks this thread forever, for code that can neither
-    /// return nor unwind. It does not allocate. Outside a simulated process it returns without
-    /// effect.
+    /// Aborts the run because of an unsupported operation, and blocks this thread forever. Use it
+    /// in code that can neither return nor unwind. It does not allocate. Outside a simulated
+    /// process it returns without effect.
     #[allow(
         clippy::disallowed_methods,
         reason = "the run is aborted, so a real sleep cannot affect it"
@@ -123,10 +124,10 @@ impl Process {
         }
     }
 
-    /// Returns a function with which another thread runs code as part of the current process, with
-    /// seeded randomness.
+    /// Returns a function for another thread to call. The function runs its argument as part of the
+    /// current simulated process, with seeded randomness.
     ///
-    /// That thread and the machine's must never run at the same time.
+    /// The other thread and the machine's thread must never run at the same time.
     ///
     /// # Panics
     /// If called outside a simulated process.

@@ -11,7 +11,8 @@ use tracing::{
     span::{Attributes, Id, Record},
 };
 
-/// A subscriber that passes events to a tap and ignores spans.
+/// A `tracing` subscriber that passes log events to a [`Tap`] (an observer of the run) and ignores
+/// spans.
 struct Logs(Arc<dyn Tap>);
 
 /// The text of an event: its message, followed by its other fields.
@@ -64,7 +65,8 @@ impl Subscriber for Logs {
     fn exit(&self, _span: &Id) {}
 }
 
-/// Sends this thread's logs to the tap, if it wants them, until the guard is dropped.
+/// Sends this thread's logs to the observer `tap` until the returned guard is dropped. Returns
+/// `None` if `tap` does not want logs.
 pub(crate) fn listen(tap: Arc<dyn Tap>) -> Option<tracing::subscriber::DefaultGuard> {
     tap.wants_logs()
         .then(|| tracing::subscriber::set_default(Logs(tap)))

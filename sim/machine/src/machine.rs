@@ -40,7 +40,7 @@ pub struct MachineConfig {
     pub link: LinkProfile,
     /// The initial behaviour of every disk.
     pub disk: DiskProfile,
-    /// The names of the enabled planted bugs.
+    /// The names of the planted bugs (deliberate defects in the code under test) to enable.
     pub bugs: BTreeSet<String>,
     /// Enables HTTP/2 faults, by tracking each host's HTTP/2 connections and calls.
     pub http2: bool,
@@ -85,9 +85,10 @@ pub(crate) struct State {
     pub(crate) timers: Timers,
     pub(crate) hosts: Vec<Host>,
     pub(crate) net: Network,
-    /// The failpoint hits that [`Machine::take_hits`] has not yet returned.
+    /// The records of triggered failpoints that [`Machine::take_hits`] has not yet returned.
     pub(crate) hits: Vec<FailpointHit>,
-    /// The current timing seed. `pending_reseed` holds its replacement, if any.
+    /// The seed from which the machine's random streams are currently derived. `pending_reseed`
+    /// holds the time and seed of a scheduled reseed, if any.
     pub(crate) seed: u64,
     pending_reseed: Option<(SimTime, u64)>,
     watcher: Arc<dyn Watcher>,
@@ -179,8 +180,8 @@ impl Machine {
         (self.now(), self.state.lock())
     }
 
-    /// Poisons the machine if its lock is held. The panic hook calls this before the process
-    /// unwinds.
+    /// Records the panic `message` and marks the machine as poisoned, if the machine's lock is
+    /// held. The panic hook calls this before the process unwinds.
     pub(crate) fn note_panic(&self, message: &str) {
         if self.state.is_locked() {
             self.poisoned.get_or_init(|| message.to_string());
@@ -304,19 +305,19 @@ impl State {
         self.watcher.disk_read(now, HostId(host));
     }
 
-    /// Returns whether a tap is attached.
+    /// Returns whether a tap (an observer of low-level events) is attached.
     pub(crate) fn has_tap(&self) -> bool {
         self.tap.is_some()
     }
 
-    /// Reports a disk or timer event to the tap, if there is one.
+    /// Reports a disk or timer event to the tap (an observer of low-level events), if there is one.
     pub(crate) fn emit(&self, at: SimTime, host: usize, event: DeviceEvent<'_>) {
         if let Some(tap) = &self.tap {
             tap.device(at, HostId(host), event);
         }
     }
 
-    /// Reports an observation about a host to the watcher.
+    /// Reports something that happened on `host`, such as a panic, to the run's `Watcher`.
     pub(crate) fn observe(&mut self, now: SimTime, host: usize, observation: Observation) {
         self.watcher
             .saw(now, HostId(host), observation, self.net.any_cut());

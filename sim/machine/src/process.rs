@@ -25,8 +25,9 @@ use std::{
 };
 
 thread_local! {
-    /// The process whose task is being polled or dropped. It is `None` when the thread exits, so it
-    /// needs no destructor, which would slow down every access.
+    /// The process whose task is being polled or dropped. The value is always `None` when the
+    /// thread exits, so `ManuallyDrop` is used to avoid a destructor, which would slow down every
+    /// access.
     static CURRENT: ManuallyDrop<RefCell<Option<Arc<Process>>>> =
         const { ManuallyDrop::new(RefCell::new(None)) };
     /// The message of the last panic inside a process, saved until the panic is recorded in the
@@ -56,7 +57,8 @@ impl Process {
         Process::with_current(Arc::clone)
     }
 
-    /// Like [`Process::current`], but passes a reference to `f` instead of cloning.
+    /// Calls `f` with a reference to the process of the running task, without cloning the `Arc`,
+    /// and returns the result of `f`.
     #[inline]
     pub(crate) fn with_current<R>(f: impl FnOnce(&Arc<Process>) -> R) -> R {
         CURRENT.with(|current| {
@@ -401,8 +403,10 @@ impl Machine {
         self.end(host, power_loss.then_some(PowerLoss::Chance))
     }
 
-    /// Like [`Machine::end_process`], but `power_loss` also selects what happens to unsynced
-    /// writes.
+    /// Kills the process on a host. Returns false if there was none.
+    ///
+    /// If `power_loss` is `None`, this is SIGKILL. Otherwise the host loses power, and the given
+    /// mode decides what happens to unsynced writes. See also [`Machine::end_process`].
     pub fn end(&self, host: HostId, power_loss: Option<PowerLoss>) -> bool {
         let (loss_mode, power_loss) = (power_loss, power_loss.is_some());
         let boot = {

@@ -20,14 +20,15 @@ use std::{
 
 /// The number of task polls between two samples of the simulated clock.
 const SAMPLE: u64 = 64;
-/// The minimum simulated time between two clock samples that shows that the machine has waited for
-/// something. Polls alone advance the clock by less than 100 ns each.
+/// The threshold for detecting a wait. If at least this much simulated time passes between two
+/// clock samples, the machine has waited for something. Polls alone advance the clock by less than
+/// 100 ns each.
 const WAITED: Duration = Duration::from_micros(32);
-/// The number of consecutive polls that tasks may make without waiting for simulated time, per
-/// second of the watchdog's limit.
+/// The factor that converts the watchdog's time limit, in seconds, into the maximum number of
+/// consecutive task polls without a wait for simulated time.
 const POLLS_PER_SECOND: f64 = 100_000.0;
-/// The number of clock samples, just before a busy run is aborted, whose hosts are named in the
-/// error message.
+/// The number of final clock samples used to find the hosts to blame. When a run is aborted for
+/// busy looping, the error names the hosts that were being polled at those samples.
 const NAMED_SAMPLES: u64 = 256;
 const NO_HOST: usize = usize::MAX;
 
@@ -42,8 +43,8 @@ pub(crate) struct Progress {
     /// The `/proc` directories of the run's threads.
     threads: Mutex<Vec<PathBuf>>,
     abort: OnceLock<Abort>,
-    /// The reason given by a thread that cannot continue. The thread may set it in a signal
-    /// handler, which must not allocate.
+    /// The reason for aborting the run, given by a thread that can neither return nor unwind. The
+    /// thread may set the reason in a signal handler, which must not allocate.
     abandoned: OnceLock<Cow<'static, str>>,
     body: Mutex<Option<Waker>>,
 }
@@ -90,7 +91,7 @@ impl Progress {
         }
     }
 
-    /// Records that the poll has returned.
+    /// Records that the current task's poll has returned.
     #[inline]
     pub(crate) fn leave(&self) {
         self.host.store(NO_HOST, Relaxed);

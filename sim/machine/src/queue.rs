@@ -88,8 +88,7 @@ pub(crate) struct Queue {
     now: SimTime,
     /// The key of the latest event that fired.
     last_fired: Option<Key>,
-    /// The deadline of the timer on which the pump task sleeps until the next event, if that timer
-    /// is set.
+    /// The time at which the task that handles events will next wake up, if its timer is set.
     armed: Option<SimTime>,
     pump: Option<Waker>,
 }
@@ -174,8 +173,8 @@ impl Queue {
         }
     }
 
-    /// Returns the new deadline for the timer of the pump task, which handles events, or `None` if
-    /// the timer need not change.
+    /// Returns the new wake-up time for the task that handles events, or `None` if that task's
+    /// timer need not change.
     #[inline]
     pub(crate) fn rearm(&mut self, now: SimTime, pump: &Waker) -> Option<SimTime> {
         self.pump.get_or_insert_with(|| pump.clone());

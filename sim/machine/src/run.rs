@@ -69,11 +69,12 @@ impl Machine {
             .map(|(result, _)| result)
     }
 
-    /// Like [`Machine::run`], but reports observations to `watcher`, and also returns the CPU time
-    /// used.
+    /// Runs `body` with a new machine, and reports what happens on the machine to `watcher`.
+    /// Returns the output of `body` and the CPU time used.
     ///
     /// # Errors
-    /// Fails in the same cases as [`Machine::run`].
+    /// Returns the panic payload if `body` panics, or a `String` if the run is aborted, as
+    /// [`Machine::run`] does.
     pub fn run_watched<T, F>(
         config: MachineConfig,
         watcher: Arc<dyn Watcher>,
@@ -97,7 +98,8 @@ impl Machine {
         Ok((result.expect("the body must have completed"), cpu))
     }
 
-    /// Runs a type-erased body, so that this code is compiled only once.
+    /// Runs the boxed function that controls the machine. This is not generic, so that it is
+    /// compiled only once.
     fn run_body(
         config: MachineConfig,
         watcher: Arc<dyn Watcher>,

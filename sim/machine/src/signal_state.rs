@@ -44,7 +44,8 @@ impl Signals {
         waiting.into_iter().for_each(Waker::wake);
     }
 
-    /// Marks a signal as handled, and returns how many times it has been sent so far.
+    /// Records that the process listens for the signal `number`, and returns how many times that
+    /// signal has been sent so far.
     pub(crate) fn listen(&self, number: i32) -> u64 {
         let mut signals = self.lock();
         let signal = signals.entry(number).or_default();

@@ -40,8 +40,9 @@ impl State {
 }
 
 impl Machine {
-    /// Completes the host's blocking syncs immediately. Call this before an exit, a panic or a
-    /// failpoint: those come after the syncs in program order, so they must not undo the syncs.
+    /// Completes the host's blocking syncs immediately. Call this before a process exits, panics or
+    /// dies at a failpoint. A real process would reach that point only after its syncs had
+    /// completed, so its death must not undo them.
     pub(crate) fn finish_blocking_syncs(&self, host: HostId) {
         let (now, mut guard) = self.lock();
         let state = &mut *guard;

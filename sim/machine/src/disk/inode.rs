@@ -5,7 +5,8 @@ use squall_effect::PowerLoss;
 use squall_history::SeededStream;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The contents that a sector had before it was first changed in a [`Layer`].
+/// The contents that a sector had before its first change in a [`Layer`] (a batch of changes that
+/// are synced together).
 struct OldSector {
     bytes: Vec<u8>,
     /// True if only a truncation changed the sector. Truncations are atomic, so such sectors are
@@ -38,8 +39,8 @@ pub(super) enum Undo {
 #[derive(Default)]
 pub(crate) struct Inode {
     data: Vec<u8>,
-    /// The layers of changed sectors that the syncs in flight will make durable, oldest first, each
-    /// with its layer number.
+    /// The batches of changed sectors that the syncs in flight will make durable, oldest first,
+    /// each with its sequence number.
     syncing: Vec<(u64, Layer)>,
     unsynced: Layer,
     layers: u64,
@@ -47,9 +48,9 @@ pub(crate) struct Inode {
     /// they are rewritten (Rebello et al., ATC 2020, "Can applications recover from fsync
     /// failures?").
     failed: Layer,
-    /// The old contents of sectors whose write landed at the wrong position on the disk. `stray`
-    /// holds the written data, keyed by the sector where it landed. Both become visible when the
-    /// page cache is lost.
+    /// The old contents of sectors whose new data was written to the wrong position on the disk.
+    /// `stray` holds the new data, keyed by the sector that received it. Reads show the damage only
+    /// after the page cache is lost.
     misplaced: Layer,
     stray: BTreeMap<usize, Vec<u8>>,
     /// The number of open handles.
@@ -168,8 +169,8 @@ impl Inode {
         }
     }
 
-    /// Starts a sync that covers all changes so far, and returns the number of the [`Layer`] that
-    /// holds the newly covered changes.
+    /// Starts a sync that covers all changes so far. Moves the changes since the previous sync
+    /// began into a new [`Layer`], and returns that layer's number.
     pub(crate) fn begin_sync(&mut self) -> u64 {
         self.layers += 1;
         self.syncing
@@ -177,7 +178,8 @@ impl Inode {
         self.layers
     }
 
-    /// Completes a sync, which makes `layer` and all older layers durable.
+    /// Completes the sync numbered `layer`, which makes the changes of that sync and of all earlier
+    /// syncs in flight durable.
     pub(crate) fn complete_sync(&mut self, layer: u64) {
         let covered = self.take_covered(layer);
         if self.is_clean() {
@@ -190,8 +192,8 @@ impl Inode {
         }
     }
 
-    /// Removes `layer` and all older layers, and returns their sectors, each with its oldest
-    /// contents.
+    /// Stops tracking the sync numbered `layer` and all earlier syncs. Returns the sectors that
+    /// they cover, each with its contents before the first covered change.
     fn take_covered(&mut self, layer: u64) -> BTreeMap<usize, OldSector> {
         assert!(
             self.syncing.iter().any(|(n, _)| *n == layer),
@@ -211,15 +213,15 @@ impl Inode {
         covered
     }
 
-    /// Fails the sync of `layer`. As on Linux, its pages are marked clean, so no later sync writes
-    /// them.
+    /// Fails the sync numbered `layer`. As on Linux, the pages that it covers are marked clean, so
+    /// no later sync writes them.
     pub(crate) fn fail_sync(&mut self, layer: u64) {
         for (sector, before) in self.take_covered(layer) {
             self.failed.before.entry(sector).or_insert(before);
         }
     }
 
-    /// Completes the sync of `layer`, but writes its data `distance` sectors past the correct
+    /// Completes the sync numbered `layer`, but writes its data `distance` sectors past the correct
     /// position, wrapping around within the file. Returns false if no data was misdirected.
     pub(crate) fn misdirect_sync(&mut self, layer: u64, distance: usize) -> bool {
         let sectors = self.data.len().div_ceil(SECTOR);
@@ -275,8 +277,8 @@ impl Inode {
         self.failed.before.is_empty() && self.misplaced.before.is_empty() && self.stray.is_empty()
     }
 
-    /// Applies a power loss. Each unsynced sector is kept, lost or torn, newest layer first, unless
-    /// `mode` selects one result for all of them.
+    /// Applies a power loss to the file. Each unsynced change to a sector is randomly kept, lost or
+    /// torn, from newest to oldest, unless `mode` selects one result for all changes.
     pub(crate) fn power_loss(&mut self, mode: PowerLoss, rng: &mut SeededStream) {
         self.lose_cache(mode, rng);
         let mut overwritten = std::mem::take(&mut self.stray);

@@ -92,7 +92,8 @@ impl PendingSync {
     }
 }
 
-/// A blocking sync in flight, and what the process did to the disk after starting it.
+/// A blocking sync in flight. The simulated process keeps running during the sync, so its later
+/// changes to the disk are recorded here, to be undone if it dies before the sync completes.
 struct Blocking {
     ticket: u64,
     /// The number of changes to the directory tree at the time when the process continued past this
@@ -122,7 +123,7 @@ pub(crate) struct DiskState {
     free_at: SimTime,
     syncs: BTreeMap<u64, Box<PendingSync>>,
     next_ticket: u64,
-    /// The ticket of the latest sync that completed, or 0.
+    /// The ticket (id) of the latest sync that completed, or 0 if none has.
     last_completed: u64,
 }
 
@@ -176,7 +177,7 @@ impl DiskState {
         Ok(inode)
     }
 
-    /// Returns whether the completed sync with this ticket failed.
+    /// Returns whether the completed sync whose id is `ticket` failed.
     pub(crate) fn has_failed(&self, ticket: u64) -> bool {
         self.syncs
             .get(&ticket)
@@ -220,7 +221,7 @@ impl DiskState {
     }
 
     /// Removes the delays and errors of the faults selected by `is_over` from the syncs in flight.
-    /// Returns the ticket and the new completion time of each of those syncs.
+    /// Returns the id and the new completion time of every sync in flight.
     fn reschedule_syncs(
         &mut self,
         now: SimTime,

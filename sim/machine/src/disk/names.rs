@@ -23,7 +23,8 @@ type Entry = (u64, String);
 #[derive(Clone, Default)]
 pub(super) struct Tree(BTreeMap<Entry, Node>);
 
-/// A creation (no `from`), a removal (no `to`) or a rename that is not durable yet.
+/// A change to the directory tree that is not durable yet: a creation (`from` is `None`), a removal
+/// (`to` is `None`) or a rename.
 struct Change {
     ordinal: u64,
     node: Node,
@@ -31,8 +32,8 @@ struct Change {
     to: Option<Entry>,
     /// The directory that this change removes or replaces.
     removes_dir: Option<u64>,
-    /// The directories whose entries must become durable before this change does, so that moving a
-    /// durable file or directory cannot make it unreachable.
+    /// The directories that must be durable before this change becomes durable. Otherwise a power
+    /// loss could lose a file or directory that was moved into one of them.
     needs_dirs: Vec<u64>,
 }
 
@@ -293,8 +294,9 @@ impl Names {
         });
     }
 
-    /// Makes the selected changes durable, with the earlier changes that they depend on: those to
-    /// the same node or entry, and those that emptied a removed directory.
+    /// Makes the selected changes durable, together with the earlier changes that they depend on. A
+    /// change depends on earlier changes to the same file, directory or entry. The removal of a
+    /// directory also depends on the changes that emptied it.
     fn commit(&mut self, selected: impl Fn(&Change) -> bool) {
         let (mut nodes, mut entries, mut emptied) =
             (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
@@ -328,7 +330,7 @@ impl Names {
         }
     }
 
-    /// Reverts the pending changes after number `upto`.
+    /// Reverts the pending changes whose sequence number is greater than `upto`.
     pub(super) fn revert_to(&mut self, upto: u64) {
         self.pending.retain(|change| change.ordinal <= upto);
         self.current = self.durable.clone();
@@ -374,8 +376,8 @@ impl Names {
     }
 }
 
-/// Returns whether a scenario's `files` pattern selects the path `name`. The pattern is a prefix
-/// that may start at any path component.
+/// Returns whether the path `name` matches `files`, a file pattern from a scenario. It matches if
+/// the path, or the part after any `/` in it, starts with the pattern.
 pub(super) fn matches_pattern(name: &str, files: &str) -> bool {
     name.starts_with(files)
         || name
@@ -387,8 +389,8 @@ pub(super) fn matches_pattern(name: &str, files: &str) -> bool {
 mod tests {
     use super::*;
 
-    /// Random moves and syncs never remove anything, so no power loss may lose or duplicate a node
-    /// that was durable before them.
+    /// Applies random renames and syncs, and checks that a power loss neither loses nor duplicates
+    /// a file or directory that was already durable.
     #[test]
     fn renames_never_lose_or_duplicate_a_durable_node() {
         let mut renames = 0;

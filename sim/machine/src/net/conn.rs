@@ -38,9 +38,9 @@ pub(super) struct Segment {
 /// The kernel's state for one end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum EndState {
-    /// A handle is open.
+    /// The end is open: its socket handle has not been dropped.
     Open,
-    /// The handle was dropped. Data written before that is still delivered.
+    /// The socket handle was dropped. Data written before that is still delivered.
     Closed,
     /// The kernel has forgotten the connection, after a reset or a power loss.
     Gone,
@@ -50,11 +50,12 @@ pub(super) enum EndState {
 #[derive(Default)]
 pub(super) struct Pipe {
     pub(super) queue: VecDeque<Segment>,
-    /// The total number of data bytes put into the pipe.
+    /// The total number of data bytes that the sender has queued for transmission.
     pub(super) written: u64,
-    /// The total number of data bytes that have reached the peer's inbox.
+    /// The total number of data bytes that have reached the peer's receive buffer.
     pub(super) delivered: u64,
-    /// Bytes written and not yet both read and acknowledged.
+    /// The number of written bytes that still occupy the send window. A byte leaves the window once
+    /// the peer has both read and acknowledged it.
     pub(super) unacked: usize,
     /// The number of bytes that the peer has read but could not acknowledge, because its
     /// acknowledgements did not get through.
@@ -65,7 +66,8 @@ pub(super) struct Pipe {
     pub(super) ack_stall: Option<Stall>,
 }
 
-/// A period in which a pipe makes no progress, and its retransmission timer.
+/// A period in which one direction of a connection makes no progress, with the timer for the next
+/// retransmission.
 pub(super) struct Stall {
     pub(super) since: SimTime,
     pub(super) rto: Duration,
@@ -108,7 +110,7 @@ pub(super) struct End {
     pub(super) addr: SocketAddr,
     pub(super) state: EndState,
     pub(super) inbox: VecDeque<Vec<u8>>,
-    /// The number of bytes already read from the first chunk of the inbox.
+    /// The number of bytes already read from the first chunk in the receive buffer, `inbox`.
     pub(super) consumed: usize,
     pub(super) fin_received: bool,
     pub(super) error: Option<io::ErrorKind>,

@@ -39,12 +39,13 @@ impl Traffic<'_> {
             .push_back((ticket, id, end, output));
     }
 
-    /// Holds back the host's further network output until the sync with this ticket completes.
+    /// Holds back the host's further network output until the disk sync whose id is `ticket`
+    /// completes.
     pub(crate) fn hold_output(&mut self, host: usize, ticket: u64) {
         self.net.nics[host].blocked_on = Some(ticket);
     }
 
-    /// Sends the network output that was held back until the sync with this ticket completed.
+    /// Sends the network output that was waiting for the disk sync whose id is `ticket`.
     pub(crate) fn release_output(&mut self, now: SimTime, host: usize, ticket: u64) {
         self.net.nics[host]
             .blocked_on

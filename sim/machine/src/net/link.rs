@@ -4,8 +4,8 @@ use squall_effect::{LinkChange, Probability};
 use squall_history::{SeededStream, SimTime};
 use std::time::Duration;
 
-/// The retransmission timeout at which random loss stops delaying a segment. This cap ensures that
-/// loss alone never makes a connection fail.
+/// The limit on retransmission backoff under random loss. Once a segment's retransmission timeout
+/// reaches this value, the segment is not lost again, so loss alone never makes a connection fail.
 const LOSS_RTO_MAX: Duration = Duration::from_secs(20);
 
 /// Returns true with the given probability, using `entropy` as the random value. `entropy` is
@@ -214,7 +214,8 @@ impl Link {
         (arrives, flips)
     }
 
-    /// Decides whether one transmission is lost, by the profile's loss rate or a fault's.
+    /// Decides whether one transmission is lost, using the link's base loss rate and the loss rates
+    /// of active faults.
     fn is_lost(&self, entropy: &mut u64) -> bool {
         let faults = self.changes.iter().filter_map(|change| match change {
             LinkChange::Loss(rate) => Some(*rate),

@@ -63,10 +63,10 @@ pub(crate) struct Nic {
     pub(crate) powered: bool,
     /// The next ephemeral port to assign.
     next_port: u16,
-    /// The ticket of the latest blocking sync that is in flight on this host, if any.
+    /// The id of the latest blocking disk sync that is in flight on this host, if any.
     pub(super) blocked_on: Option<u64>,
     /// The network output that is held back until a blocking sync completes. Each element holds the
-    /// sync's ticket, the connection, the sending end and the output.
+    /// sync's id, the connection, the sending end and the output.
     pub(super) held: VecDeque<(u64, ConnId, usize, Output)>,
 }
 
@@ -167,7 +167,8 @@ impl Network {
         self.duplicate_rng = stream(seed, DUPLICATE_LABEL);
     }
 
-    /// Reports an event on a connection to the tap, if there is one.
+    /// Reports an event on a connection to the tap (an observer of low-level events), if there is
+    /// one.
     pub(super) fn emit(
         &self,
         at: SimTime,
@@ -228,21 +229,22 @@ impl Network {
         self.link(from, to).cut();
     }
 
-    /// Reverts one cut.
+    /// Reverts one cut of the link from host `from` to host `to`.
     pub(crate) fn heal(&mut self, from: usize, to: usize) {
         self.link(from, to).heal();
         let open = !self.is_cut(from, to);
         self.cuts -= usize::from(open);
     }
 
-    /// Reverts all cuts, link changes and connection refusals.
+    /// Reverts all network faults: cut links, degraded links, and hosts that refuse connections.
     pub(crate) fn heal_all(&mut self) {
         self.cuts = 0;
         self.links.iter_mut().for_each(Link::heal_all);
         self.refusing.clear();
     }
 
-    /// Makes a host reset new connections (`enable` is true), or reverts one such call.
+    /// If `enable` is true, makes `host` refuse new connections with a reset. If it is false,
+    /// reverts one earlier call that enabled refusal.
     pub(crate) fn refuse(&mut self, host: usize, enable: bool) {
         let times = self.refusing.entry(host).or_default();
         *times = if enable {

@@ -166,8 +166,8 @@ pub struct SimListener {
     next_waiter: AtomicU64,
 }
 
-/// The key in the listener's table of waiting tasks that all callers of
-/// [`SimListener::poll_accept`] share.
+/// The key under which [`SimListener::poll_accept`] stores its caller's waker in the listener's
+/// table of waiting tasks. All callers share this key.
 const POLLING_WAITER: u64 = 0;
 
 /// The registration of a task that waits in [`SimListener::accept_shared`]. Dropping it removes the

@@ -42,7 +42,7 @@ impl Traffic<'_> {
             .map(|c| (c.ends[end].host, c.ends[1 - end].host))
     }
 
-    /// Queues a segment in `end`'s pipe, and transmits it if possible.
+    /// Adds a segment to the send queue of `end`, and transmits it if possible.
     pub(super) fn send(&mut self, now: SimTime, id: ConnId, end: usize, body: Body) {
         let Some((from, to)) = self.route(id, end) else {
             return;
@@ -130,7 +130,8 @@ impl Traffic<'_> {
             .push(arrives, TimerEvent::Arrival { conn: id, end });
     }
 
-    /// Marks all segments in the pipe as undelivered, and schedules a retransmission.
+    /// Marks all segments in the send queue of `end` as undelivered, and schedules a
+    /// retransmission.
     fn stall(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
