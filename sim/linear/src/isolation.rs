@@ -10,10 +10,11 @@ pub enum Isolation {
     ReadUncommitted,
     /// Forbids dirty writes (G0) and dirty reads (G1).
     ReadCommitted,
-    /// Like `ReadCommitted`, but also forbids read skew and lost updates (G-single, G-nonadjacent).
+    /// Forbids dirty writes (G0), dirty reads (G1), read skew and lost updates (G-single,
+    /// G-nonadjacent).
     SnapshotIsolation,
-    /// Like `SnapshotIsolation`, but also forbids write skew (G2-item), so the transactions have a
-    /// serial order.
+    /// Requires the transactions to have a serial order. It forbids write skew (G2-item) and
+    /// everything that `SnapshotIsolation` forbids.
     Serializable,
     /// Serializable in an order that respects the order of each process's transactions. For single
     /// reads and writes, this is sequential consistency.
@@ -46,7 +47,7 @@ impl Isolation {
     }
 }
 
-/// Behaviour that the isolation level forbids.
+/// An anomaly found in a history: behaviour that the chosen isolation level forbids.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Anomaly {
     /// The anomaly's name, such as `G0`, `G1a` or `G-single-realtime`.

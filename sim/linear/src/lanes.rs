@@ -104,7 +104,8 @@ impl Lanes {
         self.text.push('\n');
     }
 
-    /// Adds the line "... and `count` more `what`", unless `count` is 0.
+    /// Adds a line such as "... and 3 more calls", where `what` names the omitted items. Does
+    /// nothing if `count` is 0.
     pub fn more(&mut self, count: usize, what: &str) {
         if count > 0 {
             let _ = writeln!(self.text, "  ... and {count} more {what}");

@@ -1,4 +1,5 @@
-//! The [`Model`] trait: a sequential specification, with optional hints for the search.
+//! The [`Model`] trait: the sequential specification of an object, with optional methods (hints)
+//! that speed up the check.
 
 use crate::{
     call::{Call, CallId, SimplifiedHistory},
@@ -17,7 +18,7 @@ pub enum OpKind {
     /// The call is legal in every state, and the new state does not depend on the old one, as for a
     /// write to a register.
     Overwrites,
-    /// Whenever the call changes the state, it produces one fixed state, as for a compare-and-swap.
+    /// The call can change the state to only one particular value, as a compare-and-swap does.
     Sets,
     /// The call is legal in every state, as for an append or an increment.
     Adds,
@@ -29,12 +30,13 @@ pub enum OpKind {
 /// [`Model::refute`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refutation {
-    /// The calls that are not linearizable whether or not the others took effect, in order of
-    /// invocation.
+    /// A set of calls that is not linearizable, whether or not the history's other calls took
+    /// effect. They are listed in order of invocation.
     pub calls: Vec<CallId>,
     /// The call in `calls` whose response is impossible.
     pub call: CallId,
-    /// A description of the possible states, such as "3 to 5". It may be empty.
+    /// A description of the states that the object could have had when `call` ran, such as "3 to
+    /// 5". It may be empty.
     pub possible: String,
     /// An explanation of the violation, for reports.
     pub why: String,
@@ -45,8 +47,8 @@ pub struct Refutation {
 /// The parts of a state that are likely to show a violation. See [`Model::suspects`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Suspects {
-    /// The sets of state parts (see [`Model::parts`]) to which the history is restricted and
-    /// searched first.
+    /// Sets of independent parts of the state (see [`Model::parts`]). The checker first restricts
+    /// the history to each set and searches that smaller history.
     pub parts: Vec<Vec<Value>>,
     /// Whether each individual part must also be searched, because the model has not ruled out a
     /// violation outside `parts`.
@@ -191,8 +193,9 @@ pub trait Model {
         self.outright(calls)
     }
 
-    /// Hint: looks for a violation among the calls up to the return of `last`, where a search has
-    /// failed or given up. The default, `None`, proves nothing.
+    /// Hint: looks for a violation among the calls up to the return of `last`. The checker calls
+    /// this method after a search has failed or given up at that return. The default, `None`,
+    /// proves nothing.
     fn refute_prefix(
         &self,
         calls: &[CallOf<Self>],
@@ -234,10 +237,10 @@ pub trait Model {
         None
     }
 
-    /// Hint: projects a call onto the parts in `kept`, or returns `None` if it involves none of
-    /// them.
+    /// Hint: returns a call reduced to the parts of the state that are in `kept`, or `None` if the
+    /// call touches none of those parts.
     ///
-    /// Any legal sequence of calls must stay legal when all of them are projected.
+    /// Any legal sequence of calls must stay legal when every call in it is reduced in this way.
     fn restrict(
         &self,
         _input: &Self::Input,
@@ -257,8 +260,8 @@ pub trait Model {
         self.of_parts(kept)
     }
 
-    /// Hint: returns the sets of parts that are most likely to show a violation, so that they are
-    /// searched first. The default has no suspects.
+    /// Hint: returns the sets of state parts (see [`parts`](Model::parts)) that are most likely to
+    /// show a violation, so that the checker searches them first. The default returns no sets.
     fn suspects(&self, _calls: &[CallOf<Self>]) -> Suspects
     where
         Self: Sized,

@@ -5,7 +5,7 @@ use smallvec::SmallVec;
 use squall_input::excerpt;
 use std::borrow::Cow;
 
-/// An event's `type`.
+/// The type of an event: an invocation, or one of the ways in which a call can complete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Type {
     Invoke,
@@ -42,11 +42,14 @@ pub(super) struct Event<'t> {
     pub(super) input: Option<Value>,
     pub(super) output: Option<Value>,
     pub(super) time: Option<u64>,
-    /// Whether `value` has the tag of a `jepsen.independent` tuple.
+    /// Whether `value` was tagged as a `[key value]` tuple of Jepsen's `jepsen.independent`
+    /// namespace.
     pub(super) is_tuple: bool,
-    /// Whether a missing result means that it is unknown, rather than nil.
+    /// Whether a missing result is treated as unknown. If `false`, a missing result is treated as
+    /// nil.
     pub(super) result_is_optional: bool,
-    /// The meaning of a read of nil in the whole history, if the event declares it.
+    /// The event's declaration, if any, of how to interpret reads that return nil: as an empty
+    /// value or as an unknown result. The declaration applies to the whole history.
     pub(super) reads: Option<NilReads>,
     /// The names of unrecognized fields whose value is not nil.
     pub(super) unknown: SmallVec<[Cow<'t, str>; 2]>,
@@ -57,7 +60,8 @@ pub(super) fn is_nemesis(name: &str) -> bool {
     name.trim_start_matches(':').eq_ignore_ascii_case("nemesis")
 }
 
-/// Returns whether the value in a completion of this kind of operation is always its result.
+/// Returns whether a completion of the operation `kind` always has the result in its `value` field,
+/// as a `read` does.
 pub(super) fn returns_value(kind: &str) -> bool {
     matches!(
         kind,
@@ -65,7 +69,8 @@ pub(super) fn returns_value(kind: &str) -> bool {
     )
 }
 
-/// Returns whether this kind of operation has an argument that its completion repeats.
+/// Returns whether a completion of the operation `kind` repeats the call's argument in its `value`
+/// field, as a `write` does.
 pub(super) fn repeats_argument(kind: &str) -> bool {
     matches!(
         kind,

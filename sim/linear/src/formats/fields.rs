@@ -1,9 +1,9 @@
 //! Decides whether an unrecognized field of an event is metadata, or the event's value under the
 //! wrong name.
 //!
-//! Tools may omit a value that is nil, and may add custom fields. An event without a value is
-//! therefore rejected only if it has an unrecognized field that never occurs together with a value
-//! in a comparable event.
+//! Tools may omit a value that is nil, and may add custom fields. An event that lacks its argument
+//! is therefore rejected only if one of its unrecognized fields never occurs in an event that has
+//! an argument. The same rule applies to results.
 
 use super::{event::Event, notes::remark, syntax::Error};
 use crate::raw::{Remark, Value};
@@ -29,7 +29,7 @@ const RESULT_NAMES: &[&str] = &[
     "val", "values", "result", "results", "res", "ret", "retval", "return", "response", "out",
 ];
 
-/// The maximum number of field names that a remark lists.
+/// The maximum number of ignored field names that are listed in the remark about unknown fields.
 const LISTED_MAX: usize = 8;
 
 pub(super) fn is_metadata(name: &str) -> bool {
@@ -74,8 +74,8 @@ fn misnamed(name: &str) -> String {
 }
 
 impl Fields {
-    /// Records the unrecognized fields of the event at byte offset `at`. Returns whether the event
-    /// lacks the kind of value given by `needs`.
+    /// Records the unrecognized fields of the event at byte offset `at`. `needs` says whether the
+    /// event should have an argument or a result. Returns `true` if that value is missing.
     pub(super) fn record(
         &mut self,
         event: &Event<'_>,

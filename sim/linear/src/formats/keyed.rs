@@ -1,5 +1,5 @@
-//! Recognizes histories whose values are `[key value]` pairs without a tag, as Maelstrom and
-//! `jepsen.independent` write them.
+//! Recognizes histories that cover several keys by writing each value as a plain `[key value]`
+//! pair, as Maelstrom and `jepsen.independent` do.
 
 use super::{
     event::{is_transaction, pair},

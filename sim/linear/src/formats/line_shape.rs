@@ -9,7 +9,7 @@
 
 use super::event::{Type, is_nemesis};
 
-/// The Jepsen namespaces that have logged operations.
+/// The Jepsen namespaces (logger names) under which operations appear in a log.
 const LOGGERS: &[&str] = &["util", "core", "print", "generator.interpreter"];
 
 /// The text that precedes each event on its line.
@@ -17,7 +17,7 @@ const LOGGERS: &[&str] = &["util", "core", "print", "generator.interpreter"];
 pub(super) enum Prefix {
     /// No prefix, as in `history.txt`.
     None,
-    /// Anything that ends with the name of one of Jepsen's loggers.
+    /// A log prefix that ends with the name of one of Jepsen's loggers, such as `jepsen.util`.
     Logger,
     /// Any other text, such as a timestamp.
     Other,

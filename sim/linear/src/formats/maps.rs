@@ -57,12 +57,13 @@ impl Field {
 struct Partial<'t> {
     event: Event<'t>,
     event_type: Option<Cow<'t, str>>,
-    /// The field `kind`, which names the operation unless there is an `f`.
+    /// The value of the event's `kind` field. It is the operation's name if the event has no `f`
+    /// field.
     kind: Option<Cow<'t, str>>,
     /// The fields that have been read so far, as a mask of [`Field::bit`] values.
     seen: u16,
-    /// The first field with an invalid value. That is an error only if the event turns out to need
-    /// the field.
+    /// The first field that has an invalid value, with its error. The error is reported only if the
+    /// event turns out to need that field.
     invalid: Option<(Field, Error)>,
 }
 

@@ -124,9 +124,10 @@ pub enum ReadError {
 pub struct Loaded {
     /// The detected format.
     pub format: Format,
-    /// The calls and the remarks.
+    /// The parsed calls, with remarks on anything that the reader skipped or had to assume.
     pub history: RawHistory,
-    /// The meaning of a read of nil under the conventions of the format.
+    /// The way to interpret a read that returned nil, by the conventions of the format: as an empty
+    /// value or as an unknown result.
     pub reads: NilReads,
     /// Whether the text has only completions and no invocations, as Elle allows. The calls then
     /// follow one another in file order, which says nothing about real time, so they must not be
@@ -179,13 +180,14 @@ pub fn read(text: &str, options: ReadOptions) -> Result<(Format, RawHistory), Re
         .map(|loaded| (loaded.format, loaded.history))
 }
 
-/// Like [`read`], for the result of [`squall_input::decode_lossy`]. Bytes that were not UTF-8 are
-/// an error only in the parts of an event that are compared.
+/// Parses a history from text that [`squall_input::decode_lossy`] decoded, detecting its format.
+/// Bytes that were not UTF-8 are an error only in the parts of an event that the checker compares.
 ///
 /// # Errors
 /// If the text is invalid or has no calls.
 ///
 /// # Examples
+///
 /// ```
 /// use squall_linear::{NilReads, formats};
 ///
@@ -227,8 +229,9 @@ pub fn write_edn(history: &RawHistory) -> String {
     edn_writer::write(history, Context::default())
 }
 
-/// Like [`write_edn`], but declares what a read of nil means if [`load`] would otherwise assume the
-/// opposite.
+/// Writes a history as EDN, one event per line. `reads` says how to interpret a read that returned
+/// nil. The output declares that interpretation if [`load`] would otherwise assume the opposite
+/// one.
 pub fn write_edn_with_reads(history: &RawHistory, reads: NilReads) -> String {
     edn_writer::write(
         history,

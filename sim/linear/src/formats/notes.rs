@@ -41,8 +41,8 @@ impl Note {
                 "`ok` <event has|events have> text after the value, which was ignored"
             }
             Note::FailedCasIsMismatch => {
-                "failed `cas` <call has no error, so it counts|calls have no error, so they \
-                 count> as having found another value"
+                "failed `cas` <call has no error, so it counts|calls have no error, so they count> \
+                 as having found a value other than the expected one"
             }
             Note::MissingValueIsNil => "<event has|events have> no value, which was read as nil",
             Note::MissingResultIsUnknown => {
@@ -52,8 +52,8 @@ impl Note {
     }
 }
 
-/// Builds a remark whose text follows the count. The first `<singular|plural>` in the template is
-/// replaced with the form for that count.
+/// Builds a remark, which is displayed as `count` followed by the text of `template`. The first
+/// `<singular|plural>` in the template is replaced with the form that agrees with `count`.
 pub(super) fn remark(count: u64, template: &str, line: Option<usize>) -> Remark {
     let (before, rest) = template.split_once('<').expect("the template has `<`");
     let (forms, after) = rest.split_once('>').expect("the template has `>`");

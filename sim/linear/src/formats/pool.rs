@@ -1,5 +1,5 @@
-//! Creates the values of one history. Equal values share memory, and different notations stay
-//! different.
+//! Allocates the values of one history, so that equal values share memory and values written in
+//! different notations stay unequal.
 //!
 //! [`Value`] has one variant for all text, so the keyword `:a`, the symbol `a` and the string `"a"`
 //! would compare equal. That is convenient as long as a history uses only one of them. If it uses
@@ -10,7 +10,8 @@ use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
 use std::{hash::BuildHasher, sync::Arc};
 
-/// Keywords that models look for. They keep their names even if the history has an equal string.
+/// Keywords that models match by name. They are never renamed, even if the history also has a
+/// string with the same text.
 const RESERVED: &[&str] = &[
     "r", "w", "read", "write", "append", "from", "to", "amount", "empty", "key", "value",
 ];
@@ -19,19 +20,21 @@ const RESERVED: &[&str] = &[
 const SHARED_STRING_MAX: usize = 16;
 
 pub(super) struct Pool {
-    /// Maps the source spelling of each atom to its name, the text of its [`Value::Text`]. An atom
-    /// is any text other than a plain string: a keyword, symbol, character, tagged string or
-    /// number. A string inside a spelling is stored unescaped, with its opening quote but no
+    /// Maps each atom, as spelled in the file (`:a`), to the text of its [`Value::Text`] (`a`). An
+    /// atom is any text other than a plain string: a keyword, symbol, character, tagged string or
+    /// number. If a spelling contains a string, that string is stored unescaped and without its
     /// closing quote.
     names: HashMap<Box<str>, Arc<str>, FxBuildHasher>,
-    /// The inverse of `names`.
+    /// Maps the text of each atom's value (`a`) back to its spelling in the file (`:a`). This is
+    /// the inverse of `names`.
     spellings: HashMap<Arc<str>, Box<str>, FxBuildHasher>,
     /// The hashes of the strings that have been read so far.
     strings: Vec<u64>,
     /// The hashes of all strings in the history. Empty unless [`Pool::separate_strings`] found a
-    /// string that equals the name of an atom.
+    /// string with the same text as an atom, such as a keyword or symbol.
     all_strings: HashSet<u64, FxBuildHasher>,
-    /// Direct-mapped caches of recent values.
+    /// A cache of recently read strings, indexed by hash, so that equal strings share an
+    /// allocation. `recent_lists` does the same for lists.
     recent_strings: Vec<Option<Arc<str>>>,
     recent_lists: Vec<Option<(u64, Arc<[Value]>)>>,
     /// The text before the opening bracket of each set (`#`) and tagged collection (the tag), keyed
@@ -40,8 +43,8 @@ pub(super) struct Pool {
     prefixes: Option<HashMap<usize, (Value, String), FxBuildHasher>>,
     /// The items of the collections that are being read, innermost last.
     pub(super) items: Vec<Value>,
-    /// The number of atoms and strings that were renamed to keep them distinct from another value
-    /// with the same text.
+    /// The number of keywords, symbols, strings and other text values that were renamed to keep
+    /// them distinct from another value with the same text.
     pub(super) renamed: u64,
     /// Whether any number is not a 64-bit integer.
     pub(super) has_decimals: bool,
@@ -162,13 +165,15 @@ impl Pool {
             .map_or("", |(_, prefix)| prefix)
     }
 
-    /// Returns the spelling of the atom with this name, or `None` for a string.
+    /// Returns the source spelling (such as `:a`) of the value whose text is `name`, or `None` if
+    /// that value is a plain string.
     pub(super) fn spelling(&self, name: &str) -> Option<&str> {
         self.spellings.get(name).map(|spelling| &**spelling)
     }
 
-    /// Renames the atoms if any of them has the same text as a string in the history. Returns
-    /// `true` in that case, and the caller must then parse the text again.
+    /// Renames the atoms (keywords, symbols and other non-string text) that have the same text as a
+    /// string in the history. Returns `true` if there is such a clash. The caller must then parse
+    /// the text again.
     pub(super) fn separate_strings(&mut self) -> bool {
         let names: HashSet<u64, FxBuildHasher> = self
             .spellings

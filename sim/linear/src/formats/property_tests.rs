@@ -1,5 +1,5 @@
-//! Seeded property tests: round trips through EDN, JSON against `serde_json`, and a mutation
-//! fuzzer.
+//! Seeded property tests: histories survive a round trip through EDN, the JSON reader agrees with
+//! `serde_json`, and mutated input is handled safely.
 
 use super::*;
 use crate::{call::NEVER, raw::RawOutcome};

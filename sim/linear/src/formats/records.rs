@@ -8,8 +8,8 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// Porcupine's operation records, stored in file order. Unlike for events, their real-time order
-/// comes from their timestamps.
+/// Porcupine's operation records, stored in file order. Their real-time order comes from their
+/// timestamps, not from their position in the file.
 #[derive(Default)]
 pub(super) struct Records {
     calls: Vec<RawCall>,
@@ -22,8 +22,8 @@ impl Records {
         self.first_offset
     }
 
-    /// Adds a record. If `Return` is nil, negative, or 0 with a later `Call`, the outcome is
-    /// unknown.
+    /// Adds a record. The call's outcome is unknown if its `Return` time is nil or negative, or if
+    /// `Return` is 0 and the `Call` time is positive.
     pub(super) fn add(&mut self, record: &Value, at: usize) -> Result<(), String> {
         let entries = if let Value::Map(entries) = record {
             &entries[..]

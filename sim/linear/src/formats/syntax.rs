@@ -8,7 +8,8 @@ use crate::raw::Value;
 use squall_input::{excerpt, needs_escape};
 use std::borrow::Cow;
 
-/// The deepest nesting of collections, tags and `#_`. It bounds the reader's recursion.
+/// The maximum nesting depth of collections, tags and discarded forms (`#_`). It bounds the
+/// reader's recursion.
 const DEPTH_MAX: usize = 64;
 
 /// A byte offset in the text, and an error message.
@@ -18,7 +19,8 @@ pub(super) struct Reader<'t, 'p> {
     pub(super) text: &'t str,
     pub(super) at: usize,
     pub(super) json: bool,
-    /// Whether U+FFFD stands for bytes that were not UTF-8.
+    /// Whether the text was decoded lossily, so that each U+FFFD in it stands for bytes that were
+    /// not UTF-8.
     lossy: bool,
     depth: usize,
     pub(super) pool: &'p mut Pool,
@@ -461,7 +463,7 @@ impl<'t, 'p> Reader<'t, 'p> {
         }
     }
 
-    /// Skips a value without interpreting its atoms and strings.
+    /// Skips one value without decoding the tokens and strings inside it.
     pub(super) fn skip_value(&mut self) -> Result<(), Error> {
         match self.peek()? {
             b'"' => _ = self.raw_string()?,

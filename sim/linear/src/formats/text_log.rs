@@ -18,7 +18,8 @@ use squall_input::{excerpt, lines};
 const EVENT_SYNTAX: &str =
     "an event of the form `PROCESS :invoke|:ok|:fail|:info :OPERATION VALUE`";
 
-/// The interpretation of a line in `history.txt` that is not an event.
+/// The way to treat a line of `history.txt` that is not an event: skip it as a banner or as the
+/// rest of an error message, or reject it.
 #[derive(Clone, Copy)]
 enum Stray {
     Banner,

@@ -1,5 +1,5 @@
-//! The configurations of the general search, and sets of configurations that drop the redundant
-//! (dominated) ones.
+//! Defines a configuration of the general search (a model state plus the calls linearized to reach
+//! it), and a set of configurations that drops redundant ones.
 
 use crate::bits::{Bits, CountsTable};
 use hashbrown::HashMap;
@@ -7,8 +7,8 @@ use rustc_hash::FxBuildHasher;
 
 pub(super) type FxMap<K, V> = HashMap<K, V, FxBuildHasher>;
 
-/// The number of states, counted from ID 0, for which transitions are cached. That covers a
-/// register with few distinct values.
+/// The number of model states whose transitions are cached: those with an ID below this value. That
+/// is enough for a register with few distinct values.
 pub(super) const CACHED_STATES: usize = 14;
 
 /// A configuration: the model state and the linearized calls that result from one way to linearize
@@ -16,24 +16,28 @@ pub(super) const CACHED_STATES: usize = 14;
 #[derive(Clone, Debug)]
 pub(super) struct Config {
     pub(super) state: u32,
-    /// The open calls that have been linearized, as one bit for each call's slot.
+    /// The open calls that have been linearized, as a bit set with one bit (slot) for each open
+    /// call.
     pub(super) done: Bits,
-    /// The slots of the open writes that may have been overwritten before any read observed them.
+    /// The bit set of the open writes that may have been overwritten before any read observed them.
     /// Each can count as linearized or not, whichever is needed later.
     pub(super) free: Bits,
-    /// The number of linearized calls in each class of indeterminate calls, as an ID in
-    /// `CountsTable`.
+    /// An ID in `CountsTable`. The entry counts the indeterminate calls that have been linearized,
+    /// separately for each distinct input.
     pub(super) used: u32,
-    /// The last step of this configuration's linearization, as an index into the trace.
+    /// The index, in the engine's `Trace`, of the last call that was linearized to reach this
+    /// configuration.
     pub(super) trace: u32,
     /// The index of the previous configuration with the same state in its `ConfigSet`.
     pub(super) previous: u32,
 }
 
-/// The value of `Config::state` that marks a dominated configuration.
+/// The value of `Config::state` that marks a configuration as dominated: another one makes it
+/// redundant.
 pub(super) const DOMINATED: u32 = u32::MAX;
 
-/// A set of configurations in which none dominates another (allows all of its continuations).
+/// A set of configurations without redundant members. A configuration is redundant (dominated) if
+/// every way to continue from it also works from another member.
 pub(super) struct ConfigSet {
     pub(super) all: Vec<Config>,
     /// For each of the first `CACHED_STATES` states, the index of the configuration most recently
@@ -66,8 +70,8 @@ impl ConfigSet {
         self.by_state.clear();
     }
 
-    /// Inserts `config` unless a configuration in the set dominates it, and marks the
-    /// configurations that `config` dominates.
+    /// Inserts `config` unless a configuration in the set makes it redundant. Marks as `DOMINATED`
+    /// the configurations that `config` makes redundant.
     pub(super) fn insert(&mut self, config: Config, observers: &Bits, used: &CountsTable) {
         let state = config.state as usize;
         if state >= CACHED_STATES && self.all.len() < SCAN_MAX {
@@ -103,7 +107,8 @@ impl ConfigSet {
         self.push(config);
     }
 
-    /// Inserts `config` without a dominance check. The caller guarantees that none is needed.
+    /// Inserts `config` without checking for redundant configurations. The caller guarantees that
+    /// the check is unnecessary.
     pub(super) fn push(&mut self, mut config: Config) {
         let (at, state) = (self.all.len() as u32, config.state as usize);
         if let Some(last) = self.last.get_mut(state) {
@@ -115,7 +120,8 @@ impl ConfigSet {
         self.all.push(config);
     }
 
-    /// Returns the index of the latest configuration in `state`, or `NO_INDEX`.
+    /// Returns the index of the most recently added configuration whose model state is `state`, or
+    /// `NO_INDEX` if there is none.
     pub(super) fn last_in(&mut self, state: u32) -> u32 {
         if let Some(last) = self.last.get(state as usize) {
             return *last;
@@ -144,7 +150,8 @@ impl ConfigSet {
         self.all.is_empty()
     }
 
-    /// Moves the undominated configurations to `into`, in order of insertion, and clears the set.
+    /// Moves the configurations that are not marked as `DOMINATED` (redundant) to `into`, in order
+    /// of insertion, and clears the set.
     pub(super) fn drain_into(&mut self, into: &mut Vec<Config>) {
         into.clear();
         into.extend(

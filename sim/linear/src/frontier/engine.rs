@@ -48,40 +48,43 @@ pub(super) const UNCACHED: u32 = u32::MAX - 1;
 pub(crate) struct Engine<M: Model> {
     pub(super) kinds: Vec<OpKind>,
     pub(super) states: States<M::State>,
-    /// Cached transitions from the first `CACHED_STATES` states. Table 0 has a row for each slot,
-    /// and table 1 for each class of indeterminate calls.
+    /// Cached transitions from the first `CACHED_STATES` states. Table 0 has a row for each open
+    /// call that will return. Table 1 has a row for each class of indeterminate calls with equal
+    /// inputs.
     pub(super) steps: [Vec<[u32; CACHED_STATES]>; 2],
     pub(super) used: CountsTable,
-    /// The slots that are in use.
+    /// The slots (bit positions) that are currently assigned to open calls.
     pub(super) open: Bits,
     pub(super) call_in: Vec<u32>,
     pub(super) slot_of: Vec<u32>,
     pub(super) free_slots: Vec<u32>,
     pub(super) slots: u32,
-    /// The slots of the read-only calls.
+    /// The bit set of the open calls that are read-only.
     pub(super) observers: Bits,
-    /// The slots of the calls that overwrite the state.
+    /// The bit set of the open calls that overwrite the state.
     pub(super) overwriters: Bits,
-    /// For each of the first 64 slots, the mask of the overwriting calls that have the same input
-    /// and output as its call and return earlier.
+    /// A bit mask for the call in each of the first 64 slots. The mask holds the open overwriting
+    /// calls that have the same input and effect as that call, but return earlier.
     pub(super) returns_earlier: [u64; 64],
-    /// For each cached state, the mask of the slots below 64 for which `legal` records whether the
-    /// call is legal in that state.
+    /// For each cached state, a bit mask of the open calls whose legality in that state has been
+    /// computed and stored in `legal`. It covers only the first 64 slots.
     pub(super) legality_known: [u64; CACHED_STATES],
-    /// For each cached state, the slots below 64 whose calls are known to be legal.
+    /// For each cached state, a bit mask of the open calls that are known to be legal in that
+    /// state. It covers only the first 64 slots.
     pub(super) legal: [u64; CACHED_STATES],
     /// The indeterminate calls invoked so far, grouped into classes by input.
     pub(super) classes: Vec<Vec<u32>>,
     pub(super) class_of_input: FxMap<M::Input, usize>,
     pub(super) class_of: Vec<u32>,
-    /// The lookahead tables, if the model prunes states.
+    /// Precomputed facts about upcoming calls, used to prune states that cannot explain a later
+    /// read. `None` if the search does not prune.
     pub(super) lookahead: Option<Lookahead>,
     /// The states that can be reached from the configuration being expanded by linearizing one
     /// indeterminate overwriting call.
     pub(super) overwrite_targets: Vec<u32>,
-    /// The classes of indeterminate calls that overwrite the state.
+    /// The indexes in `classes` of the groups of indeterminate calls that overwrite the state.
     pub(super) overwriting_classes: Vec<usize>,
-    /// The slots of the calls that are illegal in some states.
+    /// The bit set of the open calls that can be illegal, depending on the state.
     pub(super) constrained: Bits,
     /// Whether every call that can be illegal in some state has already been invoked.
     pub(super) all_constraints_invoked: bool,
@@ -90,15 +93,16 @@ pub(crate) struct Engine<M: Model> {
     pub(super) will_succeed: bool,
     pub(super) trace: Trace,
     pub(super) strategy: Strategy,
-    /// Of the calls whose responses were used to prune a state, the one that returns last, or
-    /// `NO_INDEX` if there is none.
+    /// The search may prune a state because it cannot lead to some call's response. This is the
+    /// last such call to return, or `NO_INDEX` if no state was pruned.
     pub(super) last_pruning_call: Cell<u32>,
     pub(super) event: usize,
     pub(super) visits: u64,
     pub(super) frontier: Vec<Config>,
     /// The configurations that have linearized the returning call, which form the next frontier.
     pub(super) after: ConfigSet,
-    /// The configurations to expand for the current return.
+    /// The configurations that have yet to linearize the returning call, and must be extended with
+    /// more calls.
     pub(super) seen: ConfigSet,
     /// Scratch vectors for `process_return`, kept to reuse their allocations.
     pub(super) scratch: [Vec<u32>; 4],

@@ -1,4 +1,4 @@
-//! Extends a configuration by linearizing one call.
+//! Advances the search by one step: linearizes one more call in a configuration.
 
 use super::{
     config::{CACHED_STATES, Config, NO_INDEX},
@@ -106,8 +106,9 @@ impl<M: Model> Engine<M> {
             .any(|w| self.overwriters.word(w) & !config.done.word(w) & !config.free.word(w) != 0)
     }
 
-    /// Returns whether a non-overwriting call can follow in `state`: either an open call that is
-    /// not yet linearized, or one of `indeterminate`.
+    /// Returns whether some call that does not overwrite the state can be linearized next in
+    /// `state`. The candidates are the open calls that are not yet linearized, and the calls in
+    /// `indeterminate`.
     pub(super) fn has_successor(
         &mut self,
         context: Context<'_, M>,
@@ -140,8 +141,8 @@ impl<M: Model> Engine<M> {
         })
     }
 
-    /// Returns the subset of `slots`, a mask of the first 64 slots, whose calls are legal in
-    /// `state`. The state must be a cached one.
+    /// Returns a bit mask of the open calls in `slots` that are legal in `state`. Both masks cover
+    /// the first 64 slots. `state` must be below `CACHED_STATES`.
     #[inline]
     pub(super) fn legal_in(&mut self, context: Context<'_, M>, state: u32, slots: u64) -> u64 {
         let unknown = slots & !self.legality_known[state as usize];

@@ -1,4 +1,5 @@
-//! Lookahead at future calls, used to prune states from which a response is unreachable.
+//! Looks ahead at future calls, so that the search can discard states that cannot lead to the
+//! response of a later read.
 
 use crate::{
     call::NEVER,
@@ -7,7 +8,8 @@ use crate::{
 
 /// Precomputed facts about the rest of the history at each event.
 pub(super) struct Lookahead {
-    /// For each event, the next read-only call with a known response to be invoked after it.
+    /// For each event, the first read-only call that is invoked after the event and has a known
+    /// response.
     pub(super) next_read: Vec<Option<u32>>,
     /// For each event, the number of overwriting calls invoked before it.
     pub(super) overwriters: Vec<u32>,

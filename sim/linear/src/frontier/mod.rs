@@ -81,8 +81,9 @@ pub fn decide<M: Model>(
     decide_with(model, calls, order, Strategy::Exact, watchdog)
 }
 
-/// Like [`decide`], with the given strategy. An approximate strategy also returns
-/// [`Decision::Unknown`] if its result proves nothing.
+/// Decides whether `calls` are linearizable under `model`, using `strategy`. An approximate
+/// strategy can prove only one of the two verdicts, and returns [`Decision::Unknown`] in place of
+/// the other.
 pub(crate) fn decide_with<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
@@ -103,8 +104,8 @@ pub(crate) fn decide_with<M: Model>(
     )
 }
 
-/// Like [`decide`], but the history may start in any of `states`, and the decision does not include
-/// a linearization.
+/// Decides whether `calls` are linearizable under `model`, starting from at least one of `states`.
+/// Unlike [`decide`], it never returns a linearization.
 pub fn decide_from<M: Model>(
     model: &M,
     states: &[M::State],
@@ -190,11 +191,12 @@ pub(crate) fn visit_returns<M: Model>(
     );
 }
 
-/// The maximum number of configurations in a frontier whose states are passed to `on_return`.
+/// The maximum frontier size, in configurations, at which `on_return` is called. The callback is
+/// skipped for larger frontiers.
 const REPORTED_FRONTIER_MAX: usize = 1 << 10;
 
-/// Runs the search. `order` requests a linearization, and `lookahead` enables the pruning of dead
-/// ends.
+/// Runs the search. If `order` is true, the result includes a linearization. If `lookahead` is
+/// true, the search discards states that cannot lead to the response of a later read.
 fn search<M: Model>(
     model: &M,
     states: &[M::State],

@@ -1,4 +1,5 @@
-//! Handles the return of a call, by which time every configuration must have linearized it.
+//! Handles the return of a call. The search keeps only the configurations in which that call can be
+//! linearized by then.
 
 use super::{
     config::{CACHED_STATES, Config, NO_INDEX},

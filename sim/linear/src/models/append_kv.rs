@@ -201,7 +201,8 @@ impl Model for AppendKv {
                     Value::Text(piece.clone())
                 ),
                 _ => format!(
-                    "the result ends with {} and is shorter than that of an earlier get",
+                    "the get returned a shorter string than an earlier get did; the shorter string \
+                     ends with {}",
                     around(text, text.len())
                 ),
             };

@@ -19,8 +19,8 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of calls, counted back from the failing return, that the backward search
-/// considers.
+/// The maximum number of calls that the backward search considers, counted back from the return at
+/// which the forward search failed or gave up.
 const CALLS_MAX: usize = 512;
 
 type Registers = BTreeMap<Value, Value>;
@@ -33,7 +33,8 @@ enum ReversedOp {
     /// The invocation of an indeterminate write. Once the backward search passes this point, that
     /// write can no longer be applied.
     Expires,
-    /// The start of the history, where the requirements must match the initial state.
+    /// The start of the history. The register values that later reads require must match the
+    /// initial state here.
     Start,
 }
 

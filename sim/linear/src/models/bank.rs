@@ -34,7 +34,7 @@ pub enum BankOp {
 /// The balance of each account.
 pub type Accounts = BTreeMap<Value, i64>;
 
-/// Bank accounts with these initial balances.
+/// A model of bank accounts. The field holds the initial balances.
 ///
 /// | Call | Response | New state |
 /// | --- | --- | --- |
@@ -382,8 +382,8 @@ fn initial_states(
     }
     if early.len() > EARLY_TRANSFERS_MAX {
         return Ok(Err(format!(
-            "{} transfers may precede the first read; give the initial balances with --initial \
-             a=10,b=10",
+            "{} transfers may precede the first read, too many to infer the initial balances; give \
+             the initial balances with --initial a=10,b=10",
             early.len()
         )));
     }

@@ -1,4 +1,4 @@
-//! The model `fenced-mutex`.
+//! The model `fenced-mutex`: a lock that gives each new holder a higher fencing token.
 
 use super::mutex::{self, MutexOp};
 use crate::{

@@ -73,8 +73,8 @@ pub struct NamedModel {
 pub static MODELS: &[NamedModel] = &[
     NamedModel {
         name: "register",
-        about: "A single value with read, write and cas. Starts as nil (--initial). Keys are \
-                checked separately",
+        about: "A single value with read, write and cas. Starts as nil unless --initial is given. \
+                Keys are checked separately",
         initial: true,
         judge: register::check_raw,
     },
@@ -87,7 +87,7 @@ pub static MODELS: &[NamedModel] = &[
     NamedModel {
         name: "multi-register",
         about: "Several registers with atomic transactions of reads and writes. All start as nil \
-                (--initial)",
+                unless --initial is given",
         initial: true,
         judge: |history, options| {
             let initial = options.initial.clone();
@@ -130,10 +130,10 @@ pub static MODELS: &[NamedModel] = &[
     },
     NamedModel {
         name: "set-full",
-        about: "A set with add and read whose reads may lag, as Jepsen's set-full without \
-                :linearizable?. Invalid if the final read lacks an element that was acknowledged \
-                or read before, or if a read has duplicates. Unknown if the final read confirms \
-                no element",
+        about: "A set with add and read. Reads may be stale, as in Jepsen's set-full checker \
+                without its :linearizable? option. The history is invalid if the final read lacks \
+                an element that was acknowledged or read before, or if a read has duplicates. The \
+                verdict is unknown if no final read shows that any element is present",
         initial: false,
         judge: set_full::check_raw,
     },
@@ -150,7 +150,7 @@ pub static MODELS: &[NamedModel] = &[
     },
     NamedModel {
         name: "unordered-queue",
-        about: "Like queue, but a dequeue may return any element",
+        about: "A queue in which a dequeue may return any element, not only the oldest",
         initial: false,
         judge: |history, options| {
             queue::expand_drains(history, |history| {
@@ -166,7 +166,7 @@ pub static MODELS: &[NamedModel] = &[
     },
     NamedModel {
         name: "priority-queue",
-        about: "Like queue, but a dequeue returns the smallest element",
+        about: "A queue in which a dequeue returns the smallest element",
         initial: false,
         judge: |history, options| {
             queue::expand_drains(history, |history| {
@@ -190,8 +190,8 @@ pub static MODELS: &[NamedModel] = &[
     },
     NamedModel {
         name: "counter",
-        about: "An integer with add and read that never wraps around. Starts at 0 (--initial). \
-                Keys are checked separately",
+        about: "An integer counter with add and read. It never wraps around. Starts at 0 unless \
+                --initial is given. Keys are checked separately",
         initial: true,
         judge: counter::check_raw,
     },
@@ -199,9 +199,9 @@ pub static MODELS: &[NamedModel] = &[
         name: "bank",
         about: "Accounts with transfer {:from :to :amount} and a read of all balances. As in \
                 Jepsen, reads must have a constant total and no nil or negative balance \
-                (--allow-negative-balances). Unlike in Jepsen, the history must also be \
-                linearizable, so a stale read is invalid; a read of nil is skipped; and the \
-                accounts and total come from --initial or the first read",
+                (--allow-negative-balances permits negative ones). Unlike in Jepsen, the history \
+                must also be linearizable, so a stale read is invalid; a read of nil is skipped; \
+                and the accounts and total come from --initial or the first read",
         initial: true,
         judge: bank::check_raw,
     },
@@ -216,7 +216,7 @@ pub static MODELS: &[NamedModel] = &[
     },
     NamedModel {
         name: "mutex-without-owners",
-        about: "A lock that any process may release, as Knossos's mutex. Starts free",
+        about: "A lock that any process may release, like the mutex model of Knossos. Starts free",
         initial: false,
         judge: |history, options| {
             check_history(
@@ -230,7 +230,8 @@ pub static MODELS: &[NamedModel] = &[
     },
     NamedModel {
         name: "reentrant-mutex",
-        about: "Like mutex, but the holder may acquire it again and must release it as many times",
+        about: "A lock that its holder may acquire again. The holder must release it once for each \
+                acquire",
         initial: false,
         judge: |history, options| {
             check_history(
@@ -244,7 +245,8 @@ pub static MODELS: &[NamedModel] = &[
     },
     NamedModel {
         name: "fenced-mutex",
-        about: "Like mutex, but acquire returns a fencing token greater than all earlier ones",
+        about: "A non-reentrant lock whose acquire returns a fencing token greater than all \
+                earlier ones",
         initial: false,
         judge: |history, options| {
             check_history(
@@ -266,7 +268,7 @@ pub static MODELS: &[NamedModel] = &[
     NamedModel {
         name: "list-append",
         about: "Elle's transactions of [append k v] and [r k [v ...]], checked at an --isolation \
-                level. Lists start empty, and the values of a key must be unique",
+                level. Lists start empty, and no value may be appended to the same key twice",
         initial: false,
         judge: |history, options| {
             txn::check(
@@ -280,7 +282,7 @@ pub static MODELS: &[NamedModel] = &[
     NamedModel {
         name: "rw-register",
         about: "Elle's transactions of [w k v] and [r k v], checked at an --isolation level. \
-                Registers start as nil, and the values of a key must be unique",
+                Registers start as nil, and no value may be written to the same key twice",
         initial: false,
         judge: |history, options| {
             txn::check(

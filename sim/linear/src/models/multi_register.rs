@@ -1,4 +1,4 @@
-//! The model `multi-register`.
+//! The model `multi-register`: several registers that are read and written in atomic transactions.
 
 use crate::{
     call::CallId,

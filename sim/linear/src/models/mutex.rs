@@ -1,4 +1,4 @@
-//! The model `mutex`.
+//! The model `mutex`: a non-reentrant lock that only its holder may release.
 
 use crate::{
     conversion::{NilReads, Parsed, bad_input},

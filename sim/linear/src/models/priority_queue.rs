@@ -1,4 +1,4 @@
-//! The model `priority-queue`.
+//! The model `priority-queue`: a queue whose dequeue returns the smallest value.
 
 use super::queue::{self, QueueOp};
 use crate::{

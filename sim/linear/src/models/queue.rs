@@ -21,12 +21,14 @@ use std::{
 pub enum QueueOp {
     /// Adds a value at the back.
     Enqueue(Value),
-    /// An enqueue in a simplified history. It is legal only if, according to the recorded removal
-    /// times, the value ahead of it in the queue can be dequeued before its own value.
+    /// An enqueue with an extra condition, produced when a history is simplified. It is legal only
+    /// if the recorded removal times allow the value at the back of the queue to be dequeued before
+    /// the new value.
     EnqueueBehind(Value, RemovalTimes),
     /// Removes the value at the front.
     Dequeue,
-    /// An indeterminate dequeue in a simplified history. It may remove only one of these values.
+    /// A dequeue with an unknown outcome, produced when a history is simplified. The value that it
+    /// removes must be in the given set.
     Lose(Arc<BTreeSet<Value>>),
 }
 
@@ -109,8 +111,8 @@ impl Model for Queue {
 
     /// Drops the calls on values outside `kept`. This is sound because any subset of the values
     /// also behaves as a queue. A dequeue without a response is retained, because it may have
-    /// removed a value in `kept`. The caller makes that dequeue indeterminate, since it may have
-    /// removed another value instead.
+    /// removed a value in `kept`. It may also have removed some other value, so the caller must
+    /// treat it as a call that may not have taken effect.
     fn restrict(
         &self,
         input: &QueueOp,
