@@ -11,10 +11,11 @@ use squall_scenario::{
 };
 use std::{collections::BTreeSet, sync::Arc};
 
-/// The number of operations that are generated to discover which kinds a workload has.
+/// The number of sample operations to generate in order to find out which kinds of operation a
+/// workload produces.
 const SAMPLES: u64 = 500;
 
-/// Generates one operation.
+/// A function that generates one random operation.
 pub(crate) type GenerateFn<O> = Arc<dyn Fn(&mut Rng) -> O + Send + Sync>;
 
 /// A workload added by [`Harness::workload`](crate::Harness::workload).
@@ -42,7 +43,8 @@ impl<O: Operation> Generator<O> {
         (0..SAMPLES).map(|i| (self.generate)(&mut stream(i, "what a workload may ask")))
     }
 
-    /// Returns a read that the workload generates, or else the final read of one of its writes.
+    /// Returns a read from the workload's sample operations. If there is none, returns the read
+    /// that would check a sampled write at the end of a run (its `final_read`), if any.
     pub(crate) fn find_read(&self) -> Option<O> {
         self.samples()
             .find(Operation::is_read)
@@ -79,8 +81,8 @@ impl<O: Operation> Generator<O> {
     }
 }
 
-/// Returns the `script` workload, in which each entry has an operation in its serde form under
-/// `op`.
+/// Returns the `script` workload, which runs a fixed list of operations. The `op` key of each list
+/// entry holds one operation, written as serde serializes it.
 pub(crate) fn script_workload<O: Operation>(probe: &O) -> WorkloadKind {
     let example = serde_json::to_string(probe).unwrap_or_default();
     let probe = OpPayload(probe.clone());
@@ -88,14 +90,14 @@ pub(crate) fn script_workload<O: Operation>(probe: &O) -> WorkloadKind {
         example: leak(&format!(
             "script: {{ ops: [ {{ at: 1s, op: {example} }} ] }}"
         )),
-        about: "op: an operation in its serde form",
+        about: "op: an operation, as serde serializes it",
         keys: &["op"],
         read: |decoder, _, node| decoder.typed::<OpPayload<O>>(node).map(Op::new),
         write: |op| as_written(op.get::<OpPayload<O>>()?).map(|yaml| ("op", yaml)),
         schemas: |_| {
             [(
                 "op".to_string(),
-                serde_json::json!({ "description": "an operation in its serde form" }),
+                serde_json::json!({ "description": "an operation, as serde serializes it" }),
             )]
             .into_iter()
             .collect()

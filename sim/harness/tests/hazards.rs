@@ -1,4 +1,5 @@
-//! The example `hazards`: escapes, crashes, hangs and statics, as the command line reports them.
+//! Uses the `hazards` example to test what the command line reports when a service bypasses the
+//! simulator, crashes, hangs or keeps state in statics.
 
 use crate::ledger::output_text;
 use std::{fs, process::Command};
@@ -15,7 +16,8 @@ impl Project {
         Project(dir, hazard)
     }
 
-    /// Runs the example, checks its exit code and that its output has all these parts, and returns the output.
+    /// Runs the example and returns its output. Asserts that the exit code is `code` and that the
+    /// output contains every string in `parts`.
     fn expect(&self, args: &str, code: i32, parts: &[&str]) -> String {
         let program = std::env::current_exe()
             .unwrap()

@@ -1,4 +1,5 @@
-//! `init` and the template, run through the `ledger` example. The docs test runs the commands of docs/your-service.md.
+//! Tests the `init` command and its project template, using the `ledger` example's binary. A
+//! separate documentation test runs the commands in docs/your-service.md.
 
 use crate::ledger::{output_text, run};
 use std::{fs, path::Path};

@@ -1,4 +1,4 @@
-//! The `ledger` example, run through its command line.
+//! Tests the `ledger` example through its command line.
 
 use std::{
     fs,
@@ -30,7 +30,7 @@ pub fn output_text(output: &Output) -> String {
     )
 }
 
-/// Creates a directory that contains these files.
+/// Creates a temporary directory that contains `files`, given as (name, content) pairs.
 fn project(files: &[(&str, &str)]) -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     for (name, text) in files {
@@ -168,8 +168,8 @@ sometimes: [failpoint-hit]\n",
     assert!(text.contains("no-such") && text.contains("kee"), "{text}");
 }
 
-/// Starts a real server for the example's protocol. A forgetful one loses all data at its tenth
-/// write.
+/// Starts a real TCP server for the `ledger` protocol, and returns its address. If `forgets` is
+/// true, the server loses all data at its tenth write.
 fn server(forgets: bool) -> std::net::SocketAddr {
     use std::io::{BufRead, BufReader, Write};
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();

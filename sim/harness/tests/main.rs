@@ -1,4 +1,5 @@
-//! Integration tests of squall-harness, in one program because each one links all of Squall.
+//! Integration tests of squall-harness. They share one binary, because each separate test binary
+//! would have to link all of Squall.
 
 mod hazards;
 mod init;

@@ -1,4 +1,5 @@
-//! `Harness::test`, the scenario builder and the key-value model, used as a user's tests use them.
+//! Tests `Harness::test`, the scenario builder and the key-value model by calling them as a user's
+//! tests would.
 
 use squall_harness::{
     CallError, Fault, Harness, Scenario, ScenarioBuilder, Target, Trigger, Workload,
@@ -195,7 +196,8 @@ fn the_store_survives_network_and_clock_faults() {
     store().test(scenario.swarm_of(&["network", "clock"]).build().seeds(2));
 }
 
-/// Only n1 has the data, and a full swarm may destroy the disk of one node in three.
+/// The store keeps its data only on n1. A swarm (a random mix of faults) over all fault kinds may
+/// destroy the disk of any one of the three nodes, so some seed loses the data.
 #[test]
 fn a_full_swarm_finds_that_the_store_is_not_replicated() {
     let scenario = short("get-put").nodes(3).duration(5 * SECOND).swarm();

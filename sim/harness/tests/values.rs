@@ -1,4 +1,5 @@
-//! The pack that a harness builds, tested without its command line.
+//! Tests the pack (a service with its workloads and checkers) that a `Harness` builds, without
+//! going through the command line.
 
 use serde::{Deserialize, Serialize};
 use squall_harness::{CallError, Client, CompletedOp, Harness, Node, Operation, Verdict};
@@ -72,7 +73,8 @@ fn counter() -> Arc<dyn Pack> {
         .pack()
 }
 
-/// Returns the counter's verdicts on a sequential history of operations and their responses.
+/// Checks a sequential history of (operation, response) pairs with the counter service's checkers,
+/// and returns their verdicts.
 fn verdicts(calls: &[(&str, u32)]) -> Vec<(&'static str, &'static str)> {
     let pack = counter();
     let json = |text: &str| Untyped(serde_json::from_str(text).expect("JSON"));

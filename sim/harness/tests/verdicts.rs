@@ -1,4 +1,5 @@
-//! Verdicts on small custom services: stuck writes, resent requests, replica states, final reads and shared memory.
+//! Tests the checkers' verdicts on small custom services. The cases cover stuck writes, resent
+//! requests, replica states, final reads and shared memory.
 
 use serde::{Deserialize, Serialize};
 use squall_harness::{
@@ -43,7 +44,8 @@ impl Operation for Op {
     }
 }
 
-/// Sends one request on a new connection. The value 0 means a get.
+/// Sends one request on a new connection and returns the response. A put is encoded as its value,
+/// and a get as 0.
 async fn call(node: SocketAddr, op: Op) -> Result<u32, CallError> {
     let mut stream = TcpStream::connect(node).await?;
     stream
@@ -70,7 +72,8 @@ fn apply(stored: &mut u32, request: u32) -> Option<u32> {
     Some(*stored)
 }
 
-/// A harness without a service. One operation in `one_in` is a put.
+/// Returns a harness for a single register, to which the caller must add a service. Each generated
+/// operation is a put with probability `1 / one_in`, and otherwise a get.
 fn register(one_in: u64) -> Harness<Op, u32> {
     Harness::new("x")
         .client_fn(call)
@@ -101,7 +104,8 @@ fn simulate(pack: &Arc<dyn Pack>, body: &str) -> Result<History, RunError> {
     run(&plan(&scenario, 1), pack.clone()).map(|run| run.history)
 }
 
-/// The verdict of one checker, and the names of the run's events.
+/// Simulates the scenario text `body`. Returns the verdict of `checker` and the names of the events
+/// that occurred.
 fn check(harness: Harness<Op, u32>, checker: &str, body: &str) -> (Verdict, Vec<&'static str>) {
     let pack = harness.pack();
     let mut judged = squall_judge::check_history(

@@ -26,8 +26,8 @@ struct Header {
 pub struct Codec {
     /// Parses one line into an entry.
     pub(crate) parse_entry: fn(&str) -> serde_json::Result<Entry>,
-    /// Pairs of a message substring and a failure code. They assign codes to the failures in old
-    /// histories, which recorded only a message.
+    /// Pairs of (substring, failure code) for old histories, whose failures have no code. A failure
+    /// whose message contains the substring is given that code.
     pub(crate) legacy_codes: &'static [(&'static str, &'static str)],
 }
 
@@ -77,20 +77,19 @@ pub enum ReadError {
         /// The error from the JSON parser.
         source: serde_json::Error,
     },
-    /// An operation is invoked twice or completes twice.
+    /// The history invokes or completes the same operation twice.
     #[error("line {line} contradicts an earlier one: {op} {what} before")]
     Twice {
         /// The line number, starting at 1.
         line: usize,
         /// The repeated operation.
         op: OpId,
-        /// The step that occurred twice, as the error message words it: `was invoked` or
-        /// `completed`.
+        /// The step that occurred twice: either `was invoked` or `completed`.
         what: &'static str,
     },
-    /// The history's format version, given here, is newer than [`FORMAT`].
+    /// The history's format version is newer than [`FORMAT`]. The field holds the version found.
     #[error(
-        "this history has format {0}, newer than {FORMAT}, the newest that this build reads: \
+        "this history has format {0}, but this build reads only formats up to {FORMAT}: \
          use a newer squall"
     )]
     Newer(u32),

@@ -8,7 +8,8 @@ use std::fmt;
 /// Returns the BLAKE3 hash of a history as 64 hexadecimal digits.
 ///
 /// Every value affects the digest, but field names do not. Two digests are comparable only if they
-/// come from the same build, and if both histories hold the pack's own types rather than raw JSON.
+/// come from the same build, and if both histories hold the service's own request and response
+/// types rather than raw JSON.
 pub fn digest_of(history: &[Entry]) -> String {
     let mut out = DigestSerializer {
         hash: blake3::Hasher::new(),
@@ -32,9 +33,10 @@ struct DigestSerializer {
     buffer: Vec<u8>,
 }
 
-/// The byte that encodes the end of a collection, or `None`.
+/// The byte that marks the end of a collection. It also encodes `Option::None`.
 const END: u8 = 0;
-/// The byte that precedes each element or field, and the value in `Some`.
+/// The byte that is hashed before each collection element, each field and each value inside a
+/// `Some`.
 const MORE: u8 = 1;
 /// The byte that is hashed in place of a skipped field.
 const SKIPPED: u8 = 2;

@@ -1,4 +1,4 @@
-//! Effects as a history records them: the changes that faults made, or tried to make, to the
+//! Effects: the history entries that record what faults changed, or tried to change, in the
 //! simulation.
 
 use crate::{ClientId, NodeId};
@@ -37,8 +37,8 @@ pub struct FaultRef {
 }
 
 impl FaultRef {
-    /// The fault id and fault kind under which the heal is recorded. The heal is the moment at
-    /// which all active faults end.
+    /// The string that is used as both `id` and `kind` to record the heal, the moment at which all
+    /// active faults end.
     pub const HEAL: &'static str = "heal";
 
     /// Returns the `FaultRef` that stands for the heal, the moment at which all faults end.
@@ -75,8 +75,8 @@ impl FaultRef {
         self.kind == FaultRef::HEAL
     }
 
-    /// Creates a reference from a planner-generated id of the form `KIND-NUMBER`. Old histories
-    /// record only this id.
+    /// Creates a `FaultRef` from an id of the form `KIND-NUMBER`, taking the kind from the id. This
+    /// is needed for old histories, which record a fault's id but not its kind.
     pub fn from_planned_id(id: &str) -> FaultRef {
         FaultRef {
             id: id.to_string(),
@@ -103,7 +103,7 @@ pub enum EffectResult {
     NoTarget,
     /// The effect was skipped, because it could have destroyed committed data.
     Spared,
-    /// A request to make the change was sent.
+    /// A request for the change was sent. This result does not say whether the request succeeded.
     Asked,
     /// The request to make the change was rejected.
     Refused,
@@ -117,12 +117,12 @@ pub enum PowerLoss {
     Chance,
     /// All unsynced data is lost.
     Everything,
-    /// Every unsynced sector is torn.
+    /// Every unsynced sector is torn, that is, only partly written.
     Torn,
 }
 
-/// A change that a fault makes to the simulation. Each `how` field describes the change in the
-/// terms that scenario files use.
+/// A change that a fault makes to the simulation. Where a variant has a `how` field, that field
+/// describes the change in the wording of scenario files.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Change {
@@ -184,16 +184,17 @@ pub enum Change {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         count: Option<u64>,
     },
-    /// A failpoint is armed, hit or disarmed.
+    /// A failpoint (a named place in the code where a fault can be injected) is armed, hit or
+    /// disarmed.
     Failpoint {
         /// The name of the failpoint.
         point: String,
-        /// A description of the action at the failpoint.
+        /// A description of what happens when a process reaches the failpoint.
         how: String,
         /// The number of times that the failpoint has been hit.
         hits: u32,
     },
-    /// The clients' request rate is multiplied.
+    /// The clients send requests at a multiple of their normal rate.
     Load {
         /// The multiplier applied to the workloads' normal request rate. Zero makes clients idle.
         times: u32,
@@ -218,7 +219,7 @@ pub enum Change {
     Nothing,
     /// All faults have ended.
     Healed,
-    /// An effect from an old history, which has only a description.
+    /// An effect from an old history format, which recorded only a text description.
     Said {
         /// The effect's description, as the old history recorded it.
         text: String,
@@ -255,7 +256,8 @@ impl Effect {
                 .any(|(from, to)| *from == party || *to == party)
     }
 
-    /// Returns whether this effect ends an earlier one.
+    /// Returns whether this effect marks the end of an earlier effect, such as a partition or an
+    /// armed failpoint.
     pub fn is_end(&self) -> bool {
         let stays_down = self.change == Change::Boot && self.result == EffectResult::NoTarget;
         stays_down || matches!(self.result, EffectResult::Stopped | EffectResult::NotHit)

@@ -18,8 +18,8 @@ pub enum AvailableUntil {
 
 /// The content of a history entry.
 ///
-/// `O`, `A` and `H` are the types of requests, responses and stream events. They default to the
-/// type-erased wrappers.
+/// `O`, `A` and `H` are the types of requests, responses and stream events. They default to `Op`,
+/// `Output` and `StreamEvent`, which can hold the values of any service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
@@ -32,8 +32,8 @@ pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
         /// The request.
         ask: O,
     },
-    /// A client chose the target node for its current and later operations. Not all clients report
-    /// this.
+    /// A client chose the node to which it sends its current and later operations. Not all clients
+    /// record this entry.
     Asks {
         /// The client.
         client: ClientId,
@@ -75,8 +75,8 @@ pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
         /// The error message.
         why: String,
     },
-    /// A fault changed the simulation. Checkers never see these entries, which are boxed because
-    /// they are large and rare.
+    /// A fault changed the simulation. Checkers never see these entries. The effect is boxed
+    /// because it is large and rare.
     Effect(Box<Effect>),
     /// A named event occurred.
     Event {
@@ -85,15 +85,15 @@ pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
         /// The node that the event concerns, if any.
         node: Option<NodeId>,
     },
-    /// An observation of a node.
+    /// The simulation recorded a fact about a node, such as a boot or a change of role.
     Node {
         /// The observed node.
         node: NodeId,
         /// The observation.
         saw: Observation,
     },
-    /// The scenario's availability requirement: from the first successful operation on, successes
-    /// must be at most `max_gap` apart.
+    /// The scenario's availability requirement: after the first successful operation, no more than
+    /// `max_gap` may pass between one success and the next.
     Available {
         /// The longest allowed gap, in nanoseconds.
         max_gap: u64,
@@ -102,15 +102,15 @@ pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
     },
     /// All faults have ended, and the system must now recover.
     Healed {
-        /// The time within which every client must be served again, in nanoseconds.
+        /// The time allowed after this entry for every client to be served again, in nanoseconds.
         within: u64,
-        /// The cluster members that are running after the heal.
+        /// The cluster members that are running once all faults have ended.
         nodes: Vec<NodeId>,
     },
-    /// The system has recovered and served every client. From now until the final reads, each
-    /// operation has a latency bound.
+    /// The system has recovered from the faults and has served every client. From now until the
+    /// final reads, each operation must complete within the time `within`.
     Calm {
-        /// The latency bound, in nanoseconds.
+        /// The longest time that an operation may take, in nanoseconds.
         within: u64,
     },
     /// The start of the final reads, which read each key that the workloads used.
@@ -129,7 +129,8 @@ pub struct Entry<O = Op, A = Output, H = StreamEvent> {
 }
 
 impl<O, A, H> EntryKind<O, A, H> {
-    /// Converts the service-specific values. Returns `None` if a conversion fails.
+    /// Converts the entry's request, response or stream event with the given functions. Returns
+    /// `None` if the conversion fails.
     fn map<P, B, I>(
         self,
         map_request: impl FnOnce(O) -> Option<P>,
@@ -196,8 +197,8 @@ impl<O: OpRequest, A: Payload, H: Payload> Entry<O, A, H> {
 }
 
 impl Entry {
-    /// Recovers the service-specific types of this entry. Returns `None` if it holds a value of
-    /// another type.
+    /// Converts this type-erased entry back to one with request type `O`, response type `A` and
+    /// stream event type `H`. Returns `None` if the entry holds a value of another type.
     pub fn typed<O: OpRequest + Clone, A: Payload + Clone, H: Payload + Clone>(
         &self,
     ) -> Option<Entry<O, A, H>> {

@@ -31,8 +31,8 @@ macro_rules! events {
                 match self { $(Event::$variant => $name,)* Event::Own(own) => own.0.name }
             }
 
-            /// Returns the kind of host that the event concerns. A triggered fault can target that
-            /// host.
+            /// Returns whether the event concerns a node or a client, or `None` if it concerns no
+            /// single host. A fault that the event triggers can target the host concerned.
             pub fn subject(self) -> Option<EventSubject> {
                 match self { $(Event::$variant => $subject,)* Event::Own(own) => own.0.subject }
             }
@@ -94,13 +94,14 @@ events! {
 pub struct EventKind {
     /// The name used in scenarios and histories.
     pub name: &'static str,
-    /// The kind of host that the event concerns. A triggered fault can target that host.
+    /// The kind of host that the event concerns, if any. A fault that the event triggers can target
+    /// the host concerned.
     pub subject: Option<EventSubject>,
     /// A one-line description.
     pub about: &'static str,
 }
 
-/// A service-specific event. Such events are compared by name.
+/// An event that is specific to one service. Two such events are equal if their names are equal.
 #[derive(Clone, Copy, Debug)]
 pub struct CustomEvent(&'static EventKind);
 
@@ -161,7 +162,8 @@ impl<'de> Deserialize<'de> for Event {
         }
         if events.len() >= CUSTOM_EVENTS_MAX || name.len() > 100 {
             return Err(D::Error::custom(format_args!(
-                "there are too many unknown events: {}",
+                "cannot read the custom event `{}`: its name is over 100 bytes long, or \
+                 {CUSTOM_EVENTS_MAX} distinct custom events have already been read",
                 crate::abbreviate(&name)
             )));
         }

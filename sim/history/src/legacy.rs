@@ -35,7 +35,8 @@ fn mentioned_parties(text: &str) -> Vec<Party> {
     all
 }
 
-/// Derives the failure code, or the effect's targets and result, from the text of an old entry.
+/// Upgrades an entry from an old history by parsing its text. A failure gains a code, and an effect
+/// gains its targets and result.
 pub(crate) fn upgrade(mut entry: Entry, failures: &[(&str, &'static str)]) -> Entry {
     match &mut entry.what {
         EntryKind::Fail { code, why, .. } => {

@@ -57,13 +57,13 @@ pub struct LogEntryMeta(
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FileLoss {
-    /// The path no longer exists, or refers to an earlier file, because the directory was not
+    /// The file vanished, or its path refers to an older file again, because the directory was not
     /// synced.
     Gone,
     /// The deleted file reappeared, because the directory was not synced.
     Back,
-    /// The content differs from what was written, starting at this byte offset, because the file
-    /// was not synced.
+    /// The file's content from this byte offset onwards differs from what was written, because the
+    /// file was not synced.
     From(u64),
 }
 
@@ -101,8 +101,8 @@ pub enum Observation {
         term: u64,
         /// The node that received the vote, if any.
         voted_for: Option<NodeId>,
-        /// Whether `voted_for` is known to have won a quorum. This is true on the leader, and on
-        /// nodes that have received a message from it.
+        /// Whether `voted_for` is known to have won a quorum of votes. This is true on the leader,
+        /// and on nodes that have received a message from the leader.
         granted: bool,
     },
     /// The node's Raft role changed.
@@ -119,7 +119,8 @@ pub enum Observation {
         /// The entries, in order of index.
         entries: Vec<LogEntryMeta>,
     },
-    /// The node synced its log. This is recorded before the node acknowledges the sync.
+    /// The node synced its log to disk. This is recorded before the node reports the synced entries
+    /// as durable.
     Synced {
         /// The last durable index.
         index: u64,
@@ -157,11 +158,12 @@ pub enum Observation {
     Apply {
         /// The index of the first applied entry.
         first: u64,
-        /// The running hash of the replicated state after each entry. `state[i]` belongs to index
-        /// `first + i`.
+        /// A cumulative hash of the replicated state after each applied entry. `state[i]` is the
+        /// hash after the entry at index `first + i`.
         state: Vec<u32>,
     },
-    /// The store's compaction point. This is recorded at startup and after each compaction.
+    /// The revision up to which the node's store has discarded old versions of its keys. This is
+    /// recorded at startup and after each compaction.
     #[serde(rename = "compacted")]
     Forgot {
         /// The revision before which overwritten values have been discarded.
@@ -193,7 +195,7 @@ pub enum Observation {
         /// The running hash of the replicated state.
         state: u32,
     },
-    /// The error bound of the node's monotonic clock changed.
+    /// The node's monotonic clock changed its maximum drift rate or jumped forward.
     ClockBound {
         /// The maximum drift from now on, in parts per million.
         off_ppm: u64,
@@ -230,19 +232,19 @@ pub enum Observation {
         /// The state, in a form that the service chooses.
         state: serde_json::Value,
     },
-    /// An observation of a Raft group other than group 0, on a node that runs several groups.
-    /// Observations of group 0 are recorded without this wrapper.
+    /// A wrapper that attributes an observation to a Raft group, on a node that runs several
+    /// groups. Observations of group 0 are recorded without this wrapper.
     Group {
         /// The number of the group, starting at 1.
         group: u64,
         /// The observation made in the Raft group `group`.
         saw: Box<Observation>,
     },
-    /// A shard arrived at this replica group, or left it.
+    /// A shard moved into or out of the node's replica group.
     Shard {
         /// The id of the shard.
         shard: u64,
-        /// The number of times that the shard has moved, plus 1.
+        /// The shard's epoch, which starts at 1 and increases by 1 with each move.
         epoch: u64,
         /// Whether the shard arrived (`true`) or left (`false`).
         here: bool,
@@ -260,7 +262,7 @@ pub enum Observation {
 
 impl Observation {
     /// Returns this observation, without any `Group` wrapper, if it concerns the Raft group
-    /// `wanted` or the node as a whole.
+    /// `wanted` or the whole node. Returns `None` if it concerns another group.
     pub(crate) fn for_group(&self, wanted: u64) -> Option<&Observation> {
         match self {
             Observation::Group {

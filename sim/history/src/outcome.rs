@@ -7,15 +7,16 @@ use crate::{Output, Payload};
 pub struct OpResponse<A = Output> {
     /// The returned value.
     pub output: A,
-    /// The position in the service's total order of changes, if the service reports one. A write
-    /// has its own position, and a read has that of the last write that it observed.
+    /// The operation's position in the service's total order of changes, if the service reports
+    /// one. For a read, this is the position of the last write that the read observed.
     pub position: Option<u64>,
 }
 
 /// The outcome of an operation.
 ///
-/// Every verdict depends on distinguishing `Fail` from `Info`. For gRPC errors,
-/// `squall_rpc::outcome::classify` makes that decision.
+/// Checkers give correct verdicts only if clients distinguish `Fail` (certainly no effect) from
+/// `Info` (outcome unknown). For gRPC errors, `squall_rpc::outcome::classify` chooses between the
+/// two.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome<A = Output> {
     /// The operation took effect between its invocation and its response.

@@ -1,4 +1,5 @@
-//! Periods of ownership, which a pack derives from a history for display.
+//! Periods in which a resource, such as a lock, had one owner. They are derived from a history and
+//! shown in reports.
 
 use crate::SimTime;
 

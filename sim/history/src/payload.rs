@@ -1,7 +1,7 @@
 //! Type-erased wrappers for a service's requests, responses and stream events.
 //!
-//! Only the service's pack knows the concrete types. Other crates can display, compare and
-//! serialize the wrapped values.
+//! Only the code that integrates a service with Squall (its pack) knows the concrete types. Other
+//! crates can display, compare and serialize the wrapped values.
 //!
 //! ```text
 //!   pack                    other crates                           pack
@@ -43,8 +43,8 @@ pub trait OpRequest: Payload {
 
     /// Returns whether the operation changes stored state.
     ///
-    /// This is false for a write that a server handles in memory, such as a keep-alive, because its
-    /// success does not show that the service still accepts writes.
+    /// This is false for a write that a server handles only in memory, such as a keep-alive. The
+    /// success of such a write does not show that the service can still store data.
     fn changes_stored_state(&self) -> bool {
         self.may_write()
     }
@@ -137,8 +137,9 @@ impl Op {
         self.0.max_duration()
     }
 
-    /// Returns whether the operation changes stored state without blocking or changing the
-    /// membership. A healthy service completes such a write promptly.
+    /// Returns whether the operation is an ordinary write: it changes stored state, does not block
+    /// by design, and does not change the membership. A healthy service completes such a write
+    /// promptly.
     pub fn is_plain_write(&self) -> bool {
         self.0.changes_stored_state() && !self.may_change_members() && self.max_duration().is_zero()
     }

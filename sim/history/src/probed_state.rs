@@ -1,4 +1,5 @@
-//! Node state that is probed directly and is not part of the history.
+//! The state of the nodes at one moment, read directly from the simulation. It is not part of the
+//! history.
 
 use crate::NodeId;
 use serde::Serialize;
@@ -9,7 +10,7 @@ use std::collections::BTreeMap;
 pub struct ProbedState {
     /// The state that each running node's service reports.
     pub services: BTreeMap<NodeId, serde_json::Value>,
-    /// For each node, the files that a power loss could change now, with the number of unsynced
-    /// bytes.
+    /// For each node, a map from the path of each file that a power loss could change now to the
+    /// file's number of unsynced bytes.
     pub not_durable: BTreeMap<NodeId, BTreeMap<String, usize>>,
 }

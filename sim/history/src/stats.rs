@@ -38,11 +38,11 @@ pub struct Recovery {
     /// The length of each leaderless period after the first election, in order. This includes a
     /// period that lasts to the end of the run.
     pub leaderless: Vec<f64>,
-    /// The time from the heal to the first success of a write that was invoked after the heal.
-    /// `None` if no such write succeeded.
+    /// The time from the heal (the end of all faults) until the first success of a write invoked
+    /// after the heal. `None` if no such write succeeded.
     pub first_write: Option<f64>,
-    /// Each client's longest wait for a success, measured from its previous success or its first
-    /// invocation.
+    /// For each client, the longest time between two consecutive successes, or between its first
+    /// invocation and its first success.
     pub longest_gaps: Vec<f64>,
 }
 
@@ -65,9 +65,10 @@ pub struct RunStats {
     /// The faults that fired but changed nothing, for example because they had no target, their
     /// failpoint was never hit, or they were skipped.
     pub missed: BTreeSet<FaultRef>,
-    /// The virtual seconds without a running leader, from the first election to the heal.
+    /// The total time without a running leader between the first election and the end of all
+    /// faults, in virtual seconds.
     pub leaderless_s: f64,
-    /// The recovery times.
+    /// The times that the system took to recover from faults.
     pub recovery: Recovery,
     /// The time of the last entry, in virtual seconds.
     pub sim_s: f64,

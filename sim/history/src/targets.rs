@@ -3,8 +3,8 @@
 use crate::{ClientId, Entry, EntryKind, NodeId, OpId};
 use std::collections::BTreeMap;
 
-/// Returns the last node that each operation was sent to. If the operation got a response, that
-/// node sent it.
+/// Returns the last node that each operation was sent to. For an operation that got a response,
+/// this is the node that responded.
 ///
 /// Operations of clients that do not report their target node are omitted.
 pub fn target_nodes(history: &[Entry]) -> BTreeMap<OpId, NodeId> {

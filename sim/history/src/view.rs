@@ -1,4 +1,5 @@
-//! The view of a history that checkers receive, which omits the effects of faults.
+//! The read-only view of a history that checkers receive. The view omits the entries that record
+//! what faults did.
 
 use crate::{
     ClientId, Entry, EntryKind, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent,
@@ -58,9 +59,9 @@ impl<O, A> CompletedOp<O, A> {
 /// A read-only view of a history that hides the effects of faults. This is a checker's only input.
 pub struct View<'h, O = Op, A = Output, H = StreamEvent> {
     entries: &'h [Entry<O, A, H>],
-    /// The paired operations, computed on first use.
+    /// The operations, each with its invocation and outcome. The list is computed on first use.
     ops: OnceCell<Vec<CompletedOp<O, A>>>,
-    /// The pack's cached representation of the history. See [`View::get_or_init`].
+    /// The value that [`View::get_or_init`] caches: a service-specific form of the history.
     pack_cache: OnceCell<Box<dyn Any + Send>>,
 }
 
@@ -73,10 +74,12 @@ impl<O: Debug, A: Debug, H: Debug> Debug for View<'_, O, A, H> {
 impl View<'_> {
     /// Returns a value that is computed by `make` on the first call and then cached.
     ///
-    /// A pack uses this to share one typed representation of the history among its checkers.
+    /// A service's checkers use this to share one typed representation of the history.
     ///
     /// # Panics
-    /// Panics if an earlier call cached a different type, as when two packs check one view.
+    ///
+    /// Panics if an earlier call cached a different type, as when the checkers of two services use
+    /// one view.
     pub fn get_or_init<T: Send + 'static>(&self, make: impl FnOnce() -> T) -> &T {
         self.pack_cache
             .get_or_init(|| Box::new(make()))
@@ -198,7 +201,8 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
         self.ops.get_or_init(|| self.to_ops())
     }
 
-    /// Like [`View::ops`], but builds a new vector that the caller can modify.
+    /// Returns all operations with their outcomes, in invocation order. Unlike [`View::ops`], this
+    /// builds a new vector, which the caller can modify.
     pub fn to_ops(&self) -> Vec<CompletedOp<O, A>> {
         let mut ops: Vec<CompletedOp<O, A>> = Vec::with_capacity(self.requests().count());
         let mut open: Lookup<OpId, usize> = Lookup::default();

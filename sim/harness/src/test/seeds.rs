@@ -1,8 +1,9 @@
-//! Reads `SQUALL_SEED` and `SQUALL_SEEDS`.
+//! Chooses a test's seeds from the environment variables `SQUALL_SEED` (the first seed) and
+//! `SQUALL_SEEDS` (the number of seeds).
 
 use std::ops::RangeInclusive;
 
-/// An invalid choice of seeds.
+/// An error in the settings that select a test's seeds.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SeedsError {
     #[error("SQUALL_SEED must be a whole number, such as 7, but is {0:?}")]
@@ -21,7 +22,8 @@ pub(super) enum SeedsError {
     CanaryCount,
 }
 
-/// Returns the seeds to run. `default_count` applies if neither variable is set.
+/// Returns the range of seeds that `SQUALL_SEED` and `SQUALL_SEEDS` select. If neither variable is
+/// set, returns `default_count` seeds, starting at 1.
 pub(super) fn from_env(default_count: u64) -> Result<RangeInclusive<u64>, SeedsError> {
     let first = variable("SQUALL_SEED")
         .map(|text| text.parse::<u64>().map_err(|_| SeedsError::Seed(text)))
@@ -42,8 +44,8 @@ pub(super) fn from_env(default_count: u64) -> Result<RangeInclusive<u64>, SeedsE
     Ok(first..=last)
 }
 
-/// Returns a variable's value. An empty value counts as unset, as CI systems pass for a missing
-/// input.
+/// Returns the value of an environment variable, or `None` if it is unset or empty. CI systems set
+/// a variable to the empty string when an input is missing.
 fn variable(name: &str) -> Option<String> {
     let value = std::env::var_os(name)?.to_string_lossy().trim().to_string();
     (!value.is_empty()).then_some(value)

@@ -1,8 +1,9 @@
-//! Executes one run of a test in a fresh process.
+//! Executes one run of a test in a fresh process, called a worker.
 //!
-//! A test binary has no `main` that could serve worker requests. The worker is therefore the test
-//! binary itself, started with a filter for the current test. It runs the test function until it
-//! reaches the same call of [`Harness::test`](crate::Harness::test), executes the request and exits.
+//! A test binary has no `main` of its own that could act as a worker. The parent process therefore
+//! starts the test binary again, with a filter that selects the current test. The worker runs the
+//! test function up to the call of [`Harness::test`](crate::Harness::test) that the parent is in.
+//! There it executes the requested run and exits.
 
 use serde::{Deserialize, Serialize};
 use squall_engine::{Error, Systems, artifacts, process, run, scenario};
@@ -16,11 +17,13 @@ use std::{
     process::{ExitStatus, Stdio},
 };
 
-/// The variable that makes a process a worker. It names the directory of the two files below.
+/// The environment variable that tells a process to act as a worker. Its value is the directory
+/// that contains [`REQUEST_FILE`] and [`RESULT_FILE`].
 const WORKER_VARIABLE: &str = "SQUALL_TEST_WORKER";
-/// The file with the index of the call and its [`Request`].
+/// The file that gives a worker its [`Request`], and says which of the test's `Harness::test` calls
+/// made the request.
 const REQUEST_FILE: &str = "request.json";
-/// The file with the [`RunResult`], or an error message.
+/// The file to which a worker writes its [`RunResult`] or an error message.
 const RESULT_FILE: &str = "result.json";
 
 /// A request to run one plan.
@@ -32,7 +35,7 @@ pub(super) struct Request {
     pub(super) source: String,
     /// The directory in which to save the run if it fails.
     pub(super) save_in: Option<OsString>,
-    /// The command that repeats the run, for its reports.
+    /// The command that reproduces the run. It is shown in the run's reports.
     pub(super) repeat: String,
 }
 
@@ -41,7 +44,7 @@ pub(super) struct Request {
 pub(super) struct RunResult {
     pub(super) record: Record,
     pub(super) digest: String,
-    /// The verdicts and witnesses.
+    /// The checkers' verdicts and the evidence for any violations, formatted for display.
     pub(super) text: String,
     /// For a failing run, the path of its HTML report or the reason why saving failed.
     pub(super) report: String,
@@ -52,16 +55,17 @@ pub(super) struct RunResult {
 pub(super) enum WorkerError {
     #[error("cannot start a process for the run: {0}")]
     Io(#[from] io::Error),
-    #[error("cannot exchange data with the process of the run: {0}")]
+    #[error("cannot exchange data with the run's child process: {0}")]
     Json(#[from] serde_json::Error),
     #[error("{0}")]
     Run(String),
     #[error(
-        "the process of the run gave no result ({0}). It executes the test function again, and \
-         must reach the same call of `Harness::test` on the test's own thread"
+        "the run's child process exited without a result ({0}). The child runs the test function \
+         again, so that function must reach the same `Harness::test` call every time, on the \
+         test's own thread"
     )]
     NoResult(ExitStatus),
-    #[error("the process of the run was terminated ({0})")]
+    #[error("the run's child process was terminated ({0})")]
     Killed(ExitStatus),
 }
 
@@ -69,14 +73,14 @@ pub(super) enum WorkerError {
 pub(super) struct TestCall {
     /// The name of the current thread, which the test runner sets to the name of the test.
     thread: Option<String>,
-    /// The number of earlier calls on this thread.
+    /// The number of earlier `Harness::test` calls on this thread.
     index: u32,
-    /// The value of [`WORKER_VARIABLE`].
+    /// The directory for the request and result files if this process is a worker, or else `None`.
     worker_dir: Option<PathBuf>,
 }
 
 impl TestCall {
-    /// Returns the identity of the call that is starting on this thread.
+    /// Counts a new `Harness::test` call on this thread, and returns its identity.
     pub(super) fn next() -> TestCall {
         thread_local!(static CALLS: Cell<u32> = const { Cell::new(0) });
         TestCall {
@@ -100,7 +104,8 @@ impl TestCall {
         self.worker_dir.is_some()
     }
 
-    /// Executes `request` in a worker. Its output becomes part of the test's captured output.
+    /// Executes `request` in a worker process. The worker's output becomes part of the test's
+    /// captured output.
     pub(super) fn run(&self, request: &Request) -> Result<RunResult, WorkerError> {
         let dir = tempfile::tempdir()?;
         fs::write(
@@ -137,10 +142,11 @@ impl TestCall {
         serde_json::from_slice::<Result<RunResult, String>>(&result)?.map_err(WorkerError::Run)
     }
 
-    /// If this process is the worker for this call, executes the request and exits.
+    /// Executes the parent's request and exits, if this process is a worker that was started for
+    /// this `Harness::test` call. Otherwise does nothing.
     pub(super) fn serve_if_requested(&self, systems: &Systems) {
         let Some(dir) = &self.worker_dir else { return };
-        let request = fs::read(dir.join(REQUEST_FILE)).expect("the test wrote a request");
+        let request = fs::read(dir.join(REQUEST_FILE)).expect("the parent wrote a request");
         let (index, request): (u32, Request) =
             serde_json::from_slice(&request).expect("the request is valid");
         if index != self.index {
