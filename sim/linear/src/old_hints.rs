@@ -1,4 +1,4 @@
-//! Compatibility with the names that the hint methods had in release 6ceb66f, such as
+//! Compatibility with the names that `Model`'s optional search hints had in release 6ceb66f, as in
 //! `Model::nature`.
 //!
 //! The checker calls only the current names. Each of them defaults to its former name, so a model
@@ -6,8 +6,8 @@
 //! two would recurse forever. Old code may call a former name on a built-in model, for example from
 //! a wrapper, so the public built-in models implement both, using `forward_old_hints!`.
 
-/// Implements the listed former hint methods by calling their replacements. The same `impl` must
-/// define each replacement, or the two recurse forever.
+/// Implements each listed `Model` method, given by its old name, as a call to the renamed method.
+/// The same `impl` must define the renamed method, or the two call each other forever.
 macro_rules! forward_old_hints {
     ($($name:ident),+) => {
         $(forward_old_hints!(@one $name);)+
@@ -103,7 +103,8 @@ mod tests {
     };
     use std::collections::BTreeSet;
 
-    /// A wrapper written for release 6ceb66f: it implements and calls only the former names.
+    /// A model wrapper that implements and calls the `Model` methods only by the old names that
+    /// they had in release 6ceb66f.
     struct OldStyle<M>(M);
 
     impl<M: Model> Model for OldStyle<M> {
@@ -181,7 +182,8 @@ mod tests {
         steps.into_iter().enumerate().map(call).collect()
     }
 
-    /// Queries every renamed hint except `for_parts` by its current name, and formats the results.
+    /// Calls every renamed `Model` method except `for_parts` by its current name, and formats the
+    /// results.
     fn hints<M: Model>(model: &M, calls: &[CallOf<M>]) -> Vec<String> {
         let last = calls.last().unwrap().id;
         let mut results = vec![format!(
@@ -214,8 +216,9 @@ mod tests {
         results
     }
 
-    /// Asserts that the hints of `model` survive a round trip through their former names: directly,
-    /// behind references and with erased types.
+    /// Asserts that the renamed `Model` methods return the same results when `model` is wrapped in
+    /// `OldStyle`, which uses only their old names. Also checks this behind references and with
+    /// erased types.
     #[track_caller]
     fn assert_hints_survive<M>(model: M, steps: impl IntoIterator<Item = (M::Input, M::Output)>)
     where

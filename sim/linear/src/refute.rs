@@ -12,40 +12,43 @@ use crate::{
 use rustc_hash::FxHashMap;
 use std::collections::BTreeSet;
 
-/// The minimum number of calls for which a history is also searched in parts. A shorter history is
-/// searched only as a whole.
+/// The minimum number of calls for which the checker also searches for a violation in individual
+/// parts of the state, such as one member of a set. A shorter history is searched only as a whole.
 const FEW_CALLS: usize = 64;
 
-/// The number of configurations that the search of one restricted history may visit, unless
-/// `VISITS_PER_CALL` allows more.
+/// The number of search states that may be visited when checking a history that is restricted to a
+/// few parts of the model's state. For a long history, `VISITS_PER_CALL` raises this limit.
 const VISITS_MAX: u64 = 1 << 15;
 
-/// The number of configurations that the search of a long restricted history may visit for each of
-/// its calls.
+/// The number of search states that may be visited per call when checking a long history that is
+/// restricted to a few parts of the model's state.
 const VISITS_PER_CALL: u64 = 16;
 
-/// The maximum total number of calls over all restricted searches.
+/// The maximum number of calls to search, summed over all the smaller histories that are extracted
+/// from one history.
 const CALLS_MAX: usize = 8 << 20;
 
-/// The maximum number of state parts for which the history is restricted to every pair of parts in
-/// turn.
+/// The maximum number of parts (such as set members) that a state may have for [`refute_by_pairs`]
+/// to try every pair of them.
 const PARTS_IN_PAIRS_MAX: usize = 12;
 
-/// The maximum number of suspected sets of parts that a built-in model returns from
-/// [`Model::suspects`].
+/// The maximum number of likely violations that a built-in model returns from [`Model::suspects`].
+/// Each is a group of parts of the state, such as two values in a queue.
 pub(crate) const SUSPECTS_MAX: usize = 16;
 
-/// A restricted history that is not linearizable: its parts, its calls and the violation.
+/// A violation that was found by restricting a history to a few parts of the state, together with
+/// those parts and the calls that remained.
 pub(crate) struct Refuted<M: Model> {
     pub(crate) parts: Vec<Value>,
-    /// The model specialized to these parts, if it provides one.
+    /// The result of [`Model::for_parts`]: a model that covers only `parts`, if the original model
+    /// provides one.
     pub(crate) model: Option<M>,
     pub(crate) calls: Vec<CallOf<M>>,
     pub(crate) stuck: NotLinearizable<M::State>,
 }
 
-/// Like [`refute_by_parts`], but returns `None` immediately if the history has fewer than
-/// `FEW_CALLS` calls.
+/// Looks for a violation in individual parts of the state with [`refute_by_parts`]. Returns `None`
+/// without searching if the history has fewer than `FEW_CALLS` calls.
 pub(crate) fn refute_long_history<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
@@ -58,9 +61,9 @@ pub(crate) fn refute_long_history<M: Model>(
     }
 }
 
-/// Looks for a violation in the history restricted to each of the model's
-/// [suspects](Model::suspects), and then to each single part of the state. `None` does not mean
-/// that the history is linearizable.
+/// Looks for a violation by checking only a few parts of the state (such as set members) at a time:
+/// first each group of parts that [`Model::suspects`] returns, then each single part. `None` does
+/// not mean that the history is linearizable.
 pub(crate) fn refute_by_parts<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
@@ -69,8 +72,9 @@ pub(crate) fn refute_by_parts<M: Model>(
     refute_by_selection(model, calls, Selection::Each, watchdog)
 }
 
-/// Looks for a violation in the history restricted to each pair of state parts, visiting at most
-/// `visits` configurations per pair. `None` does not mean that the history is linearizable.
+/// Looks for a violation by checking two parts of the state (such as two values in a queue) at a
+/// time. The search of each pair visits at most `visits` search states. `None` does not mean that
+/// the history is linearizable.
 pub(crate) fn refute_by_pairs<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
@@ -80,13 +84,14 @@ pub(crate) fn refute_by_pairs<M: Model>(
     refute_by_selection(model, calls, Selection::Pairs(visits), watchdog)
 }
 
-/// The sets of state parts to which the history is restricted in turn.
+/// The strategy for choosing which parts of the state (such as set members) are checked together.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Selection {
-    /// Each set of parts that [`Model::suspects`] returns, then each single part.
+    /// Checks each group of parts that [`Model::suspects`] returns, then each single part of the
+    /// state.
     Each,
-    /// Every pair of parts. Holds the number of configurations that the search of each pair may
-    /// visit.
+    /// Checks every pair of parts of the state. Holds the maximum number of search states to visit
+    /// for each pair.
     Pairs(u64),
 }
 

@@ -167,8 +167,9 @@ pub(crate) fn simplify<'c, M: Model>(
     })
 }
 
-/// Returns the range of positions for each enqueue, by call index, given that a queue's values are
-/// inserted in the order of their removal.
+/// Returns the earliest and latest history positions at which each enqueue can take effect, keyed
+/// by call index. The bounds follow from the rule that values enter a queue in the order in which
+/// they leave it.
 fn bounds<M: Model>(
     calls: &[CallOf<M>],
     all: &FxHashMap<&Value, ValueUses>,
@@ -211,8 +212,9 @@ fn bounds<M: Model>(
 }
 
 impl<I: Clone, O: Clone> SimplifiedHistory<I, O> {
-    /// Translates a violation in the simplified history to the original `calls`. The simplification
-    /// used the whole history, so `ahead` is set to the last call to return.
+    /// Translates a violation in the simplified history to the original `calls`. Any response may
+    /// have influenced the simplification, so the result's `ahead` field (the last response that
+    /// the search relied on) names the last call to return.
     pub(crate) fn map_to_original<S>(
         &self,
         stuck: NotLinearizable<S>,
@@ -294,7 +296,8 @@ impl RemovalTimes {
     }
 }
 
-/// Inserts the pairs that the simplification removed into a linearization of the remaining calls.
+/// Completes `order`, a linearization of the simplified history, by putting back `pairs`: the
+/// insertions and matching removals that the simplification took out.
 pub(crate) fn with_pairs<I, O>(
     order: Vec<CallId>,
     calls: &[Call<I, O>],

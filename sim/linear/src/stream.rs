@@ -141,7 +141,7 @@ impl<M: Model> IncrementalChecker<M> {
             match step {
                 Ok(()) => {}
                 Err(Halt::NotLinearizable(stuck)) => self.violation = Some(stuck),
-                Err(Halt::Stopped) => unreachable!("the search has no limit"),
+                Err(Halt::Stopped) => unreachable!("a search without a limit was stopped"),
             }
         }
         self.violation.as_ref().map_or(Ok(()), Err)

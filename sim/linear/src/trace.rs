@@ -1,6 +1,6 @@
 //! Records the steps of a search, so that it can return a linearization.
 
-/// The step index that marks a linearization with no steps, or one that is not being recorded.
+/// A sentinel step index, used when a linearization has no steps yet or when recording is disabled.
 pub(crate) const NO_TRACE: u32 = u32::MAX;
 
 /// One step of a linearization: the call, the index of the previous step, and the event that the
@@ -27,7 +27,8 @@ impl Trace {
         }
     }
 
-    /// Sizes the per-call table for `calls` calls.
+    /// Resizes `spans` so that it has one entry for each call, where `calls` is the number of
+    /// calls.
     pub(crate) fn resize(&mut self, calls: usize) {
         self.spans.resize(calls, (u32::MAX, u32::MAX));
     }

@@ -21,7 +21,8 @@ pub struct CheckResult {
 }
 
 impl CheckResult {
-    /// Maps the call IDs in the verdict, keeping only the first occurrence of each new ID.
+    /// Replaces each call ID in the verdict with `name(id)`, and removes the resulting duplicates
+    /// from each list of IDs.
     pub(crate) fn map_ids(mut self, name: impl Fn(CallId) -> CallId) -> CheckResult {
         let all = |ids: &mut Vec<CallId>| {
             ids.iter_mut().for_each(|id| *id = name(*id));
@@ -46,7 +47,8 @@ impl CheckResult {
 /// The verdict on a history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HistoryVerdict {
-    /// The history is valid. Holds an order of each key's calls, if one was requested.
+    /// The history is valid. If a linearization was requested, holds each key with its calls in
+    /// linearization order.
     Linearizable(Vec<(Option<Value>, Vec<CallId>)>),
     /// The transactions show anomalies that the isolation level forbids.
     Anomalies(Vec<Anomaly>),

@@ -46,8 +46,9 @@ impl Model for ReentrantMutex {
         }
     }
 
-    /// Returns whether both calls belong to the same process. Removing all calls of one process
-    /// leaves the calls of the others legal.
+    /// Returns whether both calls belong to the same process. A call depends only on the calls of
+    /// its own process, because removing all calls of another process leaves the remaining calls
+    /// legal.
     fn depends_on(
         &self,
         call: (&MutexOp, Option<&()>),

@@ -38,7 +38,7 @@ pub enum RegisterResponse<V> {
     Swapped(bool),
 }
 
-/// A register with compare-and-swap that starts with this value.
+/// A register with compare-and-swap. The field is the register's initial value.
 ///
 /// | Call | Response | New state |
 /// | --- | --- | --- |

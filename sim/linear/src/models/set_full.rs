@@ -47,7 +47,7 @@ impl<'h> Element<'h> {
 #[derive(Default)]
 struct Summary {
     stable: usize,
-    /// The number of elements that were read although no add can have inserted them.
+    /// The number of elements that a read returned although no add could have inserted them.
     unexpected: u64,
     violation: Option<Counterexample>,
 }
@@ -83,13 +83,14 @@ pub(super) fn check_raw(
         if summary.stable == 0 {
             let of = key.map_or(String::new(), |key| format!(" of key {key}"));
             judged.verdict = HistoryVerdict::Unknown(format!(
-                "no element{of} was lost, but no final read confirmed that any element is present"
+                "cannot tell whether the set keeps its elements: no element{of} is known to be \
+                 lost, but no final read confirmed that any element is present"
             ));
         }
     }
     if unexpected > 0 {
-        let what = "elements were read although no add can have inserted them; like Jepsen, \
-                    set-full allows that (the model `set` does not)";
+        let what = "elements were read that no add could have inserted; the model `set-full` \
+                    allows this, as Jepsen does, but the model `set` does not";
         judged.remarks.push(Remark {
             what: what.to_string(),
             count: unexpected,

@@ -17,12 +17,14 @@ use std::{collections::BTreeSet, sync::Arc};
 pub enum StackOp {
     /// Adds a value on top.
     Push(Value),
-    /// A push in a simplified history. It is legal only if, according to the recorded removal
-    /// times, its value can be popped before the value below it.
+    /// A push with an extra constraint, created when the history is simplified before the search.
+    /// It is legal only if the recorded removal times allow its value to be popped before the value
+    /// below it.
     PushOver(Value, RemovalTimes),
     /// Removes the top value.
     Pop,
-    /// An indeterminate pop in a simplified history. It may remove only one of these values.
+    /// A pop with an unknown outcome, created when the history is simplified before the search. It
+    /// may remove the top value only if that value is in the given set.
     Lose(Arc<BTreeSet<Value>>),
 }
 

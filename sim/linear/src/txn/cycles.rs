@@ -182,9 +182,10 @@ pub(super) fn classify(
     anomalies
 }
 
-/// Finds the earliest version chain of the same key that must follow the chain starting at `head`
-/// because of process or real-time order alone. This gives the shortest explanation of a stale
-/// read, whereas the solver may have reached the conflict through many other writes.
+/// Finds the earliest writes that must overwrite the chain of consecutive versions starting at
+/// `head`, judging only by process order or real-time order. These writes give the shortest
+/// explanation of a stale read, whereas the solver may have reached the conflict through many other
+/// writes.
 fn first_overwrite(
     txns: &Txns<'_>,
     versions: &Versions,
@@ -235,7 +236,7 @@ fn first_overwrite(
 /// Reports a cycle that is known to exist but has not been classified.
 pub(super) fn unclassified(txns: &Txns<'_>, members: &[u32]) -> Anomaly {
     let steps = vec![format!(
-        "the dependencies of calls {} form a cycle that this level forbids",
+        "the dependencies of calls {} form a cycle that this isolation level forbids",
         list(txns, members)
     )];
     Anomaly {

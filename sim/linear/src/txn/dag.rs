@@ -36,8 +36,9 @@ pub(super) struct Dag {
     reached: Vec<u32>,
     parents: Vec<Hop>,
     search: u32,
-    /// The two queues of the path search: the nodes to visit next, and the nodes whose paths use
-    /// one more of the edges added after construction.
+    /// The two queues of the path search, which prefers paths with few edges added after
+    /// construction. The first holds the nodes to visit now. The second holds the nodes that are
+    /// reached through one more such edge.
     queues: [VecDeque<(u32, Hop)>; 2],
     moved: Vec<u32>,
     /// The number of elementary steps performed so far, which the solver compares with its budget.
@@ -152,7 +153,7 @@ impl Dag {
         Ok(())
     }
 
-    /// Removes the edges with this label that leave `from`. The order stays valid.
+    /// Removes the edges with this label that leave `from`. The topological order stays valid.
     pub(super) fn remove(&mut self, from: u32, label: u32) {
         let (mut previous, mut at) = (NONE, self.first_added[from as usize]);
         while at != NONE {
@@ -169,8 +170,8 @@ impl Dag {
         }
     }
 
-    /// Marks the descendants of `root` that are ordered before `goal`. Fails with a path if `goal`
-    /// is a descendant.
+    /// Marks the descendants of `root` that precede `goal` in the topological order. If `goal` is
+    /// itself a descendant, returns the path from `root` to `goal` as the error, last node first.
     fn mark_descendants(&mut self, root: u32, goal: u32) -> Result<(), Vec<Hop>> {
         self.search += 1;
         let limit = self.position[goal as usize];

@@ -80,8 +80,8 @@ fn within_chains(versions: &Versions, strength: Strength, sink: &mut dyn Sink) {
     }
 }
 
-/// Emits the edges that order the version chain that starts with a key's initial value before all
-/// other version chains of that key.
+/// Emits the edges that order each key's initial value, and the versions known to follow it
+/// directly, before all other versions of that key.
 fn after_initial_chains(
     txns: &Txns<'_>,
     versions: &Versions,

@@ -142,8 +142,8 @@ impl Graph {
         self.starts.len() - 1
     }
 
-    /// Numbers the strongly connected components of the edges in `mask` (Tarjan 1972, without
-    /// recursion).
+    /// Returns the number of each node's strongly connected component, considering only the edges
+    /// whose kind is in `mask`. Uses Tarjan's algorithm (1972), without recursion.
     fn components(&self, mask: Mask) -> Vec<u32> {
         const UNSEEN: u32 = u32::MAX;
         let n = self.len();
@@ -308,8 +308,8 @@ impl Graph {
         best
     }
 
-    /// Converts a path to a cycle of transactions, merging the edges into and out of each hub into
-    /// a single edge.
+    /// Converts a path to a cycle of transactions. Each hub (auxiliary node) is removed by merging
+    /// its incoming and outgoing edges into one edge.
     fn joined(&self, steps: &[(u32, Edge)]) -> Cycle {
         let mut cycle: Cycle = vec![];
         for (node, edge) in steps {

@@ -10,7 +10,8 @@ use squall_collections::Lookup;
 /// Marks an absent index.
 pub(super) const NONE: u32 = u32::MAX;
 
-/// The data type of a transactional history, as in Elle.
+/// The kind of object that the transactions of a history operate on: lists or registers. The names
+/// come from the Elle checker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Workload {
@@ -21,7 +22,7 @@ pub enum Workload {
 }
 
 impl Workload {
-    /// Returns the workload of the model `list-append` or `rw-register`.
+    /// Returns the workload named `list-append` or `rw-register`, or `None` for any other name.
     pub fn from_name(name: &str) -> Option<Workload> {
         match name {
             "list-append" => Some(Workload::ListAppend),
@@ -144,7 +145,7 @@ impl<'h> Txns<'h> {
                         return Err(error(
                             call,
                             format!(
-                                "the response has different steps than the request {}",
+                                "the steps in the response do not match those in the request, {}",
                                 call.input
                             ),
                         ));

@@ -65,10 +65,11 @@ struct Resolver<'t, 'h> {
     txn: u32,
     cursor: u32,
     longest: Vec<Longest<'h>>,
-    /// For each write, the sequence number of the last list read whose result contained it.
+    /// For each write, the sequence number of the most recent read that returned a list containing
+    /// the written value.
     stamps: Vec<u32>,
     stamp: u32,
-    /// The committed writes whose values occur in the list read that is being resolved.
+    /// The committed writes whose values occur in the list that the current read returned.
     list: Vec<u32>,
 }
 
@@ -222,7 +223,7 @@ impl<'h> Resolver<'_, 'h> {
         let writer = self.versions.writes[id as usize].txn;
         if writer == self.txn && id >= self.cursor {
             return self.reject("future-read", read, None, |_| {
-                format!("it {wrote} {value} only after that read")
+                format!("the same transaction {wrote} {value} only after that read")
             });
         }
         if !self.versions.committed[writer as usize] && self.strength >= Strength::Committed {
@@ -239,9 +240,9 @@ impl<'h> Resolver<'_, 'h> {
         Some(id)
     }
 
-    /// Returns `version`, unless another transaction wrote it and then overwrote it. From read
-    /// committed upwards, such a read is reported as an intermediate read (G1b) and the result is
-    /// `None`.
+    /// Returns `version`, or reports an intermediate read (G1b) and returns `None`. A read is
+    /// intermediate if another transaction wrote `version` and later wrote the same key again. Read
+    /// uncommitted allows such reads.
     fn unless_intermediate(&mut self, read: &Step<'h>, version: u32) -> Option<u32> {
         match self.versions.writes.get(version as usize).copied() {
             Some(write)
@@ -255,7 +256,8 @@ impl<'h> Resolver<'_, 'h> {
                         this.versions.value(this.txns, write.last),
                     );
                     format!(
-                        "that is an intermediate state of call {writer}, which later {} {last}",
+                        "that value is an intermediate state of call {writer}, which later {} \
+                         {last}",
                         this.txns.workload.wrote()
                     )
                 })
@@ -320,7 +322,7 @@ impl<'h> Resolver<'_, 'h> {
         }
         if self.strength >= Strength::Snapshot && !self.is_consistent(list, local) {
             return self.reject("internal", read, None, |_| {
-                "that contradicts its own earlier reads and appends".to_string()
+                "that list contradicts the same transaction's earlier reads and appends".to_string()
             });
         }
         let version = self.unless_intermediate(

@@ -25,8 +25,8 @@ pub(super) enum Event {
     Commit(u32),
 }
 
-/// An ordering that the isolation level does not require, but that most databases provide. Assuming
-/// it leaves the search far fewer choices.
+/// An ordering of transactions that the isolation level does not require, but that most databases
+/// provide. Assuming this ordering greatly reduces the number of version orders to search.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Assumption {
     /// Writers commit in real-time order, although snapshots may be stale.
@@ -45,7 +45,8 @@ struct Edges {
 }
 
 impl Edges {
-    /// Returns the start or commit node of a transaction, or the node of a hub.
+    /// Returns the graph node for `id`. For a transaction, this is its commit node if `commit` is
+    /// true and its start node otherwise. A hub (an auxiliary node) has only one node.
     fn node(&self, id: u32, commit: bool) -> u32 {
         if id >= self.txns {
             id + self.txns * (self.stride - 1)

@@ -15,7 +15,8 @@ use crate::decision::{Progress, Watchdog};
 /// anomaly.
 const EVIDENCE_MAX: usize = 24;
 
-/// The number of elementary graph steps (`Dag::work`) between two polls of the watchdog.
+/// The number of elementary graph steps (`Dag::work`) between two calls to the watchdog, the
+/// callback that can stop the search.
 const POLL_INTERVAL: u64 = 1 << 16;
 
 /// A chain of consecutive versions of one key, described by the graph nodes of its writers and
@@ -23,7 +24,7 @@ const POLL_INTERVAL: u64 = 1 << 16;
 #[derive(Clone, Copy)]
 pub(super) struct Chain {
     pub(super) key: u32,
-    /// The first version.
+    /// The first version in the chain.
     pub(super) head: u32,
     /// The start node of the chain's first writer. `commit` is that writer's commit node, which is
     /// the same node at the serializable levels.
@@ -31,7 +32,8 @@ pub(super) struct Chain {
     pub(super) commit: u32,
     /// The commit node of the chain's last writer.
     pub(super) last: u32,
-    /// A hub that follows every reader of the last version. Equal to `last` if there is no reader.
+    /// An auxiliary graph node that comes after every reader of the chain's last version. Equal to
+    /// `last` if that version has no reader.
     pub(super) readers: u32,
 }
 
@@ -48,18 +50,18 @@ pub(super) struct Inference {
     /// The first version of the earlier chain. `after` is the first version of the later chain.
     pub(super) before: u32,
     pub(super) after: u32,
-    /// Nodes that rule out the opposite order.
+    /// The graph nodes that prove that the two chains cannot be in the opposite order.
     pub(super) evidence: Vec<u32>,
 }
 
-/// The reason why no order was found.
+/// The reason why the solver found no valid order of the versions.
 pub(super) enum Failure {
     /// The `nodes` form a dependency cycle, which relies on the version orders in `inferences`.
     Cycle {
         nodes: Vec<u32>,
         inferences: Vec<Inference>,
     },
-    /// The budget is used up.
+    /// The search reached a limit of its [`Budget`].
     Exhausted,
     /// The watchdog stopped the search.
     Stopped,
@@ -68,7 +70,8 @@ pub(super) enum Failure {
 /// A proof that two version chains cannot be in a particular order.
 #[derive(Clone, Default)]
 struct Proof {
-    /// The indexes of the guessed choices that this proof depends on, in ascending order.
+    /// The indexes of the solver's guesses (chain orders chosen without proof) that this proof
+    /// depends on, in ascending order.
     guesses: Vec<u32>,
     evidence: Vec<u32>,
 }
@@ -92,8 +95,8 @@ impl Proof {
 struct Conflict {
     proof: Proof,
     path: Vec<(u32, u32)>,
-    /// Whether the edge from the earlier chain's last writer closes the cycle by itself, without
-    /// the edge from that chain's readers.
+    /// Whether the cycle arises from the order of the two chains' writers alone, without the edge
+    /// from the readers of the earlier chain.
     between_writers: bool,
 }
 
@@ -101,9 +104,9 @@ struct Conflict {
 /// labelled with the index of this choice.
 struct Choice {
     pair: (u32, u32),
-    /// The refutation of the opposite order, or `None` for a guess.
+    /// The proof that the opposite order is impossible, or `None` if this choice is a guess.
     proof: Option<Box<Proof>>,
-    /// The inferences that depend on this guess.
+    /// If this choice is a guess, the indexes of the later choices whose proofs depend on it.
     dependents: Vec<u32>,
 }
 
@@ -118,7 +121,8 @@ struct Solver<'s> {
     next_poll: u64,
 }
 
-/// Reorders `dag` until no two chains of a key overlap. `chains` must be sorted by key.
+/// Adds edges to `dag` until the version chains of each key are totally ordered, so that each chain
+/// and its readers precede the next chain. `chains` must be sorted by key.
 pub(super) fn solve<'s>(
     dag: &'s mut Dag,
     chains: &'s [Chain],
@@ -190,7 +194,8 @@ impl Solver<'_> {
         Ok(())
     }
 
-    /// Insertion-sorts the chains of one key, separating neighbours that overlap.
+    /// Sorts the version chains of one key by insertion sort. If two adjacent chains overlap in the
+    /// topological order, chooses an order for them.
     fn separate_all(&mut self, chains: &mut [u32]) -> Result<(), Failure> {
         chains.sort_by_key(|chain| self.middle(*chain));
         let mut at = 1;

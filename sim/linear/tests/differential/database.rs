@@ -46,7 +46,8 @@ pub enum Engine {
     /// Transactions read from a snapshot that may be stale but includes the earlier transactions of
     /// the same client. A transaction that writes validates its reads when it commits.
     Serializable,
-    /// Transactions read from snapshots as in `Serializable`, but only write conflicts abort.
+    /// Transactions read from a snapshot that may be stale. A transaction aborts only if a key that
+    /// it writes has changed since its snapshot.
     Snapshot,
 }
 
@@ -146,8 +147,8 @@ impl History {
         history
     }
 
-    /// Runs a transaction. Returns the number of the latest commit that it read from or created, or
-    /// `None` if it aborts.
+    /// Runs a transaction. Returns its commit number if it writes, the commit number of its
+    /// snapshot if it only reads, or `None` if it aborts.
     fn execute(
         &mut self,
         txn: usize,

@@ -3,8 +3,8 @@
 
 use super::database::{History, Outcome, Step, Txn};
 
-/// Returns whether some commit order, with any subset of the unknown transactions, satisfies the
-/// level.
+/// Returns whether some commit order satisfies the isolation level. Each transaction with an
+/// unknown outcome may be included in the order or left out.
 pub fn is_valid(history: &History, level: &str) -> bool {
     let txns: Vec<&Txn> = history
         .txns

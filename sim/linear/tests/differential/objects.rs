@@ -17,7 +17,7 @@ struct Op {
     unknown: bool,
     invoked: usize,
     completed: usize,
-    /// The index of the object state in which the operation was executed.
+    /// The index in the history's `states` of the state that the object had when the operation ran.
     ran_in: usize,
 }
 

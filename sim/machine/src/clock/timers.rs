@@ -17,7 +17,7 @@ struct Timer {
     waker: Waker,
 }
 
-/// Every timer of the machine.
+/// The timers of all simulated hosts.
 #[derive(Default)]
 pub(crate) struct Timers {
     slots: Vec<Option<Timer>>,

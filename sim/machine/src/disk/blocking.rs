@@ -19,8 +19,9 @@ impl DiskState {
         self.inode(inode).truncate(len);
     }
 
-    /// Starts a sync of the file `inode`, and returns a target that covers all changes to the file
-    /// so far. Later changes go into a new layer of unsynced sectors.
+    /// Starts a sync of the file `inode`, and returns the [`SyncTarget`] that identifies the data
+    /// to make durable: all changes to the file so far. Later changes are tracked separately, and
+    /// this sync does not cover them.
     pub(super) fn file_target(&mut self, inode: u64) -> SyncTarget {
         if let Some(blocking) = self.blocking.back_mut() {
             blocking.undo.push((inode, Undo::SyncBegan));

@@ -32,7 +32,8 @@ impl SimDir {
         syncing.await
     }
 
-    /// Starts a sync for code that cannot await.
+    /// Starts a blocking sync of the directory's entries, for callers that cannot use `.await`.
+    /// Call [`BlockingSync::finish`] to get the result.
     ///
     /// # Errors
     /// If the process is dead.
@@ -42,10 +43,10 @@ impl SimDir {
 }
 
 impl SimDisk {
-    /// Opens a directory.
+    /// Opens the directory at `path`.
     ///
     /// # Errors
-    /// `NotFound` or `NotADirectory`.
+    /// `NotFound` if the path does not exist, or `NotADirectory` if it is not a directory.
     pub fn open_dir(&self, path: &str) -> io::Result<SimDir> {
         let id = on_disk(&self.process, |_, state, host| {
             state.hosts[host].disk.names.current.dir(&self.path(path))
@@ -56,18 +57,20 @@ impl SimDisk {
         })
     }
 
-    /// Creates one directory, like `mkdir`. A power loss can lose it until its parent is synced.
+    /// Creates one directory, like `mkdir`. Until the parent directory is synced, a power loss can
+    /// undo the creation.
     ///
     /// # Errors
-    /// `AlreadyExists`, or `NotFound` or `NotADirectory` for its parent.
+    /// `AlreadyExists` if `path` exists, `NotFound` if its parent does not exist, or
+    /// `NotADirectory` if its parent is not a directory.
     pub fn mkdir(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
             state.hosts[host].disk.names.create_dir(&self.path(path))
         })
     }
 
-    /// Removes an empty directory, like `rmdir`. A power loss can restore it until its parent is
-    /// synced.
+    /// Removes an empty directory, like `rmdir`. Until the parent directory is synced, a power loss
+    /// can undo the removal.
     ///
     /// # Errors
     /// `NotFound`, `NotADirectory` or `DirectoryNotEmpty`.
@@ -81,11 +84,12 @@ impl SimDisk {
         })
     }
 
-    /// Like [`squall_env::Disk::sync_dir`], but blocking: see
-    /// [`SimFile::sync_now`](super::SimFile::sync_now).
+    /// Syncs the entries of the directory `dir` without awaiting, and returns the time at which the
+    /// sync will complete. This is the blocking form of [`squall_env::Disk::sync_dir`], and it
+    /// works like [`SimFile::sync_now`](super::SimFile::sync_now).
     ///
     /// # Errors
-    /// `NotFound`, or if a fault makes the sync fail.
+    /// `NotFound` if the directory does not exist, or an I/O error if a fault makes the sync fail.
     pub fn sync_dir_now(&self, dir: &str) -> io::Result<LocalInstant> {
         self.open_dir(dir)?.start_sync()?.finish()
     }

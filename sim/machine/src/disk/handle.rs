@@ -95,7 +95,8 @@ impl SimDisk {
 }
 
 impl SimFile {
-    /// Starts a sync for code that cannot await.
+    /// Starts a blocking sync of the file, for callers that cannot use `.await`. Call
+    /// [`BlockingSync::finish`] to get the result.
     ///
     /// # Errors
     /// If the process is dead.
@@ -113,7 +114,8 @@ impl SimFile {
     }
 }
 
-/// Starts a sync and reports it to the tap. Returns the sync's ticket and its completion time.
+/// Starts a sync and reports it to the machine's observer (`Tap`), if one is attached. Returns the
+/// sync's ID and its completion time.
 fn start_sync(
     state: &mut State,
     now: SimTime,
@@ -133,7 +135,7 @@ fn start_sync(
 
 /// A sync that blocks the calling thread. The caller should wait until
 /// [`BlockingSync::completes_at`] if it can, and then call [`BlockingSync::finish`].
-#[must_use = "the sync's result comes from `finish`"]
+#[must_use = "call `finish` to get the result of the sync"]
 pub struct BlockingSync {
     process: Arc<Process>,
     ticket: u64,
