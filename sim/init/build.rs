@@ -1,4 +1,5 @@
-//! Records the git URL and commit of these sources. New projects depend on them by default.
+//! Records the git URL and commit that Squall is being built from. By default, projects created by
+//! `squall init` depend on that commit.
 
 fn main() {
     let origin = squall_build::Origin::of_build();

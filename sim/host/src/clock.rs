@@ -18,7 +18,8 @@ use std::time::Duration;
 /// rest of the simulation catch up.
 const JOB_SLICE: Duration = Duration::from_millis(1);
 
-/// Reads the node's monotonic clock on behalf of its code.
+/// Returns the node's monotonic time when the node's own code reads the clock. A blocking job that
+/// has busy-waited for `JOB_SLICE` is suspended first.
 pub(crate) fn read() -> LocalInstant {
     if jobs::is_job() && turn::elapsed() >= JOB_SLICE {
         sleep(Duration::ZERO);
@@ -26,7 +27,7 @@ pub(crate) fn read() -> LocalInstant {
     turn::read_clock()
 }
 
-/// Blocks the calling thread of the node.
+/// Blocks the calling thread of the node for `duration` of simulated time.
 pub(crate) fn sleep(duration: Duration) {
     jobs::block(Wait::until(turn::now() + duration));
 }

@@ -10,7 +10,8 @@ thread_local! {
     // This has no destructor, because libc functions may read it at any time. The kernel reads it
     // too: see `selector`.
     static INSIDE: Cell<bool> = const { Cell::new(false) };
-    /// The waker of the future that returns control from the node's runtime to the simulator.
+    /// The waker that [`end_turn`] fires to make the node's runtime check whether to return control
+    /// to the simulator.
     static TURN_WAKER: RefCell<Option<Waker>> = const { RefCell::new(None) };
 }
 
@@ -20,20 +21,21 @@ pub fn is_inside_node() -> bool {
     INSIDE.try_with(Cell::get).unwrap_or(false)
 }
 
-/// Runs `act` as part of the simulator, where clocks and system calls are not intercepted for the
-/// node.
+/// Runs `act` as simulator code instead of node code, so the node's interception of clock reads and
+/// system calls does not apply to `act`.
 pub fn on_machine<T>(act: impl FnOnce() -> T) -> T {
     let _as_machine = ContextGuard::machine();
     act()
 }
 
 /// Returns the address of a byte that is 1 while this thread runs a node's code, and 0 otherwise.
-/// It is valid until the thread exits.
+/// The address is valid until the thread exits.
 pub(crate) fn selector() -> *mut bool {
     INSIDE.with(Cell::as_ptr)
 }
 
-/// A guard that marks the running code as a node's or as the simulator's until it is dropped.
+/// A guard that sets whether this thread counts as running node code or simulator code. Dropping
+/// the guard restores the previous setting.
 pub(crate) struct ContextGuard(bool);
 
 impl ContextGuard {

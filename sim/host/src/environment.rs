@@ -1,8 +1,9 @@
-//! Hides the process's environment variables from nodes, so that a run does not depend on the
-//! terminal.
+//! Hides the process's environment variables from nodes, so that a run does not depend on the shell
+//! that started it.
 //!
-//! `getenv` is replaced, but `std::env::vars` reads libc's `environ` directly. So the first node
-//! swaps that pointer for an empty list, once, and the rest of the process uses a copy.
+//! Replacing `getenv` is not enough, because `std::env::vars` reads libc's `environ` pointer
+//! directly. So when the first node starts, `environ` is pointed at an empty list. Code outside of
+//! nodes then reads a saved copy of the variables.
 
 #![allow(unsafe_code, reason = "accesses a variable of libc")]
 

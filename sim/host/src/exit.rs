@@ -16,7 +16,8 @@ use libc::c_int;
 use squall_machine::{Process, take_panic};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Ends the running node. `record` marks its process as dead, and then the stack is unwound.
+/// Ends the running node: calls `record`, which must mark the node's process as dead, and then
+/// unwinds the stack.
 fn end_node(record: impl FnOnce()) -> ! {
     let as_machine = ContextGuard::machine();
     if std::thread::panicking() {
@@ -44,7 +45,8 @@ fn end_node(record: impl FnOnce()) -> ! {
 /// static, so this finds the static by its value and clears it.
 fn reset_std_exit_guard() {
     unsafe extern "C" {
-        /// The bounds of the program's zero-initialized statics, from the linker.
+        /// The linker symbol for the start of the program's zero-initialized statics. `_end` marks
+        /// their end.
         static __bss_start: u8;
         static _end: u8;
     }

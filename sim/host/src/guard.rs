@@ -1,8 +1,8 @@
-//! Replaces the libc functions that would reach real files, sockets, threads or processes. In a
-//! node they fail and abort the run.
+//! Replaces the libc functions that would reach real files, sockets, threads or processes. When a
+//! node calls one, the call fails and the run is aborted.
 //!
-//! The system call trap catches the same calls and many more, but these replacements also work on
-//! kernels that lack it.
+//! The system call trap in `sandbox.rs` catches the same calls and many more. These replacements
+//! also work on kernels that do not support that trap.
 
 #![allow(unsafe_code, reason = "replaces functions of libc")]
 
@@ -41,7 +41,8 @@ macro_rules! real_function {
     }};
 }
 
-/// Replaces variants of `open`. A name in parentheses is the directory argument of an `*at` call.
+/// Defines replacements for libc's `open` functions, which check whether a node may use the path.
+/// For a function such as `openat`, the name of its directory parameter is given in parentheses.
 macro_rules! guard_open_calls {
     ($($name:ident ($($at:ident)?)),*) => {$(
         // SAFETY: this has libc's signature. libc reads `mode` only if `flags` requires one.
@@ -65,8 +66,8 @@ macro_rules! guard_open_calls {
 
 guard_open_calls!(open(), open64(), openat(dir), openat64(dir));
 
-/// Replaces functions that take a path. `@path` marks that argument, and the value after `or` is
-/// returned if the call is rejected.
+/// Defines replacements for libc functions that take a path. In each signature, `@path` stands for
+/// the path parameter. The value after `or` is returned if a node may not use the path.
 macro_rules! guard_path_calls {
     ($(
         $name:ident($($before:ident: $of:ty,)* @path $(, $argument:ident: $type:ty)*)

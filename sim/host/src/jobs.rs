@@ -1,8 +1,8 @@
-//! A node's blocking jobs.
+//! Runs a node's blocking jobs, which are the closures passed to `spawn_blocking`.
 //!
 //! Each job runs on a real thread, so it can block in the middle of a call. Only one thread of a
-//! simulation runs at a time: the machine's thread resumes a job and waits until it finishes or
-//! blocks, so the order is deterministic.
+//! simulation runs at a time: the simulator's thread resumes a job and waits until the job finishes
+//! or blocks, so the order is deterministic.
 
 use crate::{
     context::{ContextGuard, on_machine},
@@ -27,11 +27,11 @@ const DRAIN_ROUNDS: usize = 100;
 
 pub(crate) type Job = Box<dyn FnOnce() + Send>;
 
-/// The condition on which a thread of the node is blocked.
+/// The condition that a blocked thread of the node is waiting for: a deadline or a wake-up.
 pub(crate) struct Wait {
     pub(crate) deadline: Option<LocalInstant>,
-    /// Returns whether the wait has ended early. It is only called while the waiting thread is
-    /// blocked.
+    /// Returns whether the thread has been woken, which ends the wait before its deadline. This
+    /// function is called only while the waiting thread is blocked.
     pub(crate) is_woken: Box<dyn Fn() -> bool + Send>,
 }
 
@@ -51,8 +51,8 @@ impl Wait {
     }
 }
 
-/// The message that resumes a worker: the node's clock and, for an idle worker, its next job. An
-/// idle worker that receives no job exits.
+/// The message that resumes a worker thread. It holds the node's current time and, if the worker is
+/// idle, the next job to run. An idle worker that receives no job exits.
 type Resume = (LocalInstant, Option<Job>);
 
 /// A channel for one value at a time. std's channels are unsuitable: they park the thread, and the
@@ -80,7 +80,8 @@ impl<T> Mailbox<T> {
     }
 }
 
-/// Hands control between the machine's thread and a worker.
+/// The pair of channels through which the simulator's thread resumes a worker thread, and the
+/// worker hands control back.
 struct Handoff {
     resume: Mailbox<Resume>,
     suspend: Mailbox<Option<Wait>>,
@@ -101,7 +102,7 @@ impl Worker {
     }
 }
 
-/// The jobs and threads of one runtime.
+/// The queue of blocking jobs of one node's runtime, and the worker threads that run them.
 pub(crate) struct Pool {
     runtime: tokio::runtime::Handle,
     process_waker: Arc<ProcessWaker>,
@@ -121,7 +122,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A guard that restores the thread's previous current [`Pool`] when dropped.
+/// A guard that, when dropped, restores the [`Pool`] that this thread used before `Pool::enter`.
 pub(crate) struct PoolGuard(Option<Arc<Pool>>);
 
 impl Drop for PoolGuard {
@@ -262,7 +263,8 @@ pub(crate) fn is_job() -> bool {
     IS_JOB.get()
 }
 
-/// Returns whether the thread that is being created is a worker.
+/// Returns whether the calling thread is in the middle of spawning a worker thread for blocking
+/// jobs.
 pub(crate) fn is_starting_worker() -> bool {
     IS_STARTING_WORKER.get()
 }

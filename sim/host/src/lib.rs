@@ -10,8 +10,9 @@
 //! | tonic's `connect` and `serve` | `rpc`, or `rpc_0_13` for tonic 0.13 |
 //!
 //! [`run`] gives each node a single-threaded runtime. The node's time, randomness, network and disk
-//! then depend only on the plan. To ensure that, this crate replaces libc functions and traps raw
-//! system calls while a node runs. A call that cannot be simulated aborts the run.
+//! then depend only on the plan (the run's seed, settings and faults). To ensure that, this crate
+//! replaces libc functions and traps raw system calls while a node runs. A call that cannot be
+//! simulated aborts the run.
 //!
 //! A service can also declare planted bugs with [`bug!`], failpoints with [`failpoint!`], and
 //! coverage events with [`sometimes!`].

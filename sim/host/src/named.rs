@@ -1,6 +1,7 @@
 //! Named sites in a service's code: planted bugs, failpoints and coverage events.
 //!
-//! The macros register each site at link time, so a harness can list all of them before any runs.
+//! The macros register each site at link time, so a harness can list all sites without running the
+//! service.
 
 use crate::{
     context::{ContextGuard, is_inside_node},
@@ -24,7 +25,7 @@ pub enum CodeSiteKind {
     Sometimes,
 }
 
-/// A named site in a service's code.
+/// A place in a service's source code where `bug!`, `failpoint!` or `sometimes!` is called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CodeSite {
     /// The macro that declared the site.
@@ -39,12 +40,13 @@ pub struct CodeSite {
     pub line: u32,
 }
 
-/// All sites in the program, in unspecified order.
+/// All `bug!`, `failpoint!` and `sometimes!` call sites in the program, in unspecified order.
 #[doc(hidden)]
 #[distributed_slice]
 pub static PLACES: [CodeSite];
 
-/// Returns the program's sites, sorted by kind and name. Sites that share both are listed once.
+/// Returns the program's `bug!`, `failpoint!` and `sometimes!` call sites, sorted by kind and name.
+/// Sites with the same kind and name are listed once.
 pub fn code_sites() -> Vec<CodeSite> {
     let mut all = PLACES.to_vec();
     all.sort_unstable();
@@ -52,7 +54,7 @@ pub fn code_sites() -> Vec<CodeSite> {
     all
 }
 
-/// Implements [`bug!`](crate::bug).
+/// Returns whether the planted bug `name` is enabled. [`bug!`](crate::bug) calls this function.
 #[doc(hidden)]
 pub fn is_planted(name: &'static str) -> bool {
     is_inside_node() && {
@@ -61,7 +63,8 @@ pub fn is_planted(name: &'static str) -> bool {
     }
 }
 
-/// Implements [`failpoint!`](crate::failpoint).
+/// Applies any fault that targets the failpoint `name`. [`failpoint!`](crate::failpoint) calls this
+/// function.
 #[doc(hidden)]
 pub async fn passes(name: &'static str) -> io::Result<()> {
     if is_inside_node() {
@@ -71,7 +74,8 @@ pub async fn passes(name: &'static str) -> io::Result<()> {
     }
 }
 
-/// Implements [`sometimes!`](crate::sometimes).
+/// Records that the node reached the coverage event `name`. [`sometimes!`](crate::sometimes) calls
+/// this function.
 #[doc(hidden)]
 pub fn reaches(name: &'static str) {
     if is_inside_node() {
@@ -80,7 +84,7 @@ pub fn reaches(name: &'static str) {
     }
 }
 
-/// Registers a site with the caller's file and line.
+/// Adds a `CodeSite` with the caller's file and line to the program's list of sites.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __place {
@@ -144,10 +148,11 @@ macro_rules! failpoint {
     }};
 }
 
-/// Emits an event with this name.
+/// Records that execution reached this point, as a coverage event with the given name.
 ///
-/// A scenario can require that a sweep reaches the event with `sometimes:`, or trigger a fault on
-/// it with `when:`. In a production build the macro does nothing.
+/// With `sometimes:`, a scenario can require that the event occurs in a sweep (a series of runs
+/// over many seeds). With `when:`, a scenario can trigger a fault when the event occurs. In a
+/// production build the macro does nothing.
 ///
 /// ```no_run
 /// use squall_host::sometimes;

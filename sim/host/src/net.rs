@@ -82,7 +82,8 @@ impl<T: ToSocketAddrs + ?Sized> ToSocketAddrs for &T {
     }
 }
 
-/// Returns whether the caller runs in a simulation. This is false in a client of a real cluster.
+/// Returns whether the caller runs in a simulation. Returns false in a client that is testing a
+/// real cluster.
 fn is_simulated() -> bool {
     squall_machine::virtual_time().is_some()
 }
@@ -215,7 +216,7 @@ pub struct TcpStream(StreamKind);
 
 enum StreamKind {
     Simulated(SimStream),
-    /// A real socket, in a client of a real cluster.
+    /// A real socket, used when a client tests a real cluster instead of a simulated one.
     Real(tokio::net::TcpStream),
     /// A half from [`TcpStream::into_split`], which supports only reading and writing.
     Half(Half),
@@ -227,7 +228,7 @@ pub(crate) enum Socket<'s> {
     Real(&'s tokio::net::TcpStream),
 }
 
-/// One of the two owners of a split stream.
+/// The reading or writing half of a split stream. Both halves share the underlying stream.
 struct Half {
     stream: Arc<Mutex<TcpStream>>,
     is_writer: bool,

@@ -17,8 +17,8 @@ use squall_env::{
 use squall_machine::{SimDisk, SimEnv, SimFile};
 use std::{future::Future, io, net::SocketAddr, pin::Pin, time::Duration};
 
-/// The [`Env`] of a tokio runtime inside a node. Outside of a node, as in a client of a real
-/// cluster, it behaves like [`TokioEnv`].
+/// The [`Env`] implementation for code that runs on a node's tokio runtime. Outside of a simulated
+/// node, such as in a client that tests a real cluster, it behaves like [`TokioEnv`].
 #[derive(Clone, Copy, Debug)]
 pub struct HostEnv;
 
@@ -132,7 +132,7 @@ impl HostDisk {
 /// An open file of [`HostDisk`].
 pub struct HostFile(SimFile);
 
-/// Implements methods by awaiting the wrapped simulated disk or file.
+/// Implements each listed method by awaiting the same method of the wrapped simulated disk or file.
 macro_rules! delegate {
     ($($name:ident($($argument:ident: $type:ty),*) -> $result:ty;)*) => {$(
         async fn $name(&self, $($argument: $type),*) -> io::Result<$result> {

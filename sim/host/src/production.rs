@@ -78,13 +78,13 @@ macro_rules! transport {
     };
 }
 
-/// Connects and serves with tonic's transport.
+/// Functions that connect gRPC clients and run gRPC servers over tonic's own transport.
 #[cfg(feature = "tonic")]
 pub mod rpc {
     transport!(tonic);
 }
 
-/// Connects and serves with the transport of tonic 0.13.
+/// Functions that connect gRPC clients and run gRPC servers over the transport of tonic 0.13.
 #[cfg(feature = "tonic-0-13")]
 pub mod rpc_0_13 {
     transport!(tonic_0_13);

@@ -1,4 +1,4 @@
-//! Access to the libc functions and system calls that this crate replaces.
+//! Access to the original libc functions and system calls, bypassing this crate's replacements.
 
 #![allow(unsafe_code, reason = "calls libc and the kernel")]
 

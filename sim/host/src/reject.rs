@@ -1,4 +1,5 @@
-//! The errors for calls that cannot be simulated. Each names the call and an alternative.
+//! The errors for calls that cannot be simulated. Each message names the call and says what to use
+//! instead.
 
 use crate::context::unsupported;
 use libc::c_int;
@@ -82,7 +83,8 @@ impl Resource {
     }
 }
 
-/// Aborts the run because of `call`. Returns the error number that the call fails with.
+/// Aborts the run because the node made `call`, which would use a real `resource`. Returns the
+/// error number that the call must fail with.
 pub(crate) fn call(call: &str, resource: Resource) -> c_int {
     unsupported(&format!("{call} {}", resource.explanation()));
     libc::EPERM

@@ -1,13 +1,12 @@
-//! A tokio runtime inside one simulated process. It uses the node's clock, and whenever it would
-//! block, the process yields to the simulator instead.
+//! A tokio runtime inside one simulated process. The runtime uses the node's clock. Whenever the
+//! runtime would block, the process yields to the simulator instead.
 //!
 //! [`run`] repeats these steps:
 //!
-//! 1. It polls the runtime until no task is ready. tokio's driver then waits on a futex for its
-//!    next timer. The simulated futex records the deadline (`turn::park`), returns at once and ends
-//!    the turn.
-//! 2. It resumes the blocking jobs that are ready.
-//! 3. It sleeps until the deadline, or until the machine wakes a task (see [`ProcessWaker`]).
+//! 1. It polls the runtime until no task is ready, and tokio waits on a futex for its next timer.
+//! 2. The simulated futex records the deadline (`turn::park`) and returns control to [`run`].
+//! 3. [`run`] resumes the blocking jobs that are ready.
+//! 4. It sleeps until the deadline, or until the simulator wakes a task (see [`ProcessWaker`]).
 
 use crate::{
     context::{ContextGuard, on_machine, set_turn_waker},
@@ -43,8 +42,8 @@ pub(crate) fn block_until(at: LocalInstant) {
     }
 }
 
-/// A node's tokio runtime and pool of blocking jobs. When they are dropped, their destructors count
-/// as the node's code, not the simulator's.
+/// A node's tokio runtime and pool of blocking jobs. Destructors that run when this is dropped are
+/// treated as node code, so their clock reads and system calls are simulated.
 struct NodeRuntime {
     runtime: Option<tokio::runtime::Runtime>,
     pool: Arc<Pool>,

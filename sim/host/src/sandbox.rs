@@ -1,9 +1,10 @@
-//! Traps what bypasses the replaced libc functions: raw system calls, the `rdtsc` instruction, and
-//! crashes.
+//! Traps the events that bypass the replaced libc functions: raw system calls, the `rdtsc`
+//! instruction, and crashes.
 //!
 //! System calls are trapped with Syscall User Dispatch (Linux 5.11). The kernel checks a selector
-//! byte on each call, and raises SIGSYS instead of making the call if it is set. The selector is
-//! the flag that marks a node's code, so entering a node costs nothing extra.
+//! byte on each call. If the byte is set, the kernel raises SIGSYS instead of making the call. The
+//! same byte already records whether a node's code is running, so switching to a node costs nothing
+//! extra.
 
 #![allow(unsafe_code, reason = "signal handlers")]
 
@@ -35,8 +36,8 @@ static VDSO_ERROR: OnceLock<io::Error> = OnceLock::new();
 /// The signal handlers that were installed before this crate's, one for each signal in `FAULTS`.
 static PREVIOUS: OnceLock<[libc::sigaction; 4]> = OnceLock::new();
 
-/// A constructor that registers `run_thread` and patches the vDSO. It runs before `main`, while the
-/// process has only one thread.
+/// A function that runs before `main`, while the process has only one thread. It registers
+/// `run_thread` as the wrapper of simulation threads, and patches the vDSO's clock functions.
 #[used]
 #[unsafe(link_section = ".init_array")]
 static INITIALIZE: extern "C" fn() = {
@@ -49,8 +50,8 @@ static INITIALIZE: extern "C" fn() = {
     initialize
 };
 
-/// Runs `work`, the body of a simulation thread, with all traps installed. The traps stay installed
-/// until the thread exits.
+/// Runs `work`, the body of a simulation thread, with system calls, `rdtsc` and crashes trapped.
+/// The traps stay installed until the thread exits.
 fn run_thread(work: &mut dyn FnMut()) {
     let failure = install_traps().err().or_else(|| {
         VDSO_ERROR.get().map(|error| {
@@ -179,7 +180,8 @@ unsafe extern "C" fn on_syscall(signal: c_int, info: *mut siginfo_t, context: *m
     }
 }
 
-/// Emulates `rdtsc`, or reports the crash of a node.
+/// Handles a signal such as SIGSEGV. Emulates `rdtsc` if that instruction raised the signal, and
+/// otherwise reports that the running node crashed.
 unsafe extern "C" fn on_fault(signal: c_int, info: *mut siginfo_t, context: *mut c_void) {
     // SAFETY: the kernel passes the signal's details and the interrupted registers.
     let (code, registers) = unsafe {

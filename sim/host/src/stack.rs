@@ -42,7 +42,8 @@ pub(crate) fn has_overflowed(stack_pointer: usize) -> bool {
     BASE.get() != 0 && (guard..guard + GUARD + RED_ZONE).contains(&stack_pointer)
 }
 
-/// Maps memory for the stacks at the lowest free fixed address, or at any address if that fails.
+/// Maps memory for this thread's stacks at the first free address in a fixed sequence. If none is
+/// free, lets the kernel choose the address.
 fn map() -> *mut c_void {
     let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE | libc::MAP_STACK;
     // SAFETY: neither call replaces an existing mapping.

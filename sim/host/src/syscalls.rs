@@ -23,7 +23,7 @@ use std::{
 
 /// The process ID that every node sees, because each is the only process on its host.
 pub(crate) const PID: libc::pid_t = 1;
-/// The time for which a blocking job waits when it yields its thread.
+/// The simulated time that a blocking job waits when it yields its thread.
 const YIELD: Duration = Duration::from_micros(10);
 
 /// Expands to a slice of `(number, name)` pairs for the given system calls.

@@ -41,12 +41,12 @@ impl File {
         fs::File::create(path).map(File::from)
     }
 
-    /// Converts a file from [`fs`].
+    /// Converts a blocking [`fs::File`] into an async file.
     pub fn from_std(file: fs::File) -> File {
         File::from(file)
     }
 
-    /// Returns another handle that shares this one's position.
+    /// Returns another handle to the same file. Both handles share one read/write position.
     ///
     /// # Errors
     /// Never fails. The `Result` matches tokio's signature.
@@ -81,7 +81,7 @@ impl File {
         self.sync_data().await
     }
 
-    /// Returns the type and length.
+    /// Returns whether this is a file or a directory, and its length in bytes.
     ///
     /// # Errors
     /// Never fails. The `Result` matches tokio's signature.
@@ -184,7 +184,7 @@ async_wrappers! {
     remove_dir(path) -> ();
     /// Removes a directory and everything in it.
     remove_dir_all(path) -> ();
-    /// Copies a file's contents, and returns their length.
+    /// Copies the contents of `from` to `to`, and returns the number of bytes copied.
     copy(from, to) -> u64;
     /// Renames a file or a directory.
     rename(from, to) -> ();

@@ -47,7 +47,8 @@ macro_rules! transport {
             Ok(TokioIo::new(stream))
         }
 
-        /// Like [`Endpoint::connect_lazy`], but over the simulated network.
+        /// Returns a channel to `endpoint` that connects over the simulated network on first use,
+        /// like [`Endpoint::connect_lazy`].
         pub fn connect_lazy(endpoint: Endpoint) -> Channel {
             let keepalive = $keepalive_of(&endpoint);
             endpoint.connect_with_connector_lazy(tower::service_fn(move |uri| {
@@ -55,7 +56,8 @@ macro_rules! transport {
             }))
         }
 
-        /// Like [`Endpoint::connect`], but over the simulated network.
+        /// Connects to `endpoint` over the simulated network and returns the channel, like
+        /// [`Endpoint::connect`].
         ///
         /// # Errors
         /// Fails if the connection cannot be established.
@@ -66,7 +68,7 @@ macro_rules! transport {
                 .await
         }
 
-        /// Like [`Router::serve`], but over the simulated network.
+        /// Serves `router` at `addr` on the simulated network, like [`Router::serve`].
         ///
         /// # Errors
         /// Fails if `addr` cannot be bound, or if tonic's server fails.
@@ -77,7 +79,8 @@ macro_rules! transport {
             serve_with_shutdown(router, addr, std::future::pending()).await
         }
 
-        /// Like [`Router::serve_with_shutdown`], but over the simulated network.
+        /// Serves `router` at `addr` on the simulated network until `signal` completes, like
+        /// [`Router::serve_with_shutdown`].
         ///
         /// # Errors
         /// Fails if `addr` cannot be bound, or if tonic's server fails.

@@ -15,8 +15,8 @@ use std::{cell::Cell, time::Duration};
 const SPIN_READS: u32 = 20_000;
 /// The simulated time that each clock read takes once the node is considered to be busy-waiting.
 const READ_COST: Duration = Duration::from_nanos(100);
-/// The number of clock reads by tokio's scheduler after which a node must yield to the simulator
-/// again, if it last yielded in the state [`Driver::Busy`].
+/// The number of times that tokio's scheduler may read the clock before a busy node must yield to
+/// the simulator again. A node is busy if it last had to yield while tasks were still ready.
 const BUSY_READS: u32 = 16;
 
 /// The state of the tokio runtime's driver, which waits for timers when no task is ready.
@@ -28,7 +28,8 @@ pub(crate) enum Driver {
     Parking,
     /// The driver is waiting until the deadline, if any, or until it is woken.
     Parked(Option<LocalInstant>),
-    /// A task is always ready, so the driver will not wait.
+    /// Tasks have kept running without a pause, so the node must yield to the simulator although
+    /// the driver is not waiting.
     Busy,
 }
 
@@ -41,12 +42,13 @@ thread_local! {
     static AHEAD: Cell<Option<LocalInstant>> = const { Cell::new(None) };
     static TASK_READS: Cell<u32> = const { Cell::new(0) };
     static SCHEDULER_READS: Cell<u32> = const { Cell::new(0) };
-    /// An override for the next clock read.
+    /// The time that the next clock read returns instead of the node's actual time, if set.
     static NEXT_READ: Cell<Option<LocalInstant>> = const { Cell::new(None) };
 }
 
-/// Resets the per-turn state when the simulator gives control to the node. `was_busy` is true if
-/// the node last yielded in the state [`Driver::Busy`].
+/// Resets the driver's state, the node's clock and the counts of clock reads when the simulator
+/// gives control to the node. `was_busy` is true if the node last had to yield while tasks were
+/// still ready ([`Driver::Busy`]).
 pub(crate) fn begin(now: LocalInstant, was_busy: bool) {
     DRIVER.set(Driver::Running);
     STARTED_AT.set(Some(now));
@@ -55,8 +57,8 @@ pub(crate) fn begin(now: LocalInstant, was_busy: bool) {
     SCHEDULER_READS.set(if was_busy { SPIN_READS - BUSY_READS } else { 0 });
 }
 
-/// Clears the per-turn state when the node yields to the simulator. Returns the driver's state, and
-/// the node's clock if it has run ahead of the machine's.
+/// Clears this module's thread-local state when the node yields to the simulator. Returns the state
+/// of tokio's driver, and the node's time if it is ahead of the simulated machine's clock.
 pub(crate) fn end() -> (Driver, Option<LocalInstant>) {
     STARTED_AT.set(None);
     NEXT_READ.set(None);
@@ -83,8 +85,8 @@ pub(crate) fn advance_to(at: LocalInstant) {
     AHEAD.set(AHEAD.get().max(Some(at)));
 }
 
-/// Like [`now`], but for a read by the node's own code. After many reads without yielding, each
-/// read advances the clock, so that busy-wait loops end.
+/// Returns the node's monotonic time when the node's own code reads the clock. After many reads
+/// without yielding, each read advances the clock, so that busy-wait loops end.
 pub(crate) fn read_clock() -> LocalInstant {
     if let Some(at) = NEXT_READ.take() {
         return at;
@@ -105,7 +107,7 @@ pub(crate) fn read_clock() -> LocalInstant {
     now()
 }
 
-/// Returns whether the driver, and not a task, is running.
+/// Returns whether tokio's driver is waiting or about to wait, which means that no task is running.
 pub(crate) fn is_parking() -> bool {
     matches!(DRIVER.get(), Driver::Parking | Driver::Parked(_))
 }

@@ -1,4 +1,5 @@
-//! Wakes a simulated process whenever the machine wakes a task of the tokio runtime inside it.
+//! Wakes a simulated process whenever a simulated socket, disk or timer wakes a task of that
+//! process's tokio runtime.
 
 use crate::context::ContextGuard;
 use std::{
@@ -16,8 +17,8 @@ pub(crate) struct ProcessWaker(Mutex<Option<Waker>>);
 
 thread_local! {
     static CURRENT: RefCell<Option<Arc<ProcessWaker>>> = const { RefCell::new(None) };
-    /// The combined task and process waker from the most recent poll. One poll of a task often
-    /// polls several simulated resources, so reusing the waker saves allocations.
+    /// The `TaskAndProcessWaker` from the most recent poll, kept for reuse. One poll of a task
+    /// often polls several simulated resources, so reusing the waker saves allocations.
     static CACHED_WAKER: Cell<Option<(Arc<TaskAndProcessWaker>, Waker)>> =
         const { Cell::new(None) };
 }
@@ -69,7 +70,8 @@ impl Wake for TaskAndProcessWaker {
     }
 }
 
-/// Calls `poll` as part of the simulator, with a waker that wakes both the task and its process.
+/// Calls `poll` as simulator code instead of node code. The waker passed to `poll` wakes both the
+/// calling task and the simulated process that runs the task.
 pub(crate) fn poll_on_machine<T>(
     cx: &mut Context<'_>,
     poll: impl FnOnce(&mut Context<'_>) -> Poll<T>,

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The reason that a project was not written.
+/// An error that prevented `squall init` from writing a project.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -13,13 +13,13 @@ pub enum Error {
     #[error("{} is not a checkout of Squall: it has no sim/harness/Cargo.toml. Pass the top \
         directory as --path", .0.display())]
     NoCheckout(PathBuf),
-    /// No URL was given, and this build did not record one.
+    /// No git URL for Squall was given, and none was recorded when this program was built.
     #[error(
         "this program was not built from a git repository. Pass --git URL or --path DIR to \
             locate Squall's sources"
     )]
     UnknownUrl,
-    /// No commit was given, and this build did not record one.
+    /// No commit of Squall was given, and none was recorded when this program was built.
     #[error("this build did not record its git commit. Pass --rev COMMIT, or use --path DIR")]
     UnknownCommit,
     /// The value of `--git` is neither a URL nor an existing directory.
@@ -28,7 +28,7 @@ pub enum Error {
             git@HOST:squall.git or a directory"
     )]
     InvalidUrl(String),
-    /// The value of `--rev` is not a full hash, which the lock file needs.
+    /// The value of `--rev` is not a full commit hash. `Cargo.lock` needs all 40 digits.
     #[error(
         "--rev: {0:?} is not a full commit hash. Expected the 40 hex digits that `git \
             rev-parse` prints"

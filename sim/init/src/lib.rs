@@ -20,7 +20,8 @@ use std::{
 };
 use template::Layout;
 
-/// The file with the simulator's flags, relative to the project's top directory.
+/// The path of the Cargo configuration file that sets the simulator's compiler flags, relative to
+/// the project's top directory.
 pub const HARNESS_CONFIG: &str = "harness/.cargo/config.toml";
 
 /// The command that builds the harness from the project's top directory.

@@ -19,8 +19,8 @@ enum Location {
 }
 
 impl Source {
-    /// Returns a source that is the git repository `url`, pinned to `commit`. They default to the
-    /// repository and commit that this program was built from.
+    /// Selects Squall's crates from the git repository `url` at `commit`. An argument that is
+    /// `None` defaults to the repository or commit that this program was built from.
     ///
     /// # Errors
     /// Fails if a value is malformed, or if it is missing and this build has no default for it.
@@ -48,7 +48,7 @@ impl Source {
         }))
     }
 
-    /// Returns a source that is the local checkout of Squall in `dir`.
+    /// Selects Squall's crates from the local checkout in `dir`.
     ///
     /// # Errors
     /// Fails if `dir` is not the top directory of Squall's sources.
@@ -62,8 +62,8 @@ impl Source {
             .ok_or_else(|| Error::NoCheckout(dir.to_path_buf()))
     }
 
-    /// Returns the TOML keys (`git` and `rev`, or `path`) with which a manifest in `manifest_dir`
-    /// depends on the Squall crate in `crate_dir`.
+    /// Returns the `Cargo.toml` keys (`git` and `rev`, or `path`) that declare a dependency on the
+    /// Squall crate in `crate_dir`. The `path` value is relative to `manifest_dir`.
     pub(crate) fn dependency(&self, crate_dir: &str, manifest_dir: &Path) -> String {
         match &self.0 {
             Location::Git { url, commit } => {

@@ -8,12 +8,13 @@ use std::path::Path;
 pub(crate) enum Layout {
     /// An empty directory. The example service is a member of a new workspace.
     NewProject,
-    /// A Cargo project. The example service stays inside the harness's workspace.
+    /// An existing Cargo project. The example service is added to the harness's workspace, not to
+    /// the project's.
     ExistingProject,
 }
 
-/// The `cargo harness` alias, which builds with the simulator's flags without setting them for the
-/// project.
+/// The command that the `cargo harness` alias expands to. It runs the harness with the simulator's
+/// compiler flags, which do not affect the project's other builds.
 pub(crate) const ALIAS: &str =
     "run --release --manifest-path harness/Cargo.toml --config harness/.cargo/config.toml --";
 

@@ -1,4 +1,5 @@
-//! Tests of the files that `create` writes. The `init` stage of CI builds and runs them.
+//! Tests of the project files that `create` writes. The `init` stage of CI builds and runs the
+//! generated projects.
 
 use super::*;
 

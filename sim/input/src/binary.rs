@@ -1,4 +1,4 @@
-//! Recognizes binary formats by their first bytes, so that an error can name them.
+//! Recognizes binary formats by their first bytes, so that an error message can name the format.
 
 /// A binary format that cannot be read as text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub enum Binary {
 }
 
 impl Binary {
-    /// Recognizes a format by its signature.
+    /// Returns the format whose magic bytes appear in `bytes`, or `None` if there is no match.
     pub(crate) fn by_signature(bytes: &[u8]) -> Option<Binary> {
         Some(match bytes {
             // The magic is followed by a 32-bit version number.

@@ -1,4 +1,4 @@
-//! Turns bytes into text: gzip, byte order marks, UTF-8, UTF-16 and UTF-32.
+//! Decodes bytes into text. Handles gzip compression, byte order marks, UTF-8, UTF-16 and UTF-32.
 
 use crate::{
     binary::Binary,
@@ -22,8 +22,8 @@ pub struct LossyText {
     pub replaced: bool,
 }
 
-/// Decodes bytes as text without a byte order mark and with LF line ends. Gzip data may expand to
-/// at most `gzip_limit` bytes.
+/// Decodes `bytes` into text, removes any byte order mark, and converts line endings to LF. Gzip
+/// data is decompressed first, and may expand to at most `gzip_limit` bytes.
 ///
 /// # Errors
 /// If the input is binary, has an invalid character, or is gzip data that is corrupt or too large.
@@ -40,8 +40,9 @@ pub fn decode(bytes: Vec<u8>, gzip_limit: u64) -> Result<String, Error> {
     Ok(normalize_owned(text))
 }
 
-/// Like [`decode`], but replaces invalid UTF-8 and leaves line ends alone. Use it for logs, whose
-/// unrelated lines may hold any bytes.
+/// Decodes `bytes` into text like [`decode`], but replaces invalid UTF-8 with U+FFFD and keeps the
+/// original line endings. Use this for log files, where lines that the caller ignores may hold
+/// arbitrary bytes.
 ///
 /// # Errors
 /// If the input is binary, is invalid UTF-16 or UTF-32, or is gzip data that is corrupt or too
@@ -108,8 +109,9 @@ struct Wide {
 }
 
 impl Wide {
-    /// Detects UTF-16 or UTF-32 from the byte order mark. Without a mark, picks the encoding in
-    /// which the leading bytes decode to no NUL and to more than one quarter ASCII.
+    /// Detects UTF-16 or UTF-32 from the byte order mark. If there is no mark, tries each encoding
+    /// on the leading bytes, and accepts the first one that yields no NUL characters and more than
+    /// 25% ASCII characters.
     fn detect(bytes: &[u8]) -> Option<Wide> {
         // UTF-32 comes first, because its little-endian mark starts with that of UTF-16.
         let all = [(4, false), (4, true), (2, false), (2, true)]

@@ -1,8 +1,8 @@
-//! Reads text files as people and tools write them.
+//! Reads text files in the common encodings, with any style of line ending.
 //!
 //! This is the input layer for histories and scenarios. It reads files, pipes and standard input,
 //! decompresses gzip, removes byte order marks, decodes UTF-16 and UTF-32, and names the binary
-//! formats that it cannot read. Clean UTF-8 is never copied.
+//! formats that it cannot read. Plain UTF-8 is never copied.
 //!
 //! ```
 //! let utf16: Vec<u8> = "\u{feff}nodes: 3\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();

@@ -45,7 +45,8 @@ pub fn normalize(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// Like [`normalize`], but in place.
+/// Removes leading byte order marks and converts CRLF and CR to LF. Unlike [`normalize`], this
+/// reuses the buffer of `text`.
 pub fn normalize_owned(mut text: String) -> String {
     text.drain(..text.len() - text.trim_start_matches('\u{feff}').len());
     let Some(first) = memchr::memchr(b'\r', text.as_bytes()) else {

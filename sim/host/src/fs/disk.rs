@@ -26,10 +26,10 @@ pub(super) fn disk() -> io::Result<SimDisk> {
     SimDisk::try_current().ok_or_else(|| io::Error::other("no node runs here, so there is no disk"))
 }
 
-/// Returns the path on the simulated disk, without `.`, `..` or a leading slash.
+/// Converts `path` to the form that the simulated disk uses, without `.`, `..` or a leading slash.
 ///
-/// As on Linux, the empty path does not exist, and a component before `..` or a trailing slash must
-/// be a directory.
+/// As on Linux, this fails if `path` is empty, if a component before `..` is not a directory, or if
+/// `path` names a file but ends in a slash.
 pub(super) fn normalize(path: impl AsRef<Path>) -> io::Result<String> {
     let path = path.as_ref();
     if path.as_os_str().is_empty() {

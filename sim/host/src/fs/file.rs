@@ -35,8 +35,8 @@ pub struct OpenOptions {
     pub(crate) flags: OpenFlags,
 }
 
-/// Defines the same setter methods as std's `OpenOptions` has. The macro's arguments are the field
-/// path from `self` to the [`OpenFlags`].
+/// Defines the setter methods of std's `OpenOptions`, such as `read` and `write`. The macro's
+/// arguments name the nested fields that lead from `self` to the [`OpenFlags`].
 macro_rules! open_options {
     ($($at:tt)+) => {
         /// Sets read access.
@@ -214,8 +214,8 @@ impl File {
         self.0.position.store(position, Ordering::Relaxed);
     }
 
-    /// Returns the simulated file. Fails with `EBADF` if the access is not `allowed`, or with
-    /// `EISDIR` for a directory.
+    /// Returns the underlying simulated file. Fails with `EBADF` if `allowed` is false, or with
+    /// `EISDIR` if this handle refers to a directory.
     fn file_if(&self, allowed: bool) -> io::Result<&SimFile> {
         match self.target() {
             _ if !allowed => Err(io::Error::from_raw_os_error(libc::EBADF)),
@@ -257,7 +257,7 @@ impl File {
         self.sync_data()
     }
 
-    /// Returns another handle that shares this one's position.
+    /// Returns another handle to the same file. Both handles share one read/write position.
     ///
     /// # Errors
     /// Never fails. The `Result` matches std's signature.
@@ -265,7 +265,7 @@ impl File {
         Ok(File(self.0.clone()))
     }
 
-    /// Returns the type and length.
+    /// Returns whether this is a file or a directory, and its length in bytes.
     ///
     /// # Errors
     /// Never fails. The `Result` matches std's signature.
@@ -276,7 +276,8 @@ impl File {
         }
     }
 
-    /// Like [`FileExt::read_at`].
+    /// Reads bytes at offset `at` into `to`, and returns the number of bytes read. As with
+    /// [`FileExt::read_at`], the file's position does not change.
     ///
     /// # Errors
     /// If the file is not open for reading, or a fault makes the call fail.
@@ -286,8 +287,8 @@ impl File {
         Ok(data.len())
     }
 
-    /// Like [`FileExt::write_at`]. As on Linux, a file that was opened for appending ignores the
-    /// offset.
+    /// Writes `from` at offset `at`, and returns the number of bytes written, like
+    /// [`FileExt::write_at`]. As on Linux, a file that was opened for appending ignores the offset.
     ///
     /// # Errors
     /// If the file is not open for writing, or a fault makes the call fail.
@@ -315,7 +316,8 @@ impl FileExt for File {
     }
 }
 
-/// Implements the I/O traits, which std has for both `File` and `&File`.
+/// Implements std's I/O traits for the given types, so that both `File` and `&File` have them, as
+/// in std.
 macro_rules! io_traits {
     ($($file:ty),*) => {$(
         impl Read for $file {

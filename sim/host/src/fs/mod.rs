@@ -1,6 +1,6 @@
 //! A replacement for `std::fs` that uses the node's simulated disk.
 //!
-//! Writes are visible immediately, and durable once the file is synced. A new or renamed name is
+//! Writes are visible immediately, and durable once the file is synced. A new or renamed entry is
 //! durable once its directory is synced. Only syncs take simulated time. A sync blocks the calling
 //! thread, so in a task it stalls all of the node's tasks; [`tokio_fs`](crate::tokio_fs) avoids
 //! that.
@@ -82,10 +82,12 @@ pub fn write(path: impl AsRef<Path>, data: impl AsRef<[u8]>) -> io::Result<()> {
     File::create(path)?.write_all(data.as_ref())
 }
 
-/// Copies a file's contents, and returns their length. The copy is not durable yet.
+/// Copies the contents of `from` to `to`, and returns the number of bytes copied. The copy is not
+/// durable until it is synced.
 ///
 /// # Errors
-/// As [`File::open`] and [`File::create`], or `InvalidInput` if `from` is a directory.
+/// Returns any error of [`File::open`] or [`File::create`], or `InvalidInput` if `from` is a
+/// directory.
 pub fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<u64> {
     let mut source = File::open(from)?;
     if source.metadata()?.is_dir() {

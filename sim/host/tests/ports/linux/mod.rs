@@ -1,6 +1,6 @@
-//! Conformance with Linux. The code in `files.rs` and `sockets.rs` is compiled twice: against
-//! `squall_host`, and against std and tokio. It runs in a simulated node and on the real kernel,
-//! and both must observe the same.
+//! Tests that simulated files and sockets behave as on Linux. The code in `files.rs` and
+//! `sockets.rs` is compiled twice. One copy uses `squall_host` in a simulated node, and the other
+//! uses std and tokio on the real kernel. Both copies must get the same results.
 
 #![allow(
     clippy::duplicate_mod,
@@ -12,7 +12,7 @@ mod simulated_only;
 use crate::support::{on_machine, on_node, result_of};
 use std::{fmt::Debug, io};
 
-/// The results of a series of calls.
+/// A log of file or socket calls and their results, used to compare the simulation with Linux.
 #[derive(Default)]
 pub struct Transcript(Vec<String>);
 
