@@ -11,9 +11,9 @@ pub enum WireEvent<'b> {
     Connects,
     /// The connection is established.
     Connected,
-    /// These bytes were sent.
+    /// This end of the connection sent the given bytes.
     Sent(&'b [u8]),
-    /// This many more bytes have reached the other host.
+    /// The given number of bytes reached the other host, in addition to those reported earlier.
     Arrived(usize),
     /// Delivery failed, and the data in flight will be retransmitted.
     HeldUp,
@@ -57,7 +57,7 @@ pub enum DeviceEvent<'n> {
         /// True if the sync failed.
         failed: bool,
     },
-    /// A timer fired. The value is the time at which it was started.
+    /// A timer fired. The value is the time at which the timer was started.
     Rings(SimTime),
 }
 
@@ -74,8 +74,8 @@ pub trait Tap: Send + Sync {
     /// Receives a `tracing` event from a host's process. `level` is `INFO`, `WARN` or `ERROR`.
     fn log(&self, at: SimTime, host: HostId, level: &'static str, text: String);
 
-    /// Returns whether to call [`Tap::log`]. If false, the simulated software's `tracing`
-    /// subscriber is left in place.
+    /// Returns whether this tap wants to receive log events through [`Tap::log`]. If false, the
+    /// simulated software's `tracing` subscriber is left in place.
     fn wants_logs(&self) -> bool {
         true
     }

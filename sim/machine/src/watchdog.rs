@@ -93,7 +93,7 @@ pub(crate) fn supervise(
 struct Stall {
     position: (u64, Option<usize>),
     cpu_at_start: Option<Duration>,
-    /// The total duration of the watchdog ticks at which all other threads were asleep.
+    /// The total time during this poll for which the watchdog found all other threads asleep.
     blocked: Duration,
 }
 

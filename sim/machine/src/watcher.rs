@@ -8,18 +8,20 @@ use std::sync::{Arc, Mutex};
 ///
 /// Its methods are called while the machine is locked, so they must not call into the machine.
 pub trait Watcher: Send + Sync {
-    /// Receives an observation about `host`. `any_cut` is true if any link is cut at that time.
+    /// Receives an observation about `host`. `any_cut` is true if any network link is cut at time
+    /// `at`.
     fn saw(&self, at: SimTime, host: HostId, observation: Observation, any_cut: bool);
 
-    /// Reports that the process on `host` exited with a fatal error after a fault had returned an
-    /// error to it.
+    /// Reports that the process on `host` exited with a fatal error after an injected fault had
+    /// made one of its operations fail.
     fn gave_up(&self, _host: HostId) {}
 
     /// Reports that the process on `host` read stored data: a file's contents, a directory listing,
     /// or the size of a file that it looked up.
     fn disk_read(&self, _at: SimTime, _host: HostId) {}
 
-    /// Returns the tap to attach, if any. It is called once, when the machine is created.
+    /// Returns the [`Tap`] (an observer of low-level activity) to attach to the machine, if any.
+    /// This method is called once, when the machine is created.
     fn tap(&self) -> Option<Arc<dyn Tap>> {
         None
     }

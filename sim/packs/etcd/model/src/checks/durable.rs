@@ -1,11 +1,11 @@
 //! The `durable` checker: an acknowledged write is never lost.
 //!
-//! For each key, the final read must return a value that some write produced, and no acknowledged
-//! write of another value may have started after all such writes ended. This needs no search for an
-//! order, so it scales to any history.
+//! For each key, the final read must return a value that some write produced. No acknowledged write
+//! of a different value may have started after the last write of the returned value ended. This
+//! needs no search for an order, so it scales to any history.
 //!
-//! It checks only the last state of keys that have a successful final read. It skips keys that
-//! belong to a lease or a wait queue.
+//! The checker examines only the last state of keys that have a successful final read. It skips
+//! keys that belong to a lease or a wait queue.
 
 use crate::checks::{
     Checker, Verdict, Witness, applies, check_each_shard, out_of_model::OutOfModel,
@@ -18,7 +18,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "durable",
     client_side: true,
     prefix: true,
-    about: "no acknowledged write is lost: the final reads return it or a possibly later write",
+    about: "no acknowledged write is lost: the final read of its key returns the written value, \
+            or the value of a write that may have come later",
     applies: &|view| applies(view, |view| view.requests().any(|op| !op.keys().is_empty())),
     check: &|view| check_each_shard(view, check),
 };

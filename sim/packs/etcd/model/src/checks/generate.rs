@@ -16,8 +16,8 @@ pub struct HistorySpec {
     pub clients: u64,
     /// The number of keys.
     pub keys: u64,
-    /// The number of operations per thousand whose outcome is unknown. Half of these operations
-    /// take effect, and a quarter take effect only after a delay.
+    /// The number of operations per thousand whose outcome is unknown. A quarter of these
+    /// operations take effect at once, a quarter take effect after a delay, and the rest never do.
     pub unknown_per_mille: u64,
     /// The number of operations per thousand that read all keys.
     pub ranges_per_mille: u64,

@@ -69,13 +69,13 @@ const LAST_RENEWAL_DELAY: Duration = Duration::from_secs(2);
 #[derive(Clone, Copy, Debug)]
 struct Evidence {
     op: OpId,
-    /// The time at which the operation was invoked. `invoked_at` is the invocation's index in the
-    /// history.
+    /// The time at which the operation was invoked.
     invoked: SimTime,
+    /// The index of the invocation in the history.
     invoked_at: usize,
-    /// The time at which the response arrived. `returned_at` is the response's index in the
-    /// history.
+    /// The time at which the response arrived.
     returned: SimTime,
+    /// The index of the response in the history.
     returned_at: usize,
 }
 
@@ -202,8 +202,8 @@ fn lease_histories(view: &View<'_>, ops: &[CompletedOp]) -> BTreeMap<LeaseId, Le
     leases
 }
 
-/// Returns the interval in which clients could rely on each lease: from its grant until it is gone
-/// or its last renewal runs out.
+/// Returns the interval in which clients could rely on each lease. It starts at the grant, and ends
+/// when the lease is revoked, is found to be gone, or reaches its TTL after the last renewal.
 pub(crate) fn lease_ownerships(view: &View<'_>, end: SimTime) -> BTreeMap<LeaseId, Ownership> {
     let clients: Lookup<OpId, _> = view.ops().iter().map(|op| (op.id, op.client)).collect();
     let of = |(id, record): (LeaseId, LeaseHistory)| {
@@ -313,8 +313,9 @@ fn check_listed_keys(ops: &[CompletedOp]) -> Option<Witness> {
     None
 }
 
-/// Adds the evidence from reads and watches of attached keys. Only the end of its lease deletes
-/// such a key, so a missing key means that the lease is gone.
+/// Records whether each lease was alive or gone, according to reads and watches of the keys
+/// attached to it. Such a key is deleted only when its lease ends, so a missing key means that the
+/// lease is gone.
 fn add_key_evidence(
     view: &View<'_>,
     ops: &[CompletedOp],
@@ -416,9 +417,9 @@ impl Clocks {
         }
     }
 
-    /// Returns the minimum time that a node counts against a lease while `true_time` passes. This
-    /// assumes the slowest clock of the run, and that the node discounts the time in case its clock
-    /// runs 10 % fast.
+    /// Returns the least amount by which a node reduces a lease's remaining time while `true_time`
+    /// passes. This assumes that the node has the slowest clock of the run, and that it divides the
+    /// measured time by 1.1 to allow for a clock that runs 10 % fast.
     fn min_measured(&self, true_time: Duration) -> Duration {
         let ppm = 1_000_000_u64.saturating_sub(self.off_ppm);
         Duration::from_nanos((true_time.as_nanos() * u128::from(ppm) / 1_000_000) as u64) * 10 / 11

@@ -20,7 +20,7 @@ use squall_linear::{CallId, ErasedHistory, replay, unlimited};
 pub struct DifferentialResult {
     /// Whether the history is linearizable.
     pub legal: bool,
-    /// Whether the single-pass replay reached a verdict.
+    /// Whether the fast check, which replays the history in a single pass, reached a verdict.
     pub quickly: bool,
     /// The number of revisions that no successful write reports as its own.
     pub gaps: u64,
@@ -154,7 +154,7 @@ fn random_history(rng: &mut SeededStream) -> Vec<CompletedOp> {
     ops
 }
 
-/// Returns whether the generic search finds a linearization.
+/// Returns whether the general-purpose search of `squall_linear` finds a linearization of `ops`.
 pub(super) fn has_generic_order(ops: &[CompletedOp]) -> bool {
     ErasedHistory::new(&Store, store_calls(ops))
         .decide(false, &mut unlimited)

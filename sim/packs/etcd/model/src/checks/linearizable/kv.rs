@@ -63,7 +63,8 @@ pub fn check_kv(ops: &[CompletedOp], options: &mut Options<'_>) -> CheckResult {
             )))
         }
         Decision::Unknown { at, events } => HistoryVerdict::Unknown(format!(
-            "everything before the return of call {at} is linearizable ({events} events)"
+            "the search was stopped before it could check the whole history; the {events} \
+             invocations and responses before the response of call {at} are linearizable"
         )),
     })
 }

@@ -1,9 +1,9 @@
 //! A compact columnar form of a key-value history with revisions, for fast replay.
 //!
 //! Keys and values are interned as numbers. The only timing information is each operation's
-//! *floor*: the highest revision that any client had observed before its invocation. Revision order
-//! respects real time exactly if no operation's revision is below its floor, and no write's
-//! revision equals its floor.
+//! *floor*: the highest revision that any client had observed before the operation was invoked.
+//! Revision order respects real time if and only if every read's revision is at least its floor,
+//! and every write's revision is above its floor.
 
 use crate::ops::{CompletedOp, Op, OpEnd, Output, TxnStep};
 use hashbrown::{HashTable, hash_table::Entry};
@@ -113,7 +113,8 @@ pub(super) struct RangeItem {
     pub(super) written: u64,
 }
 
-/// A range read: its requested revision, and the indices of its results in `Log::range_items`.
+/// A range read: the revision that it requested, and the indices in `Log::range_items` of the keys
+/// that it returned.
 #[derive(Clone, Debug)]
 pub(super) struct RangeRead {
     pub(super) at: Option<u64>,

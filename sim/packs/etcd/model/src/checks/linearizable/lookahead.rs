@@ -170,8 +170,8 @@ impl<'o> Lookahead<'o> {
         }
     }
 
-    /// Counts the keys whose state in `store` differs from their next read, so that a write of
-    /// unknown outcome must change them first.
+    /// Counts the keys whose state in `store` differs from the result of their next read. A write
+    /// of unknown outcome must change each such key before that read.
     pub(super) fn unsatisfied_keys(&self, store: &State) -> usize {
         self.next_reads(store)
             .filter(|next| !next.is_satisfied)
@@ -220,9 +220,9 @@ impl<'o> Lookahead<'o> {
         (!is_written).then_some((at, seen))
     }
 
-    /// Returns the next read of `key` at or after revision `from`: its revision, its result, and
-    /// the revision that wrote the value, if reported. Returns `None` if a successful write comes
-    /// first.
+    /// Returns the revision and result of the next read of `key` at or after revision `from`, and
+    /// the revision that wrote the value, if reported. Returns `None` if there is no such read, or
+    /// if a successful write changes the key first.
     pub(super) fn next_expected(
         &self,
         key: &str,
@@ -279,7 +279,8 @@ impl<'o> Lookahead<'o> {
     }
 }
 
-/// The next read of a key: its revision, its result, and whether the store already satisfies it.
+/// The next read of a key: the read's revision and result, and whether the replayed store already
+/// matches that result.
 pub(super) struct NextRead<'s> {
     pub(super) key: &'s str,
     pub(super) at: u64,

@@ -1,8 +1,8 @@
 //! Reduces a non-linearizable history with revisions to a small counterexample.
 //!
 //! A call is removed in one of two ways, and neither can make a linearizable history invalid. A
-//! read is *dropped*. A call that may write is *relaxed* to an indeterminate write, so that it may
-//! fill any gap after its invocation, or none.
+//! read is *dropped*. A call that may write is *relaxed*: its outcome is treated as unknown, so it
+//! may have taken effect at any time after its invocation, or never.
 //!
 //! The result is 1-minimal: without any one of its calls, the history is linearizable or the
 //! bounded search is inconclusive.
@@ -27,8 +27,9 @@ pub(super) struct Effort {
     /// The maximum number of revisions to replay, summed over all subsets of the history that are
     /// tried.
     visits: u64,
-    /// If true, minimization starts from the whole history when the conflicting operations alone
-    /// show no violation, and it runs full searches instead of brief ones.
+    /// Whether to spend more work on minimizing. If true, each subset gets a full search instead of
+    /// a brief one, and the whole history is minimized if the conflicting operations alone show no
+    /// violation.
     thorough: bool,
 }
 
@@ -148,8 +149,8 @@ pub(super) fn minimize(
 /// it is minimized.
 const PROJECTION_THRESHOLD: usize = 20_000;
 
-/// A history restricted to some of its keys. Each omitted write may account for any otherwise
-/// unexplained revision, so a linearizable history stays linearizable.
+/// A history restricted to some of its keys. The checker lets the omitted writes explain revisions
+/// that no remaining write created, so a linearizable history stays linearizable.
 struct Projected {
     ops: Vec<CompletedOp>,
     out_of_model: OutOfModel,

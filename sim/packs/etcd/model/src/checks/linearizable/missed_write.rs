@@ -1,7 +1,7 @@
-//! Extends the witness of a stale read with the write that the read missed.
+//! Adds to the witness of a stale read the write that the read missed.
 //!
-//! Two reads can prove a stale read by their revisions alone, and any write in the witness may then
-//! be to an unrelated key.
+//! The revisions of two reads are enough to prove that one of them is stale. The witness may
+//! therefore lack a write to the key that was read.
 
 use crate::checks::Witness;
 use crate::ops::{Changes as _, CompletedOp, Op, OpEnd, Output};

@@ -146,8 +146,8 @@ fn minimized_witness(
     witness
 }
 
-/// Converts operations to the input of the generic models. A get, put or cas becomes a register's
-/// read, write or cas.
+/// Converts operations to the history format of `squall_linear`'s models. A get becomes a register
+/// read, a put becomes a write, and a compare-and-swap stays one.
 pub fn raw_history(ops: &[CompletedOp]) -> RawHistory {
     let held = |value: &Option<String>| value.as_deref().map_or(Value::Nil, Value::text);
     let call = |op: &CompletedOp| {
@@ -203,7 +203,8 @@ fn check_store(ops: &[CompletedOp]) -> Verdict {
     match case.decide(false, &mut in_bounds) {
         Decision::Linearizable(_) => Verdict::Valid,
         Decision::Unknown { at, .. } => Verdict::Unknown(format!(
-            "the search exceeded {VISITS_MAX} configurations at the response of op{at}"
+            "the search for a linearization reached its memory limit or its limit of {VISITS_MAX} \
+             states at the response of op{at}"
         )),
         Decision::Stuck(stuck) => {
             Verdict::Invalid(Box::new(witness("", ops, &counterexample(&case, &stuck))))
@@ -235,7 +236,8 @@ fn check_keys(ops: &[CompletedOp]) -> Verdict {
             Decision::Linearizable(_) => {}
             Decision::Unknown { .. } => {
                 unknown = Some(format!(
-                    "the search for key {key} exceeded {VISITS_MAX} configurations"
+                    "the search for a linearization of key {key} reached its memory limit or its \
+                     limit of {VISITS_MAX} states"
                 ))
             }
             Decision::Stuck(stuck) => {

@@ -1,5 +1,5 @@
-//! Derives and queries constraints: the facts that responses establish about keys that a write of
-//! unknown outcome may change.
+//! Derives and queries constraints. A constraint is a fact about a key that follows from a
+//! response. Constraints are kept only for keys that a write of unknown outcome may change.
 
 use super::{
     super::log::{Kind, NONE, Row},
@@ -151,8 +151,8 @@ impl Replay<'_> {
         }
     }
 
-    /// Sorts the writes of unknown outcome into required writes, which some read depends on, and
-    /// unseen writes, which may fill any gap.
+    /// Divides the writes of unknown outcome into those that some read depends on and the rest. The
+    /// rest are recorded as candidates for any gap (a revision that no response reports writing).
     pub(super) fn classify_indeterminate(&mut self, indeterminate: &[u32]) {
         let mut seen: FxMap<(u32, u32), ()> = FxMap::default();
         for (key, (all, _)) in &self.constraints {
@@ -215,8 +215,9 @@ impl Replay<'_> {
         self.unseen.sort_unstable_by_key(|(key, ..)| *key);
     }
 
-    /// Classifies a response (row `i`) that does not match the replayed store. Returns `Impossible`
-    /// if no choice of writes for the gaps can explain it, and `Unsure` if other choices might.
+    /// Determines whether the response in row `i`, which does not match the replayed store, proves
+    /// a violation. Returns `Impossible` if no order of the writes of unknown outcome can explain
+    /// the response, and `Unsure` if a different order might.
     pub(super) fn classify_mismatch(
         &self,
         i: u32,
@@ -242,8 +243,8 @@ impl Replay<'_> {
         impossible.unwrap_or(ReplayFailure::Unsure)
     }
 
-    /// Returns the earliest response that contains an impossible value, whichever writes fill the
-    /// gaps.
+    /// Returns the earliest response with a value that no order of the writes of unknown outcome
+    /// can explain.
     pub(super) fn first_impossible_read(&self, order: &RevisionIndex<'_>) -> Option<Impossible> {
         let log = self.log;
         let mut first: Option<Impossible> = None;
@@ -447,16 +448,16 @@ impl Replay<'_> {
         open
     }
 
-    /// Adds `key` to `self.required` if its current value does not satisfy a constraint at or after
-    /// revision `from`.
+    /// If the current value of `key` contradicts a response at or after revision `from`, records in
+    /// `self.required` that a write must change the key.
     pub(super) fn require(&mut self, key: u32, from: u64) {
         if let Some((_, by)) = self.next_unmet(key, from) {
             self.required.push(Reverse((by, key)));
         }
     }
 
-    /// Returns whether an unused put or delete can set `key` to `value` in a gap after `revision`
-    /// and no later than `by`.
+    /// Returns whether a put or delete of unknown outcome that has not been applied yet can set
+    /// `key` to `value`, at a revision after `revision` and no later than `by`.
     pub(super) fn can_be_written_by(&self, key: u32, value: u32, revision: u64, by: u64) -> bool {
         let gaps = self.gaps.partition_point(|gap| *gap <= revision)
             ..self.gaps.partition_point(|gap| *gap <= by);
@@ -476,7 +477,8 @@ impl Replay<'_> {
         })
     }
 
-    /// Returns whether the constraints allow `key` to be set to `value` in the gap at `revision`.
+    /// Returns whether a write at `revision` can set `key` to `value` without contradicting the
+    /// recorded responses.
     pub(super) fn permits(&mut self, key: u32, value: u32, revision: u64) -> bool {
         let cell = self.cells[key as usize];
         for (by, known) in self.constraints_from(key, revision) {

@@ -1,4 +1,5 @@
-//! Chooses the write of unknown outcome that fills a gap (a revision that no response claims).
+//! Chooses the write of unknown outcome that fills a gap (a revision that no successful write
+//! reports as its own).
 
 use super::{
     super::log::{Kind, NONE},
@@ -72,9 +73,11 @@ impl Replay<'_> {
         true
     }
 
-    /// Applies a write of unknown outcome that sets `key` to `value`, and returns its row. If all
-    /// such writes have conditions that do not hold yet, instead applies a write that helps to
-    /// satisfy one of those conditions. `depth` limits the length of such a chain of conditions.
+    /// Applies a write of unknown outcome that sets `key` to `value`, and returns its row.
+    ///
+    /// If every such write has a condition that does not hold yet, this function instead applies a
+    /// write that helps to satisfy one of those conditions. That write may have a condition too,
+    /// and `depth` limits the recursion.
     pub(super) fn take_for(
         &mut self,
         key: u32,
@@ -143,8 +146,8 @@ impl Replay<'_> {
         candidates.into_iter().find(|i| self.take(*i, revision))
     }
 
-    /// Chooses and applies a write for the gap at `revision`. Returns `None` if no write can fill
-    /// the gap.
+    /// Chooses a write of unknown outcome to explain `revision`, which no successful write created,
+    /// and applies it. Returns `None` if no write fits.
     pub(super) fn fill(
         &mut self,
         revision: u64,
@@ -276,8 +279,9 @@ impl Replay<'_> {
         self.exchange(revision)
     }
 
-    /// Attributes a gap to a lease, a wait queue or another shard, and returns [`NONE`] as its row.
-    /// Returns `None` if the budget for such external revisions is used up.
+    /// Assumes that a lease, a wait queue or another shard consumed the current revision, and
+    /// returns [`NONE`] in place of a write's row. Returns `None` if those sources cannot have
+    /// consumed any more revisions.
     fn take_external(&mut self) -> Option<u32> {
         self.external_budget = self.external_budget.checked_sub(1)?;
         self.journal.push(Undo::OutOfModel);

@@ -39,8 +39,8 @@ const SMALL_HISTORY: usize = 256;
 /// The number of revisions between two polls of the watchdog.
 const WATCHDOG_INTERVAL: u64 = 1 << 14;
 
-/// Replays the history to find a linearization. Returns the write that fills each gap, or the
-/// reason that no linearization was found.
+/// Replays the history to find a linearization. Returns the write chosen for each gap (a revision
+/// that no successful write created), or the reason that no linearization was found.
 pub(super) fn find_linearization(
     log: &Log,
     out_of_model: &OutOfModel,
@@ -158,12 +158,13 @@ pub(super) fn find_linearization(
     Err(missed)
 }
 
-/// The `slack` of each successive replay attempt, in revisions. A write that a read requires takes
-/// priority over other writes once its deadline is at most this far away. The first attempt places
-/// required writes as early as possible.
+/// The value of `slack` for each successive replay attempt. A write that a read depends on is
+/// applied before other writes once its deadline is at most `slack` revisions away. The first
+/// attempt applies such writes as early as possible.
 const SLACK: &[u64] = &[u64::MAX, 16, 4, 64, 8, 1, 32, 256];
 
-/// Replays the history once, with limited backtracking. `slack` is one of the values in [`SLACK`].
+/// Replays the history once, with limited backtracking. A write that a read depends on may be
+/// postponed until its deadline is `slack` revisions away.
 fn attempt(
     log: &Log,
     order: &RevisionIndex<'_>,

@@ -1,4 +1,5 @@
-//! Repairs a stuck replay by reassigning the writes that fill earlier gaps.
+//! Repairs a replay that cannot continue, by changing which writes of unknown outcome were assigned
+//! to earlier revisions.
 
 use super::{
     super::log::{Kind, NONE, Row},
@@ -21,9 +22,9 @@ impl Replay<'_> {
         Some(())
     }
 
-    /// Finds a write for `gap` along a shortest augmenting path, as in bipartite matching. Each
-    /// write on the path moves to a later gap, and a write whose value no read returned fills the
-    /// earliest, vacated gap.
+    /// Finds a write for the revision `gap` by reassigning the writes of earlier gaps, along a
+    /// shortest augmenting path as in bipartite matching. Each write on the path moves to a later
+    /// gap. That leaves the earliest gap empty, so it gets a write whose value no read returned.
     pub(super) fn augment(&mut self, gap: u64, without: Option<usize>) -> Option<Fill> {
         let from = self.fills.len().saturating_sub(LOOK_BACK);
         let mut visited = vec![false; self.fills.len() - from];
@@ -65,9 +66,9 @@ impl Replay<'_> {
         None
     }
 
-    /// Applies an augmenting path: the gap at `nodes[last]` gets the write `op`, and each displaced
-    /// write moves to the gap of its parent node. Returns the new assignment for the gap at
-    /// `nodes[0]`.
+    /// Moves writes between gaps along the path that `augment` found. The gap at `nodes[last]` gets
+    /// the write `op`, and each displaced write moves to the gap of its parent node. Returns the
+    /// new assignment for the gap at `nodes[0]`.
     pub(super) fn shift(
         &mut self,
         nodes: &[(u64, Option<usize>, usize)],
@@ -147,9 +148,9 @@ impl Replay<'_> {
         }
     }
 
-    /// Tries to make the response in `row` match the store, by assigning a write that it needs to
-    /// an earlier gap. That write replaces one whose value no read returned. Returns whether
-    /// anything changed.
+    /// Tries to make the replayed store match the response in `row`, by applying a write that the
+    /// response depends on at an earlier revision. That write replaces a write whose value no read
+    /// returned. Returns whether anything changed.
     pub(super) fn repair(&mut self, row: &Row, revision: u64) -> bool {
         if self.given.is_some() || self.used.is_empty() {
             return false;

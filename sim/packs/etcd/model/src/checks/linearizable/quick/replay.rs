@@ -1,4 +1,5 @@
-//! The state of a replay: the store, the indeterminate writes, and the gaps filled so far.
+//! The state of a replay: the store, the writes of unknown outcome, and the revisions assigned to
+//! those writes so far.
 
 use super::super::log::{Log, NONE};
 use crate::checks::out_of_model::OutOfModel;
@@ -37,8 +38,9 @@ pub(super) struct Replay<'l> {
     pub(super) prefixes_of: Vec<Vec<u32>>,
     /// For each prefix, the number of matching keys that currently exist.
     pub(super) key_counts: Vec<u32>,
-    /// For each key that a write of unknown outcome may change: its constraints in revision order,
-    /// and how many of them are at revisions that have already been replayed.
+    /// The constraints (facts known from responses) on each key that a write of unknown outcome may
+    /// change, in revision order. The `usize` counts the constraints that the replay has already
+    /// passed.
     pub(super) constraints: FxMap<u32, (Vec<(u64, Constraint)>, usize)>,
     pub(super) used: Vec<bool>,
     /// For each key and value, the rows of the writes of unknown outcome that may set the key to
@@ -53,8 +55,8 @@ pub(super) struct Replay<'l> {
     pub(super) gaps: Vec<u64>,
     /// The keys that indeterminate writes may change.
     pub(super) changeable: Vec<u32>,
-    /// For each key: the key, its puts of unknown outcome whose values no read returned, and how
-    /// many of those puts have been consumed.
+    /// The puts of unknown outcome whose values no read returned, grouped by key. Each entry holds
+    /// the key, the rows of its puts, and the number of those puts that the replay has used.
     pub(super) unseen: Vec<(u32, Vec<u32>, usize)>,
     pub(super) unseen_at: usize,
     /// The compare-and-swaps, deletes and transactions of unknown outcome that no read requires.
@@ -67,20 +69,20 @@ pub(super) struct Replay<'l> {
     pub(super) required: BinaryHeap<Reverse<(u64, u32)>>,
     pub(super) external_budget: usize,
     pub(super) changes: Vec<(u32, u32)>,
-    /// Whether the write being tried serves to satisfy the condition of another write.
+    /// Whether the write being tried was chosen in order to satisfy the condition of another write.
     pub(super) chained: bool,
     /// The undo log for backtracking.
     pub(super) journal: Vec<Undo>,
     /// The write assigned to each gap that has been replayed so far.
     pub(super) fills: Vec<Fill>,
-    /// The rows of writes that a repair removed from their gaps and that can be reused. No read
-    /// returned their values.
+    /// The rows of writes that were applied and then taken back when earlier revisions were
+    /// reassigned, so they can be used again. No read returned their values.
     pub(super) released: Vec<u32>,
-    /// Fixed assignments of writes to gaps. If set, the replay makes no choices and only verifies
-    /// these, which is done after a repair.
+    /// A fixed write for each gap. If set, the replay verifies these assignments instead of
+    /// choosing writes. This is used to recheck a replay that reassigned earlier gaps.
     pub(super) given: Option<Vec<Fill>>,
-    /// Whether a repair changed an earlier gap, so that the result must be verified by a second
-    /// replay.
+    /// Whether the replay changed the write assigned to an earlier revision. If so, a second replay
+    /// must verify the result.
     pub(super) repaired: bool,
     /// The points to which the replay can backtrack.
     pub(super) checkpoints: Vec<Checkpoint>,
@@ -95,11 +97,13 @@ pub(super) enum Undo {
     OutOfModel,
 }
 
-/// The assignment of a write to a gap.
+/// The assignment of a write of unknown outcome to a gap (a revision that no successful write
+/// created).
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Fill {
     pub(super) revision: u64,
-    /// The row of the indeterminate write, or [`NONE`] for an external revision.
+    /// The row of the write of unknown outcome, or [`NONE`] if a lease, a wait queue or another
+    /// shard consumed the revision.
     pub(super) op: u32,
     /// The latest revision at which the write may happen. It is 0 if no read requires the write,
     /// and `u64::MAX` if the write must not be moved to another gap.
@@ -119,7 +123,8 @@ pub(super) struct Checkpoint {
 /// The reason that a replay found no linearization.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in super::super) enum ReplayFailure {
-    /// The replay was inconclusive. Other choices might succeed.
+    /// The replay was inconclusive: a different order of the writes of unknown outcome might still
+    /// give a linearization.
     Unsure,
     /// The watchdog stopped the replay at the given revision.
     Stopped(u64),
@@ -131,12 +136,13 @@ pub(in super::super) enum ReplayFailure {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in super::super) struct Impossible {
     pub(in super::super) row: u32,
-    /// The key in question. According to the response, it held `value` ([`NONE`] if absent) at
-    /// `revision`.
+    /// The key whose value cannot be explained. According to the response, the key held `value`
+    /// ([`NONE`] if absent) at `revision`.
     pub(in super::super) key: u32,
     pub(in super::super) value: u32,
     pub(in super::super) revision: u64,
-    /// The last revision at which the key certainly held something else, or 1 if it never existed.
+    /// The last revision at which the key certainly did not hold `value`, or 1 if the key never
+    /// existed.
     pub(in super::super) since: u64,
     /// One possible assignment of writes to the gaps before `revision`, if the replay found one.
     pub(in super::super) filled: Option<Filled>,
@@ -150,7 +156,7 @@ pub(in super::super) type Filled = Vec<(u64, u32)>;
 pub(super) struct RevisionIndex<'f> {
     /// For each revision, the row of the successful write that created it, or [`NONE`].
     pub(super) claims: Vec<u32>,
-    /// For each revision, the index in `readers` of its first reader.
+    /// For each revision, the index in `readers` of the first operation that read that revision.
     pub(super) first: Vec<u32>,
     pub(super) readers: Vec<u32>,
     pub(super) out_of_model: &'f OutOfModel,

@@ -84,8 +84,9 @@ impl Replay<'_> {
         Ok(())
     }
 
-    /// Undoes the replay back to the last gap whose write could be postponed until `revision`.
-    /// Returns that gap's revision, or `None` if there is no such gap.
+    /// Rolls the replay back to the most recently applied write of unknown outcome that could be
+    /// postponed until `revision`. Returns the revision at which that write had been applied, or
+    /// `None` if there is no such write.
     pub(super) fn backtrack(&mut self, revision: u64) -> Option<u64> {
         let checkpoint = loop {
             let checkpoint = self.checkpoints.pop()?;

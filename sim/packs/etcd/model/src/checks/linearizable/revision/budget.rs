@@ -1,4 +1,5 @@
-//! The resource limits of a search, and the record of its furthest dead end.
+//! The resource limits of a search, and a record of the highest revision at which the search got
+//! stuck.
 
 use super::{CheckFailure, Step, mismatch::DeadEnd, stopped};
 use squall_linear::{Progress, frontier::Watchdog};
@@ -63,8 +64,8 @@ impl Budget {
         }
         let Budget { choices, steps, .. } = self;
         CheckFailure::Unknown(format!(
-            "too many writes of unknown outcome: the search gave up after making {choices} \
-             choices and replaying {steps} revisions"
+            "too many writes of unknown outcome: the search for a linearization gave up after \
+             trying {choices} placements of such writes and replaying {steps} revisions"
         ))
     }
 }
@@ -72,7 +73,7 @@ impl Budget {
 /// The maximum number of search paths to store for the dead end with the highest revision.
 const MAX_PATHS: usize = 10;
 
-/// The dead end with the highest revision, and the paths that lead to it.
+/// The failure of the search paths that reached the highest revision, together with those paths.
 pub(super) struct Furthest {
     pub(super) revision: u64,
     pub(super) end: DeadEnd,
@@ -80,7 +81,8 @@ pub(super) struct Furthest {
     pub(super) path_count: usize,
 }
 
-/// Records a dead end at `revision`, unless one at a higher revision is already known.
+/// Records in `furthest` that `path` could not continue at `revision`, unless another path already
+/// failed at a higher revision.
 pub(super) fn record_dead_end(
     furthest: &mut Option<Furthest>,
     revision: u64,

@@ -1,4 +1,5 @@
-//! Writes of unknown outcome as candidates for filling gaps (revisions that no response claims).
+//! Writes of unknown outcome as candidates for filling gaps (revisions that no successful write
+//! reports as its own).
 
 /// An indeterminate write that may change a given key.
 pub(super) struct CandidateWrite<'o> {
@@ -12,8 +13,8 @@ pub(super) struct CandidateWrite<'o> {
 }
 
 impl CandidateWrite<'_> {
-    /// Returns true if this change happens when the write's condition holds, or if the write is
-    /// unconditional. Returns false if it is in the `otherwise` branch.
+    /// Returns the result that the write's condition must have for this change to happen: false if
+    /// the change is in a transaction's `otherwise` branch, and true in every other case.
     pub(super) fn case(&self) -> bool {
         self.condition.is_none_or(|(_, succeeded)| succeeded)
     }

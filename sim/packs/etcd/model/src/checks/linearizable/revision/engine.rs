@@ -1,5 +1,5 @@
-//! Indexes a history for the search: the writer, the readers and the candidate writers of each
-//! revision.
+//! Indexes a history by revision for the search: the operations that wrote, may have written or
+//! read each revision.
 
 use super::{
     super::{lookahead::Lookahead, store::modified},
@@ -42,8 +42,8 @@ pub(super) struct Engine<'o> {
     /// one.
     pub(super) seen_by: BTreeMap<u64, usize>,
     values_seen: BTreeSet<&'o str>,
-    /// For each key, a map from each revision at which the key was read to the key's mod revision
-    /// in that read.
+    /// For each key, a map from the revision of each read to the revision at which, according to
+    /// that read, the key was last modified.
     pub(super) last_written: Lookup<&'o str, BTreeMap<u64, u64>>,
     /// For each key, the indeterminate writes that may change it.
     pub(super) may_change: Lookup<&'o str, Vec<CandidateWrite<'o>>>,
@@ -413,7 +413,8 @@ impl<'o> Engine<'o> {
         ))))
     }
 
-    /// Returns a copy of `op` with every unobserved value replaced by [`UNSEEN`].
+    /// Returns a copy of `op` in which the placeholder [`UNSEEN`] replaces every value that no
+    /// operation returned or compared with.
     pub(super) fn mask_unseen(&self, op: &Op) -> Op {
         let blur = |value: &mut String| {
             if !self.values_seen.contains(value.as_str()) {
@@ -474,8 +475,9 @@ impl<'o> Engine<'o> {
         fits_slot && self.may_write(change.op, at)
     }
 
-    /// Returns whether each key that `change` writes at revision `at` matches its next read, or can
-    /// be overwritten again before that read.
+    /// Returns whether applying `change` at revision `at` is consistent with later reads. The next
+    /// read of each written key must return the written value, unless another write can overwrite
+    /// the key first.
     fn is_consistent(
         &self,
         change: &CandidateWrite<'_>,

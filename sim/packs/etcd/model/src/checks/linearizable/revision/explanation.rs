@@ -1,4 +1,5 @@
-//! Explains a contradiction: the possible states of the store, and why no pending call resolves it.
+//! Explains a linearizability violation: the states that the store could have been in, and why no
+//! pending call accounts for the response.
 
 use super::{
     super::store::{State, Store, modified},
@@ -19,7 +20,7 @@ const STATES_MAX: usize = 5;
 /// state.
 const MAX_ITEMS: usize = 12;
 
-/// The explanation of a contradiction.
+/// The explanation of a linearizability violation.
 #[derive(Debug, Default)]
 pub(in super::super) struct Explanation {
     /// The possible states of the store, restricted to the keys of the failing call.
@@ -250,7 +251,7 @@ impl Explainer<'_> {
             .as_ref()
             .and_then(|engine| engine.pinned.iter().find(|(_, other)| **other == i))
         {
-            return format!("{call} was observed at revision {pinned}");
+            return format!("{call} took effect at revision {pinned}, according to a read");
         }
         let mut after = store.clone();
         after.apply(&op.ask);
@@ -287,6 +288,6 @@ impl Explainer<'_> {
                 );
             }
         }
-        format!("{call} leads to revision {next}, which does not explain the response either")
+        format!("{call} may have created revision {next}, but that does not explain the response")
     }
 }

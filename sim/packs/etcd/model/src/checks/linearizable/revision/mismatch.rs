@@ -25,7 +25,8 @@ pub(super) enum DeadEnd {
 }
 
 impl Engine<'_> {
-    /// Converts a dead end to a contradiction with a witness.
+    /// Builds the violation to report, including its witness, from the reason that a search path
+    /// could not continue.
     pub(super) fn explain_dead_end(&self, end: DeadEnd) -> Contradiction {
         match end {
             DeadEnd::Wrong {

@@ -47,8 +47,8 @@ use engine::Engine;
 pub(super) use explanation::explanation;
 use squall_linear::frontier::Watchdog;
 
-/// One choice on a search path: the write that fills a gap, and the history index of its
-/// invocation.
+/// One choice on a search path: the write of unknown outcome that is assumed to have created a
+/// revision, and the history index of that write's invocation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Step {
     revision: u64,
@@ -140,13 +140,14 @@ pub(super) fn check_history(
     }
 }
 
-/// The maximum number of operations for which a violation that the single-pass replay found is
-/// searched again, briefly, to get a better explanation.
+/// The maximum number of operations in a history for which a brief exact search follows a violation
+/// found by the single-pass replay. The search gives a better explanation of the violation.
 const BRIEF_SEARCH_MAX_OPS: usize = 20_000;
 
 fn stopped(revision: u64) -> CheckFailure {
     CheckFailure::Unknown(format!(
-        "the check was stopped at revision {revision}; every earlier response is linearizable"
+        "the check was stopped at revision {revision}, so the rest of the history is undecided; \
+         every earlier response is linearizable"
     ))
 }
 
@@ -185,7 +186,7 @@ fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> CheckFailure 
         log.values.text(why.value)
     };
     let summary = format!(
-        "{}, but {key} cannot be {holds} at revision {revision}",
+        "{}, but no order of the writes makes the value of {key} {holds} at revision {revision}",
         describe_op(op)
     );
     let wrote = |o: &&CompletedOp| {
@@ -230,8 +231,9 @@ fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> CheckFailure 
     }))
 }
 
-/// Returns the revision above which gaps may be due to leases, wait queues or other shards. It is
-/// the highest revision that had been observed when the first such operation was invoked.
+/// Returns the highest revision that clients had observed before the first operation on a lease, a
+/// wait queue or another shard was invoked. Such operations can have consumed only higher
+/// revisions.
 pub(super) fn external_floor(ops: &[CompletedOp], out_of_model: &OutOfModel) -> u64 {
     ops.iter()
         .filter(|op| op.ended_at < out_of_model.first_invoked_at)

@@ -20,7 +20,8 @@ use crate::ops::{Changes as _, CompletedOp, Op, TxnStep};
 use squall_collections::Lookup;
 use std::{collections::BTreeMap, ops::Range};
 
-/// The value that stands for the earliest revision of a fact or a write that can never occur.
+/// The revision that means "never": it marks a fact that cannot become true, or a write that cannot
+/// happen.
 const NEVER: u64 = u64::MAX;
 
 /// A fact about a key: `key` has `value` if `holds` is true, and does not have it if `holds` is
@@ -52,7 +53,7 @@ struct Branch {
 /// An indeterminate write that has a condition or can satisfy another write's condition.
 struct Writer {
     slot: Slot,
-    /// The earliest gap that the write can fill, given its invocation time.
+    /// The earliest revision that the write can have created, given its invocation time.
     first: u64,
     then: Branch,
     otherwise: Branch,
@@ -105,8 +106,8 @@ pub(super) fn compares(op: &Op) -> Vec<(&str, Option<&str>)> {
 }
 
 impl<'o> Conditions<'o> {
-    /// Indexes the conditions of the indeterminate writes in `slots`. Also returns a map from each
-    /// conditional operation to its writer index.
+    /// Indexes the conditions of the writes of unknown outcome in `slots`. Also returns a map from
+    /// the index of each conditional operation to its index in `writers`.
     pub(super) fn of(
         (ops, claims): (&'o [CompletedOp], &BTreeMap<u64, usize>),
         slots: &[(usize, Slot)],
@@ -206,7 +207,8 @@ impl<'o> Conditions<'o> {
             .is_some_and(|at| *at < between.end)
     }
 
-    /// Computes the earliest revision of each writer's branches, starting from `store`.
+    /// Computes the earliest revision at which each branch of each write in `self.writers` can run,
+    /// starting from `store`.
     pub(super) fn reach(&self, store: &SearchState) -> Reach {
         let now = store.state.revision;
         let since = |fact: &Fact<'_>| match fact.fits(store.state.get(fact.key)) {

@@ -24,7 +24,8 @@ use super::{
 };
 use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 
-/// The maximum number of required writes from which further requirements are inferred.
+/// The maximum number of required writes (those that later reads depend on) that are examined to
+/// infer further required writes.
 const ACTIONS_MAX: usize = 100;
 
 /// The result of looking for writes that can put a key in a given state: none, exactly one or
@@ -218,8 +219,8 @@ impl<'r> Requirements<'r, '_> {
         )
     }
 
-    /// For each key that `actions[n]` leaves in a different state than its next read returned,
-    /// records that a later write must overwrite the key.
+    /// Records that a later write must overwrite each key that `actions[n]` writes, if the next
+    /// read of that key returned something else.
     fn require_overwrites(&mut self, n: usize) -> Result<(), Contradiction> {
         let Action {
             op, case, latest, ..
@@ -323,8 +324,8 @@ impl<'r> Requirements<'r, '_> {
         Err(Contradiction)
     }
 
-    /// Checks that there are enough gaps for each required write to fill a different one by its
-    /// deadline.
+    /// Checks that each required write can be assigned its own gap (a revision that no successful
+    /// write created) no later than its deadline.
     fn check_enough_gaps(&self) -> Result<(), Contradiction> {
         let mut by: Vec<u64> = self.actions.iter().map(|action| action.latest).collect();
         by.sort();

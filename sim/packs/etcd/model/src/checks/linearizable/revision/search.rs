@@ -1,4 +1,5 @@
-//! The depth-first search over the writes that can fill each gap.
+//! The depth-first search that assigns writes of unknown outcome to gaps (revisions that no
+//! successful write created).
 
 use super::{
     super::{
@@ -16,19 +17,19 @@ use crate::ops::stream;
 use squall_linear::frontier::Watchdog;
 use std::{cell::OnceCell, collections::BTreeSet};
 
-/// The maximum number of choices that a search may make, per gap in the history. The last search
-/// may run without this limit.
+/// The maximum number of candidate writes that a search may apply, per gap in the history. The
+/// final search, which runs if all others were inconclusive, may ignore this limit.
 const CHOICES_PER_GAP: usize = 50;
 
-/// The base limit on the number of choices that each search of the first round may make. Two more
-/// are allowed for each gap in the history.
+/// The number of candidate writes that each search of the first round may apply. The limit grows by
+/// two for each gap in the history.
 const CHOICES_FIRST: usize = 300;
 
-/// The base limit on the number of choices that a brief search may make. Two more are allowed for
-/// each gap in the history.
+/// The number of candidate writes that a brief search may apply. The limit grows by two for each
+/// gap in the history.
 const CHOICES_BRIEF: usize = 200;
 
-/// The number of random candidate orders to try in each round of searches.
+/// The number of searches in each round that try the candidate writes in a random order.
 const SHUFFLES: u64 = 6;
 
 /// The order in which the candidates for a gap are tried. Every order includes all candidates.
@@ -39,14 +40,14 @@ enum Order {
     ByInvocation,
     /// The most recently invoked write comes first, because a lost request rarely arrives late.
     LatestFirst,
-    /// Tries first the write after which the fewest keys differ from their next read. Such a write
-    /// may be conditional and not be possible later.
+    /// Tries first the write that leaves the fewest keys in conflict with their next read. If such
+    /// a write is conditional, its condition may no longer hold later.
     Needed,
     /// A random order, generated from the given seed.
     Shuffled(u64),
 }
 
-/// A candidate for filling a gap.
+/// A candidate explanation for a revision that no successful write created.
 struct Choice {
     /// The index of the write, or `None` if a lease, a wait queue or another shard consumed the
     /// revision.
@@ -64,9 +65,11 @@ struct Fork {
     choices: std::vec::IntoIter<Choice>,
     /// The approximate memory use of this fork, in bytes.
     bytes: usize,
-    /// The first mismatch that a candidate caused.
+    /// The first mismatch with a recorded response that was found while trying the candidate
+    /// writes.
     first_failure: Option<DeadEnd>,
-    /// True until a candidate leads to a state that the search has already visited.
+    /// Whether the search may report that no write explains this revision. It becomes false once a
+    /// candidate write leads to a state that the search has already visited.
     dead: bool,
     /// Whether some candidate led to a new valid state.
     advanced: bool,
@@ -77,14 +80,15 @@ fn forks_before(path: &[Step], revision: u64) -> usize {
     path.partition_point(|step| step.revision <= revision)
 }
 
-/// The class index under which a search state counts the gaps that it attributed to leases, wait
-/// queues or other shards.
+/// A reserved key in `SearchState::used`. Its entry counts the revisions that the search attributed
+/// to leases, wait queues or other shards.
 const EXTERNAL_CLASS: usize = usize::MAX;
 
 impl<'o> Engine<'o> {
-    /// Runs bounded searches in several orders, and returns the first conclusive result.
+    /// Runs bounded searches that try the candidate writes in different orders, and returns the
+    /// first conclusive result.
     ///
-    /// A bad early choice can make one order take very long while another finishes at once (Gomes,
+    /// A bad early choice can make one search take very long while another finishes at once (Gomes,
     /// Selman and Kautz 1998).
     pub(super) fn replay(
         &self,
@@ -97,7 +101,8 @@ impl<'o> Engine<'o> {
             .map_or(1, |(revision, _)| *revision);
         if last > STEPS_MAX {
             return Err(CheckFailure::Unknown(format!(
-                "a response has revision {last}, but at most {STEPS_MAX} revisions are replayed"
+                "the history is too long to check: a response has revision {last}, but the search \
+                 can replay at most {STEPS_MAX} revisions"
             )));
         }
         let claimed = |revision: u64| {

@@ -3,7 +3,8 @@
 use super::super::store::State;
 use std::collections::BTreeMap;
 
-/// A candidate store, and the number of indeterminate writes that it has used from each class.
+/// A possible state of the store, and the number of writes applied so far from each class of
+/// interchangeable writes of unknown outcome.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct SearchState {
     pub(super) state: State,
