@@ -1,5 +1,6 @@
 //! The `available` checker: clients never wait longer than `available.max_gap` without a successful
-//! operation, from the first success until the heal or the end of the load.
+//! operation. The check starts at the first success. It ends when the faults are healed or when the
+//! workload ends, as the scenario specifies.
 //!
 //! A success of any client ends an outage, and time without a pending request does not count. An
 //! operation that blocks by design, such as a lock wait or a stream, counts as pending only if it
@@ -147,8 +148,8 @@ fn check_ops(
                         Verdict::invalid("never-available", entry.t, text)
                     }
                     false => Verdict::Unknown(
-                        "no operation succeeded, and clients waited for less than \
-                             `available.max_gap`"
+                        "availability could not be checked: no operation succeeded, but clients \
+                         did not wait longer than `available.max_gap`"
                             .to_string(),
                     ),
                 };
@@ -159,7 +160,7 @@ fn check_ops(
     match outage.exceeded {
         Some(at) => Verdict::invalid("too-long-unavailable", at, outage.describe(max_gap, false)),
         None => Verdict::Unknown(
-            "the history ends before the period that `available` covers".to_string(),
+            "the history stops before the end of the period that `available` checks".to_string(),
         ),
     }
 }

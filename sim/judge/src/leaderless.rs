@@ -1,4 +1,4 @@
-//! Explains an outage of a cluster that never elected a leader.
+//! Adds an explanation to an outage's error message if the cluster never elected a leader.
 
 use squall_history::{Observation, Role, View};
 

@@ -94,7 +94,8 @@ pub static GENERIC_CHECKERS: &[Checker] = &[
     no_panic::CHECKER,
 ];
 
-/// Returns a pack's checkers followed by the service-independent ones, which is the report order.
+/// Returns the service-specific checkers `own`, followed by the service-independent ones. Reports
+/// list checkers in this order.
 pub fn all_checkers(own: &'static [Checker]) -> impl Iterator<Item = &'static Checker> {
     own.iter().chain(GENERIC_CHECKERS)
 }
@@ -102,8 +103,8 @@ pub fn all_checkers(own: &'static [Checker]) -> impl Iterator<Item = &'static Ch
 /// Returns the violations that an unfinished history already proves.
 ///
 /// This runs the applicable [`prefix`](Checker::prefix) checkers, restricted to those in `only` if
-/// it is not empty. Use it only before the final reads, which can be checked only once they are
-/// complete.
+/// it is not empty. Call it only before the reads at the end of the run begin, because those reads
+/// cannot be checked until all of them are complete.
 pub fn violations_so_far(
     view: &View<'_>,
     only: &[String],
@@ -137,7 +138,8 @@ pub fn check_all(
         .collect()
 }
 
-/// Like [`check_all`], but lazy. Each item is a checker's name and a closure that runs the checker.
+/// Returns the name of each checker that [`check_all`] would run, together with a closure that runs
+/// that checker and returns its verdict.
 pub fn check_each<'a>(
     view: &'a View<'_>,
     only: &'a [String],

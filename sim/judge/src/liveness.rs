@@ -1,5 +1,5 @@
-//! The `liveness` checker: within a bound after the heal, every client is served, a write succeeds,
-//! and every running replica catches up.
+//! The `liveness` checker: within a time limit after all faults are healed, every client completes
+//! an operation successfully, a write succeeds, and every running replica catches up.
 
 use crate::{Checker, Verdict, disk_errors::DiskErrors, leaderless::no_leader_hint};
 use squall_collections::{Lookup, LookupSet};
@@ -31,7 +31,9 @@ fn check(view: &View<'_>) -> Verdict {
         _ => None,
     });
     let Some((healed, within, nodes)) = healed else {
-        return Verdict::Unknown("the history has no heal".to_string());
+        return Verdict::Unknown(
+            "recovery could not be checked: the history ends before the faults do".to_string(),
+        );
     };
     let last = last_disturbance(view, healed);
     let deadline = last + within;
@@ -53,14 +55,15 @@ fn check(view: &View<'_>) -> Verdict {
     };
     if let Some(client) = clients.iter().find(|c| !invoked(c)) {
         return Verdict::Unknown(format!(
-            "{client} invoked no operation between the heal and the deadline"
+            "recovery could not be checked: {client} invoked no operation between the end of the \
+             faults and the recovery deadline"
         ));
     }
     if let Some(client) = clients.iter().find(|c| !served(c)) {
         let since = if last > healed {
-            "the last exit caused by a disk fault"
+            "the last node exit caused by a disk fault"
         } else {
-            "the heal"
+            "the end of the faults"
         };
         let cause = no_leader_hint(view);
         let text = format!(
@@ -81,8 +84,8 @@ fn check(view: &View<'_>) -> Verdict {
     }
 }
 
-/// Checks that the `nodes` that ran after the heal are still running, and have all applied the same
-/// index.
+/// Checks that `nodes`, which were running after the faults were healed, are still running and have
+/// all applied the same log index.
 fn check_replicas(
     view: &View<'_>,
     nodes: Vec<NodeId>,
@@ -96,7 +99,9 @@ fn check_replicas(
             .observations()
             .any(|(_, _, observation)| implies_log(observation))
         {
-            true => Verdict::Unknown("no node reported its final state".to_string()),
+            true => Verdict::Unknown(
+                "the replicas could not be compared: no node reported its final state".to_string(),
+            ),
             false => Verdict::Valid,
         };
     }
@@ -148,7 +153,7 @@ fn check_replicas(
                 return Verdict::invalid(
                     "dead-replica",
                     deadline,
-                    format!("{node} was running after the heal, but not at the end of the run"),
+                    format!("{node} was running when the faults ended, but not when the run ended"),
                 );
             }
         }
@@ -181,8 +186,8 @@ const OUTAGES: [&str; 7] = [
 /// its code is in neither `REJECTIONS` nor `OUTAGES`.
 const REJECTED_WITHIN: Duration = Duration::from_millis(200);
 
-/// Checks that the service accepts writes again after `last`, which is the time of the heal or of a
-/// later node exit caused by a disk fault.
+/// Checks that the service accepts writes again after `last`. That is the time at which the faults
+/// were healed, or the time of a later node exit caused by a disk fault.
 fn check_writes(view: &View<'_>, healed: SimTime, last: SimTime, within: Duration) -> Verdict {
     let mut codes: Lookup<OpId, &str> = Lookup::default();
     for (_, entry) in view.entries() {
@@ -220,13 +225,13 @@ fn check_writes(view: &View<'_>, healed: SimTime, last: SimTime, within: Duratio
             no_leader_hint(view),
         );
         let start = if last == healed {
-            "the heal"
+            "the end of the faults"
         } else {
             "a node's exit"
         };
         let text = format!(
-            "reads succeed, but no write did within {} of {start} at {last} ({attempts} \
-             tried){cause}",
+            "reads succeed, but no write succeeded within {} of {start} at {last} (writes \
+             attempted: {attempts}){cause}",
             format_duration(within)
         );
         return Verdict::invalid("no-writes", deadline, text);
@@ -234,7 +239,8 @@ fn check_writes(view: &View<'_>, healed: SimTime, last: SimTime, within: Duratio
     match succeeded_since(healed) {
         true => Verdict::Valid,
         false => Verdict::Unknown(format!(
-            "the last write ({}, at {}) did not succeed, and no later write was attempted",
+            "cannot tell whether the service accepts writes again: the last write ({}, at {}) did \
+             not succeed, and no later write was attempted",
             latest.id, latest.invoked
         )),
     }
@@ -252,7 +258,8 @@ fn implies_log(observation: &Observation) -> bool {
     )
 }
 
-/// Returns the time of the heal, or of the last exit caused by a disk fault if that is later.
+/// Returns the time at which the faults were healed, or the time of the last node exit caused by a
+/// disk fault if that is later.
 ///
 /// A process may notice a disk error long after the fault, and recovery starts only then.
 fn last_disturbance(view: &View<'_>, healed: SimTime) -> SimTime {

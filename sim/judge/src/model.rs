@@ -7,8 +7,8 @@ use squall_linear::{
 };
 use std::cell::Cell;
 
-/// The maximum number of configurations that the linearizability search visits. Reaching this limit
-/// takes seconds, or minutes if the model's steps are expensive.
+/// The maximum number of configurations (partial linearizations) that the linearizability search
+/// visits. Reaching this limit takes seconds, or minutes if the model's steps are expensive.
 const VISITS_MAX: u64 = 5_000_000;
 
 thread_local! {
@@ -46,8 +46,8 @@ where
     )
 }
 
-/// Like [`check_linearizable`], but checks only `ops`, and converts their requests and responses to the
-/// model's types with the given functions.
+/// Checks whether `ops` are linearizable with respect to `model`, as [`check_linearizable`] does
+/// for a whole history. The given functions convert requests and responses to the model's types.
 ///
 /// A conversion returns `None` for a value of another service, which makes the verdict `unknown`.
 pub fn check_linearizable_with<M>(
@@ -92,7 +92,7 @@ fn search(ops: &[&CompletedOp], case: &ErasedHistory<'_>, visits_max: u64) -> Ve
         Decision::Linearizable(_) => return Verdict::Valid,
         Decision::Unknown { events, .. } => {
             return Verdict::Unknown(format!(
-                "the search exceeded its budget after {events} events"
+                "linearizability is undecided: the search exceeded its budget after {events} events"
             ));
         }
         Decision::Stuck(stuck) => stuck,

@@ -40,11 +40,11 @@ struct Tracker {
     clients: BTreeSet<ClientId>,
     /// Each client's target node, if the client reports it.
     targets: Lookup<ClientId, NodeId>,
-    /// The clients that have not been served since a node last started or stopped, or the voters
-    /// changed.
+    /// The clients that have had no successful operation since the last cluster change (a node
+    /// starting or stopping, or a change of voters).
     unserved: BTreeSet<ClientId>,
-    /// The pending operations that were invoked since a node last started or stopped, or the voters
-    /// changed.
+    /// The pending operations that were invoked after the last cluster change (a node starting or
+    /// stopping, or a change of voters).
     pending: BTreeMap<OpId, ClientId>,
     /// The pending operations that must meet the latency bound, with their invocation times, oldest
     /// first.
@@ -183,14 +183,20 @@ fn check(view: &View<'_>) -> Verdict {
             EntryKind::FinalReads if tracker.any_succeeded => return Verdict::Valid,
             EntryKind::FinalReads => {
                 return Verdict::Unknown(
-                    "no operation succeeded in the fault-free period".to_string(),
+                    "the latency bound is unconfirmed: no operation succeeded in the fault-free \
+                     period"
+                        .to_string(),
                 );
             }
             _ => tracker.observe(entry),
         }
     }
     match bound {
-        Some(_) => Verdict::Unknown("the history ends before the final reads".to_string()),
+        Some(_) => Verdict::Unknown(
+            "the history stops before the end of the fault-free period that `prompt` \
+             checks"
+                .to_string(),
+        ),
         None => Verdict::Unknown(
             "the run never reached the fault-free period that `prompt` checks".to_string(),
         ),
@@ -234,8 +240,9 @@ mod tests {
         }
     }
 
-    /// Checks a script of (time, step) pairs. In `put 1`, `listen 1` and `add 1`, client 1 invokes
-    /// an operation, and `ok 1` or `fail 1` completes it. `calm` starts a latency bound of 100.
+    /// Returns the checker's verdict for a script of (time, step) pairs. The steps `put 1`, `listen
+    /// 1` and `add 1` make client 1 invoke an operation, and `ok 1` or `fail 1` completes that
+    /// operation. The step `calm` starts the fault-free period, with a latency bound of 100 ns.
     fn verdict(script: &[(u64, &'static str)]) -> &'static str {
         let (mut history, mut invoked) = (Vec::new(), BTreeMap::new());
         for (t, line) in script {

@@ -19,8 +19,8 @@ use std::{
     time::Duration,
 };
 
-/// The event recorded for each node of a connected quorum at the start of a period in which no
-/// fault disturbs that quorum.
+/// The event that marks the start of a period in which a quorum is connected and no fault disturbs
+/// it. The event is recorded once for each node of the quorum.
 pub const QUORUM_CONNECTED: Event = Event::custom(&EventKind {
     name: "quorum-connected",
     subject: Some(EventSubject::Node),
@@ -231,7 +231,9 @@ fn check(view: &View<'_>) -> Verdict {
     }
     match targets.is_empty() {
         true => Verdict::Unknown(
-            "the clients do not report which node they send requests to".to_string(),
+            "writes to the quorum could not be checked: the clients do not report which node they \
+             send requests to"
+                .to_string(),
         ),
         false => Verdict::Valid,
     }

@@ -17,8 +17,8 @@ pub struct CheckResults {
 /// Checks a history with every applicable checker, or with those named in `only` if it is not
 /// empty.
 ///
-/// `own` lists the pack's checkers, which run before the service-independent ones. If none of the
-/// named checkers applies, their verdicts are `unknown`, because nothing was verified.
+/// `own` lists the service-specific checkers, which run before the service-independent ones. If
+/// none of the named checkers applies, their verdicts are `unknown`, because nothing was verified.
 ///
 /// See the [crate documentation](crate) for an example.
 pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]) -> CheckResults {

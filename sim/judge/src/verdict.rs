@@ -1,4 +1,4 @@
-//! Three-valued verdicts.
+//! The verdict of a checker: `valid`, `invalid` or `unknown`.
 
 use squall_history::{OpId, SimTime};
 use squall_linear::PartialLinearization;
@@ -6,8 +6,8 @@ use squall_linear::PartialLinearization;
 /// The evidence that a history violates a property.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Witness {
-    /// The kind of violation, such as `no-order`. A fingerprint starts with the checker's name and
-    /// this kind.
+    /// The kind of violation, such as `no-order`. The failure's fingerprint, which reports use to
+    /// group similar failures, starts with the checker's name and this kind.
     pub kind: &'static str,
     /// A one-line description that includes the offending values.
     pub summary: String,

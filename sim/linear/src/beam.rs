@@ -24,17 +24,17 @@ use crate::{
 use rustc_hash::FxHashMap;
 use std::collections::{BTreeSet, VecDeque};
 
-/// The number of events by which the search first backtracks when a return leaves no configuration.
-/// The distance doubles with each failure, until it exceeds `BACKTRACK_MAX`.
+/// The number of events by which the search first backtracks when it cannot linearize a call that
+/// returns. The distance doubles with each failure, until it exceeds `BACKTRACK_MAX`.
 const BACKTRACK_MIN: usize = 16;
 const BACKTRACK_MAX: usize = 1 << 12;
 
-/// The minimum beam width for each group of configurations that have linearized the same number of
-/// indeterminate calls.
+/// The minimum beam width (number of configurations kept) for each group of configurations. A group
+/// holds those that have linearized the same number of calls with an unknown outcome.
 const WIDTH_MIN: usize = 4;
 
-/// The search gives up on a return that keeps failing once it has visited this many configurations,
-/// times the beam width, without making progress.
+/// The search budget for each unit of beam width. The search gives up after visiting
+/// `VISITS_PER_WIDTH * width` configurations without getting past the return at which it fails.
 const VISITS_PER_WIDTH: u64 = 1 << 10;
 
 /// The number of most recent events for which every checkpoint is kept. Older checkpoints are
@@ -52,10 +52,11 @@ const ILLEGAL: u32 = u32::MAX;
 #[derive(Clone)]
 struct Config {
     state: u32,
-    /// The open calls that have been linearized, as one bit for each call's slot.
+    /// The pending calls that have been linearized, as a bit set with one bit for each pending
+    /// call.
     done: Bits,
-    /// The number of linearized calls in each class of indeterminate calls, as an ID in
-    /// `CountsTable`.
+    /// The ID in `CountsTable` of this configuration's counts: for each group of indeterminate
+    /// calls with equal inputs, the number of calls that have been linearized.
     used: u32,
     /// The last step of the linearization, as an index into `Search::steps`.
     last: u32,
@@ -68,8 +69,8 @@ struct Checkpoint {
     open: Vec<u32>,
 }
 
-/// The classes (groups with equal inputs) of indeterminate calls that the search may linearize
-/// during a range of events.
+/// A range of events, and the indeterminate calls that the search may linearize within that range.
+/// The calls are given as classes, which are groups of calls with equal inputs.
 struct Allowed {
     from: usize,
     until: usize,
@@ -84,7 +85,7 @@ struct Search<'c, M: Model> {
     /// Whether each call is read-only.
     observes: Vec<bool>,
     slot_of: Vec<u32>,
-    /// The indeterminate calls, grouped by input. Each class is in order of invocation.
+    /// The indeterminate calls, grouped by input. Each group is sorted by invocation time.
     classes: Vec<Vec<u32>>,
     used: CountsTable,
     allowed: Vec<Allowed>,
@@ -92,7 +93,8 @@ struct Search<'c, M: Model> {
     steps: Vec<(u32, u32)>,
     visits: u64,
     width: usize,
-    /// The number of interned states at which the unused ones are next freed.
+    /// The threshold for garbage collection: unused states are freed once this many states are
+    /// interned.
     collect_at: usize,
 }
 
@@ -495,8 +497,8 @@ impl<'c, M: Model> Search<'c, M> {
         config
     }
 
-    /// Returns the classes of indeterminate calls that were invoked before `position` and that one
-    /// of the `unexplained` calls may depend on.
+    /// Returns the classes (groups with equal inputs) of indeterminate calls that could explain the
+    /// response of a call in `unexplained`. Only calls invoked before `position` are considered.
     fn relevant_classes(&self, unexplained: &BTreeSet<u32>, position: usize) -> BTreeSet<usize> {
         let calls = self.context.calls;
         let is_relevant = |class: &usize| {

@@ -100,8 +100,8 @@ impl Bits {
     }
 }
 
-/// Iterates over the members of a bit set that are stored in its 64-bit word number `at`, whose
-/// bits are `word`.
+/// Iterates over the positions of the set bits in `word`, adding `64 * at` to each. `at` is the
+/// index of `word` within a larger bit set.
 pub(crate) fn ones(at: usize, mut word: u64) -> impl Iterator<Item = u32> {
     std::iter::from_fn(move || {
         let bit = (word != 0).then(|| at as u32 * 64 + word.trailing_zeros());
@@ -110,8 +110,9 @@ pub(crate) fn ones(at: usize, mut word: u64) -> impl Iterator<Item = u32> {
     })
 }
 
-/// The number of linearized calls in each class of indeterminate calls, as `(class, count)` pairs
-/// sorted by class. Zero counts are omitted.
+/// The number of linearized calls in each class, where a class is a group of calls with equal
+/// inputs and unknown outcomes. Stored as `(class, count)` pairs sorted by class, without zero
+/// counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Counts(SmallVec<[(u32, u32); 3]>);
 
@@ -180,13 +181,13 @@ impl CountsTable {
         }
     }
 
-    /// Returns the total of the counts with this ID.
+    /// Returns the sum of the [`Counts`] stored under `id`.
     pub(crate) fn sum(&self, id: u32) -> u32 {
         self.all[id as usize].0.iter().map(|(_, n)| n).sum()
     }
 
-    /// Expands the counts with this ID into the vector `into`, which gets one element for each
-    /// class.
+    /// Writes the [`Counts`] stored under `id` to `into`, as one element for each class, including
+    /// zeros.
     pub(crate) fn write_dense(&self, id: u32, classes: usize, into: &mut Vec<u32>) {
         into.clear();
         into.resize(classes, 0);
@@ -196,7 +197,8 @@ impl CountsTable {
             .for_each(|(class, n)| into[*class as usize] = *n);
     }
 
-    /// Returns the ID of the counts that equal those of `id`, with `class` incremented.
+    /// Adds 1 to the count of `class` in a copy of the [`Counts`] stored under `id`, and returns
+    /// the ID of the result.
     pub(crate) fn add(&mut self, id: u32, class: usize) -> u32 {
         if let Some(more) = self.increments.get(&(id, class as u32)) {
             return *more;
@@ -212,8 +214,8 @@ impl CountsTable {
         more
     }
 
-    /// Returns whether every count with the ID `few` is at most the corresponding count with the ID
-    /// `many`.
+    /// Compares the [`Counts`] stored under the IDs `few` and `many`. Returns `true` if no class
+    /// has a higher count in `few` than in `many`.
     #[inline]
     pub(crate) fn within(&self, few: u32, many: u32) -> bool {
         few == many

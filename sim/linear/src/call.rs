@@ -40,11 +40,13 @@ pub(crate) type Pair<I, O> = (Call<I, O>, Call<I, O>);
 /// A simplified history, which is linearizable if and only if the original is.
 #[derive(Clone, Debug)]
 pub struct SimplifiedHistory<I, O> {
-    /// The remaining calls, possibly with narrower intervals.
+    /// The calls that remain after simplification. A call's interval from invocation to return may
+    /// be shorter than in the original history.
     pub(crate) calls: Vec<Call<I, O>>,
     /// Pairs of an insertion and a removal that were left out of `calls`, because they can be
     /// linearized back to back and then cancel out.
     pub(crate) pairs: Vec<Pair<I, O>>,
-    /// The factor by which the positions in `calls` were multiplied.
+    /// The factor by which the invocation and return positions of the original history were
+    /// multiplied to give those in `calls`.
     pub(crate) scale: usize,
 }

@@ -90,10 +90,10 @@ const SINGLE_KEY_BUDGET: u64 = 1 << 15;
 /// The width of the beam search in the first round. Each later round quadruples it.
 const FIRST_WIDTH: usize = 256;
 
-/// The divisor that converts the beam width to an extra budget for the exact search, which may
-/// visit `width / WIDTH_PER_VISIT` more configurations for each event that it processes. Without
-/// that budget, a history would be restarted and passed to the slower searches only because it is
-/// long.
+/// The divisor that converts the beam width to an extra budget for the exact search. For each event
+/// that it processes, the exact search may visit `width / WIDTH_PER_VISIT` more configurations.
+/// Otherwise an easy history could exhaust the budget just by being long, and would be passed to
+/// the slower searches.
 const WIDTH_PER_VISIT: usize = 32;
 
 /// Checks whether a raw history is linearizable under a model.
@@ -172,7 +172,8 @@ where
 /// A function that returns the models for a key, given the key's calls.
 type ModelsOf<'f, 'm> = &'f (dyn Fn(Option<&Value>, &[OpaqueCall]) -> Vec<Erased<'m>> + 'f);
 
-/// Like [`check_history`], for models whose types are erased. It is compiled only once.
+/// Checks whether a raw history is linearizable under type-erased models. This is the non-generic
+/// implementation of [`check_history`], so it is compiled only once.
 pub(crate) fn check_erased(
     models: ModelsOf<'_, '_>,
     parse: &mut dyn FnMut(&RawCall, NilReads) -> Parsed<Opaque, OpaqueOutput>,
@@ -476,7 +477,8 @@ fn check_keys<'m>(
                             .map_or(String::new(), |key| format!(" of key {key}"));
                         unknown = Some(format!(
                             "the history{of} is linearizable up to the response of call {at} \
-                             ({events} of {} events)",
+                             ({events} of {} events); the search was stopped before it could \
+                             check the rest",
                             2 * searched.len()
                         ));
                     }
@@ -504,8 +506,9 @@ fn check_keys<'m>(
     }))
 }
 
-/// Reports a violation that was found in the history restricted to a few parts of the state, then
-/// returns the result with a minimized counterexample.
+/// Handles a violation that was found by checking only a few parts of the state, such as some
+/// members of a set. Passes the violation to `options.found`, then returns the result with a
+/// minimized counterexample.
 fn report_refuted<'m>(
     model: &Erased<'m>,
     key: Option<Value>,
@@ -551,9 +554,9 @@ fn report_refuted<'m>(
     result(HistoryVerdict::Not(Box::new(counterexample)))
 }
 
-/// Searches the history under each model in turn. Returns the index and the decision of the first
-/// model under which it is not proven invalid, or those of model 0 if it is invalid under all of
-/// them.
+/// Searches the history under each of `models`, stopping at the first model whose decision is
+/// linearizable or unknown. Returns that model's index and decision. If the history is invalid
+/// under every model, returns index 0 and the decision for model 0.
 fn decide_any(
     models: &[Erased<'_>],
     calls: &[OpaqueCall],

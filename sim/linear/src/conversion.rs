@@ -42,7 +42,7 @@ impl InitialState {
 }
 
 /// The result of converting a raw call: the model's input and, if observed, its output. `Ok(None)`
-/// drops a call that had no effect.
+/// means that the call had no effect and is left out of the check.
 pub type Parsed<I, O> = Result<Option<(I, Option<O>)>, UnsupportedCall>;
 
 /// The error for a call that a model cannot interpret.

@@ -58,8 +58,8 @@ pub struct NotLinearizable<S> {
     /// For each of `states`, the calls in `open` that have taken effect on every path to that
     /// state.
     pub taken: Vec<Vec<CallId>>,
-    /// Of the calls whose responses the search used to prune states, the one that returns last, if
-    /// any. Calls invoked after both that call and `call` have returned are irrelevant to the
-    /// violation.
+    /// The latest-returning call whose response the search looked ahead to in order to rule out
+    /// states, if any. The violation does not depend on calls that were invoked after both `ahead`
+    /// and `call` returned.
     pub ahead: Option<CallId>,
 }

@@ -88,8 +88,9 @@ pub(crate) type OpaqueCall = Call<Opaque, OpaqueOutput>;
 
 enum ModelRef<'m, M> {
     Owned(M),
-    /// A model that overrides none of the [`Model`] methods that take a whole history, so the calls
-    /// need not be converted back to its types for those methods.
+    /// A model that uses the default implementation of every [`Model`] method that takes a whole
+    /// history. Those methods can then be called without converting the calls back to the model's
+    /// types.
     Plain(M),
     Borrowed(&'m M),
 }
@@ -125,8 +126,8 @@ impl<'m> Erased<'m> {
         Erased(Rc::new(ModelRef::Owned(model)))
     }
 
-    /// Like [`Erased::owned`], for a model that overrides none of the methods that take a whole
-    /// history.
+    /// Erases the types of `model`, which must use the default implementation of every [`Model`]
+    /// method that takes a whole history. This avoids converting the calls back for those methods.
     pub(crate) fn plain<M>(model: M) -> Erased<'m>
     where
         M: Model<State: 'static, Input: 'static, Output: 'static> + 'm,

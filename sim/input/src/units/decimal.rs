@@ -6,12 +6,12 @@ use super::error::UnitError;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Decimal {
     numerator: u128,
-    /// A power of ten: the smallest one for which the numerator is an integer.
+    /// The smallest power of ten that yields an integer when multiplied by the number.
     denominator: u128,
 }
 
-/// The maximum number of digits in a number, and the maximum power of ten. It keeps the arithmetic
-/// with the largest unit within 128 bits.
+/// The maximum number of significant digits in a number, and the maximum magnitude of its exponent.
+/// With this limit, converting a number from the largest unit cannot overflow 128 bits.
 const DIGITS_MAX: usize = 30;
 
 impl Decimal {
@@ -100,7 +100,7 @@ impl Decimal {
         (self.numerator, self.denominator)
     }
 
-    /// Returns the product with `scale`, rounded down. Saturates at `u128::MAX`.
+    /// Multiplies the number by `scale` and rounds down. Saturates at `u128::MAX`.
     pub fn times(self, scale: u64) -> u128 {
         let (scale, whole) = (u128::from(scale), self.numerator / self.denominator);
         let (mut part, mut denominator) = (self.numerator % self.denominator, self.denominator);

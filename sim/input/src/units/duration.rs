@@ -54,7 +54,8 @@ pub fn duration(text: &str) -> Result<Duration, UnitError> {
         .map_err(|_| UnitError::new("a duration can be at most 584 years"))
 }
 
-/// Like [`duration`], for an upper limit: a value above 584 years is capped instead of rejected.
+/// Parses a duration that serves as an upper limit, in the syntax of [`duration`]. A value above
+/// 584 years is capped instead of rejected.
 ///
 /// # Errors
 /// If the text is not a duration.
@@ -62,7 +63,8 @@ pub fn time_limit(text: &str) -> Result<Duration, UnitError> {
     nanos(text, None).map(capped)
 }
 
-/// Like [`time_limit`], but a bare number counts seconds.
+/// Parses a duration such as `1m30s`, or a number without a unit as seconds. A value above 584
+/// years is capped.
 ///
 /// # Errors
 /// If the text is neither a number nor a duration.
@@ -70,7 +72,8 @@ pub fn seconds(text: &str) -> Result<Duration, UnitError> {
     nanos(text, Some(SECOND)).map(capped)
 }
 
-/// Like [`seconds`], for a time budget, which must be greater than 0.
+/// Parses a time budget: a duration such as `1m30s`, or a number without a unit as seconds. A value
+/// above 584 years is capped.
 ///
 /// # Errors
 /// If the text is neither a number nor a duration, or is 0.
@@ -195,7 +198,9 @@ fn nanos(text: &str, bare: Option<u64>) -> Result<u128, UnitError> {
 
 fn unit(name: &str) -> Result<u64, UnitError> {
     if name.is_empty() {
-        return Err(UnitError::new("every part needs a unit, as in `1m30s`"));
+        return Err(UnitError::new(
+            "every part needs a unit in a duration such as `1m30s`",
+        ));
     }
     let lower = name.to_lowercase();
     let found = UNITS

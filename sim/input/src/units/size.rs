@@ -19,7 +19,8 @@ pub fn size(text: &str) -> Result<u64, UnitError> {
     }
 }
 
-/// Like [`size`], but a bare number counts bytes.
+/// Parses a [`size`] such as `64KiB`, or a number without a unit as bytes. Returns the number of
+/// bytes.
 ///
 /// # Errors
 /// If the text is neither a whole number nor a size.
@@ -28,8 +29,9 @@ pub fn bytes(text: &str) -> Result<u64, UnitError> {
     scaled(number, unit)
 }
 
-/// Parses a rate in bytes per second: a [`size`] followed by `/s`, or bits as in `100Mbit/s` and
-/// `100Mbps`. Bits count in powers of 1000.
+/// Parses a transfer rate and returns it in bytes per second. The text is either a [`size`]
+/// followed by `/s`, or a bit rate such as `100Mbit/s` or `100Mbps`. The units of a bit rate are
+/// powers of 1000.
 ///
 /// # Errors
 /// If the text is not a rate, or could mean either bits or bytes, as `1mb/s` does.

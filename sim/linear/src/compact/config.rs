@@ -1,4 +1,5 @@
-//! The configurations of the compact search, in which each set of calls is a single `u64`.
+//! The configurations (partial linearizations) of the compact search, which stores each set of
+//! calls as a `u64` bit mask.
 
 use super::transitions::WORD;
 use crate::bits::ones;
@@ -7,18 +8,19 @@ pub(super) const NO_INDEX: u32 = u32::MAX;
 
 #[derive(Clone, Copy)]
 pub(super) struct Config {
-    /// The open calls that have been linearized, as one bit for each call's slot.
+    /// The pending calls that have been linearized, as a bit mask with one bit for each pending
+    /// call.
     pub(super) done: u64,
-    /// The slots of the open writes that may have been overwritten before any read observed them.
-    /// Each can count as linearized or not, whichever is needed later.
+    /// The bit mask of the pending writes that may have been overwritten before any read observed
+    /// them. The search may later treat each of these writes as either linearized or not.
     pub(super) free: u64,
     /// The last step of this configuration's linearization, as an index into the trace.
     pub(super) trace: u32,
     /// The index of the previous configuration with the same state in its `ConfigSet`.
     pub(super) previous: u32,
     pub(super) state: u8,
-    /// Whether this configuration is redundant, because another one allows every continuation that
-    /// it does.
+    /// Whether this configuration is redundant: every way to linearize the remaining calls from
+    /// this configuration also works from another one.
     pub(super) dominated: bool,
 }
 
@@ -32,7 +34,8 @@ impl Config {
     }
 }
 
-/// A set of configurations in which none dominates another (allows all of its continuations).
+/// A set of configurations without redundant ones. A configuration is redundant if every way to
+/// linearize the remaining calls from it also works from another one in the set.
 pub(super) struct ConfigSet {
     pub(super) all: Vec<Config>,
     /// For each state, the index in `all` of the configuration most recently added with that state.
@@ -56,8 +59,8 @@ impl ConfigSet {
             .for_each(|state| self.last[state as usize] = NO_INDEX);
     }
 
-    /// Returns whether a configuration in the set dominates `config`, and marks those that `config`
-    /// dominates.
+    /// Returns whether a configuration in the set makes `config` redundant. Also marks as
+    /// `dominated` the configurations that `config` makes redundant.
     #[inline]
     fn is_dominated(&mut self, config: &Config, observers: u64) -> bool {
         let mut at = self.last[config.state as usize];

@@ -1,9 +1,9 @@
-//! A faster implementation of the [`frontier`](crate::frontier) search for histories that fit in
-//! machine words, as most do.
+//! A faster implementation of the [`frontier`](crate::frontier) search that stores sets of calls
+//! and states as 64-bit masks. Most histories are within its limits.
 //!
-//! It supports at most 64 open calls and 64 live states at a time, no indeterminate calls that
-//! change the state, and no lookahead. On any other history it gives up, and the general search
-//! takes over.
+//! It supports at most 64 pending calls and 64 states in use at a time. It does not support calls
+//! that have an unknown outcome and change the state, and it does not use later responses to prune
+//! states. On a history that it cannot handle it gives up, and the general search takes over.
 //!
 //! It keeps and drops the same configurations as the general search, whose documentation gives the
 //! reasons. It is not generic over the model: it gets each transition once through [`Transitions`],
@@ -24,11 +24,11 @@ use crate::{
     model::{Context, Model, OpKind},
 };
 
-/// Decides whether the history is linearizable from any of `states`. Returns `None` if it exceeds
-/// the limits of this search.
+/// Decides whether the history is linearizable from any of `states`. Returns `None` if the history
+/// exceeds the limits of this search.
 ///
-/// From event number `all_constraints_invoked` on, only calls that are legal in every state are
-/// invoked.
+/// `all_constraints_invoked` is an index into `events`. Every call that is invoked at or after that
+/// index is legal in every state.
 pub(crate) fn decide<M: Model>(
     context: Context<'_, M>,
     states: &[M::State],

@@ -12,7 +12,8 @@ use crate::{
 };
 
 pub(super) struct Search {
-    /// The index of the open call in each slot. `slot_of` is the inverse mapping.
+    /// For each slot (a bit position assigned to a pending call), the index of the call that
+    /// occupies it. `slot_of` is the inverse mapping.
     call_in: [u32; WORD],
     slot_of: Vec<u8>,
     /// The bit mask of the slots that hold an open call. The next three masks are its subsets: the
@@ -26,14 +27,15 @@ pub(super) struct Search {
     cached: [u64; WORD],
     legal: [u64; WORD],
     next: Box<[[u8; WORD]; WORD]>,
-    /// For each slot, the mask of the open calls that have the same input and output as its call
-    /// and return earlier.
+    /// For each pending call, indexed by its slot: the bit mask of the other pending calls that
+    /// have the same input and output but return earlier.
     returns_earlier: [u64; WORD],
-    /// For each slot with an overwriting call, the state that the call produces.
+    /// For each pending call that overwrites the whole state, indexed by its slot: the state that
+    /// the call produces.
     overwrite_state: [u8; WORD],
     pub(super) all_constraints_invoked: bool,
-    /// Whether the first configuration of the frontier is certain to extend to a linearization of
-    /// the whole history.
+    /// Whether the history is already known to be linearizable, because the first of the current
+    /// configurations is certain to extend to a full linearization.
     pub(super) will_succeed: bool,
     pub(super) trace: Trace,
     event: usize,
@@ -331,8 +333,8 @@ impl Search {
         })
     }
 
-    /// Processes the return of `call`, replacing the frontier with the configurations that have
-    /// linearized it.
+    /// Processes the return of `call`. Replaces the current configurations with those in which
+    /// `call` has been linearized.
     pub(super) fn process_return(
         &mut self,
         transitions: &mut dyn Transitions,
@@ -445,8 +447,8 @@ impl Search {
         Ok(())
     }
 
-    /// Frees `slot` and replaces the frontier with `certain`, a configuration that is certain to
-    /// extend to a full linearization.
+    /// Frees `slot` and replaces all current configurations with `certain`, which is known to
+    /// extend to a linearization of the whole history.
     fn succeed_with(&mut self, slot: u32, certain: Config) {
         self.close(slot);
         self.frontier = vec![certain];

@@ -13,12 +13,12 @@ pub(super) const WORD: usize = 64;
 
 /// The reason why a search ended early.
 pub(super) enum Halt {
-    /// The history is not linearizable. Holds the mask of possible states, the open calls, and the
-    /// linearized open calls for each state.
+    /// The history is not linearizable. The fields are the bit mask of the possible states, the
+    /// pending calls, and, for each state, the pending calls that were already linearized.
     NotLinearizable(u64, Vec<u32>, Vec<Vec<u32>>),
     /// The watchdog stopped the search.
     Stopped,
-    /// There are too many open calls or live states.
+    /// The search needs more than 64 pending calls or more than 64 states at one time.
     Full,
 }
 

@@ -25,8 +25,9 @@ pub struct Counterexample {
     /// For each of `states`, the reason why neither `call` nor another open call leads to a
     /// linearization.
     pub why: Vec<String>,
-    /// A small subset of the calls that is not linearizable either. For a stale read it includes
-    /// the missed write, even if the proof does not need it.
+    /// A small subset of the calls that is itself not linearizable. If the violation is a stale
+    /// read, the subset includes the write that the read missed, even if the subset is invalid
+    /// without that write.
     pub minimal: Vec<CallId>,
     /// Whether `minimal` is 1-minimal, meaning that no single call can be removed. It is `false` if
     /// the effort limit or the watchdog ended the minimization.
@@ -34,12 +35,14 @@ pub struct Counterexample {
     /// The number of calls outside `minimal` that are treated as indeterminate: the violation holds
     /// whether or not they took effect.
     pub relaxed: usize,
-    /// The parts of the state that `minimal` is restricted to. Empty if it covers the whole state.
+    /// The parts of the state (such as members of a set) that the calls in `minimal` were
+    /// restricted to. Empty if the calls cover the whole state.
     pub about: Vec<Value>,
-    /// The parts of the state that the search was restricted to, which `states` and `why` refer to.
-    /// Empty if it covered the whole state.
+    /// The parts of the state (such as members of a set) that the search was restricted to.
+    /// `states` and `why` describe only these parts. Empty if the search covered the whole state.
     pub looked_at: Vec<Value>,
-    /// The possible states at the start of `minimal`. Empty if it starts from the initial state.
+    /// The states that were possible just before the calls in `minimal`. Empty if those calls start
+    /// from the model's initial state.
     pub from: Vec<String>,
     /// The partial linearizations of `minimal` that explain every response before the failing one.
     /// There is one for each state that they can lead to.
@@ -51,9 +54,10 @@ pub struct Counterexample {
 pub enum Effort {
     /// No minimization. Only the point at which the search failed is reported.
     Nothing,
-    /// A tenth of the budget of [`Effort::Bounded`], for models whose steps may be expensive.
+    /// Minimization may do a tenth of the work that [`Effort::Bounded`] allows. Use this for models
+    /// whose steps may be expensive.
     Brief,
-    /// Minimization may visit a fixed number of configurations, which is enough for most histories.
+    /// Minimization stops after a fixed amount of search work, which is enough for most histories.
     /// The result is deterministic.
     Bounded,
     /// Minimization runs until it is complete or the watchdog stops it.
@@ -135,8 +139,9 @@ impl Counterexample {
     }
 }
 
-/// Returns one sentence for each state that was possible at the violation, up to ten. It describes
-/// the effect of the failing call and of each other open call in that state.
+/// Explains why the search failed, with one sentence for each of up to ten states that were
+/// possible at the violation. Each sentence describes the effect of the failing call, and of each
+/// other pending call, in that state.
 pub fn describe_dead_ends<M: Model>(
     model: &M,
     calls: &[CallOf<M>],
@@ -189,9 +194,9 @@ pub fn describe_dead_ends<M: Model>(
                         .step(&after, &last.input, last.output.as_ref())
                         .is_none()
                     {
-                        "it is still impossible"
+                        "the failing call is still impossible"
                     } else {
-                        "it would be possible"
+                        "the failing call would be possible"
                     };
                     format!(
                         "after `{}`{}, in state {}, {next}",
@@ -213,7 +218,7 @@ pub fn describe_dead_ends<M: Model>(
             true => "no other call is pending".to_string(),
         };
         let more = if more > 0 {
-            format!("; and up to {more} more")
+            format!("; and up to {more} more pending calls")
         } else {
             String::new()
         };
@@ -300,7 +305,8 @@ mod tests {
             let why =
                 describe_dead_ends(&Account, &[deposit, observed(2, 10, 1)], &stuck).join("\n");
             assert!(
-                why.contains("in state 0: ") && why.contains("in state 5, it is still impossible"),
+                why.contains("in state 0: ")
+                    && why.contains("in state 5, the failing call is still impossible"),
                 "{why}"
             );
             assert!(

@@ -10,16 +10,16 @@ use crate::{
 };
 use std::collections::{BTreeSet, VecDeque};
 
-/// The maximum number of parts of the state (such as set members) that the minimizer tries, one at
-/// a time, to restrict the history to.
+/// The maximum number of attempts to restrict the history to a single part of the state, such as
+/// one member of a set.
 const PARTS_MAX: usize = 256;
 
-/// The maximum number of calls from before a window of the history that are added to the window
-/// because the failing call depends on them.
+/// The maximum number of earlier calls that the failing call may depend on when the history is cut
+/// down to its last calls. These dependencies are kept along with the last calls.
 const NEEDED_MAX: usize = 64;
 
-/// The maximum number of recent returns that the minimizer tries as a later starting point for the
-/// history.
+/// The maximum number of starting points that the minimizer tries when it cuts off the beginning of
+/// the history. Each starting point is the return of a recent call.
 const SUFFIXES_MAX: usize = 12;
 
 /// A subset of a history, as call indexes in order of invocation. The `kept` calls are unchanged,
@@ -113,8 +113,8 @@ impl<M: Model> Minimizer<'_, '_, M> {
         }
     }
 
-    /// Restricts the history to as few parts of the state as possible, and returns them. Returns an
-    /// empty list if it cannot be restricted.
+    /// Restricts the history to as few parts of the state (such as members of a set) as possible,
+    /// and returns those parts. Returns an empty list if the history cannot be restricted.
     ///
     /// Single parts are tried first, starting with those of the failing call. After that, parts are
     /// removed in ever smaller chunks.
@@ -276,12 +276,14 @@ impl<M: Model> Minimizer<'_, '_, M> {
         writes.max_by_key(|i| self.calls[*i].returned)
     }
 
-    /// Returns the index of the write that the stale `read` failed to observe, if `subset` does not
-    /// keep that write and is still not linearizable with it.
+    /// Returns the index of the write that the stale `read` failed to observe, so that the write
+    /// can be added to the counterexample `subset`. Returns `None` if there is no such write to
+    /// add.
     ///
     /// If `subset` keeps an earlier read, the result is the write that this earlier read observed,
     /// which `subset` treats as indeterminate. If `subset` keeps no earlier call and starts in the
-    /// middle of the history (`begins_later`), the result is the last write before `read`.
+    /// middle of the history (`begins_later`), the result is the last write before `read`, provided
+    /// that `subset` is still not linearizable with that write.
     pub(super) fn missed_write(
         &mut self,
         subset: &Subset,
@@ -345,8 +347,9 @@ impl<M: Model> Minimizer<'_, '_, M> {
         }
     }
 
-    /// Returns a window of the last calls of the history that is not linearizable, doubling the
-    /// window's size until there is one. Falls back to all calls.
+    /// Returns a short suffix of the calls that is not linearizable. Starts with the last 8 calls
+    /// and doubles the length until the suffix is invalid. Returns all calls if no such suffix is
+    /// found.
     pub(super) fn shortest_window(&mut self, last: CallId) -> Subset {
         let all = self.calls.len();
         let mut width = 8;
@@ -362,8 +365,9 @@ impl<M: Model> Minimizer<'_, '_, M> {
         Subset::new(&self.calls, (0..all).collect())
     }
 
-    /// Returns the calls from index `from` on that do not depend on earlier ones, plus the
-    /// dependencies of the failing call. Returns `None` if there are too many dependencies.
+    /// Returns the indexes of the calls to keep when the history is cut at index `from`: the
+    /// failing call `last`, its dependencies, and the calls from `from` on that depend on no
+    /// removed call. Returns `None` if `last` has too many dependencies before `from`.
     pub(super) fn window(&self, from: usize, last: CallId) -> Option<Vec<usize>> {
         if let Some(groups) = &self.groups {
             let wanted: BTreeSet<usize> = groups[from..].iter().copied().collect();

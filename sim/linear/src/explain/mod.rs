@@ -94,7 +94,8 @@ pub fn explain<M: Model>(
     explain_from(model, &[model.init()], key, calls, stuck, effort, watchdog)
 }
 
-/// Like [`explain`], for a history that may start in any of `initial_states`.
+/// Describes a violation and minimizes it, for a history that may start in any of `initial_states`.
+/// See [`explain`] for the other parameters.
 pub(crate) fn explain_from<M: Model>(
     model: &M,
     initial_states: &[M::State],
@@ -178,8 +179,8 @@ struct MinimalCore {
     about: Vec<Value>,
     from: Vec<String>,
     surviving: Vec<PartialLinearization>,
-    /// The values of `calls` and `relaxed` after adding the write that a stale read failed to
-    /// observe, if `calls` does not already contain that write.
+    /// The counterexample extended with the write that a stale read missed, as replacements for the
+    /// fields `(calls, relaxed)`. `None` if there is no such write to add.
     with_missed_write: Option<(Vec<CallId>, usize)>,
 }
 
@@ -279,9 +280,9 @@ fn minimal_core<M: Model>(
     }
 }
 
-/// Returns whether a linearizable history stays linearizable after the calls that `relaxed` selects
-/// are made indeterminate and the call `dropped` is removed with its dependents. The fuzzer uses
-/// this to test the minimizer's reductions.
+/// Applies the minimizer's reductions to a linearizable history, and returns whether it is still
+/// linearizable. The calls that `relaxed` selects are made indeterminate, and the call `dropped` is
+/// removed with the calls that depend on it. The fuzzer uses this to test the reductions.
 pub(crate) fn stays_linearizable<M: Model>(
     model: &M,
     calls: &[CallOf<M>],

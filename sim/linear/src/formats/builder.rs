@@ -25,8 +25,8 @@ pub(super) struct Builder {
     /// Whether the history has no invocations, so that each completion event stands for a whole
     /// call.
     completions_only: bool,
-    /// Whether the value of an event that has a `key` field is left as it is, even if `independent`
-    /// is set.
+    /// Whether an event's `key` field takes precedence over `independent`. If so, the value of an
+    /// event with that field is not split into `[key value]`.
     key_field_wins: bool,
     calls: Vec<RawCall>,
     /// For each process that has an open call, the index of that call in `calls`.
@@ -188,7 +188,7 @@ impl Builder {
             (value, input) if value == input => input,
             (value, input) => {
                 return Err(format!(
-                    "`value` is {}, but `input` is {}; remove one",
+                    "the invocation's `value` is {}, but its `input` is {}; remove one of them",
                     quoted(&value),
                     quoted(&input)
                 ));
@@ -197,8 +197,8 @@ impl Builder {
         if let Some(open) = self.open.insert(process.clone(), self.calls.len()) {
             let (kind, open) = (excerpt(&kind), describe(&self.calls[open]));
             return Err(format!(
-                "process {process} invokes `{kind}` while its {open} is open; complete that first \
-                 with ok, fail or info"
+                "process {process} invokes `{kind}` while its {open} is open; complete the \
+                 earlier call first with an `ok`, `fail` or `info` event"
             ));
         }
         let (id, (invoked, time)) = (

@@ -10,7 +10,7 @@ const LOOKAHEAD: usize = 512;
 pub(super) enum Layout {
     /// One event per line.
     Lines(Prefix),
-    /// EDN or JSON, from the byte offset `start` on.
+    /// A sequence of EDN maps or JSON objects that starts at the byte offset `start`.
     Maps { json: bool, start: usize },
 }
 
@@ -54,8 +54,8 @@ pub(super) fn detect(text: &str) -> Option<Layout> {
     })
 }
 
-/// Returns `Some(true)` if the bytes start a JSON object or an array of objects, and `Some(false)`
-/// for the EDN equivalents.
+/// Returns `Some(true)` if `bytes` start with a JSON object or an array of objects, `Some(false)`
+/// if they start with an EDN map or a sequence of maps, and `None` otherwise.
 fn starts_maps(bytes: &[u8]) -> Option<bool> {
     let skip =
         |bytes: &'_ [u8], test: fn(&u8) -> bool| bytes.iter().take_while(|byte| test(byte)).count();

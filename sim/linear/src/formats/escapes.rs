@@ -2,8 +2,9 @@
 
 use squall_input::excerpt;
 
-/// Decodes the text between a string's quotes. A lone surrogate is an error, since replacing it
-/// could make two strings equal.
+/// Decodes the escapes in `raw`, the text between a string's quotes. An unpaired UTF-16 surrogate
+/// is an error, because substituting a replacement character could make two different strings
+/// equal.
 pub(super) fn unescape(raw: &str) -> Result<String, String> {
     let (mut out, mut rest) = (String::with_capacity(raw.len()), raw);
     while let Some((before, after)) = rest.split_once('\\') {
@@ -16,7 +17,8 @@ pub(super) fn unescape(raw: &str) -> Result<String, String> {
             Some(byte @ (b'"' | b'\\' | b'/' | b'\'')) => (char::from(*byte), 1),
             Some(b'u') => unicode_escape(after).ok_or_else(|| {
                 format!(
-                    "`\\{}` is not a character; expected four hex digits, or a surrogate pair",
+                    "`\\{}` is not a character; write `\\u` and four hex digits, or two such \
+                     escapes for a surrogate pair",
                     escape_text(after, 5)
                 )
             })?,
