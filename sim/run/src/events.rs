@@ -49,7 +49,8 @@ impl DerivedEvent {
 }
 
 impl EventDeriver {
-    /// Creates a deriver that also finds the events of `service`.
+    /// Creates an `EventDeriver` that detects the service-independent events itself, and uses
+    /// `service` to detect the events that are specific to the service.
     pub(crate) fn new(service: Box<dyn ServiceEvents>) -> EventDeriver {
         EventDeriver {
             service,
@@ -276,7 +277,8 @@ impl EventDeriver {
         &self.voters
     }
 
-    /// Returns the cluster's membership configurations that are active or may become active.
+    /// Returns the cluster's membership configurations (sets of voters) that are in effect now or
+    /// may still take effect.
     pub(crate) fn configurations(&self) -> &Configurations {
         &self.configurations
     }

@@ -17,7 +17,8 @@ use std::{
 pub(crate) struct Faults<'r> {
     interpreter: &'r Interpreter,
     agenda: Agenda,
-    /// The targets of faults that have an `as:` name, by that name.
+    /// The nodes or clients that each named fault targeted, keyed by the name in the fault's `as:`
+    /// key.
     bound: BTreeMap<String, Vec<Party>>,
     holds: FaultHolds,
     firings: u64,
@@ -72,8 +73,9 @@ impl<'r> Faults<'r> {
         Firing(self.firings)
     }
 
-    /// Applies an effect, unless its target is exempt from faults in this run or
-    /// [`FaultHolds::should_apply`] rejects it.
+    /// Applies an effect, unless its target is exempt from faults in this run. The effect is also
+    /// skipped if it would end a fault that is not active, or restart a process that another fault
+    /// keeps down.
     fn perform(&mut self, firing: Firing, fault: &FaultRef, effect: Effect) {
         let context = &self.interpreter.context;
         let Some(effect) = context

@@ -13,7 +13,8 @@ use std::{future::Future, sync::Mutex, time::Duration};
 /// The delay before restarting a node that exits after the heal because of an injected error.
 const RESTART_DELAY: Duration = Duration::from_millis(100);
 
-/// The time for which the heal waits for nodes to exit because of injected errors.
+/// The time that the heal step, which ends all faults, waits for nodes to exit because of I/O
+/// errors or other errors that were already injected.
 const EXIT_WAIT: Duration = Duration::from_millis(50);
 
 pub(crate) struct Healer<'r> {
@@ -141,8 +142,9 @@ impl<'r> Healer<'r> {
             .for_each(|host| machine.assert_no_faults(host));
     }
 
-    /// Returns the time by which the cluster must have recovered: `liveness.within` after the heal,
-    /// or after the latest exit that an injected error caused.
+    /// Returns the time by which the cluster must have recovered. The deadline is `liveness.within`
+    /// after `healed`, the time at which all faults ended. If an injected error makes a node exit
+    /// later than that, the deadline counts from the latest such exit instead.
     pub(crate) fn recovery_deadline(&self, healed: SimTime) -> SimTime {
         let last = *self
             .late_error

@@ -1,4 +1,5 @@
-//! Applies effects to the machine and records their results. No other code applies effects.
+//! Applies effects (the individual steps of a fault, such as killing a process) to the simulated
+//! machine and records their results. No other code applies effects.
 
 use crate::{
     clients::Clients, context::RunContext, damage::Damage, load_factor::LoadFactor,
@@ -32,7 +33,8 @@ fn if_done(done: bool, result: EffectResult) -> EffectResult {
 }
 
 impl Interpreter {
-    /// Applies an effect. Returns its result, or `None` if the result is recorded separately.
+    /// Applies one step of a fault and returns its result. Returns `None` for an admin request or a
+    /// membership change that is attempted, because those record their own results in the history.
     pub(crate) fn perform(&self, fault: &FaultRef, effect: Effect) -> Option<EffectResult> {
         let result = self.apply(fault, effect.clone());
         self.quorum.applied(&self.context, &effect, result);
@@ -343,8 +345,8 @@ impl Interpreter {
         )
     }
 
-    /// Changes a clock. For a node's monotonic clock, this also records the new error bound for the
-    /// checkers.
+    /// Applies `change` to a clock of a node or client. If a node's monotonic clock changes, this
+    /// also records its rate error or leap in the history, so that checkers can allow for it.
     fn change_clock(&self, party: Party, change: ClockChange) {
         let bound = match change {
             ClockChange::Wall(_) => None,

@@ -1,8 +1,8 @@
 //! Tracks the paths by which data can legitimately move in a run: messages and disk reads.
 //!
-//! All nodes run in one OS process, so statics and thread-locals are shared by them and survive a
-//! simulated restart. The events recorded here let reports warn of that, and let checkers tell when
-//! results can only be explained by it.
+//! All nodes run in one OS process, so they share statics and thread-locals, which also survive a
+//! simulated restart. The events recorded here let reports warn about such shared memory, and let
+//! checkers recognize results that only shared memory can explain.
 
 use squall_history::{
     ClientId, EntryKind, Event, EventKind, EventSubject, NodeId, Observation, SimTime,
@@ -51,7 +51,8 @@ struct IoState {
 
 pub(crate) struct IoTracker {
     nodes: u32,
-    /// The tap of a trace or a packet capture, to which all events are forwarded.
+    /// Another observer of I/O, such as a trace or a packet capture, to which all events are
+    /// forwarded.
     next: Option<Arc<dyn Tap>>,
     seen: Mutex<IoState>,
 }

@@ -24,7 +24,8 @@ use std::{
 /// The port on which every node listens.
 const PORT: u16 = 2379;
 
-/// The maximum number of nodes that may join during a run. Further `grow` effects find no target.
+/// The maximum number of nodes that may join during a run. Once that many have been started,
+/// further `grow` faults add no node.
 const RESERVE_NODES_MAX: u32 = 12;
 
 /// Returns the number of hosts to reserve for nodes that join.

@@ -5,7 +5,7 @@ use squall_effect::{Effect, Party};
 use squall_history::EffectResult;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One firing of a fault, or one hit of a failpoint.
+/// Identifies one occurrence of a fault, or one hit of a failpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Firing(pub(crate) u64);
 
@@ -29,25 +29,29 @@ pub(crate) fn started_party(effect: &Effect) -> Option<Party> {
     }
 }
 
-/// A record of which fault firings currently keep each node or client down, paused or signalled.
+/// Tracks which occurrences of faults are keeping each node or client down or paused, or have sent
+/// it a termination signal.
 #[derive(Default)]
 pub(crate) struct FaultHolds {
-    /// The nodes and clients that are down, each with the fault firings that will restart it.
+    /// The nodes and clients that are down, each with the occurrences of faults that stopped it and
+    /// will restart it.
     down: BTreeMap<Party, BTreeSet<Firing>>,
-    /// The paused processes, each with the firing that paused it and its incarnation number. The
-    /// number is needed because a pause does not carry over to a restarted process.
+    /// The paused processes, as (the fault occurrence that paused it, node or client, boot count).
+    /// The boot count is needed because a pause does not carry over to a restarted process.
     paused: Vec<(Firing, Party, u32)>,
-    /// The processes that were sent a termination signal, each with its incarnation. The same
-    /// firing kills the process if it outlives its grace period.
+    /// The processes that were sent a termination signal, as (the fault occurrence that sent it,
+    /// node, boot count). That fault kills the process if it is still running after the grace
+    /// period.
     signalled: Vec<(Firing, Party, Option<u32>)>,
-    /// The effects that would revert a fault that the damage budget prevented. They must be skipped
-    /// too.
+    /// The pending effects that would undo a disk fault that was never applied, because it would
+    /// have damaged too many nodes. These effects must be skipped too.
     skipped: Vec<(Firing, Effect)>,
 }
 
 impl FaultHolds {
-    /// Records an applied effect. `incarnation` identifies the target's process, if it had one.
-    /// `boots` is true if the same firing restarts the target later.
+    /// Records that `firing`, one occurrence of a fault, applied `effect`. `incarnation` is the
+    /// boot count of the target's process, if the target had one. `boots` is true if the same fault
+    /// restarts the target later.
     pub(crate) fn record(
         &mut self,
         firing: Firing,
@@ -80,8 +84,8 @@ impl FaultHolds {
         }
     }
 
-    /// Returns whether to apply an effect. It is skipped if it would end a fault that never started
-    /// or is already over, or start a process that another firing keeps down.
+    /// Returns whether to apply `effect`. Returns false if the effect would end a fault that never
+    /// started or is already over, or would start a process that another fault still keeps down.
     pub(crate) fn should_apply(
         &mut self,
         firing: Firing,

@@ -3,11 +3,12 @@
 use squall_effect::Exemption;
 use squall_history::SimTime;
 
-/// Changes to apply to a run of a plan. The run is identical until the first override takes effect.
+/// Changes to apply when a plan is run again. The new run is identical to the original until the
+/// first change takes effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Overrides {
-    /// An optional time at which the machine's random streams are reseeded, and the timing seed to
-    /// use from then on.
+    /// If set to `(time, seed)`, the simulated machine's random number generators are reseeded from
+    /// `seed` at `time`, so that the timing of the run differs from then on.
     pub drawn_anew: Option<(SimTime, u64)>,
     /// The host or link to exempt from faults, if any.
     pub spared: Option<Exemption>,

@@ -99,15 +99,16 @@ pub trait Pack: Send + Sync {
         &[]
     }
 
-    /// Returns a description of the fault target that selects the client holding an exclusive
-    /// resource, such as a lock, or `None` if the system has no such resource.
-    /// [`ServiceEvents::holder`] identifies that client during a run.
+    /// Returns the name and description of a fault target with which scenarios can select the
+    /// client that holds an exclusive resource, such as a lock. Returns `None` if the system has no
+    /// such resource. [`ServiceEvents::holder`] identifies that client during a run.
     fn holder(&self) -> Option<&'static HolderTarget> {
         None
     }
 
-    /// Creates the tracker that detects [`Pack::events`] and the [`Pack::holder`] while the history
-    /// is recorded. It is called once per run.
+    /// Creates a tracker that reads history entries as they are recorded. It detects the events
+    /// listed in [`Pack::events`], and which client holds the resource of [`Pack::holder`]. This
+    /// method is called once per run.
     fn service_events(&self) -> Box<dyn ServiceEvents> {
         Box::new(NoOp)
     }
@@ -178,7 +179,8 @@ pub trait Pack: Send + Sync {
         false
     }
 
-    /// Returns whether runs track messages and disk reads, for [`StreamSink::sends`],
+    /// Returns whether runs should track network messages and disk reads. The default is false.
+    /// Tracking is required for [`StreamSink::sends`] and for the events
     /// [`NO_PEER_MESSAGES`](crate::NO_PEER_MESSAGES) and
     /// [`RESTART_WITHOUT_DISK_READ`](crate::RESTART_WITHOUT_DISK_READ).
     fn tracks_io(&self) -> bool {
@@ -193,10 +195,10 @@ pub trait Pack: Send + Sync {
     /// survives a restart.
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>>;
 
-    /// Creates a client. It is called inside the client's process.
+    /// Creates a client. This method is called inside the client's process.
     ///
-    /// A client may be created several times in one run: after it is killed, when its options
-    /// change at the heal, and for the final reads.
+    /// The same client may be created several times in one run: after it is killed, when its
+    /// options change because all faults have ended, and for the final reads.
     fn client(&self, client: ClientContext) -> Box<dyn Client>;
 
     /// Creates a client of a real cluster, for `squall record`. Returns `None` if the system does
@@ -220,7 +222,7 @@ pub trait Pack: Send + Sync {
 pub struct PackModel {
     /// The name to pass to `--model`.
     pub name: &'static str,
-    /// A one-sentence description.
+    /// A one-sentence description of the model.
     pub about: &'static str,
     /// Checks a history against the model.
     pub judge: fn(&View<'_>, &mut Options<'_>) -> CheckResult,
@@ -231,9 +233,9 @@ pub struct PackModel {
 
 /// A function that reads a history file and checks it.
 ///
-/// It calls its second argument once the file has been read. It calls its third argument
-/// periodically with its progress, and stops if that returns false. It returns `None` to fall back
-/// to the general checker.
+/// The function calls its second argument once the file has been read. It periodically passes its
+/// progress to its third argument, and stops if that callback returns false. It returns `Ok(None)`
+/// if the general checker must check the history instead.
 pub type StreamingCheck = fn(
     File,
     &mut dyn FnMut(),
@@ -397,7 +399,8 @@ pub struct ClientContext {
     pub retries: Option<u32>,
     /// The client's number, counted from 1. Use it to start clients at different nodes.
     pub ordinal: u32,
-    /// The sink for the client's stream events and changes of target node.
+    /// The handle with which the client records stream events, such as watch notifications, and
+    /// which node it sends requests to.
     pub sink: StreamSink,
 }
 
@@ -412,7 +415,8 @@ pub struct RealContext {
     pub retries: Option<u32>,
     /// The client's number, counted from 1. Use it to start clients at different nodes.
     pub ordinal: u32,
-    /// The sink for the client's stream events and changes of target node.
+    /// The handle with which the client records stream events, such as watch notifications, and
+    /// which node it sends requests to.
     pub sink: StreamSink,
 }
 
@@ -420,9 +424,11 @@ pub struct RealContext {
 pub struct NewClient {
     /// The client's number, counted from 1.
     pub ordinal: u32,
-    /// The sink for the client's stream events and changes of target node.
+    /// The handle with which the client records stream events, such as watch notifications, and
+    /// which node it sends requests to.
     pub sink: StreamSink,
-    /// True after the heal. The client may then contact any node, and uses the recovery timeout.
+    /// True once all faults have ended. The client may then contact any node, and uses the
+    /// operation timeout that applies during recovery.
     pub is_healed: bool,
 }
 

@@ -18,8 +18,8 @@ const TIMEOUT_SLACK: Duration = Duration::from_secs(4);
 
 pub(crate) struct Progress {
     pub(crate) stop: bool,
-    /// The time of the heal, once it has happened. Every client must then complete an operation
-    /// promptly.
+    /// The time at which all faults ended, or `None` until then. From that time, every client must
+    /// complete an operation promptly.
     pub(crate) healed: Option<SimTime>,
     pub(crate) clients: u32,
     pub(crate) running: u32,
@@ -44,8 +44,9 @@ impl Progress {
         })
     }
 
-    /// Returns whether every client has been served since the heal, so that recovery now only
-    /// requires a write to succeed.
+    /// Returns whether recovery is waiting only for a write to succeed. That is the case if every
+    /// client has completed an operation since all faults ended, but a successful write is still
+    /// required.
     pub(crate) fn awaits_write(&self) -> bool {
         self.healed
             .is_some_and(|healed| self.writes.is_pending(healed))
@@ -58,7 +59,7 @@ pub(crate) struct Shared {
     pub(crate) load_factor: Arc<LoadFactor>,
     pub(crate) connect: Connect,
     pub(crate) options: ClientOptions,
-    /// The client options that apply after the heal.
+    /// The client options that apply once all faults have ended.
     pub(crate) healed_options: ClientOptions,
     pub(crate) progress: Mutex<Progress>,
     pub(crate) changed: Notify,

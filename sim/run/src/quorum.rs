@@ -18,18 +18,20 @@ use std::{
 /// The interval at which the cluster is inspected.
 const INTERVAL: Duration = Duration::from_millis(250);
 
-/// The faults that are in force. The vectors are multisets, because faults overlap.
+/// The faults that are currently active. A vector may hold the same item several times, because
+/// faults can overlap.
 #[derive(Default)]
 struct ActiveFaults {
     /// The number of effects applied so far.
     changes: u64,
     cuts: Vec<Link>,
-    /// The paused nodes and clients, each with its incarnation number. The number is needed because
-    /// a pause does not carry over to a restarted process.
+    /// The paused nodes and clients, each with the boot count of its process. The boot count is
+    /// needed because a pause does not carry over to a restarted process.
     paused: Vec<(Party, Option<u32>)>,
     full: Vec<NodeId>,
     drifting: BTreeSet<Party>,
-    /// The number of other faults that degrade a link, a disk or a process.
+    /// The number of active faults that degrade a link, a disk or a process and are not tracked by
+    /// another field.
     degraded: i64,
 }
 

@@ -1,4 +1,5 @@
-//! Writes the history, derives events from it, and wakes the tasks that wait for them.
+//! Writes the history, derives named events from its entries, and wakes the tasks that wait for
+//! those events.
 
 use crate::{
     events::{DerivedEvent, EventDeriver},
@@ -35,10 +36,10 @@ pub type ContinueFn = Box<dyn FnMut(&[Entry]) -> bool + Send>;
 /// The points at which a [`ContinueFn`] is called.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum MonitorSchedule {
-    /// Repeatedly, as the history grows.
+    /// The callback is called repeatedly as the history grows.
     #[default]
     Often,
-    /// At the heal, and before the final reads.
+    /// The callback is called when the run ends all faults, and again before the final reads.
     BetweenPhases,
 }
 
@@ -96,7 +97,7 @@ struct RecorderState {
     overflowed: bool,
     /// The callback that may stop the run early.
     monitor: Option<Monitor>,
-    /// True once the monitor has stopped the run.
+    /// True once the `monitor` callback has stopped the run early.
     stopped: bool,
     stop_waker: Option<Waker>,
 }
@@ -109,13 +110,14 @@ pub(crate) struct Recorded {
     pub(crate) harness_failure: Option<String>,
 }
 
-/// The writer of one run's history. It is called while the machine is locked, so it must not call
-/// into the machine.
+/// The writer of one run's history. The simulated machine calls the recorder while holding its own
+/// lock, so the recorder must not call back into the machine.
 pub(crate) struct Recorder {
     nodes: u32,
     tap: Option<Arc<dyn Tap>>,
-    /// The tracker of messages and disk reads, if [`Pack::tracks_io`](crate::Pack::tracks_io) is
-    /// true. It then also serves as the machine's tap.
+    /// The tracker of messages and disk reads, present if
+    /// [`Pack::tracks_io`](crate::Pack::tracks_io) is true. The simulated machine then reports its
+    /// I/O events to this tracker.
     pub(crate) io: Option<Arc<IoTracker>>,
     state: Mutex<RecorderState>,
 }
@@ -265,8 +267,9 @@ impl Recorder {
         self.lock().events.voters().clone()
     }
 
-    /// Returns the cluster's membership configurations that are active or may become active. Until
-    /// a node reports one, the only configuration is `founders`, the initial nodes.
+    /// Returns the cluster's membership configurations (sets of voters) that are in effect now or
+    /// may still take effect. Until a node reports one, the only configuration is `founders`, the
+    /// initial nodes.
     pub(crate) fn configurations(&self, founders: &Voters) -> BTreeSet<Configuration> {
         self.lock().events.configurations().possible(founders)
     }
@@ -281,7 +284,8 @@ impl Recorder {
         });
     }
 
-    /// Runs `body` until it completes or the monitor stops the run.
+    /// Runs `body` until it completes, or until the callback installed with [`Recorder::monitor`]
+    /// stops the run.
     pub(crate) async fn unless_stopped(&self, body: impl Future<Output = ()>) {
         let mut body = std::pin::pin!(body);
         poll_fn(|cx| {

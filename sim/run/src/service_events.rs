@@ -4,14 +4,15 @@
 use squall_history::{ClientId, EntryKind, Event, Op, OpResponse};
 use std::time::Duration;
 
-/// A detector of a service's own events, which sees history entries as they are recorded.
+/// Detects the events that are specific to a service, by inspecting history entries as they are
+/// recorded.
 pub trait ServiceEvents: Send {
-    /// Returns the event that an entry implies, if any. `client` is the client whose operation the
-    /// entry belongs to.
+    /// Returns the service-specific event that the history entry `what` implies, if any. `client`
+    /// is the client whose operation the entry belongs to.
     ///
-    /// For an invocation, a success or a stream event, the result replaces the general event that
-    /// the entry would imply. For a failure, the general event takes precedence. For any other
-    /// entry, both are recorded.
+    /// The entry may also imply a service-independent event. For an invocation, a success or a
+    /// stream event, the event returned here replaces that one. For a failure, the
+    /// service-independent event takes precedence. For any other entry, both are recorded.
     fn of(&mut self, what: &EntryKind, client: Option<ClientId>) -> Option<Event>;
 
     /// Returns the client that believes it holds the exclusive resource, such as a lock.
@@ -32,13 +33,15 @@ pub trait FinalReads: Send {
     /// Returns the final reads, in order. Each is retried until it succeeds or the deadline passes.
     fn reads(&self) -> Vec<Op>;
 
-    /// Returns reads of data that should expire, such as leases. After the final reads, each is
-    /// repeated until this method no longer returns it or [`lives`](Self::lives) has passed.
+    /// Returns read operations that check whether data, such as a lease, has expired as it should.
+    /// After the final reads, each operation is repeated until this method no longer returns it, or
+    /// until the timeout from [`lives`](Self::lives) has passed.
     fn looks(&self) -> Vec<Op> {
         vec![]
     }
 
-    /// Returns the longest time that the data in [`looks`](Self::looks) may take to expire.
+    /// Returns the longest time that expiring data, such as a lease, may take to expire. This is
+    /// the timeout for repeating the reads that [`looks`](Self::looks) returns.
     fn lives(&self) -> Duration {
         Duration::ZERO
     }
@@ -86,7 +89,8 @@ pub(crate) struct FinalReadPlan {
 }
 
 impl FinalReadPlan {
-    /// Creates a plan from the reads and polls that `final_reads` currently returns.
+    /// Creates a plan from the current state of `final_reads`: its final reads, and the reads to
+    /// repeat until data has expired.
     pub(crate) fn new(final_reads: &dyn FinalReads) -> FinalReadPlan {
         FinalReadPlan {
             reads: final_reads.reads(),
@@ -95,8 +99,8 @@ impl FinalReadPlan {
         }
     }
 
-    /// Returns the minimum number of operations that the plan takes: one for each read and each
-    /// poll.
+    /// Returns the minimum number of operations that the plan performs: one for each item in
+    /// `reads` and `polls`.
     pub(crate) fn count(&self) -> u32 {
         (self.reads.len() + self.polls.len()) as u32
     }

@@ -1,4 +1,5 @@
-//! One client: it takes operations from its workload, performs them and records their outcomes.
+//! Runs one client, which takes operations from its workload, performs them and records their
+//! outcomes.
 
 use crate::{
     due_time::{due, faster},
@@ -144,7 +145,7 @@ impl<E: Env> Session<E> {
         progress.stop || progress.healed.is_some_and(unserved)
     }
 
-    /// Waits for the heal, or the end of the load.
+    /// Waits until all faults have ended or the load is stopped.
     async fn until_healed(&self) {
         let mut woken = pin!(self.shared.wake_clients.notified());
         woken.as_mut().enable();
@@ -157,7 +158,7 @@ impl<E: Env> Session<E> {
         }
     }
 
-    /// Sleeps until `until`, or until the heal or the end of the load wakes all clients.
+    /// Sleeps until the time `until`. Returns early when all faults end or the load is stopped.
     async fn pause(&self, until: LocalInstant) {
         tokio::select! {
             biased;
@@ -166,7 +167,8 @@ impl<E: Env> Session<E> {
         }
     }
 
-    /// Waits while the load factor is 0, unless the run is waiting for this client.
+    /// Waits while a fault has reduced the request rate to 0. Returns as soon as all faults have
+    /// ended or the load is stopped.
     async fn while_idle(&self, changes: Arc<Notify>) {
         loop {
             let (mut changed, mut woken) = (

@@ -1,5 +1,5 @@
-//! The timeouts that apply after the heal. They scale with the plan, so that a slow but healthy
-//! system is not reported as stuck.
+//! The timeouts that apply once all faults have ended. They scale with the plan's settings, so that
+//! a slow but healthy system is not reported as stuck.
 
 use squall_scenario::{ClientOptions, Plan};
 use std::time::Duration;
@@ -23,8 +23,9 @@ fn slowest_operation(plan: &Plan) -> Duration {
     latency * TRIPS + plan.cluster.disk.sync.0.max * SYNCS
 }
 
-/// Returns the client options that apply after the heal. A long `clients.timeout` is honoured up to
-/// a third of `liveness.within`, which leaves time for retries.
+/// Returns the client options that apply once all faults have ended. The timeout is raised to
+/// `clients.timeout` if that is longer, but by this rule to no more than a third of
+/// `liveness.within`, which leaves time for retries.
 pub(crate) fn healed_clients(plan: &Plan) -> ClientOptions {
     let options = ClientOptions::after_heal(&plan.cluster.network, plan.prompt.as_ref());
     let requested = plan.client_options.timeout.min(plan.liveness.within / 3);

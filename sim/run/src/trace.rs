@@ -14,7 +14,8 @@ pub(crate) fn party(host: HostId, nodes: u32) -> Party {
         .map_or_else(|client| Party::Client(ClientId(client)), Party::Node)
 }
 
-/// A tap that records the events between two times.
+/// An observer of the simulated machine that records the messages, disk syncs, timers and log lines
+/// within a time window.
 pub struct Trace {
     from: SimTime,
     to: SimTime,
@@ -25,11 +26,12 @@ pub struct Trace {
 
 #[derive(Default)]
 struct TraceState {
-    /// For each connection, its connecting and accepting parties and their messages.
+    /// For each connection, by id: the party that connected, the party that accepted, and the
+    /// decoder that holds their messages.
     dialogues: BTreeMap<u64, ([Party; 2], ConnectionDecoder)>,
     /// The recorded events other than messages: syncs, timers and log lines.
     others: Vec<TraceEvent>,
-    /// The index in `others` of each sync in flight, by host and ticket.
+    /// The index in `others` of each disk sync in flight, keyed by the host and the id of the sync.
     syncs: BTreeMap<(HostId, u64), usize>,
 }
 
@@ -47,7 +49,8 @@ impl Trace {
         party(host, self.nodes)
     }
 
-    /// Takes the messages that are in flight on open connections, in order of sending.
+    /// Returns the messages that are in flight on open connections, in the order in which they were
+    /// sent, and clears the trace.
     pub(crate) fn on_the_wire(&self, schema: Option<&Schema>) -> Vec<TraceEvent> {
         let state = std::mem::take(&mut *self.state.lock().expect("this mutex is never poisoned"));
         let is_open = |dialogue: &ConnectionDecoder| {
@@ -79,7 +82,7 @@ impl Trace {
         window.contains(&at) || arrived.is_some_and(|at| window.contains(&at))
     }
 
-    /// Takes all events in the window, in order.
+    /// Removes and returns all events recorded in the trace's time window, in order.
     pub(crate) fn take(&self, schema: Option<&Schema>) -> Vec<TraceEvent> {
         let state = std::mem::take(&mut *self.state.lock().expect("this mutex is never poisoned"));
         let mut all = state.others;

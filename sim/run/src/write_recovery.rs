@@ -1,7 +1,8 @@
-//! Decides whether a run must still see a write succeed after the heal.
+//! Decides whether a run must still see a write succeed after all faults have ended.
 //!
 //! Reads can work while writes are stuck, so a run whose clients write does not end until one write
-//! has succeeded. If the workloads do not offer a write in time, the pack's write probe is used.
+//! has succeeded. If the workloads do not generate a write in time, the run performs an extra write
+//! that the pack provides.
 
 use crate::service_events::FinalReads;
 use squall_history::{ClientId, Op, OpId, SimTime};

@@ -1,4 +1,5 @@
-//! Plans a swarm's `conditions`: wide-area links, an idle period, and one long fault.
+//! Plans the `conditions` of a swarm (a scenario's randomly generated faults). Each condition
+//! applies to some seeds only, and adds wide-area latencies, an idle period or one long fault.
 //!
 //! ```text
 //!   0 ── the swarm's faults ── duration │ idle │ load │ long fault │ heal
@@ -12,16 +13,16 @@ use crate::{
 use squall_history::{SeededStream, stream};
 use std::time::Duration;
 
-/// The time for which the load runs without faults after an idle period, and also before a long
-/// fault so that the cluster has a leader when that fault starts.
+/// The time for which the load runs without faults after an idle period. The same fault-free time
+/// precedes a long fault, so that the cluster has a leader when that fault starts.
 const RECOVERY: Duration = Duration::from_secs(2);
 
 /// The time by which a long fault outlasts `quorum_writes.within`, so that clients can still try
 /// every node after that deadline.
 const OVERTIME: Duration = Duration::from_secs(5);
 
-/// Returns the condition's random stream if the scenario lists the condition and this seed enables
-/// it. On average, one seed in `odds` enables it.
+/// Returns the random number generator for planning `condition`, or `None` unless the scenario
+/// lists the condition and this seed enables it. On average, one seed in `odds` enables it.
 fn select(plan: &Scenario, condition: Condition, seed: u64, odds: u64) -> Option<SeededStream> {
     let mut rng = stream(seed, &format!("swarm condition {}", condition.name()));
     (plan.conditions.contains(&condition) && rng.below(odds) == 0).then_some(rng)
@@ -49,8 +50,9 @@ pub(crate) fn draw_wan(plan: &mut Scenario, seed: u64) {
     plan.client_options.timeout = plan.client_options.timeout.max(timeout);
 }
 
-/// Extends some runs by an idle period or a long fault, and returns the added faults with their
-/// start times. `faults_end` is the time at which the other faults are over.
+/// Extends the plan by an idle period, one long fault, or both, if the scenario's `conditions` list
+/// them and this seed enables them. Returns the added faults with their start times. `faults_end`
+/// is the time at which the other faults are over.
 pub(crate) fn draw_tail(
     plan: &mut Scenario,
     seed: u64,

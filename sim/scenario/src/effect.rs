@@ -1,4 +1,5 @@
-//! The run state that is needed to compile a fault, and the effects that faults compile to.
+//! Effects, which are the individual steps of a fault, and the run state that is needed to turn a
+//! fault into effects.
 
 pub use squall_effect::{
     Admin, ArmedFailpoint, ClockChange, Damage, DiskAccess, DiskChange, Effect, Errno,
@@ -21,7 +22,8 @@ pub struct ClusterView {
     /// The client that last acquired the system's exclusive resource, such as a lock. It is `None`
     /// if that client knows that it has released the resource.
     pub holder: Option<ClientId>,
-    /// The most recent targets of each fault that has an `as` name, by that name.
+    /// The nodes or clients that each named fault most recently targeted, keyed by the name in the
+    /// fault's `as:` key.
     pub bound: BTreeMap<String, Vec<Party>>,
 }
 

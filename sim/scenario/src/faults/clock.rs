@@ -105,7 +105,7 @@ arguments! {
 /// system may rely on this bound.
 const DRIFT_MAX_PPM: i64 = 100_000;
 
-/// The range of durations of the clock faults that a swarm generates.
+/// The range of durations of randomly generated (swarm) clock faults.
 const SWARM_DURATION: Span = Span::millis(500, 5_000);
 
 fn target(rng: &mut SeededStream) -> Target {
@@ -119,7 +119,8 @@ fn target(rng: &mut SeededStream) -> Target {
     .clone()
 }
 
-/// Draws a range of offsets of up to 1, 10 or 3600 seconds in either direction.
+/// Returns a range of clock offsets from -N to +N seconds, where N is chosen at random from 1, 10
+/// and 3600.
 fn shift(rng: &mut SeededStream) -> Shift {
     let nanos = *rng.pick(&[1, 10, 3600]) * 1_000_000_000;
     Shift(Range {

@@ -80,10 +80,10 @@ arguments! {
 /// The default for the `bytes` argument of `truncate`.
 const DEFAULT_TRUNCATION: Bytes = Bytes(4 << 10);
 
-/// The range of restart delays in the faults that a swarm generates.
+/// The range of restart delays of randomly generated (swarm) faults.
 const RESTART_AFTER: Option<Span> = Some(Span::millis(0, 2_000));
 
-/// The targets that a swarm picks from for a power loss.
+/// The possible targets of a randomly generated (swarm) power loss.
 const POWER_LOSS_TARGETS: [Target; 5] = [
     Target::One,
     Target::LEADER,
@@ -92,7 +92,8 @@ const POWER_LOSS_TARGETS: [Target; 5] = [
     Target::All,
 ];
 
-/// Draws the target and the files of a swarm's `bitflip` or `truncate`.
+/// Picks the target nodes and the files for a randomly generated (swarm) `bitflip` or `truncate`
+/// fault.
 fn draw_damage_target(rng: &mut SeededStream) -> (NodeTarget, Option<PathPrefix>) {
     let target = rng
         .pick(&[Target::One, Target::LEADER, Target::OneFollower])
@@ -181,7 +182,7 @@ impl Kind for Wipe {
     }
 }
 
-/// Returns, for each target node, the immediate effects that `now` returns, followed by a restart
+/// Returns the effects for each target node: first `now(node)`, without delay, and then a restart
 /// after `restart_after` if that is given.
 fn apply_then_restart(
     target: &PlannedTarget,

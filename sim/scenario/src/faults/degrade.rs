@@ -129,7 +129,7 @@ fn check_peer_links(args: &Duplicate, check: &mut Check<'_>) {
     }
 }
 
-/// The range of durations of the link faults that a swarm generates.
+/// The range of durations of randomly generated (swarm) link faults.
 const SWARM_DURATION: Span = Span::millis(300, 5_000);
 
 impl Kind for Delay {

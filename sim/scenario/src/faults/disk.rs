@@ -82,10 +82,10 @@ arguments! {
     }
 }
 
-/// The range of durations of the disk faults that a swarm generates.
+/// The range of durations of randomly generated (swarm) disk faults.
 const SWARM_DURATION: Span = Span::millis(500, 5_000);
 
-/// The range of restart delays in the faults that a swarm generates.
+/// The range of restart delays of randomly generated (swarm) faults.
 const RESTART_AFTER: Option<Span> = Some(Span::millis(0, 2_000));
 
 fn target(rng: &mut SeededStream, targets: &[Target]) -> NodeTarget {
