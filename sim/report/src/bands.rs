@@ -25,7 +25,8 @@ pub(crate) fn draw_bands(
     lanes.more(bands.len().saturating_sub(most), "faults");
 }
 
-/// Returns the faults that were active from `first` to `last`, as (id, description, start, end).
+/// Returns the faults that were active at any time between `first` and `last`, each as (id,
+/// description, start time, end time).
 pub(crate) fn bands(
     history: &[Entry],
     first: SimTime,

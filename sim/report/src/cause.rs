@@ -11,8 +11,8 @@ use squall_judge::Verdict;
 /// fingerprint covers all the words.
 const WORDS_SHOWN: usize = 5;
 
-/// The first words of the standard library's panic messages. Such a message does not identify the
-/// code that panicked.
+/// The words with which the standard library's panic messages begin, such as `index` in "index out
+/// of bounds". These messages are too generic to identify the code that panicked.
 const STANDARD_PANICS: &[&str] = &[
     "assertion",
     "attempt",

@@ -33,8 +33,9 @@ use tonic::Status;
 
 /// A [`Stub`] that sends operations to etcd's gRPC services.
 ///
-/// It holds the client's lease renewals, session and shard epochs.
-/// [`Retrying`](squall_client::Retrying) owns the connections and chooses the node.
+/// It renews the client's leases, holds its session, and tracks each shard's epoch (a number that
+/// increases when the shard moves). [`Retrying`](squall_client::Retrying) owns the connections and
+/// chooses the node.
 pub struct EtcdClient {
     op_timeout: Duration,
     sink: StreamSink,
@@ -42,7 +43,7 @@ pub struct EtcdClient {
     keep_alives: BTreeMap<LeaseId, Arc<AtomicBool>>,
     /// The current session, if one is open.
     session: Option<session::OpenSession>,
-    /// The last known epoch of each shard.
+    /// The last known epoch of each shard. An epoch increases each time the shard moves.
     epochs: BTreeMap<u64, u64>,
 }
 
@@ -86,11 +87,10 @@ impl EtcdClient {
         }
     }
 
-    /// Sends a KV request with the last known epoch of its shard, and remembers the epoch in the
-    /// response.
+    /// Sends a KV request with the last known epoch of its shard, and remembers the epoch that the
+    /// response reports. An epoch increases each time the shard moves.
     ///
-    /// If the shard has moved since that epoch, the node rejects the request and the caller must
-    /// retry.
+    /// If the epoch sent is out of date, the node rejects the request and the caller must retry.
     async fn send_kv<E: Env>(
         &mut self,
         nodes: &Nodes<E>,

@@ -1,5 +1,5 @@
-//! The final reads of the etcd pack. They read every key that was used, and then poll every lease
-//! until it has expired or is overdue.
+//! The reads that run at the end of an etcd test, after the faults stop. They read every key that
+//! was used, and then poll each lease until it has expired or should have expired.
 
 use squall_etcd_model::ops::{LeaseId, LeaseOp, LeaseOutput, Op, Output, WaitQueueOp, work_key};
 use squall_history::OpResponse;

@@ -47,18 +47,19 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 /// The time without data from a node after which a simulated client sends an HTTP/2 ping.
 const PING_AFTER: Duration = Duration::from_secs(1);
 
-/// The equivalent of [`PING_AFTER`] for real clusters. etcd closes connections that ping more often
-/// than every 5 s.
+/// The time without data from a real node after which a client sends an HTTP/2 ping. It is longer
+/// than [`PING_AFTER`] because etcd closes connections that ping more often than every 5 s.
 const REAL_PING_AFTER: Duration = Duration::from_secs(30);
 
-/// The timeout for each request that checks whether a real cluster can be recorded.
+/// The timeout for each request that checks, before a recording starts, that a real cluster is
+/// suitable.
 const PREFLIGHT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The pack for the built-in etcd-style cluster.
 pub struct Etcd;
 
-/// The cluster's failpoints. At the failpoint before a lease expires, a swarm injects only delays,
-/// because a crash there is no different from a crash elsewhere.
+/// The cluster's failpoints. Randomly chosen faults inject only delays at `BeforeLeaseEnd`, because
+/// a crash there is no different from a crash elsewhere.
 const FAILPOINTS: [Failpoint; ClusterFailpoint::ALL.len()] = {
     let mut all = [Failpoint {
         name: "",

@@ -49,7 +49,7 @@ struct Command {
     expect: Option<String>,
 }
 
-/// The key's value before the command, and whether the command replaced it.
+/// The response to a `Command`: the key's previous value, and whether a new value was written.
 #[derive(Clone, PartialEq, prost::Message)]
 struct Reply {
     #[prost(string, optional, tag = "1")]

@@ -1,4 +1,5 @@
-//! Ownership intervals of locks, elections, leases and shards, as clients and nodes observed them.
+//! Computes who held each lock, election, lease and shard, and for how long, from what clients and
+//! nodes observed.
 
 use crate::{
     checks::{lease, shards},

@@ -1,7 +1,7 @@
 //! One-sentence descriptions of the rules that this pack's checkers enforce.
 
-/// Returns the rule that a witness of this checker and kind violates, or `None` if the pair is
-/// unknown.
+/// Returns a sentence that states the rule broken by a violation of type `kind` from `checker`.
+/// Returns `None` if that checker has no such kind of violation.
 pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
     Some(match (checker, kind) {
         ("linearizable", "stale-read") => {
@@ -37,7 +37,7 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "All clients must see the same metadata for the same revision of a key."
         }
         ("revisions", "from-the-future") => {
-            "A response must not contain data that is newer than its own revision."
+            "A response must not contain data that is newer than the revision in its header."
         }
         ("revisions", "one-request-a-revision") => {
             "Two requests must not create the same revision."
@@ -52,9 +52,11 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "A request that is retried within its session must be applied only once."
         }
         ("sessions", "answered-otherwise") => {
-            "A request that is retried within its session must get the same response."
+            "Every retry of a request within a session must get the same response as the original."
         }
-        ("greeting", "not-by-name") => "A greeting must name the client that requested it.",
+        ("greeting", "not-by-name") => {
+            "The greeting service must respond with `Hello` and the name in the request."
+        }
         ("membership", "came-back") => "A removed member must not be listed again.",
         ("membership", "demoted") => "A voting member must not become a learner again.",
         ("membership", "lost") => "An added member must be listed until it is removed.",
@@ -108,26 +110,28 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "A client may hold a lock only while its key is in the lock's wait queue."
         }
         ("mutual-exclusion", "held-too-late") => {
-            "A client must not be granted a lock after a later holder has acquired it."
+            "A client must not be granted a lock after a client with a higher fencing token has \
+             held that lock."
         }
         ("mutual-exclusion", "returns") => {
-            "A client that released or lost a lock must not hold it again with the same token."
+            "A client that released or lost a lock must not hold it again with the same \
+             fencing token."
         }
         ("mutual-exclusion", "stale-work") => {
             "A write with an outdated fencing token must be rejected."
         }
         ("mutual-exclusion", "old-leader") => {
-            "A query must not return a leader that has already been replaced."
+            "A query for an election's leader must not return one that has already been replaced."
         }
         ("mutual-exclusion", "lost-work") => {
             "A write that the holder of a lock completed must not be lost."
         }
         ("mutual-exclusion", "lost-place") => {
-            "A client must keep its lock or its position in the wait queue until it releases it \
-             or its lease ends."
+            "A client must keep its entry in a lock's wait queue until the client releases the \
+             entry or the entry's lease ends."
         }
         ("mutual-exclusion", "observed-backwards") => {
-            "An observer of an election must see the leaders in order."
+            "An observer of an election must see the leaders in the order of their election."
         }
         ("mutual-exclusion", "invented-leader") => {
             "An observer of an election must see only values that a candidate proclaimed."
@@ -139,7 +143,7 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "A lease must not expire before its TTL has passed since its last renewal."
         }
         ("lease", "never-ends") => "A lease that is not renewed must expire.",
-        ("lease", "revived") => "An expired or revoked lease must not exist again.",
+        ("lease", "revived") => "An expired or revoked lease must never reappear.",
         ("lease", "not-at-once") => "All keys of a lease must be deleted in the same revision.",
         ("lease", "wrong-keys") => "A lease must list exactly the keys that are attached to it.",
         ("lease", "left-too-little") => {
@@ -156,45 +160,51 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "A watch must deliver only the keys, revisions and event types that were requested."
         }
         ("watch", "overtaken") => {
-            "A watch must report progress only up to the changes that it has delivered."
+            "A watch must not report progress to a revision before it has delivered every change \
+             up to that revision."
         }
-        ("watch", "progress-goes-back") => "The progress that a watch reports must never decrease.",
+        ("watch", "progress-goes-back") => {
+            "The revision in a watch's progress notifications must never decrease."
+        }
         ("watch", "ahead-of-itself") => {
-            "A watch response must not contain changes that are newer than its own revision."
+            "A watch response must not contain changes newer than the revision in its header."
         }
         ("watch", "ended-for-nothing") => {
             "A watch may be cancelled only if the revisions that it needs were compacted."
         }
-        ("watch", "created-twice") => "A watch must be confirmed only once.",
-        ("watch", "told-before-created") => "A watch must deliver nothing before it is confirmed.",
+        ("watch", "created-twice") => "The server must confirm a watch's creation only once.",
+        ("watch", "told-before-created") => {
+            "A watch must deliver nothing before the server confirms its creation."
+        }
         ("watch", "told-after-the-end") => "A watch must deliver nothing after it is cancelled.",
         ("watch", "disagreement") => {
             "All watches must deliver the same change for the same key and revision."
         }
         ("watch", "invented") => "A watch must deliver only values that a client wrote.",
         ("watch", "wrong-value") => {
-            "A watch must deliver the value that was written at that revision."
+            "A watch event must contain the value that was written at the event's revision."
         }
         ("watch", "without-before") => {
-            "A watch must include the previous value if it was requested."
+            "A watch event must include the key's previous value if the client asked for it."
         }
         ("watch", "wrong-before") => {
             "The previous value in a watch event must be the key's actual previous value."
         }
         ("watch", "versions") => {
-            "The version and the create revision in a watch event must be consistent."
+            "A watch event's revision must be consistent with the key's version, create revision \
+             and previous revision."
         }
         ("watch", "is-create") => {
             "A key that is written after its deletion must get a new create revision."
         }
-        ("shards", "two-owners") => "A shard must belong to one group at a time.",
+        ("shards", "two-owners") => "A shard must belong to only one Raft group at a time.",
         ("shards", "disagreement") => {
             "All replicas must agree on the content of a shard that moves."
         }
         ("shards", "not-whole") => {
-            "A shard must arrive with exactly the data that it had when it left."
+            "A shard that moves to another Raft group must arrive with its data unchanged."
         }
-        ("shards", "nowhere") => "A shard that leaves one group must arrive at another.",
+        ("shards", "nowhere") => "A shard that leaves one Raft group must arrive at another.",
         ("shards", "not-refused") => "An operation that spans several shards must be rejected.",
         _ => return None,
     })

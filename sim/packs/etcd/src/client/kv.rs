@@ -35,8 +35,8 @@ pub(super) struct SendOptions {
     pub(super) timeout: Duration,
     /// The header that identifies the request within its session, if it belongs to one.
     pub(super) session: Option<(&'static str, MetadataValue<Ascii>)>,
-    /// The shard epoch to send with the request, or 0 for none. A response overwrites it with the
-    /// node's epoch.
+    /// The shard's epoch (a number that increases when the shard moves) to send with the request,
+    /// or 0 to send none. When a response arrives, this field is set to the epoch that it reports.
     pub(super) epoch: AtomicU64,
 }
 
@@ -64,7 +64,8 @@ impl SendOptions {
         request
     }
 
-    /// Stores the response's epoch in `self.epoch`, and returns its message.
+    /// Returns the message in `reply`, and stores the shard epoch from its metadata in
+    /// `self.epoch`.
     fn unwrap_response<T>(&self, reply: Response<T>) -> T {
         self.epoch
             .store(epoch_of(reply.metadata()).unwrap_or(0), Ordering::Relaxed);

@@ -43,7 +43,8 @@ struct Attempts {
 }
 
 impl Attempts {
-    /// Records a response. Returns a description of it if it differs from the first response.
+    /// Records a response. If it differs from the first response to this request, returns a
+    /// description of the new response.
     fn record_response(&mut self, answer: Answer) -> Option<String> {
         self.responses += 1;
         match &self.first {

@@ -270,8 +270,8 @@ impl EtcdClient {
     }
 }
 
-/// Converts an error from reading the fencing token to an unknown outcome, because the lock has
-/// already been acquired.
+/// Converts an error from reading the fencing token into a status that marks the outcome as
+/// unknown. The operation must not count as failed, because the lock has already been acquired.
 fn token_read_failed(status: Status) -> Status {
     Status::unknown(format!(
         "the lock was held, and its token could not be read: {}",

@@ -50,18 +50,20 @@ pub enum WaitQueueOp {
     Work {
         /// The name of the lock or election.
         name: String,
-        /// The ticket that the client believes it holds.
+        /// The queue entry with which the client believes that it holds the lock or leads the
+        /// election.
         place: Ticket,
         /// The value to write.
         value: String,
-        /// Whether the write is conditional on the ticket still being held.
+        /// Whether the write is applied only if the client still holds the lock or leads the
+        /// election.
         fenced: bool,
     },
     /// Changes the leader's value without a new election.
     Proclaim {
         /// The name of the election.
         name: String,
-        /// The leader's ticket.
+        /// The leader's entry in the wait queue.
         place: Ticket,
         /// The new value.
         value: String,
@@ -72,7 +74,7 @@ pub enum WaitQueueOp {
         kind: WaitQueueKind,
         /// The name of the lock or election.
         name: String,
-        /// The ticket to release.
+        /// The client's entry in the wait queue, which this request removes.
         place: Ticket,
     },
     /// Queries the current leader.
@@ -89,8 +91,9 @@ pub enum WaitQueueOp {
     },
 }
 
-/// Returns the key that holders of the lock or election `name` write to. A leading `{tag}` in
-/// `name` is preserved, so that this key is in the same shard as the wait queue.
+/// Returns the key that holders of the lock or election `name` write to: `work/<name>`. If `name`
+/// starts with a `{tag}`, which selects its shard, the tag stays at the front. The key is then in
+/// the same shard as the wait queue.
 pub fn work_key(name: &str) -> String {
     match name.split_once('}') {
         Some((tag, rest)) if tag.starts_with('{') => format!("{tag}}}work/{rest}"),
@@ -195,24 +198,26 @@ pub struct LeaderInfo {
 pub enum WaitQueueOutput {
     /// The client acquired the lock or won the election.
     Held {
-        /// The client's ticket.
+        /// The client's entry in the wait queue, which includes its fencing token.
         place: Ticket,
     },
     /// The response to a write of the [`work_key`].
     Worked {
-        /// Whether the write was applied. A fenced write is rejected once its ticket is gone.
+        /// Whether the write was applied. A write with `fenced` set is rejected if the client's
+        /// entry is no longer in the wait queue.
         yes: bool,
     },
-    /// The new value was proclaimed.
+    /// The leader's `Proclaim` request succeeded, so the election has the new value.
     Proclaimed,
-    /// The ticket was released.
+    /// The client left the wait queue, giving up the lock or the leadership.
     Released,
     /// The response to a leader query.
     Led {
         /// The leader, or `None` if there is none.
         leader: Option<LeaderInfo>,
     },
-    /// The observe stream has ended, because its duration elapsed or the server closed it.
+    /// The stream of leader changes has ended, because its duration elapsed or the server closed
+    /// it.
     Observed,
 }
 

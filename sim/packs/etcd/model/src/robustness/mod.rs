@@ -15,10 +15,12 @@ use squall_linear::{
 use std::collections::BTreeSet;
 use store::{Operation, Request, Response, Store};
 
-/// Checks a history that [`squall_linear::formats::load`] read from Porcupine's operation records.
+/// Checks that a history from etcd's robustness tests is linearizable. Use
+/// [`squall_linear::formats::load`] to read the history from those tests' operation records, which
+/// are in the format of the Porcupine checker.
 ///
 /// # Errors
-/// If a record is not in the format of etcd's robustness tests.
+/// Returns an error if a record is not in the format of etcd's robustness tests.
 pub fn check(
     history: &RawHistory,
     options: &mut Options<'_>,
@@ -122,8 +124,9 @@ fn reopen_if_unknown(call: &RawCall) -> RawCall {
     }
 }
 
-/// The stored values that some response returns, and whether any request or response uses key
-/// versions. The search ignores everything else, which reduces its number of states.
+/// The data that a history depends on: the values that appear in responses, and whether any call
+/// uses key versions. The linearizability search ignores other values and unused versions, so that
+/// it has fewer states to explore.
 #[derive(Default)]
 struct Observed {
     values: BTreeSet<Value>,
@@ -144,8 +147,9 @@ impl Observed {
         }
     }
 
-    /// If the request's outcome is unknown, replaces each value that it writes and that no response
-    /// returns with one placeholder. This makes such writes interchangeable in the search.
+    /// Simplifies a request whose outcome is unknown: each written value that appears in no
+    /// response is replaced with the same placeholder. The linearizability search can then treat
+    /// such writes as interchangeable.
     fn simplify(
         &self,
         mut request: Request,

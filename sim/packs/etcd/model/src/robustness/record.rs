@@ -1,4 +1,5 @@
-//! Converts the `Input` and `Output` of a robustness record to a request and a response.
+//! Parses an operation record from etcd's robustness tests: its `Input` becomes a request, and its
+//! `Output` a response.
 //!
 //! The records are Go structs, so an absent field has its zero value.
 
@@ -100,8 +101,8 @@ pub(super) fn is_unknown(output: &Value) -> bool {
     })
 }
 
-/// Returns the request and, if it is known, the response. Returns `None` for a record that is not
-/// checked.
+/// Parses a record into its request and, if the outcome is known, its response. Returns `None` for
+/// a record that the checker skips, such as a compaction.
 pub(super) fn parse(call: &RawCall) -> Result<Option<(Request, Option<Response>)>, String> {
     let input = Object::new(&call.input, "Input")?;
     let kind = input.text("Type")?;

@@ -1,5 +1,5 @@
-//! The sequential specification for robustness records: keys with revisions and versions,
-//! transactions and leases.
+//! A sequential model of etcd, against which records from etcd's robustness tests are checked. It
+//! has keys with revisions and versions, transactions and leases.
 
 use squall_linear::{Model, OpKind, Value};
 use std::{
@@ -49,8 +49,8 @@ pub(super) enum Operation {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Response {
-    /// The store's revision. etcd's robustness tests record a number below 1 if the revision need
-    /// not be linearizable.
+    /// The store's revision, as reported in the response. A number below 1 means that the revision
+    /// is not checked: etcd's robustness tests record one if the revision need not be linearizable.
     pub(super) revision: i64,
     /// Whether one of the transaction's conditions was false.
     pub(super) failed: bool,

@@ -1,4 +1,4 @@
-//! Tests of robustness records, from JSON text to the verdict.
+//! Tests that parse JSON records in the format of etcd's robustness tests and check the verdict.
 
 use serde_json::{Value as Json, json};
 use squall_linear::{HistoryVerdict, Options, formats};
@@ -50,8 +50,8 @@ fn get(entries: &[(&str, &str, i64)], revision: i64) -> Exchange {
     range(json!({"Start": "a"}), entries, entries.len(), revision)
 }
 
-/// Returns whether `exchanges` is linearizable as a sequence of non-overlapping calls. The JSON
-/// that is parsed lists the calls in reverse order, pretty-printed.
+/// Returns whether `exchanges` is linearizable if the calls run one after another. The calls are
+/// first written as pretty-printed JSON, in reverse order, and then parsed.
 fn is_valid(exchanges: &[Exchange]) -> Result<bool, String> {
     let record = |(n, (input, output)): (usize, &Exchange)| {
         format!(

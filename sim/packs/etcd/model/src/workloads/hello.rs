@@ -14,7 +14,7 @@ arguments! {
         clients: Clients = Number(1),
         /// request rate or think time
         @flat pace: Pacing,
-        /// seed for generating operations; set in plans
+        /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
 }

@@ -20,7 +20,7 @@ arguments! {
     pub(crate) struct Load => PlannedLoad, "a workload" {
         /// number of clients
         clients: Clients = Number(5),
-        /// number of keys; above 50, most range reads cover only some of them
+        /// number of keys; with more than 50, most range reads cover only a subset of the keys
         keys: Keys = Number(5),
         /// request rate or think time
         @flat pace: Pacing,
@@ -30,9 +30,9 @@ arguments! {
 arguments! {
     /// Options for generating values.
     pub(crate) struct ValueOptions => PlannedValueOptions, "a workload" {
-        /// fraction of values that span several disk sectors
+        /// fraction of written values that are large enough to span several disk sectors
         large: Probability = Probability { numerator: 1, denominator: 8 },
-        /// seed for generating operations; set in plans
+        /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
 }
@@ -194,8 +194,8 @@ pub(super) struct Source {
     name: String,
     client: u32,
     ordinal: u64,
-    /// The last value that this client observed for each key. Its transactions compare against
-    /// these.
+    /// The last value that this client observed for each key. The conditions of the client's
+    /// transactions expect these values.
     seen: BTreeMap<String, Option<String>>,
     /// The highest revision that this client has observed.
     revision: u64,

@@ -16,9 +16,9 @@ arguments! {
         clients: Clients = Number(4),
         /// pause between a response and the next request
         think: SampledSpan = SampledSpan(Span::millis(20, 400)),
-        /// maximum time to live in seconds; each lease gets between 1 and this
+        /// maximum time to live (TTL) in seconds; each lease gets a TTL from 1 up to this maximum
         ttl: Seconds<1, 60> = Seconds(3),
-        /// seed for generating operations; set in plans
+        /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
 }

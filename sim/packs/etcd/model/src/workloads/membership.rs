@@ -17,7 +17,7 @@ arguments! {
         clients: Clients = Number(2),
         /// pause between a response and the next request
         think: SampledSpan = SampledSpan(Span::millis(50, 500)),
-        /// seed for generating operations; set in plans
+        /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
 }

@@ -22,12 +22,12 @@ arguments! {
         @flat pace: Pacing,
         /// relative weight of each operation
         mix: Mix<Ops> = Mix::of(&[5, 3, 2]),
-        /// seed for generating operations; set in plans
+        /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
 }
 
-/// The operations of a register.
+/// The kinds of operation that the `register` workload generates: get, put and compare-and-swap.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Ops;
 
@@ -77,7 +77,8 @@ struct Source {
     name: String,
     client: u32,
     ordinal: u64,
-    /// The last value that this client observed for each key. Its compare-and-swaps expect these.
+    /// The last value that this client observed for each key. The client uses it as the expected
+    /// value in a compare-and-swap.
     seen: Lookup<String, Option<String>>,
 }
 

@@ -12,7 +12,8 @@ use squall_scenario::{
 };
 
 arguments! {
-    /// Writes in sessions, which are resent until they succeed and must be applied only once.
+    /// Clients write in sessions. Each write is resent until it succeeds, and must be applied only
+    /// once.
     pub(crate) struct Session => PlannedSession, "the session workload" {
         /// number of clients
         clients: Clients = Number(3),
@@ -20,7 +21,7 @@ arguments! {
         keys: Keys = Number(5),
         /// pause between a response and the next request
         think: SampledSpan = SampledSpan(Span::millis(10, 100)),
-        /// seed for generating operations; set in plans
+        /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
 }
@@ -68,7 +69,8 @@ pub(super) struct Source {
     name: String,
     client: u32,
     ordinal: u64,
-    /// The last value that this client observed for each key. Its comparisons expect these.
+    /// The last value that this client observed for each key. The client uses it as the expected
+    /// value in a conditional write.
     seen: Lookup<String, Option<String>>,
 }
 

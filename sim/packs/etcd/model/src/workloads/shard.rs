@@ -22,13 +22,14 @@ arguments! {
         /// number of clients; of every five, two read and write keys, one uses sessions, one uses
         /// leases and one uses watches
         clients: Clients = Number(10),
-        /// number of distinct key tags; two tags can map to the same shard
+        /// number of distinct `{tag}` key prefixes; a key's tag selects its shard, and two tags can
+        /// select the same shard
         tags: Number<1, 20> = Number(6),
-        /// number of keys per tag
+        /// number of keys with each `{tag}` prefix
         keys: Keys = Number(3),
         /// pause between a response and the next request
         think: SampledSpan = SampledSpan(Span::millis(10, 100)),
-        /// seed for generating operations; set in plans
+        /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
 }

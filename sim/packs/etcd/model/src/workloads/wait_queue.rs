@@ -1,7 +1,7 @@
 //! The `lock` and `election` workloads.
 //!
-//! Each client grants a lease, joins a wait queue, writes while it is at the head, releases its
-//! ticket, and joins again.
+//! Each client obtains a lease, joins the wait queue of a lock or election, and writes while it is
+//! at the head of the queue. It then leaves the queue and joins again.
 
 use crate::ops::{
     Answer, LeaseId, LeaseOp, LeaseOutput, Op, Output, SeededStream, Ticket, WaitQueueKind,
@@ -34,7 +34,7 @@ arguments! {
         /// tag that is put in braces before every name, to keep a lock and the key that it protects
         /// in one shard; defaults to `line` in a sharded cluster
         tag: Tag,
-        /// seed for generating operations; set in plans
+        /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
 }
@@ -48,7 +48,8 @@ arguments! {
 }
 
 arguments! {
-    /// Clients campaign, write as the leader, proclaim, resign, and query or observe the leader.
+    /// Clients campaign in an election. The leader writes, changes its published value and resigns.
+    /// Clients also query or observe who leads.
     pub(crate) struct Election => PlannedElection, "the election workload" {
         /// election options
         @flat options: QueueOptions,
@@ -91,9 +92,9 @@ impl Value for Tag {
         })
     }
 
-    /// Returns the tag, which defaults to `line` in a sharded cluster. A fenced write is one
-    /// transaction on the wait queue and the protected key, and without a tag these would be in
-    /// different shards.
+    /// Returns the `{tag}` prefix that selects the shard, which defaults to `line` in a sharded
+    /// cluster. A fenced write checks the wait queue and writes the protected key in one
+    /// transaction, so both must be in the same shard.
     fn plan(&self, rng: &PlanRng) -> Option<AnyKey> {
         self.0
             .clone()
@@ -221,8 +222,8 @@ enum Phase {
     Revoking { lease: LeaseId },
 }
 
-/// The operation generator of one client. The client acts like an agent with an id (`client_name`)
-/// and a status (`phase`).
+/// The operation generator of one client. `client_name` identifies the client, and `phase` tracks
+/// its progress in acquiring and releasing the lock.
 struct Source {
     kind: WaitQueueKind,
     workload: PlannedQueueOptions,

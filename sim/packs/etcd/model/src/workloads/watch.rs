@@ -23,7 +23,7 @@ arguments! {
         lasts as "duration": SampledSpan = SampledSpan(Span::millis(500, 3_000)),
         /// whether clients request progress notifications
         progress: bool = true,
-        /// seed for generating operations; set in plans
+        /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
     check |it, check| {
@@ -34,7 +34,7 @@ arguments! {
     }
 }
 
-/// The maximum number of revisions by which a watch starts in the past.
+/// The furthest in the past that a watch may start, in revisions.
 const MAX_LOOKBACK: u64 = 400;
 
 /// The maximum duration of a watch. It is limited because every client must complete an operation
