@@ -23,9 +23,9 @@ fn slowest_operation(plan: &Plan) -> Duration {
     latency * TRIPS + plan.cluster.disk.sync.0.max * SYNCS
 }
 
-/// Returns the client options that apply once all faults have ended. The timeout is raised to
-/// `clients.timeout` if that is longer, but by this rule to no more than a third of
-/// `liveness.within`, which leaves time for retries.
+/// Returns the client options that apply once all faults have ended. The timeout is the longest of
+/// the default recovery timeout, the duration of the slowest operation, and `clients.timeout`. The
+/// last is capped at a third of `liveness.within` to leave time for retries.
 pub(crate) fn healed_clients(plan: &Plan) -> ClientOptions {
     let options = ClientOptions::after_heal(&plan.cluster.network, plan.prompt.as_ref());
     let requested = plan.client_options.timeout.min(plan.liveness.within / 3);
