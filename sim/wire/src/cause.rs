@@ -88,8 +88,8 @@ pub fn link_causes(mut all: Vec<TraceEvent>) -> Vec<TraceEvent> {
         .collect()
 }
 
-/// Returns the causal chain of the last message that reached `host` by the given time, as indexes
-/// into `all` with the root cause first.
+/// Returns the chain of events that led to the last message that reached `host` at or before the
+/// time `by`. The events are given as indexes into `all`, with the root cause first.
 ///
 /// `all` must be the result of [`link_causes`].
 pub fn causal_chain(all: &[TraceEvent], host: Party, by: SimTime) -> Vec<usize> {

@@ -7,12 +7,13 @@ use crate::{
 use squall_history::SimTime;
 use std::collections::VecDeque;
 
-/// The byte counts and in-flight messages of one direction.
+/// The byte counts and in-flight messages for one direction of a connection.
 #[derive(Default)]
 struct Direction {
     written: u64,
     arrived: u64,
-    /// Each in-flight message, as (stream offset of its end, index in `messages`).
+    /// The messages that have been sent but have not arrived. Each is a pair of the byte offset at
+    /// which the message ends and its index in `messages`.
     in_flight: VecDeque<(u64, usize)>,
 }
 

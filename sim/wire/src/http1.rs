@@ -1,12 +1,13 @@
-//! Recognizes an HTTP/1 request or response at the start of one write.
+//! Parses an HTTP/1 request or response from the bytes of a single socket write.
 
 use httparse::{EMPTY_HEADER, Header, Request, Response, Status};
 
 /// The maximum number of headers in a recognized message.
 const HEADERS_MAX: usize = 100;
 
-/// Returns `METHOD TARGET` or `STATUS REASON`, and the part of the body that is in `bytes`. Returns
-/// `None` without a complete head.
+/// Parses an HTTP/1 message. Returns a summary of its first line, such as `GET /path` or `200 OK`,
+/// and as much of the body as `bytes` contains. Returns `None` if the first line or the headers are
+/// incomplete or invalid.
 pub(crate) fn parse(bytes: &[u8]) -> Option<(String, Vec<u8>)> {
     let mut headers = [EMPTY_HEADER; HEADERS_MAX];
     if bytes.starts_with(b"HTTP/1") {

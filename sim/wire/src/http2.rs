@@ -1,5 +1,5 @@
-//! Decodes one direction of an HTTP/2 connection (RFC 9113) into frames and then into call
-//! messages.
+//! Decodes the bytes in one direction of an HTTP/2 connection (RFC 9113) into frames, and the
+//! frames into request and response messages.
 
 use crate::{
     hpack::{HeaderDecoder, Headers},
@@ -226,7 +226,8 @@ impl Calls {
 }
 
 impl Call {
-    /// Removes and returns the next complete message of one side.
+    /// Removes and returns the next complete message from the bytes buffered for one end (`side`)
+    /// of the connection.
     fn take_message(&mut self, side: usize) -> Option<MessageKind> {
         let body = &mut self.bodies[side];
         if !self.is_grpc {

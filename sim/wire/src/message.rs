@@ -58,6 +58,6 @@ pub struct Message {
     pub call: u32,
     /// The path of the call, such as `/package.Service/Method`.
     pub path: Arc<str>,
-    /// The content.
+    /// The kind of the message and its content.
     pub what: MessageKind,
 }

@@ -44,7 +44,7 @@ pub struct TraceEvent {
     /// A short label: a method such as `KV/Put`, a log level such as `WARN`, or else `sync` or
     /// `timer`.
     pub about: String,
-    /// The content in readable form.
+    /// The event's content, such as a decoded message or a log line, as human-readable text.
     pub text: String,
     /// The index of the event that caused this one, as set by [`crate::link_causes`].
     pub because: Option<usize>,

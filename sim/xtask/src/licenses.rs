@@ -37,7 +37,7 @@ pub(crate) fn third_party(packages: &[&str], host: &str) -> Result<String> {
     let mut crates_by_text: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for package in metadata["packages"]
         .as_array()
-        .ok_or("cargo metadata has no packages")?
+        .ok_or("the output of `cargo metadata` has no `packages` list")?
     {
         let field = |name: &str| package[name].as_str().unwrap_or_default();
         let id = format!("{} v{}", field("name"), field("version"));
@@ -48,7 +48,7 @@ pub(crate) fn third_party(packages: &[&str], host: &str) -> Result<String> {
         for text in license_texts(
             Path::new(field("manifest_path"))
                 .parent()
-                .ok_or("a manifest has no directory")?,
+                .ok_or("a crate's `manifest_path` has no parent directory")?,
         )? {
             crates_by_text.entry(text).or_default().push(id.clone());
         }

@@ -52,7 +52,7 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .ancestors()
         .nth(2)
-        .expect("this crate is in sim/xtask")
+        .expect("the xtask crate should be two levels below the repository root")
 }
 
 /// Returns a cargo command that runs in the top directory.
@@ -84,7 +84,7 @@ fn target_dir() -> Result<PathBuf> {
     ]))?)?;
     Ok(metadata["target_directory"]
         .as_str()
-        .ok_or("cargo metadata has no target_directory")?
+        .ok_or("the output of `cargo metadata` has no `target_directory` field")?
         .into())
 }
 

@@ -2,8 +2,8 @@
 
 use crate::{Result, cargo, copy, output, remove_dir, root, target_dir};
 
-/// The directory of each workspace in a project written by `squall init`, and the file name of its
-/// lock file template.
+/// Pairs of (workspace directory, lock file template name), one for each Cargo workspace in a
+/// project that `squall init` creates.
 const LOCKS: &[(&str, &str)] = &[(".", "workspace.lock"), ("harness", "harness.lock")];
 
 pub(crate) fn run() -> Result {

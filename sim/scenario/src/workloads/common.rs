@@ -19,7 +19,8 @@ pub type Clients = Number<1, 200>;
 /// The number of keys in a workload.
 pub type Keys = Number<1, 1000>;
 
-/// The pacing of a workload's clients: either `think` or `rate`.
+/// The setting that determines when a workload's clients send requests: either a pause after each
+/// response (`think`) or a target request rate (`rate`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pacing {
     /// A closed loop, with this pause between a response and the next request.
@@ -97,7 +98,8 @@ impl Arguments for Pacing {
 }
 
 impl Pacing {
-    /// Draws the timing of a client's next operation, in a workload with `clients` clients.
+    /// Randomly chooses when a client's next operation is due, in a workload with `clients`
+    /// clients.
     pub fn pace(self, rng: &mut SeededStream, clients: u64) -> OpTiming {
         match self {
             Pacing::Think(SampledSpan(span)) => OpTiming::AfterLast(span.draw(rng)),
@@ -113,7 +115,7 @@ impl Pacing {
     }
 }
 
-/// The operations of a workload that a [`Mix`] assigns weights to.
+/// The set of operations that a workload can invoke. A [`Mix`] gives each of them a weight.
 pub trait MixOperations: Clone + Debug + PartialEq + Send + Sync + 'static {
     /// The names of the operations, in order.
     const OPS: &'static [&'static str];
@@ -158,8 +160,8 @@ impl<O: MixOperations> Mix<O> {
         unreachable!("a number below the total weight always selects an operation")
     }
 
-    /// Returns the items of `all` whose operation has a weight above 0. `all` must have one item
-    /// per operation, in order.
+    /// Filters `all`, which must have one item per operation in the order of
+    /// [`MixOperations::OPS`]. Returns the items for the operations whose weight is above 0.
     pub fn used<T>(&self, all: impl IntoIterator<Item = T>) -> Vec<T> {
         all.into_iter()
             .zip(&self.0)

@@ -1,5 +1,5 @@
-//! Custom workloads, which are registered at run time as a function rather than declared as a
-//! [`Kind`](super::Kind).
+//! Custom workloads. Each is defined by a function that generates operations and is registered at
+//! run time, so it needs no [`Kind`](super::Kind) implementation.
 
 use super::{
     common::{Clients, Pacing},
@@ -16,7 +16,7 @@ use squall_history::Op;
 use std::{any::Any, fmt::Debug, time::Duration};
 
 arguments! {
-    /// The arguments of a custom workload, whose operations a function generates.
+    /// The arguments that a scenario can set on a custom (user-registered) workload.
     pub struct CustomArguments => PlannedCustomArguments, "a workload" {
         /// the number of clients
         clients: Clients = Number(4),
@@ -33,7 +33,7 @@ impl PlannedCustomArguments {
         self.clients.0
     }
 
-    /// Returns the clients' pacing.
+    /// Returns the pacing, which determines how often the clients send requests.
     pub fn pace(&self) -> Pacing {
         self.pace
     }
@@ -69,7 +69,8 @@ impl Debug for CustomWorkload {
 }
 
 impl WorkloadKind {
-    /// Returns the registry entry for a custom workload. Each call leaks a small allocation.
+    /// Creates the `WorkloadKind` that lets scenarios use the custom workload `load`. Each call
+    /// leaks a small allocation.
     pub fn custom(load: &'static CustomWorkload) -> WorkloadKind {
         WorkloadKind {
             script_syntax: None,

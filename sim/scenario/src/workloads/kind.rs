@@ -26,13 +26,15 @@ pub trait Kind: Arguments<Planned: PlannedKind> {
     /// to determine which events can occur.
     fn asks(&self) -> Vec<Op>;
 
-    /// Returns the time of the last operation, if the workload fixes it in advance.
+    /// Returns the time at which the last operation is due, or `None` if that is not known before
+    /// the run.
     fn last_at(&self) -> Option<Duration> {
         None
     }
 }
 
-/// The planned arguments of a workload, from which its clients' operations are generated.
+/// A workload's arguments after their random choices, such as the seed, have been resolved. They
+/// are used to generate each client's operations.
 pub trait PlannedKind {
     /// Returns the operation generator for `client`, counted from 1. The generator should include
     /// `name` in the values that it writes, to make them unique.
@@ -40,7 +42,7 @@ pub trait PlannedKind {
 }
 
 impl WorkloadKind {
-    /// Returns the registry entry for the kind `K`.
+    /// Creates the `WorkloadKind` that lets scenarios use the workload type `K`.
     pub const fn of<K: Kind>() -> WorkloadKind {
         WorkloadKind {
             script_syntax: None,
@@ -100,7 +102,7 @@ impl<K: Kind> Workload for K {
     }
 }
 
-/// The planned arguments of a workload of kind `K`.
+/// The arguments of a workload of kind `K`, with their random choices resolved.
 struct Planned<K: Kind>(K::Planned);
 
 impl<K: Kind> Debug for Planned<K> {

@@ -1,5 +1,5 @@
-//! The workload traits, the arguments that workloads share, and scripts. Packs define the concrete
-//! kinds of workload.
+//! The workload traits, the arguments that workloads share, and the `script` workload. Other kinds
+//! of workload are defined by packs, the crates that adapt a system under test to Squall.
 
 mod common;
 mod custom;

@@ -201,7 +201,7 @@ impl Value for Ops {
 }
 
 impl WorkloadKind {
-    /// Returns the registry entry for scripts with this syntax.
+    /// Creates the `script` kind of workload, which uses `lines` to parse and print its operations.
     pub const fn script(lines: &'static ScriptSyntax) -> WorkloadKind {
         WorkloadKind {
             example: lines.example,

@@ -17,8 +17,9 @@ pub enum OpTiming {
 
 /// A generator of one client's operations.
 pub trait OpSource: Send {
-    /// Returns the next operation and its timing, or `None` if there are no more. Each operation
-    /// should be drawn from its own random stream, labelled with its ordinal.
+    /// Returns the next operation and its timing, or `None` if there are no more. Implementations
+    /// should generate each operation from a separate random stream, whose label includes the
+    /// operation's sequence number.
     fn next(&mut self) -> Option<(OpTiming, Op)>;
 
     /// Returns a read-only operation. Once the client has no more operations, the run invokes this
@@ -32,7 +33,8 @@ pub trait OpSource: Send {
     fn unanswered(&mut self, _op: &Op) {}
 }
 
-/// A typed version of [`OpSource`]. Convert it with [`source`].
+/// A generator of one client's operations, with concrete request and response types. Convert it
+/// into a type-erased [`OpSource`] with [`source`].
 pub trait Source: Send {
     /// The type of an operation.
     type Ask: OpRequest;
@@ -42,7 +44,8 @@ pub trait Source: Send {
     /// Returns the next operation and its timing. See [`OpSource::next`].
     fn next(&mut self) -> Option<(OpTiming, Self::Ask)>;
 
-    /// Returns a read-only operation. See [`OpSource::probe`].
+    /// Returns the read-only operation that tests whether the system still serves the client, once
+    /// the client has no more operations.
     fn probe(&self) -> Self::Ask;
 
     /// Notifies the generator that an operation succeeded with this response.
@@ -57,8 +60,9 @@ pub fn source(typed: impl Source + 'static) -> Box<dyn OpSource> {
     Box::new(ErasedSource(typed))
 }
 
-/// Returns a source of operations that do not depend on responses. `draw` generates each operation
-/// and its timing from a separate random stream. For `probe`, see [`OpSource::probe`].
+/// Returns a generator of random operations that ignores responses. `draw` is called with a new
+/// random stream for each operation, and returns the operation and its timing. `probe` is the
+/// read-only operation that [`OpSource::probe`] returns.
 pub fn random_source<A: OpRequest + Clone>(
     seed: u64,
     client: u32,

@@ -1,4 +1,4 @@
-//! Type-erased workloads, in scenarios and in plans.
+//! Object-safe traits for a workload of any kind, before and after its random choices are resolved.
 
 use super::source::OpSource;
 use crate::language::{Part, PlanRng, Visit};
@@ -21,18 +21,19 @@ pub trait Workload: Debug + Send + Sync {
     /// to determine which events can occur.
     fn asks(&self) -> Vec<Op>;
 
-    /// Returns the time of the last operation, if the workload fixes it in advance.
+    /// Returns the time at which the last operation is due, or `None` if that is not known before
+    /// the run.
     fn last_at(&self) -> Option<Duration>;
 
     /// Resolves the workload's random choices, such as its seed.
     fn plan(&self, rng: &PlanRng) -> Box<dyn PlannedWorkload>;
 
-    /// Returns the workload in the form that a plan holds, or `None` if it still contains a random
-    /// choice.
+    /// Converts the workload into a [`PlannedWorkload`] without drawing random numbers. Returns
+    /// `None` if an argument, such as the seed, is still left to be chosen at random.
     fn planned(&self) -> Option<Box<dyn PlannedWorkload>>;
 
-    /// Calls `visit` with each part of the workload's arguments that the shrinker or a swarm may
-    /// change.
+    /// Calls `visit` for each adjustable value in the workload's arguments, passing its YAML key
+    /// and a mutable reference. The shrinker uses this to simplify the workload, for example.
     fn parts(&mut self, visit: &mut Visit<'_>);
 
     /// Returns whether the arguments are consistent with each other.
@@ -66,7 +67,7 @@ pub trait PlannedWorkload: Debug + Send + Sync {
     /// in the values that it writes, to make them unique.
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource>;
 
-    /// Converts the planned workload back into the form that a scenario holds.
+    /// Converts this workload back into a [`Workload`], the type that scenarios use.
     fn written(&self) -> Box<dyn Workload>;
 
     /// Returns a boxed clone.

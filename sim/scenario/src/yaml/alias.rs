@@ -1,13 +1,14 @@
-//! Keys that have two spellings.
+//! Renamed YAML keys, which are accepted under both their old and their new name.
 
 /// A key that has been renamed. A file may use either spelling, but not both.
 ///
 /// Declare one in [`arguments!`](crate::arguments) with `FIELD as "STANDARD"`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Alias {
-    /// The original spelling, which is deprecated in scenarios. It still identifies the key in
-    /// code, in plans and in the labels of random streams, so that seeds keep their meaning.
+    /// The key's old name, which is deprecated in scenario files. Code, plan files and the labels
+    /// of random streams still use this name, so that existing seeds produce the same runs.
     pub original: &'static str,
-    /// The spelling that the reference, error messages and suggestions use.
+    /// The key's current name, which the reference documentation, error messages and suggestions
+    /// use.
     pub standard: &'static str,
 }

@@ -8,12 +8,12 @@ use super::{
 use squall_input::excerpt;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The placeholder that starts the messages of [`invalid`], until [`name_keys`] replaces it with
-/// the key.
+/// The placeholder at the start of each error message that [`invalid`] creates. [`name_keys`] later
+/// replaces the placeholder with the name of the YAML key.
 const UNNAMED: &str = "the value";
 
-/// Returns the error for a value of the wrong form. `what` is the expected form, such as "a
-/// duration such as 250ms".
+/// Creates the error "the value must be `what`, found ..." for `node`. `what` describes a valid
+/// value, for example "a duration such as 250ms".
 pub(crate) fn invalid(node: &Node, what: &str) -> Diagnostic {
     let found = match &node.kind {
         _ if node.is_empty() => "no value".to_string(),
@@ -96,8 +96,8 @@ impl<S> Decoder<S> {
         None
     }
 
-    /// Returns the text of a scalar. `what` is the expected form, such as "a duration such as
-    /// 250ms".
+    /// Returns the text of a scalar node. For a list or a mapping, records an error that says that
+    /// the value must be `what`, for example "a duration such as 250ms".
     pub fn text<'n>(&mut self, node: &'n Node, what: &str) -> Option<&'n str> {
         node.as_text().or_else(|| self.error(invalid(node, what)))
     }
@@ -112,8 +112,9 @@ impl<S> Decoder<S> {
         read(self.text(node, what)?).or_else(|| self.error(invalid(node, what)))
     }
 
-    /// Like [`Decoder::scalar`], but `read` fails with a hint on how to fix the text. An empty hint
-    /// is not shown.
+    /// Decodes a scalar with `read`. If `read` fails, records an error that says that the value
+    /// must be `what`. The string that `read` failed with is shown as advice on how to fix the
+    /// value, unless it is empty.
     pub(crate) fn parsed<T>(
         &mut self,
         node: &Node,
@@ -130,7 +131,8 @@ impl<S> Decoder<S> {
         }
     }
 
-    /// Decodes one of `words`. Letter case is ignored, and `_` matches `-`.
+    /// Looks up the node's text in `words` and returns the paired value, or records an error.
+    /// Letter case is ignored, and `_` matches `-`.
     pub fn word<T: Copy>(&mut self, node: &Node, what: &str, words: &[(&str, T)]) -> Option<T> {
         let text = self.text(node, what)?;
         let exact = words.iter().find(|(word, _)| *word == text);
@@ -165,7 +167,8 @@ impl<S> Decoder<S> {
         self.error(Diagnostic::new(node.place, format!("{what} must be a list")).help(help))
     }
 
-    /// Like [`Decoder::list`], but errors name the key that is being decoded.
+    /// Returns the items of a list, treating null as an empty list. For any other value, records an
+    /// error that names the key that is being decoded.
     pub fn items<'n>(&mut self, node: &'n Node) -> Option<&'n [Node]> {
         let what = format!("`{}`", self.key);
         self.list(node, &what)
@@ -232,7 +235,7 @@ pub(super) fn boolean(text: &str) -> Option<bool> {
         .or(is_one_of(["false", "no", "off"]).then_some(false))
 }
 
-/// Shortens a hint that is too long because it quotes a long value.
+/// Truncates an error's help text if it exceeds 300 bytes, as it can when it quotes a long value.
 fn excerpt_of_hint(hint: &str) -> String {
     if hint.len() > 300 {
         excerpt(hint)
@@ -253,10 +256,10 @@ pub struct Fields<'n> {
 }
 
 impl<'n> Fields<'n> {
-    /// Accepts the standard spelling of a renamed key as well as the original one. Call this before
-    /// taking the key. The other methods still identify the key by [`Alias::original`].
+    /// Lets the mapping use either the current or the old name of a renamed key. Call this before
+    /// reading the key, and pass the old name ([`Alias::original`]) to the other methods.
     ///
-    /// If the mapping has both spellings, reports an error at the later one.
+    /// If the mapping has both names, reports an error at the later one.
     pub fn alias<S>(&mut self, decoder: &mut Decoder<S>, alias: Alias) {
         self.aliases.push(alias);
         let Alias { original, standard } = alias;
@@ -274,13 +277,13 @@ impl<'n> Fields<'n> {
         }
     }
 
-    /// Returns the standard spelling of `key`, which is `key` itself unless it has an alias.
+    /// Returns the current name of `key` if the key has been renamed, and otherwise `key` itself.
     fn standard<'k>(&self, key: &'k str) -> &'k str {
         let alias = self.aliases.iter().find(|alias| alias.original == key);
         alias.map_or(key, |alias| alias.standard)
     }
 
-    /// Returns the index of `key`, in either spelling, among the entries that have not been taken.
+    /// Returns the index of `key`, under its old or current name, among the remaining entries.
     fn index_of(&self, key: &str) -> Option<usize> {
         let spellings = [key, self.standard(key)];
         self.left
@@ -288,7 +291,8 @@ impl<'n> Fields<'n> {
             .position(|(name, ..)| spellings.contains(name))
     }
 
-    /// Returns the spelling of `key` that the mapping uses. Call this before taking the key.
+    /// Returns the name, old or current, under which `key` appears in the mapping. Call this before
+    /// the key is removed with [`Fields::take`].
     pub(crate) fn spelling(&self, key: &'static str) -> &'static str {
         match self.index_of(key) {
             Some(index) if self.left[index].0 == key => key,
@@ -296,8 +300,8 @@ impl<'n> Fields<'n> {
         }
     }
 
-    /// Suggests which of `keys` was meant by the unknown key `name`. If `name` resembles a
-    /// deprecated key, suggests that key's standard spelling.
+    /// Suggests which of `keys` was meant by the unknown key `name`. If `name` resembles the old
+    /// name of a renamed key, suggests the current name.
     fn suggestion(&self, name: &str, keys: &[&str]) -> Option<String> {
         meant(name, keys).or_else(|| {
             let is_close = |alias: &&Alias| {
@@ -308,7 +312,7 @@ impl<'n> Fields<'n> {
         })
     }
 
-    /// Takes a key's value, if the key is present.
+    /// Removes `key` from the mapping and returns its value, or `None` if the key is absent.
     pub fn take(&mut self, key: &'static str) -> Option<&'n Node> {
         self.known.push(self.standard(key));
         let at = self.index_of(key)?;
@@ -317,7 +321,8 @@ impl<'n> Fields<'n> {
         Some(node)
     }
 
-    /// Like [`Fields::take`], but `~` and `null` count as absent.
+    /// Removes `key` from the mapping and returns its value. Returns `None` if the key is absent or
+    /// its value is `~` or `null`.
     pub(crate) fn optional(&mut self, key: &'static str) -> Option<&'n Node> {
         let node = self.take(key)?;
         if node.is_explicit_null() {
@@ -327,24 +332,27 @@ impl<'n> Fields<'n> {
         Some(node)
     }
 
-    /// Returns the keys taken so far, with the locations of their values.
+    /// Returns the keys that have been read from the mapping so far, with the locations of their
+    /// values.
     pub fn taken(&self) -> &[(&'static str, SourceLocation)] {
         &self.taken
     }
 
-    /// Takes an optional key that appears only in plans. The key is left out of suggestions.
+    /// Removes an optional key that appears only in plan files, and returns its value. The key is
+    /// never suggested as the correction of an unknown key.
     pub fn take_plan_only(&mut self, key: &'static str) -> Option<&'n Node> {
         let found = self.optional(key);
         self.known.pop();
         found
     }
 
-    /// Returns a key's value without taking it.
+    /// Returns a key's value without removing the key from the mapping.
     pub fn peek(&self, key: &str) -> Option<&'n Node> {
         self.index_of(key).map(|index| self.left[index].2)
     }
 
-    /// Takes a required key's value, and records an error if the key is missing.
+    /// Removes `key` from the mapping and returns its value. Records an error if the key is
+    /// missing.
     pub fn require<S>(&mut self, decoder: &mut Decoder<S>, key: &'static str) -> Option<&'n Node> {
         let standard = self.standard(key);
         match self.take(key) {
@@ -370,8 +378,8 @@ impl<'n> Fields<'n> {
         }
     }
 
-    /// Takes whichever one of `keys` the mapping has. Records an error if it has none of them, or
-    /// more than one.
+    /// Removes and returns the entry for whichever one of `keys` the mapping has. Records an error
+    /// if the mapping has none of them, or more than one.
     pub fn one_of<S>(
         &mut self,
         decoder: &mut Decoder<S>,
@@ -439,17 +447,18 @@ impl<'n> Fields<'n> {
         diagnostic
     }
 
-    /// Removes a key that has already been reported, so that it is not reported again.
+    /// Removes a key for which an error has already been recorded, so that it is not also reported
+    /// as unknown.
     pub fn discard(&mut self, key: &str) {
         self.left.retain(|(name, ..)| *name != key);
     }
 
-    /// Returns the first key that has not been taken, and its location.
+    /// Returns the first key that has not been read from the mapping yet, and its location.
     pub fn first_remaining(&self) -> Option<(&'n str, SourceLocation)> {
         self.left.first().map(|(name, place, _)| (*name, *place))
     }
 
-    /// Records an error for each key that has not been taken.
+    /// Records an unknown-key error for each key that has not been read from the mapping.
     pub fn finish<S>(self, decoder: &mut Decoder<S>) {
         for (name, place, _) in &self.left {
             let help = match *name {
@@ -473,7 +482,7 @@ impl<'n> Fields<'n> {
                         // same indentation on the line above.
                         Some((above, _)) if self.suggestion(name, &self.known).is_none() => {
                             let above = self.standard(above);
-                            format!("if it belongs to `{above}`, indent it further")
+                            format!("if this key belongs under `{above}`, indent it further")
                         }
                         _ => self
                             .suggestion(name, &self.known)

@@ -2,8 +2,8 @@
 
 use super::SourceLocation;
 
-/// Pairs of a word that other tools use and Squall's equivalent. A hint uses the first matching
-/// pair whose equivalent is valid in the context.
+/// Pairs of (another tool's keyword, Squall's equivalent). When a file uses the former, the error
+/// suggests the first equivalent that is valid at that place in the file.
 const SYNONYMS: &[(&str, &str)] = &[
     ("crash", "kill"),
     ("stop", "pause"),
@@ -52,7 +52,8 @@ const DRASTIC: &[&str] = &[
     "allow_data_loss",
 ];
 
-/// Returns a hint that names the word that was probably meant, or else lists all words.
+/// Returns the help text for the unrecognized word `text`. It suggests the closest of `words`, or
+/// lists all of them if none is close.
 pub fn suggest(text: &str, words: &[&str]) -> String {
     meant(text, words).unwrap_or_else(|| format!("use one of {}", quoted(words)))
 }
@@ -77,8 +78,8 @@ pub(crate) fn is_same_word(a: &str, b: &str) -> bool {
     a.bytes().map(fold).eq(b.bytes().map(fold))
 }
 
-/// Returns a hint for text that is not one of `words`, if the cause or the intended word can be
-/// guessed.
+/// Returns the help text for `text`, which is not one of the valid `words`. Returns `None` if
+/// neither the mistake nor the intended word can be guessed.
 pub(super) fn meant(text: &str, words: &[&str]) -> Option<String> {
     let lower = text.to_lowercase();
     let is_allowed = |ours: &str| {
@@ -135,8 +136,8 @@ pub(super) fn closest<'w>(text: &str, words: &[&'w str]) -> Option<&'w str> {
     .then_some(word)
 }
 
-/// Returns a hint if the text has an invisible character, or one that word processors substitute
-/// for an ASCII character.
+/// Returns help text for an error if `text` contains an invisible character or a lookalike of an
+/// ASCII character, such as a typographic dash.
 pub(crate) fn lookalike(text: &str) -> Option<String> {
     text.chars().find_map(|c| {
         let (name, ascii) = match c {

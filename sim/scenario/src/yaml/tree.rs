@@ -184,10 +184,12 @@ fn explain(error: &ScanError, source: &str) -> Diagnostic {
         .help(hints::syntax(source, place))
 }
 
-/// Builds nodes from events. An alias is expanded by building its anchor's events again.
+/// A builder that turns YAML parser events into nodes. It expands an alias by replaying the events
+/// of the anchored value.
 struct Builder<'t> {
     tokens: &'t [Token],
-    /// The index of the first parser event of each fully parsed anchored value, by anchor id.
+    /// A map from the id of each fully parsed YAML anchor to the index of the parser event that
+    /// starts its value.
     anchors: BTreeMap<usize, usize>,
     /// The outermost alias that is being expanded.
     alias: Option<SourceLocation>,

@@ -1,5 +1,6 @@
-//! Pins the labels of the random streams and the plans that seeds produce. If one of these
-//! snapshots changes, existing seeds no longer reproduce the same runs.
+//! Snapshot tests of the labels from which random streams are derived, and of the plan that each
+//! seed produces. If one of these snapshots changes, existing seeds no longer reproduce the same
+//! runs.
 
 use squall_run::service;
 use squall_scenario::{Diagnostics, Scenario, Vocabulary, faults, language::canonical, plan};

@@ -16,7 +16,7 @@ use std::{net::SocketAddr, time::Duration};
 use tokio::sync::mpsc;
 use tonic::{Request, Status};
 
-/// A client of one node.
+/// The key-value and lease gRPC clients for a single node.
 #[derive(Clone)]
 struct NodeClient {
     kv: KvClient<Channel<SimEnv>>,

@@ -1,6 +1,5 @@
-//! Integration tests of the etcd pack: its scenarios, and the service on the simulated machine.
-//! They share one test program because each additional program is linked against all of its
-//! dependencies again.
+//! Integration tests of the etcd scenarios, and of the etcd service on the simulated machine. The
+//! tests share one binary, because linking a separate binary for each file would be slow.
 
 mod diagnostics;
 mod labels;

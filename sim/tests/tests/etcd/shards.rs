@@ -51,8 +51,8 @@ fn txn(puts: Vec<PutRequest>) -> TxnRequest {
     }
 }
 
-/// Asserts that every node serves both keys under each of the first `keys` prefixes, and that every
-/// group has a leader and a separate log.
+/// Asserts that, for each `i` below `keys`, every node returns the values `one` and `two` for the
+/// key prefix `i/`. Also asserts that every Raft group has a leader and a separate log.
 async fn assert_keys_and_groups(addrs: Vec<SocketAddr>, keys: u32) {
     for addr in addrs {
         let mut kv = KvClient::new(channel(addr));

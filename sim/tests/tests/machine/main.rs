@@ -1,5 +1,5 @@
-//! Integration tests of the simulated machine's network, disks and processes. They share one test
-//! program because each additional program is linked against all of its dependencies again.
+//! Integration tests of the simulated machine's network, disks and processes. The tests share one
+//! binary, because linking a separate binary for each file would be slow.
 
 mod conformance;
 mod disk;

@@ -72,7 +72,8 @@ fn boot_writer(machine: &Arc<Machine>, log: &Log, interval_ms: u64, count: u8) {
     boot_writer_with(machine, log, interval_ms, count, |_| {});
 }
 
-/// Like [`boot_writer`], with socket options.
+/// Boots a process on n1 that connects to n2, calls `configure` on its socket and writes the bytes
+/// 1 to `count`, one every `interval_ms`.
 fn boot_writer_with(
     machine: &Arc<Machine>,
     log: &Log,
@@ -120,7 +121,7 @@ fn cut_both(machine: &Machine, cut: bool) {
     }
 }
 
-/// Runs the reader and the writer until `inject_faults` completes, and returns their log.
+/// Runs a writer on n1 and a reader on n2 until `inject_faults` completes, and returns their log.
 fn run_pair<F: Future<Output = ()>>(
     seed: u64,
     interval_ms: u64,
@@ -134,7 +135,8 @@ fn with_user_timeout(stream: &SimStream) {
     stream.set_user_timeout(Some(USER_TIMEOUT));
 }
 
-/// Like [`run_pair`], with options on the writer's socket.
+/// Runs a writer on n1 and a reader on n2 until `inject_faults` completes, and returns their log.
+/// `configure` sets the options of the writer's socket.
 fn run_pair_with<F: Future<Output = ()>>(
     seed: u64,
     interval_ms: u64,

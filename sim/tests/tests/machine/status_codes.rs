@@ -29,7 +29,7 @@ use tonic::{
     server::{NamedService, UnaryService},
 };
 
-/// Reads the manual page at run time, because it is not part of the packaged crate.
+/// Reads `docs/reference/outcomes.md` at run time, because it is not part of the packaged crate.
 fn manual_page() -> String {
     let path = concat!(
         env!("CARGO_MANIFEST_DIR"),
@@ -134,7 +134,8 @@ impl tower::Service<http::Request<Body>> for Store {
 /// The server's message size limit, in bytes.
 const MESSAGE_MAX: usize = 1_000;
 
-/// The message of the extra call that some cases make besides the call under test.
+/// The request payload of the second gRPC call, which some test cases make in addition to the call
+/// under test.
 const OTHER_MESSAGE: &[u8] = b"other";
 
 /// The setup of one test case: the request, and the configuration of the client and server.
@@ -189,8 +190,8 @@ async fn put(
 }
 
 impl Case {
-    /// Makes the call while `inject_fault` runs. Asserts that the manual's status code table has a
-    /// row whose cause is `row` and whose result is the one observed.
+    /// Makes the call while `inject_fault` runs. Asserts that the observed result matches the row
+    /// for the cause `row` in the status code table of `docs/reference/outcomes.md`.
     fn assert_matches_row<F: Future<Output = ()> + Send>(
         self,
         row: &str,
@@ -319,7 +320,8 @@ const DRAIN_ALL: Http2Change = Http2Change::Drain {
     age: Duration::ZERO,
 };
 
-/// Defines a test for each row of the table, and one that checks that the table has no other rows.
+/// Defines a test for each row of the documented status code table, and one more test that checks
+/// that the table has no other rows.
 macro_rules! rows {
     ($($name:ident: $row:literal, $case:expr, $inject_fault:expr;)*) => {
         $(#[test]

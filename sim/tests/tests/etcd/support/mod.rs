@@ -194,7 +194,8 @@ pub fn on_cluster<F: Future<Output = ()>>(
     on_shards(seed, pre_vote, 1, body)
 }
 
-/// Like [`on_cluster`], but spreads the data over `shards` Raft groups.
+/// Boots a cluster whose data is spread over `shards` Raft groups, waits for a leader and runs
+/// `body`.
 pub fn on_shards<F: Future<Output = ()>>(
     seed: u64,
     pre_vote: bool,

@@ -43,7 +43,7 @@ fn proto_dirs() -> [PathBuf; 2] {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"))
         .ancestors()
         .nth(2)
-        .expect("this crate is in sim/xtask");
+        .expect("the xtask crate should be two levels below the repository root");
     CRATES.map(|name| root.join(name).join("proto"))
 }
 
@@ -55,7 +55,8 @@ fn sorted_entries(dir: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
-/// Returns the path and contents of each output file: one per package, and the descriptors.
+/// Compiles the .proto files in `dir`. Returns the path and contents of each output file: one Rust
+/// file per protobuf package, and one file with the encoded descriptors.
 fn generate(dir: &Path) -> Result<BTreeMap<PathBuf, Vec<u8>>, Box<dyn Error>> {
     let sources = sorted_entries(dir)?
         .into_iter()
