@@ -1,8 +1,10 @@
-//! Planning: resolves all random choices of a scenario, using labelled ChaCha streams.
+//! Planning: resolves all random choices of a scenario. Each choice is drawn from a ChaCha random
+//! stream that is derived from the seed and a text label.
 //!
-//! A fault's label is its id, or else its kind, schedule and canonically encoded arguments. An
-//! ordinal is added only to tell identical faults apart, so deleting one fault does not change the
-//! others. Each argument has its own stream. Planning a plan changes nothing.
+//! A fault's label is its id. A fault without an id is labelled by its kind, schedule and
+//! canonically encoded arguments. A sequence number is added only to tell identical faults apart,
+//! so deleting one fault does not change the others. Each argument has its own stream. A scenario
+//! that is already a plan is left unchanged.
 
 use crate::{
     conditions,
@@ -27,8 +29,8 @@ use std::{
     time::Duration,
 };
 
-/// A scenario with all random choices resolved, ready to run. It dereferences to [`Scenario`], and
-/// prints as one.
+/// A scenario with all random choices resolved, ready to run. A plan dereferences to [`Scenario`],
+/// and is printed in the scenario format.
 #[derive(Clone, Debug)]
 pub struct Plan {
     written: Scenario,
@@ -85,7 +87,8 @@ impl Plan {
     }
 }
 
-/// The error for a scenario that is not a plan. It lists the parts that still depend on a seed.
+/// The error returned when a scenario cannot be converted to a plan because it still has random
+/// choices. The error lists the parts that depend on a seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotAPlan(Vec<String>);
 
@@ -463,8 +466,9 @@ fn schedule_repeatedly(
     }
 }
 
-/// Appends a swarm's faults, as in swarm testing (Groce et al. 2012). Each seed omits most kinds,
-/// so that they cannot mask the remaining ones, and gives each remaining kind its own rate.
+/// Appends the random faults of a swarm, as in swarm testing (Groce et al. 2012). Each seed uses
+/// only a few fault kinds, so that other faults cannot hide the bugs that these kinds trigger. Each
+/// chosen kind gets its own rate.
 fn draw_swarm(
     into: &mut Vec<Occurrence>,
     swarm: &Swarm,
@@ -518,7 +522,8 @@ fn draw_swarm(
     }
 }
 
-/// Appends the idle period and the long fault that the swarm's conditions add to this seed.
+/// Appends the faults for the end of the run, if `swarm.conditions` gives this seed a final idle
+/// period or a final long-lasting fault.
 fn draw_tail(into: &mut Vec<Occurrence>, plan: &mut Scenario, seed: u64, size: RunSize) {
     let ends = into.iter().filter_map(|it| {
         if let PlannedStart::At(at) = it.start {

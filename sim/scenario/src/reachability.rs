@@ -1,5 +1,6 @@
-//! Rejects scenarios that wait for an event that cannot occur, or that have a fault that cannot
-//! match or affect anything. Their runs would pass without testing what the author intended.
+//! Rejects scenarios whose runs would pass without testing what the author intended. Such a
+//! scenario waits for an event that cannot occur, has a fault target that matches no host, or has a
+//! fault that cannot affect the system.
 
 use crate::{
     Decoder, Service,
@@ -139,7 +140,8 @@ impl Reachability {
         (!is_possible).then_some(reason)
     }
 
-    /// Returns the reason why the target can never match, or `None` if it can.
+    /// Returns the reason why the fault target can never match a node or client, or `None` if it
+    /// can.
     fn why_unmatched(&self, target: &Target) -> Option<&'static str> {
         match target {
             Target::OneFollower
@@ -161,8 +163,8 @@ pub(crate) fn is_sharded(scenario: &Scenario) -> bool {
 }
 
 impl Scenario {
-    /// Returns the fault kinds that the swarm picks from, without those that cannot affect this
-    /// system or cluster.
+    /// Returns the fault kinds that the scenario's random fault mix (`swarm`) picks from, except
+    /// kinds that cannot affect this system or cluster.
     pub fn applicable_swarm_kinds(&self) -> Vec<&'static str> {
         let candidates = self.swarm.iter().flat_map(|swarm| swarm.candidates());
         candidates
@@ -203,10 +205,11 @@ pub(crate) fn faults_are_reachable(scenario: &Scenario) -> bool {
     decoder.mistakes.is_empty()
 }
 
-/// Reports events that cannot occur, and faults that cannot match or affect anything.
+/// Reports events that cannot occur, fault targets that can never match a host, and faults that
+/// cannot affect the system.
 ///
-/// The parameters are source locations: `swarm` of the swarm, `sometimes` of each `sometimes`
-/// event, and `places` of each fault.
+/// Errors point to these source locations: `swarm` locates the `swarm` section, `sometimes` locates
+/// each event in the `sometimes` list, and `places` locates each fault.
 pub(crate) fn check_reachability(
     d: &mut Decoder,
     scenario: &Scenario,

@@ -156,7 +156,7 @@ static LINES: ScriptSyntax = ScriptSyntax {
     },
 };
 
-/// A custom event after which a client counts as the holder of the exclusive resource.
+/// The stub system's event that reports that a client has acquired the exclusive resource.
 const KEPT: Event = Event::custom(&EventKind {
     name: "note-kept",
     subject: Some(EventSubject::Client),
@@ -208,7 +208,7 @@ pub fn service() -> Service {
 /// Parses a scenario for the stub system.
 ///
 /// # Errors
-/// Fails as [`crate::parse`] does.
+/// Returns the diagnostics from [`crate::parse`] if `source` is not a valid scenario.
 pub fn parse(name: &str, source: &str) -> Result<Scenario, Diagnostics> {
     crate::parse(
         name,

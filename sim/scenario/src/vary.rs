@@ -1,4 +1,4 @@
-//! Draws the settings that a swarm's `vary` lists.
+//! Draws random values for the settings listed in a scenario's `swarm.vary`.
 
 use crate::{
     model::{Heal, Scenario, Vary},

@@ -61,8 +61,8 @@ pub(crate) fn parse(
     })
 }
 
-/// Returns the system that the document names, or else the first one. Returns `None` if the name is
-/// unknown.
+/// Returns the system named by the document's `system` key, or the default system if the key is
+/// absent. Returns `None` if no system has that name.
 fn service_of(tree: &Node, vocabulary: &Vocabulary) -> Option<Arc<Service>> {
     let Some(name) = tree.get("system").filter(|name| !name.is_explicit_null()) else {
         return vocabulary.services.first().cloned();
@@ -96,7 +96,7 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
             let checkers = changed.checkers.clone().unwrap_or(UniqueList(vec![]));
             if !checkers.0.is_empty() && !checkers.0.contains(&bites.violation) {
                 let text = format!(
-                    "`{}` is expected to fail, but `checkers` leaves it out",
+                    "the checker `{}` is expected to fail, but `checkers` leaves it out",
                     bites.violation.0
                 );
                 d.mistakes
@@ -119,8 +119,8 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
     Some(scenario)
 }
 
-/// Checks the faults of a document that failed to decode, using those sections that are valid. This
-/// lets all errors be reported at once.
+/// Validates the faults of a document that failed to decode, using the sections that did decode.
+/// The user then sees all errors at once.
 fn check_faults(d: &mut Decoder, tree: &Node) {
     let get = |key: &str| tree.get(key).filter(|node| !node.is_explicit_null());
     let mut scratch = Decoder {

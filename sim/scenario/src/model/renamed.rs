@@ -5,8 +5,8 @@ use crate::yaml::{Kind, Node};
 /// Pairs of a system's former and current name.
 const RENAMED: [(&str, &str); 1] = [("primary-backup", "primary-backup-kv")];
 
-/// Returns the document with the current name of its system, or `None` if the system was never
-/// renamed.
+/// Returns a copy of the document in which a former name in the `system` key is replaced by the
+/// current name. Returns `None` if that key does not hold a former name.
 pub(super) fn with_current_system(document: &Node) -> Option<Node> {
     let mut document = document.clone();
     let Kind::Map(entries) = &mut document.kind else {

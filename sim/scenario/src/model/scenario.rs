@@ -1,4 +1,4 @@
-//! The typed scenario.
+//! The [`Scenario`] type, which holds a parsed and validated scenario file.
 
 use super::{
     clients::ClientOptions,
@@ -40,25 +40,28 @@ pub struct Scenario {
     /// The random mix of additional faults. It is `None` in a plan, which lists the drawn faults in
     /// `faults`.
     pub swarm: Option<Swarm>,
-    /// The conditions, such as wide-area links, that the swarm adds for some seeds. It is empty in
-    /// a plan.
+    /// The extra test conditions, such as wide-area links, that the random fault mix (`swarm`) adds
+    /// for some seeds. The list is empty in a plan.
     pub(crate) conditions: Vec<Condition>,
     /// Whether faults may destroy data on a majority of the nodes. If false, at most a minority of
     /// the disks is damaged.
     pub allow_data_loss: bool,
-    /// The faults that planning removed because `allow_data_loss` is false.
+    /// One note for each fault that planning removed because it could destroy too much data while
+    /// `allow_data_loss` is false.
     pub dropped: Vec<String>,
-    /// The requirement to recover after the faults end.
+    /// The requirement that the system recovers after the faults end.
     pub liveness: Liveness,
     /// The limit on the length of outages, if any.
     pub available: Option<Available>,
-    /// The time within which a connected quorum must serve writes during faults, if required.
+    /// The time limit, if any, within which a quorum of connected nodes must serve writes while
+    /// faults are active.
     pub quorum_writes: Option<QuorumWrites>,
     /// The `latency_bound` section: the limit on each operation's latency after recovery, if any.
     pub prompt: Option<LatencyBound>,
     /// The names of the checkers to run. If empty, all that apply are run.
     pub checkers: Vec<String>,
-    /// The events that must occur at least once in a sweep.
+    /// The events that must each occur in at least one run when the scenario is run with many
+    /// seeds.
     pub sometimes: Vec<Event>,
     /// The expected verdict.
     pub expect: Expect,
@@ -66,8 +69,8 @@ pub struct Scenario {
     pub bites: Option<Sensitivity>,
     /// A copy of this scenario that has the `sensitivity` change applied and expects a violation.
     pub bitten: Option<Box<Scenario>>,
-    /// The seed that the plan was made from. It is informational: the plan may have been edited or
-    /// shrunk since.
+    /// The seed that the plan was made from. It is only informational, because the plan may have
+    /// been edited or shrunk since.
     pub seed: Option<String>,
     /// The timing seed, which drives latencies and scheduling. Every plan has one.
     pub world_seed: Option<u64>,

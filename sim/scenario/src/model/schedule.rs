@@ -19,11 +19,11 @@ use std::time::Duration;
 /// A fault with its schedule, as written in a scenario.
 #[derive(Clone, Debug)]
 pub struct ScheduledFault {
-    /// The fault's id, which also labels its random streams.
+    /// The fault's id. Planning also uses the id to derive the fault's random number streams.
     pub id: Option<String>,
     /// The `as` name by which later faults can refer to this fault's targets.
     pub bind: Option<String>,
-    /// The schedule.
+    /// The time or event at which the fault fires.
     pub when: When,
     /// The fault's kind and arguments.
     pub fault: Box<dyn Fault>,
@@ -46,7 +46,7 @@ impl PartialEq for ScheduledFault {
 pub enum PlannedStart {
     /// A fixed time, counted from the start of the run.
     At(Duration),
-    /// A delay after an event.
+    /// A start that is triggered by an event, after a delay.
     On(PlannedTrigger),
 }
 
@@ -61,7 +61,8 @@ pub struct PlannedTrigger {
     pub after: Duration,
     /// The maximum number of firings.
     pub repeat: u32,
-    /// The period of the run in which occurrences of the event count. Others are ignored.
+    /// The period of the run in which occurrences of the event are counted. Occurrences outside
+    /// this period are ignored.
     pub within: Option<Span>,
 }
 
@@ -106,7 +107,8 @@ impl From<&PlannedFault> for ScheduledFault {
 }
 
 impl ScheduledFault {
-    /// Returns the fault's start, or `None` if it depends on the seed.
+    /// Returns the time or event at which the fault starts, or `None` if the start depends on the
+    /// seed.
     pub(crate) fn start(&self) -> Option<PlannedStart> {
         match self.when {
             When::At(at) => Some(PlannedStart::At(at)),
@@ -127,8 +129,8 @@ impl ScheduledFault {
         }
     }
 
-    /// Converts the schedule of a fault in the phase from `start` to `end`, so that its times count
-    /// from the start of the run instead of the phase.
+    /// Makes the fault's times relative to the start of the run. They were written relative to the
+    /// fault's phase, which lasts from `start` to `end`.
     pub(crate) fn in_phase(mut self, start: Duration, end: Duration) -> ScheduledFault {
         let shifted = |span: Span| Span {
             min: start + span.min,

@@ -4,7 +4,8 @@
 use crate::values::patterns::NUMBER;
 use serde_json::{Value as Json, json};
 
-/// Makes a schema and all its subschemas accept the decoder's alternative spellings of values.
+/// Extends a schema and all its subschemas to accept the other spellings that the decoder allows,
+/// such as quoted numbers or `yes` for `true`.
 pub(crate) fn widen(schema: &mut Json) {
     let items = |list: &Json| list.as_array().cloned().unwrap_or_default();
     let constraints = items(&schema["allOf"]);

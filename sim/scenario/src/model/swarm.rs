@@ -1,4 +1,4 @@
-//! A random mix of faults.
+//! The `swarm` section of a scenario, which adds a different random mix of faults for each seed.
 
 use crate::{
     Decoder, Vocabulary,
@@ -38,21 +38,22 @@ arguments! {
     pub(crate) struct SwarmSection, "`swarm`" {
         /// the mix of faults
         @flat faults: Swarm,
-        /// conditions that are added for some seeds. `wan` (one seed in three) sets link latencies
-        /// of 40ms to 150ms, with longer election and client timeouts. `idle` (one in two) extends
-        /// the run by an idle period. `long-fault` (one in two) extends the run by one fault that
-        /// leaves a quorum connected and lasts 5s longer than `quorum_writes.within` or, if that is
-        /// not set, `liveness.within`
+        /// extra test conditions, each of which applies to some of the seeds. `wan` (one seed in
+        /// three) sets link latencies of 40ms to 150ms, with longer election and client timeouts.
+        /// `idle` (one seed in two) extends the run by an idle period. `long-fault` (one seed in
+        /// two) extends the run by one fault that leaves a quorum connected. That fault lasts 5s
+        /// longer than `quorum_writes.within`, or than `liveness.within` if the former is not set
         conditions: UniqueList<Condition>,
     }
 }
 
 words! {
-    /// A condition, such as wide-area links, that a swarm adds to the runs of some seeds.
+    /// An extra test condition, such as wide-area links, that a swarm (a random fault mix) applies
+    /// to some of the seeds.
     pub(crate) enum Condition, "a condition of a swarm" {
-        /// Wide-area links.
+        /// High link latencies, as in a wide-area network.
         Wan = "wan",
-        /// An idle period after the swarm's faults.
+        /// An idle period that is added to the run after the random faults.
         Idle = "idle",
         /// One long fault at the end of the run, which leaves a quorum connected.
         LongFault = "long-fault",
@@ -74,8 +75,8 @@ impl Swarm {
             .collect()
     }
 
-    /// Returns the fault kinds of `extra_families` that are not among the
-    /// [`candidates`](Self::candidates).
+    /// Returns the additional fault kinds that the swarm may pick: those in `extra_families` that
+    /// are not already [`candidates`](Self::candidates).
     pub fn additions(&self) -> Vec<&'static faults::FaultKind> {
         let candidates = self.candidates();
         let is_new =

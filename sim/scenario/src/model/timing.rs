@@ -11,7 +11,8 @@ use crate::{
 use squall_history::{NodeId, Op};
 use std::time::Duration;
 
-/// Checks a scenario's timing settings, except those that its swarm randomizes through `vary`.
+/// Checks that a scenario's timing settings allow elections and let simulated time pass. Skips the
+/// settings that `swarm.vary` randomizes.
 pub(super) fn check(
     cluster: &Cluster,
     workloads: &[Box<dyn Workload>],
@@ -34,7 +35,8 @@ pub(super) fn check(
     }
 }
 
-/// Returns the lowest one-way latency at which some node reaches a majority of `nodes`.
+/// Returns the lowest one-way latency with which any node can reach a majority of a cluster of
+/// `nodes` nodes.
 fn latency_to_majority(cluster: &Cluster, nodes: u32) -> Duration {
     let between = cluster.network.zones.as_ref().filter(|zones| {
         let zone = |id: u32| {
@@ -55,8 +57,9 @@ fn latency_to_majority(cluster: &Cluster, nodes: u32) -> Duration {
         .saturating_add(between.map_or(Duration::ZERO, |zones| zones.between.0.min))
 }
 
-/// Reports an error if no leader can be elected. A vote takes a round trip and the voter's disk
-/// sync, and a candidate waits for it no longer than the shortest election timeout.
+/// Reports an error if no leader can be elected. That is the case if getting a vote (a round trip
+/// plus the voter's disk sync) takes at least as long as a candidate waits. A candidate waits no
+/// longer than the shortest election timeout.
 fn check_elections(cluster: &Cluster, check: &mut Check<'_>) {
     let (timeout, sync) = (cluster.election_timeout.0.min, cluster.disk.sync.0.min);
     // With `eager_elections`, at least a third of the timeout is reserved for the old leader.

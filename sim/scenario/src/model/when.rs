@@ -25,7 +25,8 @@ pub enum When {
     Between(Span),
     /// Fires repeatedly.
     Every {
-        /// The interval between consecutive starts, drawn each time.
+        /// The interval between consecutive starts. Each interval is drawn at random from this
+        /// range.
         gap: Span,
         /// The maximum number of occurrences.
         repeat: Option<u32>,
@@ -74,8 +75,8 @@ impl When {
     }
 }
 
-/// An event trigger. The fault fires with a delay of `after` once `event` has occurred `count`
-/// times.
+/// A trigger that fires a fault once `event` has occurred `count` times and the delay `after` has
+/// passed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Trigger {
     /// The event to wait for.
@@ -86,7 +87,8 @@ pub struct Trigger {
     pub after: Span,
     /// The maximum number of firings.
     pub repeat: u32,
-    /// The period of the run in which occurrences of the event count. Others are ignored.
+    /// The period of the run in which occurrences of the event are counted. Occurrences outside
+    /// this period are ignored.
     pub within: Option<Span>,
 }
 
@@ -143,8 +145,8 @@ arguments! {
     }
 }
 
-/// The delay from a trigger event to its fault. Unlike a [`Span`] argument, it is drawn when the
-/// planner schedules the fault, not when it plans the fault's arguments.
+/// The range of delays between a trigger event and its fault. The planner draws the delay when it
+/// schedules the fault, separately from the fault's [`Span`] arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TriggerDelay(pub(super) Span);
 

@@ -15,8 +15,8 @@ use crate::{
 use squall_history::NodeId;
 use std::collections::BTreeMap;
 
-/// Edits that simplify the cluster's settings. The first resets everything except the size, and the
-/// others change one setting each.
+/// Edits that simplify the cluster's settings. The first edit resets every setting except the
+/// cluster size. Each of the other edits changes one setting.
 pub(super) const CLUSTER_SIMPLIFICATIONS: [fn(&mut Cluster); 6] = [
     |cluster| {
         *cluster = Cluster {
@@ -36,7 +36,8 @@ pub(super) const CLUSTER_SIMPLIFICATIONS: [fn(&mut Cluster); 6] = [
     |cluster| cluster.shards = Number(cluster.shards.0.min(2)),
 ];
 
-/// Returns the plan's script, if that is its only workload.
+/// Returns the plan's script (its fixed list of client operations), or `None` unless a script is
+/// the plan's only workload.
 pub(super) fn script_of(plan: &Scenario) -> Option<Script> {
     let [workload] = &plan.workloads[..] else {
         return None;
@@ -57,8 +58,8 @@ pub(super) fn with_script(plan: &Scenario, clients: u32, ops: Vec<ScriptOp>) -> 
     }
 }
 
-/// Returns an edited plan if it is still valid, after removing nodes that no longer exist from its
-/// network zones.
+/// Removes nodes that no longer exist from an edited plan's network zones. Returns the resulting
+/// plan, or `None` if it is invalid.
 pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
     prune_zones(&mut candidate);
     let growth = Growth::of(&candidate);

@@ -113,8 +113,8 @@ fn to_candidate(edited: Scenario) -> Option<Plan> {
 struct Shrinker<'o> {
     best: Plan,
     oracle: &'o mut dyn Oracle,
-    /// The numbers of faults, operations and nodes after the last attempt to remove operations. The
-    /// attempt is not repeated while these are unchanged.
+    /// The plan's fault count, operation count and node count after the last attempt to remove
+    /// operations. The shrinker does not try again until one of these counts changes.
     size_at_last_drop: Option<(usize, Option<usize>, u32)>,
 }
 
@@ -136,8 +136,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Looks for variations of the best plan that fail under more timing seeds, and then requires
-    /// later candidates to fail as reliably.
+    /// Looks for a variation of the best plan that fails under more timing seeds. Later candidates
+    /// must then fail as reliably as the best plan does.
     fn stabilize(&mut self) {
         if self.oracle.is_spent() {
             return;
@@ -166,8 +166,8 @@ impl Shrinker<'_> {
         });
     }
 
-    /// Returns the best plan with the operations of `history` as a script, or `None` if a script
-    /// cannot express them.
+    /// Returns the best plan with its workloads replaced by a script that replays the operations in
+    /// `history`. Returns `None` if a script cannot express those operations.
     fn as_script(&self, history: &[Entry]) -> Option<Scenario> {
         let lines = self.best.service.script_syntax()?;
         // A script cannot express operations with values that are specific to this run.
@@ -213,8 +213,9 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Tries sketches, which are small plans built from the failing run. If none fails, retries the
-    /// smallest ones with more timing seeds. Returns whether a sketch was adopted.
+    /// Tries sketches, which are small plans built from the failing run. If no sketch reproduces
+    /// the failure, retries the smallest ones with more timing seeds. Returns whether a sketch
+    /// became the best plan.
     fn sketch(&mut self, history: &[Entry], violated: SimTime) -> bool {
         let whole = if script_of(&self.best).is_some() {
             Some((*self.best).clone())
@@ -404,9 +405,10 @@ impl Shrinker<'_> {
         self.offer_first(scripts::merged(&self.best));
     }
 
-    /// Reduces the script to two clients or one, if the result fails under at least two thirds as
-    /// many timing seeds as before. Changing the clients changes the timing, so requiring the same
-    /// number of failing seeds would reject half of the equally good plans.
+    /// Tries to reduce the script to two clients, and then to one. A candidate is accepted if it
+    /// fails under at least two thirds as many timing seeds as before. The threshold is lowered
+    /// because changing the clients changes the timing, so the full threshold would reject half of
+    /// the equally good plans.
     fn fewest_clients(&mut self) {
         let (score, before) = (self.oracle.score(&self.best), self.best.clients());
         let least = (2 * score / 3).max(2);

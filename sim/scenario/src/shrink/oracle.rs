@@ -1,4 +1,5 @@
-//! The oracle that tests candidates, and the measure of a plan's size.
+//! The [`Oracle`] trait, which tells the shrinker whether a candidate plan still fails, and
+//! [`PlanSize`], which measures a plan.
 
 use super::edits::script_of;
 use crate::plan::Plan;
@@ -24,20 +25,22 @@ pub trait Oracle {
     fn is_spent(&self) -> bool;
 
     /// Sets whether to try each candidate with more timing seeds than usual before rejecting it.
-    /// This matters only while one failing seed is enough to accept a candidate.
+    /// The setting has no effect once candidates must fail under more than one seed.
     fn persist(&mut self, persist: bool);
 
     /// Returns the number of timing seeds, out of [`Oracle::trials`], under which the plan fails.
     fn score(&mut self, plan: &Plan) -> usize;
 
-    /// Returns the index and the [score](Oracle::score) of a candidate that fails under more timing
-    /// seeds than the plan `than` does. Ties go to the earlier candidate.
+    /// Finds a candidate that fails under more timing seeds than the baseline plan `than`. Returns
+    /// the candidate's index and its number of failing seeds (its [score](Oracle::score)). If
+    /// candidates tie, the earlier one is chosen.
     fn steadier(&mut self, than: &Plan, candidates: &[Plan]) -> Option<(usize, usize)>;
 
     /// Returns the number of timing seeds that [`Oracle::score`] tries.
     fn trials(&self) -> usize;
 
-    /// Requires later candidates to fail under at least `score` timing seeds.
+    /// Sets the acceptance threshold: from now on, a candidate must fail under at least `score`
+    /// timing seeds.
     fn demand(&mut self, score: usize);
 }
 

@@ -1,5 +1,6 @@
-//! Variations of a plan that may fail under more timing seeds: targets by role instead of by name,
-//! wider race windows, and repeated operations and faults.
+//! Variations of a plan that may fail under more timing seeds. They target a role such as the
+//! leader instead of a named node, widen the time window of a race, or repeat operations and
+//! faults.
 
 use super::{
     edits::{script_of, validated, with_script},
@@ -15,10 +16,12 @@ use crate::{
 use squall_history::Event;
 use std::time::Duration;
 
-/// The maximum number of faults in a plan for which variations of individual faults are tried.
+/// The limit on a plan's fault count above which the shrinker does not try to vary individual
+/// faults.
 const FAULTS_MAX: usize = 6;
 
-/// The maximum number of operations that a script may have after a variation repeats them.
+/// The maximum length of a script, in operations, after the shrinker has added repeated operations
+/// to it.
 const OPS_MAX: usize = 8;
 
 /// Returns all variations of the plan that may fail more reliably. Each has one change, and the
@@ -49,18 +52,19 @@ const ROLES: [Target; 5] = [
     Target::All,
 ];
 
-/// The keys whose targets may be replaced with a role.
+/// The names of the fault arguments whose target the shrinker may replace with a role, such as the
+/// leader.
 const TARGETS: [&str; 3] = ["isolate", "target", "to"];
 
-/// Returns the plan with fault `i` replaced, if it is still valid.
+/// Returns the plan with fault `i` replaced by `fault`, or `None` if the resulting plan is invalid.
 fn with_fault(plan: &Scenario, i: usize, fault: Box<dyn Fault>) -> Option<Scenario> {
     let mut candidate = plan.clone();
     candidate.faults[i].fault = fault;
     validated(candidate)
 }
 
-/// Returns the plan with `change` applied to the parts of fault `i`, if that changes the fault and
-/// the plan is still valid.
+/// Returns the plan with `change` applied to the editable arguments of fault `i`. Returns `None` if
+/// the fault is unchanged or the resulting plan is invalid.
 fn with_parts(
     plan: &Scenario,
     i: usize,

@@ -1,5 +1,5 @@
-//! Shrinking candidates that remove clients or operations from a script, and make another change to
-//! keep the failure reproducible.
+//! Candidate plans that remove clients or operations from a script. Each candidate also makes a
+//! compensating change, such as more frequent snapshots, so that the failure may still occur.
 
 use super::{
     edits::{script_of, validated, with_script},
@@ -14,7 +14,8 @@ use crate::{
 use squall_history::NodeId;
 use std::{collections::BTreeMap, time::Duration};
 
-/// The maximum number of operations, and of faults, in a plan whose script counts as short.
+/// The maximum number of operations, and also of faults, in a plan for which
+/// `variations_with_clients` produces candidates.
 const SHORT_SCRIPT_MAX: usize = 3;
 
 /// Returns plans that run the same operations on fewer clients, in ascending order of client count.
@@ -37,8 +38,8 @@ pub(super) fn merged(plan: &Scenario) -> Vec<Scenario> {
     all
 }
 
-/// Reassigns the operations to `clients` clients, round-robin in order of each old client's first
-/// operation.
+/// Returns the plan with `ops` spread over `clients` clients. The old clients are mapped to the new
+/// ones round-robin, in the order of their first operations.
 fn renumbered(plan: &Scenario, ops: &[ScriptOp], clients: u32) -> Scenario {
     let (mut ops, mut names) = (ops.to_vec(), BTreeMap::new());
     for line in &mut ops {
@@ -48,8 +49,8 @@ fn renumbered(plan: &Scenario, ops: &[ScriptOp], clients: u32) -> Scenario {
     with_script(plan, clients, ops)
 }
 
-/// Returns plans with only the first few operations and more frequent snapshots. Many operations
-/// may be needed only to fill the log until a snapshot is taken.
+/// Returns plans with only the first few operations and more frequent snapshots. This helps when
+/// most operations serve only to fill the log until a snapshot is taken.
 pub(super) fn sooner_snapshots(plan: &Scenario) -> Vec<Scenario> {
     let Some(script) = script_of(plan) else {
         return vec![];

@@ -1,4 +1,4 @@
-//! Passes that make a plan easier to read without making it smaller.
+//! Shrinking steps that make a plan easier to read without making it smaller.
 
 use super::{
     Shrinker,
@@ -57,7 +57,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Resets cluster settings to their defaults, which a printed plan omits.
+    /// Tries to reset cluster settings to their defaults. This shortens the printed plan, which
+    /// omits default values.
     fn reset_cluster_settings(&mut self) {
         for edit in CLUSTER_SIMPLIFICATIONS {
             let mut cluster = self.best.cluster.clone();

@@ -14,19 +14,21 @@ use crate::{
 };
 use std::{collections::BTreeMap, time::Duration};
 
-/// The fault counts (`FAULTS`) and operation counts (`OPS`) that sketches are built with.
+/// The numbers of faults that a sketch (a small trial plan) may have. `OPS` lists the numbers of
+/// operations.
 const FAULTS: [usize; 4] = [0, 1, 2, 4];
 const OPS: [usize; 7] = [0, 1, 2, 4, 8, 16, 32];
 
-/// The maximum size of a sketch. The size is the index of its fault count in `FAULTS` plus the
-/// index of its operation count in `OPS`. Larger plans are found faster by reducing the original
-/// one.
+/// The maximum size of a sketch (a small trial plan), measured as an index into `FAULTS` plus an
+/// index into `OPS`. Above this size, reducing the original plan is faster than trying sketches.
 pub(super) const LARGEST: usize = 6;
 
-/// The maximum size of a sketch that is cheap enough to retry with more timing seeds.
+/// The size up to which a sketch (a small trial plan) is cheap enough to retry with more timing
+/// seeds.
 pub(super) const SMALL: usize = 3;
 
-/// The length of the period before a sketch's first fault from which it may also take operations.
+/// The look-back period for choosing operations: a sketch (a small trial plan) may include
+/// operations from up to this long before its first fault.
 const LEAD_TIME: Duration = Duration::from_millis(300);
 
 /// The time to allow for the first election.
@@ -34,14 +36,16 @@ const ELECTION: Duration = Duration::from_millis(1_000);
 
 /// The time that a new client needs to find the leader on slow links.
 const LEADER_DISCOVERY: Duration = Duration::from_millis(220);
-/// The maximum number of operations in a sketch with slow links.
+/// The maximum number of operations in a sketch (a small trial plan) that uses slow links.
 const SLOW_OPS: usize = 8;
-/// The number of clients that take turns in a sketch with slow links.
+/// The number of clients that share the operations of a sketch (a small trial plan) that uses slow
+/// links.
 const SLOW_CLIENTS: u32 = 2;
 const SLOW_OP_INTERVAL: Duration = Duration::from_millis(15);
 
-/// Returns the sketches whose size is at most `size_max`, smallest first. The list is empty if the
-/// plan has no script.
+/// Returns small trial plans (sketches), each with a few of `plan`'s faults and operations from
+/// before the time `violated`. They are sorted by ascending size, up to `size_max`. The list is
+/// empty if `plan` has no script.
 pub(super) fn sketches(plan: &Scenario, violated: Duration, size_max: usize) -> Vec<Scenario> {
     let Some(script) = script_of(plan) else {
         return vec![];
@@ -98,8 +102,9 @@ fn earliest_start(faults: &[ScheduledFault]) -> Option<Duration> {
         .min()
 }
 
-/// Returns subsets of the operations: evenly spaced ones, those around the first fault, and the
-/// last ones. Each subset comes with the index of its length in `OPS`.
+/// Returns subsets of the operations in `near`: evenly spaced operations, the operations around the
+/// first fault, and the last operations. Each subset is paired with the position in `OPS` of its
+/// operation count.
 fn original_op_samples(
     near: &[&ScriptOp],
     first_fault: Option<Duration>,
@@ -133,11 +138,12 @@ fn original_op_samples(
     all
 }
 
-/// Returns subsets of the shortest writes, rescheduled to run in quick succession until `until`.
-/// Each subset comes with the index of its length in `OPS`.
+/// Returns subsets of the writes in `near` that have the shortest text, rescheduled to run in quick
+/// succession and end at `until`. Each subset is paired with the position in `OPS` of its operation
+/// count.
 ///
-/// Reads leave no state for a fault to damage, and complex writes may depend on state that does not
-/// exist so early in a run.
+/// Only simple writes are used, because reads leave no state for a fault to damage, and complex
+/// writes may depend on state that does not exist so early in a run.
 fn simplest_writes(
     script: &Script,
     near: &[&ScriptOp],

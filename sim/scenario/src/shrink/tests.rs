@@ -234,8 +234,8 @@ fn script_is_taken_from_the_run_of_the_reduced_plan() {
     );
 }
 
-/// An oracle that calls a function to get the number of timing seeds, out of eight, under which a
-/// plan fails. The second field is the number required to accept a plan.
+/// An oracle whose function `F` says under how many of eight timing seeds a plan fails. The second
+/// field is the number of failing seeds required to accept a plan.
 struct ScoreOracle<F>(F, usize);
 
 impl<F: Fn(&Plan) -> usize> Oracle for ScoreOracle<F> {

@@ -83,8 +83,8 @@ pub(super) fn first_event(plan: &Scenario) -> Option<Duration> {
         .min()
 }
 
-/// Halves the distance of every scheduled time from the first fault or operation. Returns `None` if
-/// that does not shorten the plan.
+/// Compresses the plan's timeline by halving the delay from the first fault or operation to each
+/// later one. Returns `None` if the plan does not get shorter.
 pub(super) fn halve_gaps(plan: &Scenario) -> Option<Scenario> {
     let first = first_event(plan)?;
     let half = |at: Duration| first + at.saturating_sub(first) / 2;

@@ -1,4 +1,5 @@
-//! The stages of a target: as written, as planned, and resolved to hosts when the fault fires.
+//! The three forms of a fault's target: as written in a scenario, as fixed in a plan, and as the
+//! actual hosts when the fault fires.
 
 use crate::effect::{ClusterView, Party, RunSize};
 use squall_history::{ClientId, NodeId, SeededStream};
@@ -14,15 +15,15 @@ pub enum Target {
     Minority,
     /// A random quorum of the smallest size.
     Majority,
-    /// A random third of the nodes, rounded down, but at least one.
+    /// A random third of the nodes. The count is rounded down, but is at least one.
     MinorityThird,
-    /// This many random nodes.
+    /// The given number of nodes, chosen at random.
     Some(u32),
     /// One random follower.
     OneFollower,
     /// Every client.
     Clients,
-    /// This many random clients.
+    /// The given number of clients, chosen at random.
     SomeClients(u32),
     /// A target that involves no random choice.
     Chosen(PlannedTarget),
@@ -36,15 +37,16 @@ pub enum PlannedTarget {
     Leader,
     /// All nodes except the current leader.
     Followers,
-    /// The follower at this position, counted from 1 in order of node ids. The position wraps
-    /// around.
+    /// The follower at this position when the followers are sorted by node id. Positions start at
+    /// 1, and wrap around after the last follower.
     Follower(u32),
-    /// The node or client that is the subject of the `when` event that triggered the fault.
+    /// The node or client that the fault's triggering event (`when`) is about.
     Subject,
     /// The client holding an exclusive resource, such as a lock. The field is the keyword that the
     /// system defines for this target.
     Holder(&'static str),
-    /// The most recent targets of the fault with this `as` name.
+    /// The hosts that another fault most recently targeted. The field is the name in that fault's
+    /// `as` key.
     Bound(String),
     /// These nodes and clients.
     Named(Vec<Party>),
@@ -55,7 +57,7 @@ impl Target {
     pub const LEADER: Target = Target::Chosen(PlannedTarget::Leader);
     /// All nodes except the leader at the time that the fault fires.
     pub const FOLLOWERS: Target = Target::Chosen(PlannedTarget::Followers);
-    /// The node or client that is the subject of the `when` event that triggered the fault.
+    /// The node or client that the fault's triggering event (`when`) is about.
     pub const SUBJECT: Target = Target::Chosen(PlannedTarget::Subject);
 
     /// Returns the target that consists of these nodes and clients.
@@ -138,7 +140,7 @@ impl Target {
         PlannedTarget::Named(ids)
     }
 
-    /// Returns the smallest cluster size at which the target can match.
+    /// Returns the minimum number of nodes that a cluster needs for this target to exist.
     pub(crate) fn min_nodes(&self) -> u32 {
         match self {
             Target::Minority => 3,
@@ -172,7 +174,8 @@ impl Target {
 }
 
 impl PlannedTarget {
-    /// Like [`resolve`](Self::resolve), but returns only the nodes.
+    /// Returns the nodes that match the target in the current state of the cluster. Matching
+    /// clients are left out.
     pub(crate) fn nodes(&self, view: &ClusterView) -> Vec<NodeId> {
         self.resolve(view)
             .into_iter()

@@ -44,7 +44,10 @@ pub const TARGET_WORDS: &[(&str, &str)] = &[
     ),
     ("n1", "the named node"),
     ("[n1, n3]", "the named nodes"),
-    ("nodes: 2", "this many random nodes; formerly `fixed`"),
+    (
+        "nodes: 2",
+        "this many random nodes; `fixed` is the old name of the `nodes` key",
+    ),
     (
         "follower: 2",
         "the second follower in order of node ids; planning turns `one-follower` into this form",
@@ -70,19 +73,21 @@ const WORDS: &[(&str, Target)] = &[
     ("clients", Target::Clients),
 ];
 
-/// The key of a target that is a number of random nodes, as in `{ nodes: 2 }`.
+/// The key of a target that selects a number of random nodes, as in `{ nodes: 2 }`.
 const NODE_COUNT: Alias = Alias {
     original: "fixed",
     standard: "nodes",
 };
 
-/// Returns the system's target for the client holding an exclusive resource, if it defines one.
+/// Returns the target keyword that selects the client holding an exclusive resource, such as a
+/// lock. The list is empty if the system defines no such keyword.
 fn holder(service: &Service) -> Vec<HolderTarget> {
     service.holder.copied().into_iter().collect()
 }
 
-/// Returns a hint for an unknown target that seems to mean a single node or client. The usual
-/// spelling suggestion would be a plural such as `followers`, which selects all of them.
+/// Returns help text for an unknown target that seems to mean a single node or client. The usual
+/// spelling suggestion would mislead, because it offers a plural such as `followers`, which selects
+/// every follower.
 fn singular_hint(text: &str) -> Option<String> {
     let lower = text.to_lowercase();
     let words: Vec<&str> = lower

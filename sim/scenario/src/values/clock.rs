@@ -27,7 +27,7 @@ impl Range {
         Range { min: n, max: n }
     }
 
-    /// Draws a value from the range that equals `min` plus a multiple of `step`.
+    /// Draws a random value from the range. The value is `min` plus a multiple of `step`.
     fn draw(self, rng: &mut SeededStream, step: i64) -> i64 {
         if self.min == self.max {
             return self.min;
@@ -82,7 +82,8 @@ impl Range {
     }
 }
 
-/// Returns the schema of the text that [`Range::read`] accepts, given the pattern of a magnitude.
+/// Returns the JSON Schema for the text that [`Range::read`] accepts. `magnitude` is the regular
+/// expression for one value without its sign.
 fn signed_range_schema(magnitude: &str) -> Json {
     let end = format!(r"\s*([-−]\s*)?{magnitude}");
     patterns::or_zero(&format!(r"^{end}((\.\.|to){end})?$"))

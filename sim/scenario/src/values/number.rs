@@ -60,7 +60,8 @@ impl<const MIN: u64, const MAX: u64> Number<MIN, MAX> {
     }
 }
 
-/// The description of a [`Number`] omits its bounds if `MAX` is at least this large.
+/// The threshold for `MAX` at or above which the description of a [`Number`] does not mention its
+/// bounds.
 const SHOWN_BOUND_MAX: u64 = 1_000_000;
 
 impl<const MIN: u64, const MAX: u64> Value for Number<MIN, MAX> {
@@ -166,7 +167,7 @@ impl<V: Value> Value for Option<V> {
     }
 }
 
-/// An optional seed for generated content. Planning draws one if it is omitted.
+/// An optional seed for generated content. If the scenario omits the seed, planning draws one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Seed(pub(crate) Option<u64>);
 

@@ -87,8 +87,8 @@ impl Value for Span {
     }
 }
 
-/// A duration, or a range that the run samples on each use. Unlike a [`Span`], it is not resolved
-/// by planning.
+/// A fixed duration, or a range from which a new duration is drawn each time it is used during the
+/// run. In contrast, planning resolves a [`Span`] to one value before the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SampledSpan(pub Span);
 

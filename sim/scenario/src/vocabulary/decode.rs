@@ -1,11 +1,13 @@
-//! Decodes system-specific names, with a hint if a name belongs to another system.
+//! Decodes names that a system under test defines. If a name belongs to another system, the error
+//! says so.
 
 use super::system::{Decoder, Service};
 use crate::yaml::{Kind, Node};
 use std::sync::Arc;
 
 impl Decoder {
-    /// Returns the scenario's system, or all systems if it is not known.
+    /// Returns the scenario's system, or all registered systems if the scenario's system is not
+    /// known.
     pub fn services(&self) -> &[Arc<Service>] {
         self.scope
             .service
@@ -13,8 +15,8 @@ impl Decoder {
             .map_or(&self.scope.vocabulary.services[..], std::slice::from_ref)
     }
 
-    /// Decodes one of `words`. If the text is instead a name that `select` returns for another
-    /// system, the error names that system.
+    /// Decodes `node` as one of `words`. If the text is not among them but another system defines
+    /// it, the error names that system. `select` returns the names that a system defines.
     pub(crate) fn word_of_service<T: Copy>(
         &mut self,
         node: &Node,
@@ -33,8 +35,11 @@ impl Decoder {
         read
     }
 
-    /// Returns a hint that `name` belongs to another system. If no system defines it and `has_none`
-    /// is true, the hint says that the scenario's system defines no names of this kind.
+    /// Returns help text that names the other system that defines `name`. `select` returns the
+    /// names that a system defines.
+    ///
+    /// If no system defines `name` and `has_none` is true, the text says instead that the
+    /// scenario's system defines no such names.
     pub(crate) fn other_system_hint(
         &self,
         name: &str,

@@ -18,7 +18,8 @@ pub struct Capabilities {
     pub tuning: bool,
     /// Whether clients fail over to the next node by themselves, and honour `retries`.
     pub retries: bool,
-    /// Whether the data can be split across replica groups, as `shards` requests.
+    /// Whether the system can split its data across the number of replica groups set in
+    /// `cluster.shards`.
     pub shards: bool,
     /// Whether nodes and clients use HTTP/2 through `squall-rpc`.
     pub http2: bool,
@@ -63,8 +64,8 @@ pub struct NamedItem {
 pub struct EventInfo {
     /// The event.
     pub event: Event,
-    /// Returns the reason why the event cannot occur if clients invoke only these kinds of
-    /// operation, or `None` if it can.
+    /// A function that receives the kinds of operation that clients invoke. It returns the reason
+    /// why those operations can never cause the event, or `None` if they can.
     pub never: fn(&[Op]) -> Option<&'static str>,
 }
 
@@ -88,9 +89,10 @@ pub struct Failpoint {
     pub about: &'static str,
     /// Whether the step after the failpoint can fail, which `action: error` requires.
     pub can_fail: bool,
-    /// Whether a swarm injects only delays here, because a crash here is no different from a crash
-    /// elsewhere.
+    /// Whether random fault mixes (swarms) inject only delays at this failpoint, because a crash
+    /// here would be no different from a crash elsewhere.
     pub only_late: bool,
-    /// Whether the failpoint is reached only while a shard moves. Swarms skip such failpoints.
+    /// Whether the failpoint is reached only while a shard moves. Random fault mixes (swarms) skip
+    /// such failpoints.
     pub only_moves: bool,
 }

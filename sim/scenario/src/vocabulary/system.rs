@@ -26,7 +26,8 @@ impl Vocabulary {
         self.services.iter().map(|service| service.name).collect()
     }
 
-    /// Returns the items that `select` lists for any system, without duplicates.
+    /// Calls `select` on every registered system, and returns the combined items without
+    /// duplicates.
     pub(crate) fn collect_distinct<T: PartialEq>(
         &self,
         select: impl Fn(&Service) -> Vec<T>,
@@ -35,7 +36,7 @@ impl Vocabulary {
     }
 }
 
-/// Returns the items that `select` lists for any of `services`, without duplicates.
+/// Calls `select` on each of `services`, and returns the combined items without duplicates.
 pub(crate) fn collect_distinct<T: PartialEq>(
     services: &[Arc<Service>],
     select: impl Fn(&Service) -> Vec<T>,
@@ -49,7 +50,7 @@ pub(crate) fn collect_distinct<T: PartialEq>(
     all
 }
 
-/// The description of a system under test that is needed to parse and plan its scenarios.
+/// The information about a system under test that is needed to parse and plan its scenarios.
 #[derive(Clone, Debug)]
 pub struct Service {
     /// The system's name, as written in a scenario's `system` key.
@@ -60,7 +61,8 @@ pub struct Service {
     pub workloads: &'static [WorkloadKind],
     /// The events that the system defines, in addition to the built-in ones.
     pub events: &'static [EventInfo],
-    /// The target for the client holding an exclusive resource, if the system has such a resource.
+    /// The fault target that selects the client holding an exclusive resource, such as a lock. It
+    /// is `None` if the system has no such resource.
     pub holder: Option<&'static HolderTarget>,
     /// The planted bugs that can be enabled.
     pub bugs: Vec<NamedItem>,
@@ -118,7 +120,7 @@ pub struct WorkloadKind {
     pub(crate) arguments: fn() -> Vec<Argument>,
     pub(crate) schema: fn(&Vocabulary) -> Json,
     pub(crate) read: &'static ReadWorkload,
-    /// The syntax of operations, if this kind is `script`.
+    /// The syntax of scripted operations. It is set only for the `script` workload.
     pub(crate) script_syntax: Option<&'static ScriptSyntax>,
 }
 
@@ -147,8 +149,8 @@ impl WorkloadKind {
     }
 }
 
-/// A function that builds a read-only operation to test whether a client is being served. It
-/// receives the operations of the script.
+/// A function that receives a script's operations and builds a read-only operation. That operation
+/// is used to test whether the system is serving a client.
 pub type Probe = dyn Fn(&[&Op]) -> Op + Send + Sync;
 
 /// The syntax of a system's operations in a `script` workload. Each operation is written under a
@@ -168,8 +170,8 @@ pub struct ScriptSyntax {
     pub schemas: fn(&Vocabulary) -> Map<String, Json>,
     /// Builds a read-only operation to test whether a client is being served.
     pub probe: &'static Probe,
-    /// Returns a copy of an operation in which the callback has replaced each value. The shrinker
-    /// uses it to shorten values.
+    /// Returns a copy of an operation with each value rewritten by the callback. The shrinker uses
+    /// this function to shorten values.
     pub renamed: fn(&Op, &mut Rename<'_>) -> Op,
 }
 
