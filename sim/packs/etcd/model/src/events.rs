@@ -102,7 +102,8 @@ pub struct ServiceEvents {
     holder: Option<ClientId>,
 }
 
-/// The event that a history entry causes, if any.
+/// The event, such as a lock being acquired, that is derived from one history entry. `None` if the
+/// entry causes no event.
 pub type DerivedEvent = Option<Event>;
 
 impl ServiceEvents {

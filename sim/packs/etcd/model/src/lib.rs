@@ -24,8 +24,8 @@ pub use rules::rule;
 use squall_history::Codec;
 use squall_scenario::EventInfo;
 
-/// The codec for this service's histories. It also maps the error texts of older history formats,
-/// which have no failure codes, to codes.
+/// The codec that reads and writes this service's histories. Older history formats record only an
+/// error text for a failure, so the codec also derives failure codes from those texts.
 // A `static`, because a `const` would compile the reader in each crate that uses it, and those
 // crates may be unoptimised (ADR 22).
 pub static DIALECT: Codec = Codec::of::<ops::Op, ops::Output, ops::StreamEvent>(&[

@@ -2,11 +2,11 @@
 //!
 //! An added member is listed until a client requests its removal, and a removed member is never
 //! listed again. A voter does not become a learner unless its removal has been requested. The
-//! checker records the first response that shows each such fact, and compares it with every list
-//! that was requested later.
+//! checker records the first response that shows a member to be added, a voter or removed, and
+//! compares that response with every list that was requested later.
 //!
-//! It ignores the run's own nodes, which faults add and remove. The `raft` checker verifies that
-//! changes use joint consensus.
+//! The checker ignores members that are nodes of the run, because faults add and remove them. The
+//! `raft` checker verifies that membership changes use joint consensus.
 
 use crate::checks::{Checker, Verdict, Witness, applies, verdict};
 use crate::ops::{
@@ -31,11 +31,14 @@ pub(crate) const CHECKER: Checker = Checker {
 /// The history indices at which one member was added and removed. A member id is never reused.
 #[derive(Default)]
 struct MemberHistory {
-    /// The first response that showed the member to exist.
+    /// The history index and the operation of the first response that showed that the member
+    /// exists.
     added: Option<(usize, OpId)>,
-    /// The invocation of the first removal that may have taken effect.
+    /// The history index at which a client first requested a removal of the member that may have
+    /// taken effect.
     removal_invoked: Option<usize>,
-    /// The first response that showed the member to be removed.
+    /// The history index and the operation of the first response that showed that the member was
+    /// removed.
     removed: Option<(usize, OpId)>,
 }
 
@@ -179,9 +182,12 @@ fn check_listing(
                 removed: Some((end, by)),
                 ..
             },
-        ) if *end < list.invoked_at => {
-            ("came-back", *by, "listed", "had already shown its removal")
-        }
+        ) if *end < list.invoked_at => (
+            "came-back",
+            *by,
+            "listed",
+            "had already shown that it was removed",
+        ),
         (
             false,
             MemberHistory {
@@ -196,7 +202,7 @@ fn check_listing(
                 "lost",
                 *by,
                 "did not list",
-                "had shown it as a member and no client removed it",
+                "had shown that the member exists and no client had removed it",
             )
         }
         _ => return None,
@@ -220,9 +226,11 @@ mod tests {
     use super::*;
     use crate::ops::{ClientId, Entry, EntryKind, MemberInfo};
 
-    /// Checks a script with steps such as `add 1 7` (a complete operation), `remove 2 7`, `ok 2`,
-    /// `list 3` and `listed 3 7`. The first number is the operation and the others are members. A
-    /// `+` marks a voter.
+    /// Runs the checker on a scripted history, and returns the violation kind or the verdict.
+    ///
+    /// `add 1 7` is a complete operation that adds member 7. `remove 2 7` and `list 3` are
+    /// requests, and `ok 2` and `listed 3 7` are their responses. The first number is the operation
+    /// id and the others are members. A `+` after a member marks a voter.
     fn verdict(script: &str) -> &'static str {
         let mut history = Vec::new();
         for line in script.split("; ") {

@@ -65,7 +65,7 @@ fn check_each_shard(
     }
 }
 
-/// Runs `check` on the whole history.
+/// Runs `check` on the whole history, without splitting the history into shards.
 fn verdict(view: &squall_history::View<'_>, check: impl FnOnce(&View<'_>) -> Verdict) -> Verdict {
     View::with_typed(view, check).unwrap_or_else(|| {
         Verdict::Unknown("the history is not from an etcd-style service".to_string())

@@ -1,12 +1,13 @@
 //! Accounts for store activity that the key-value specification does not model.
 //!
-//! Leases, wait queues and writes under a lock consume revisions too. A revision that one of their
-//! responses reports is treated as a step that leaves the modelled keys unchanged.
+//! Lease operations, lock and election operations, and writes under a lock consume revisions too.
+//! If the response to such an operation reports a revision, that revision is treated as leaving the
+//! modelled keys unchanged.
 //!
 //! A lease expiry, or such an operation with an unknown outcome, consumes a revision that no
-//! response reports. So a bounded number of unclaimed revisions may also be such steps, from the
-//! invocation of the first of these operations. This can hide a violation, but never causes a false
-//! one.
+//! response reports. So a bounded number of unreported revisions are also allowed to leave the
+//! modelled keys unchanged, once the first operation that could cause one has been invoked. This
+//! can hide a violation, but never causes a false one.
 
 use crate::ops::{
     CompletedOp, KeyValue, LeaseId, LeaseOp, LeaseOutput, Op, OpEnd, Output, View, WaitQueueOp,
@@ -18,16 +19,17 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-/// The keys and revisions that belong to leases and wait queues.
+/// The keys and revisions used by leases, locks and elections, which the key-value specification
+/// does not model.
 #[derive(Clone, Default)]
 pub(crate) struct OutOfModel {
     keys: BTreeSet<String>,
     prefixes: BTreeSet<String>,
-    /// The revisions that lease and wait queue operations are known to have created, each with the
-    /// index of its operation.
+    /// The revisions that lease, lock and election operations are known to have created, each
+    /// mapped to the index of its operation.
     pub(crate) claims: BTreeMap<u64, usize>,
-    /// The maximum number of revisions that leases and wait queues may have consumed without any
-    /// response reporting them.
+    /// The maximum number of revisions that leases, locks and elections may have consumed without
+    /// any response reporting them.
     pub(crate) max_unclaimed: usize,
     /// The history index of the first invocation that may have consumed a revision that no response
     /// reports.
@@ -35,8 +37,8 @@ pub(crate) struct OutOfModel {
 }
 
 impl OutOfModel {
-    /// Like [`OutOfModel::of`] for the operations in `view`. If the view is of a single shard, also
-    /// allows other shards to consume any number of revisions.
+    /// Collects the keys and revisions that leases, locks and elections use in `view`. If the view
+    /// is of a single shard, also allows other shards to consume any number of revisions.
     pub(crate) fn in_view(view: &View<'_>) -> OutOfModel {
         let all = OutOfModel::of(view.ops());
         // Other shards can consume any number of revisions.
@@ -101,7 +103,7 @@ impl OutOfModel {
         out_of_model
     }
 
-    /// Returns whether `key` belongs to a lease or a wait queue.
+    /// Returns whether `key` is attached to a lease or is used by a lock or an election.
     pub(crate) fn contains_key(&self, key: &str) -> bool {
         self.keys.contains(key)
             || self
@@ -120,8 +122,8 @@ impl OutOfModel {
         ops.iter().any(|op| self.is_modelled(op))
     }
 
-    /// Returns the operations that the key-value specification covers. Keys of leases and wait
-    /// queues are removed from the results of range reads.
+    /// Returns the operations that the key-value specification covers. Keys used by leases, locks
+    /// and elections are removed from the results of range reads.
     pub(crate) fn modelled_ops<'o>(&self, ops: &'o [CompletedOp]) -> Cow<'o, [CompletedOp]> {
         if self.keys.is_empty() && self.prefixes.is_empty() && ops.iter().all(|op| op.ask.is_kv()) {
             return Cow::Borrowed(ops);

@@ -69,8 +69,8 @@ fn end_time(op: &CompletedOp) -> SimTime {
     }
 }
 
-/// Returns whether the revision in the response to `op` must be linearizable, as it must for
-/// key-value operations and for writes under a lease or a lock.
+/// Returns whether the revision in the response to `op` must be up to date (linearizable). This is
+/// true for key-value operations and for writes under a lease or a lock.
 fn is_linearizable(op: &CompletedOp) -> bool {
     let writes = matches!(
         op.output(),
@@ -203,7 +203,7 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
                     "from-the-future",
                     returned,
                     vec![op],
-                    format!("{description}, but was served at revision {seen_at}"),
+                    format!("{description}, but the read was served at revision {seen_at}"),
                 ));
             }
             if made.version == 0
@@ -214,8 +214,10 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
                 return Some(invalid("version", returned, vec![op], text));
             }
             if let Some((writer, reported)) = conflicting_write(&kv.key, &kv.value, revision) {
-                let text =
-                    format!("{description}, but its write ({writer}) returned revision {reported}");
+                let text = format!(
+                    "{description}, but {writer}, which wrote that value, returned revision \
+                     {reported}"
+                );
                 return Some(invalid(
                     "one-revision-a-request",
                     returned,
@@ -249,8 +251,8 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
             let Some(value) = &event.value else { continue };
             if let Some((writer, revision)) = conflicting_write(&event.key, value, event.revision) {
                 let text = format!(
-                    "{op} received {} at revision {}, but its write ({writer}) returned \
-                     revision {revision}",
+                    "{op} received {} at revision {}, but {writer}, which made that change, \
+                     returned revision {revision}",
                     event.key, event.revision
                 );
                 return Some(invalid(
@@ -323,8 +325,8 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
             };
             if !fits {
                 let text = format!(
-                    "{key} cannot change from ({}) at revision {earlier} to ({}) at revision \
-                     {revision}",
+                    "{key} had ({}) at revision {earlier} and ({}) at revision {revision}, but \
+                     no sequence of writes in between can produce that change",
                     previous.made, state.made
                 );
                 return Some(invalid("version", *at, vec![by_before, *by], text));
@@ -340,8 +342,9 @@ mod tests {
     use super::*;
     use crate::ops::{ClientId, Entry, KeyValue, NodeId};
 
-    /// Checks a script with steps such as `c1 put 3`, where 3 is the response's revision. `c1 see 5
-    /// a@3,2,2` reads `a` at revision 5, with mod revision 3, create revision 2 and version 2.
+    /// Runs the checker on a scripted history. In the step `c1 put 3`, client 1 does a put whose
+    /// response has revision 3. `c1 see 5 a@3,2,2` reads `a` at revision 5, with mod revision 3,
+    /// create revision 2 and version 2.
     fn verdict(script: &str) -> &'static str {
         let mut history = Vec::new();
         for (i, line) in (1..).zip(script.split("; ")) {

@@ -22,7 +22,7 @@ pub(crate) const CHECKER: Checker = Checker {
     check: &|view| verdict(view, check),
 };
 
-/// A write requested in a session.
+/// A write that a client sent in a session, and that must therefore be applied only once.
 struct SessionWrite {
     op: OpId,
     /// The revision at which the value was first observed, and the time of that observation.

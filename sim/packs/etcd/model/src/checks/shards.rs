@@ -274,8 +274,9 @@ mod tests {
         assert_eq!(verdict_of("a", rejection, true), "valid");
     }
 
-    /// Checks a script whose steps have the form `GROUP SHARD EPOCH here|away HASH` and are six
-    /// seconds apart.
+    /// Runs the checker on a scripted history whose steps are six seconds apart. A step `GROUP
+    /// SHARD EPOCH here|away HASH` reports that a shard with that content hash arrived at the group
+    /// (`here`) or left it (`away`).
     fn verdict(script: &str) -> &'static str {
         let parse = |line: &str| {
             let words: Vec<&str> = line.split(' ').collect();

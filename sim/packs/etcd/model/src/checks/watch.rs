@@ -79,7 +79,7 @@ impl WatchState<'_> {
         is_key && self.without != Some(ChangeKind::of(value))
     }
 
-    /// Describes the watch for witnesses.
+    /// Describes the watch's keys, filter and client for a violation message.
     fn describe(&self) -> String {
         let all = if self.single { "" } else { "*" };
         let without = self
@@ -221,7 +221,7 @@ impl<'h> Watches<'h> {
             StreamEvent::Events { .. } if !watch.is_created => {
                 return fail(
                     "told-before-created",
-                    format!("received events before the created response: {response}"),
+                    format!("received events before its creation was confirmed: {response}"),
                 );
             }
             StreamEvent::Progress { revision } => {
@@ -248,14 +248,14 @@ impl<'h> Watches<'h> {
                 if *compacted == 0 && watch.is_created {
                     return fail(
                         "ended-for-nothing",
-                        format!("was canceled without a compaction: {response}"),
+                        format!("was canceled, but not because of a compaction: {response}"),
                     );
                 }
                 if *compacted > 0 && *compacted < watch.next_revision() {
                     let next = watch.next_revision();
                     let text = format!(
-                        "was canceled by a compaction at revision {compacted}, although its \
-                         next revision was {next}"
+                        "was canceled by a compaction at revision {compacted}, although the \
+                         next revision that it needed was {next}"
                     );
                     return fail("ended-for-nothing", text);
                 }
@@ -305,11 +305,14 @@ impl<'h> Watches<'h> {
             if !watch.matches(&event.key, event.value.as_deref()) {
                 return fail(
                     "filter",
-                    "which does not match its key or filter".to_string(),
+                    "which does not match the watch's key or filter".to_string(),
                 );
             }
             if let Some(from) = watch.from.filter(|from| event.revision < *from) {
-                return fail("filter", format!("although it starts at revision {from}"));
+                return fail(
+                    "filter",
+                    format!("although the watch starts at revision {from}"),
+                );
             }
             if event.revision <= watch.progress {
                 return fail(
@@ -332,7 +335,7 @@ impl<'h> Watches<'h> {
             if event.revision == before {
                 return fail(
                     "atomic",
-                    "although an earlier response had part of that revision".to_string(),
+                    "although an earlier response had other changes of that revision".to_string(),
                 );
             }
             if event.revision < watch.delivered {
@@ -430,7 +433,8 @@ impl<'h> Watches<'h> {
                 && known.event.value.as_ref() != Some(&before.value)
             {
                 let text = format!(
-                    "{change} with the previous value {before}, but {} received a different one",
+                    "{change} with the previous value {before}, but {} received a different \
+                     value for that earlier revision",
                     known.by
                 );
                 return Err(violation("wrong-before", self.last, &[*by, known.by], text));

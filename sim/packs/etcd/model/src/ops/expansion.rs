@@ -31,7 +31,8 @@ pub(crate) fn unwrap_session(op: &mut CompletedOp) {
     }
 }
 
-/// Rewrites a range delete or a transaction of reads in place. `keys` are all keys of the history.
+/// Rewrites a range delete or a multi-range read ([`Op::Reads`]) in place as a simpler operation.
+/// `keys` must contain every key that the history names.
 pub(crate) fn expand_ranges(op: &mut CompletedOp, keys: &BTreeSet<String>) {
     let response = if let OpEnd::Ok(_, output) = &op.end {
         Some(output)
@@ -163,8 +164,8 @@ pub(crate) fn expand_ranges(op: &mut CompletedOp, keys: &BTreeSet<String>) {
     }
 }
 
-/// Expands a transaction of reads to a get of every key, and returns the steps and their results.
-/// This is for responses that report no revision.
+/// Expands a multi-range read ([`Op::Reads`]) to one get per key in its ranges, and returns the
+/// transaction steps and their results. Used when the response reports no revision.
 fn reads_as_gets(
     reads: &[Read],
     put: Option<&Put>,
@@ -206,7 +207,8 @@ fn reads_as_gets(
     (then, results)
 }
 
-/// Returns whether `response` has one result per read, each with only keys that match its prefix.
+/// Returns whether `response` has one result per read, and each result contains only keys with that
+/// read's prefix.
 fn matches_reads(reads: &[Read], response: &Output) -> bool {
     let is_in_range = |(read, kvs): (&Read, &Vec<KeyValue>)| {
         kvs.iter()

@@ -44,7 +44,7 @@ pub enum Op {
     },
     /// Atomically runs `then` if every comparison holds, and `otherwise` if not.
     Txn {
-        /// The conditions.
+        /// The conditions that decide whether `then` or `otherwise` runs.
         compare: Vec<Compare>,
         /// The steps to run if all conditions hold.
         then: Vec<TxnStep>,
@@ -99,7 +99,8 @@ pub enum Op {
         /// The number of responses to collect. If it is greater than 1, the client resends the
         /// request even after it has succeeded.
         answers: u32,
-        /// Whether to abandon the current session and start a new one first.
+        /// Whether the client abandons its current session and starts a new one before sending the
+        /// request.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         anew: bool,
     },
@@ -267,9 +268,9 @@ impl Op {
         }
     }
 
-    /// Returns whether the store's sequential specification covers this operation.
+    /// Returns whether this is a key-value read or write that is checked for linearizability.
     ///
-    /// It does not cover compactions, watches, serializable reads, greetings, or lease, lock and
+    /// Returns `false` for compactions, watches, serializable reads, greetings, and lease, lock and
     /// membership requests.
     pub fn is_kv(&self) -> bool {
         match self {
@@ -289,7 +290,8 @@ impl Op {
         }
     }
 
-    /// Returns whether this is a request to the KV service. Only these can appear in a script.
+    /// Returns whether this is a request to etcd's KV service: a read, a write, a transaction or a
+    /// compaction. Only these requests can appear in a scripted workload.
     pub fn is_scriptable(&self) -> bool {
         self.is_kv() || matches!(self, Op::Reads { .. } | Op::Compact { .. })
     }
@@ -381,8 +383,8 @@ impl Op {
         }
     }
 
-    /// Returns the time for which this operation may block by design, as a watch or a wait for a
-    /// lock does. Returns zero for other operations.
+    /// Returns how long this operation is meant to block, such as the duration of a watch or of a
+    /// wait for a lock. Returns zero for operations that do not block.
     pub fn max_duration(&self) -> Duration {
         match self {
             Op::Watch { lasts_ms, .. } | Op::Line(WaitQueueOp::Observe { lasts_ms, .. }) => {

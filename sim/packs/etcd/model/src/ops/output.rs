@@ -106,7 +106,7 @@ pub enum Output {
     Line(WaitQueueOutput),
     /// The response to a membership request.
     Member(MemberOutput),
-    /// The response to a hello request.
+    /// The example greeting service's response to a hello request.
     Greeted {
         /// The text of the greeting.
         message: String,

@@ -31,21 +31,21 @@ pub fn shard_of(key: &str) -> u64 {
     (crc32c::crc32c(routing_prefix(key).0.as_bytes()) % SHARDS).into()
 }
 
-/// The shards that an operation concerns.
+/// The set of shards that an operation accesses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scope {
-    /// Exactly one shard.
+    /// The operation accesses only this shard.
     Shard(u64),
-    /// Every shard, because leases are global.
+    /// The operation applies to every shard, because leases are global.
     AllShards,
-    /// Keys of several shards. The server must reject such an operation.
+    /// The operation accesses keys of several shards, so the server must reject it.
     CrossShard,
-    /// No shard, as for a membership request.
+    /// The operation accesses no shard. A membership request is an example.
     NoShard,
 }
 
-/// Returns the scope of an operation that accesses `shards`. A `None` item is a prefix that
-/// may span shards.
+/// Returns the scope of an operation, given the shard of each key or prefix that it accesses. A
+/// `None` item stands for a prefix that may span shards.
 fn common_scope(shards: impl IntoIterator<Item = Option<u64>>) -> Scope {
     let mut all = shards.into_iter();
     match all.next() {
@@ -112,7 +112,8 @@ pub(crate) fn spans_shards(request: &Op) -> bool {
     scope_of(request) == Scope::CrossShard
 }
 
-/// Returns the form in which an observation appears in shard histories, or `None` to omit it.
+/// Returns the node observation to put in per-shard histories, without its replica group wrapper.
+/// Returns `None` for a group's observation that cannot affect a shard.
 fn observation_for_shards(observation: &Observation) -> Option<Observation> {
     match observation {
         // A shard moves with its revision history and its compaction point, so the highest

@@ -63,11 +63,12 @@ pub enum StreamEvent {
         compacted: u64,
         /// The reason that the server gave.
         why: String,
-        /// Whether the watch was canceled because its keys moved to another group.
+        /// Whether the watch was canceled because its keys moved to another replica group.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         moved: bool,
     },
-    /// The observe stream was opened or reopened. Earlier leaders are not reported.
+    /// The stream that observes an election was opened or reopened. Leaders from before this point
+    /// are not reported.
     Observing,
     /// The election has a new leader, or its leader proclaimed a new value.
     Leader {

@@ -12,8 +12,8 @@ use std::{
 
 type BaseView<'h> = squall_history::View<'h, Op, Output, StreamEvent>;
 
-/// A history with this service's request and response types. It omits the entries that record
-/// effects.
+/// A view of a history, with this service's request and response types. The view omits `Effect`
+/// entries.
 ///
 /// It dereferences to [`squall_history::View`] for everything other than operations.
 pub struct View<'h> {
@@ -77,7 +77,7 @@ struct Operations {
     returned_keys: Vec<ReturnedKeys>,
 }
 
-/// The keys that a range delete or a transaction of reads returned.
+/// The keys that a range delete returned, or that one range of a multi-range read returned.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReturnedKeys {
     /// The operation that returned the keys.
@@ -90,7 +90,7 @@ pub struct ReturnedKeys {
     pub kvs: Vec<KeyValue>,
 }
 
-/// Returns the keys in the response to a range delete or a transaction of reads.
+/// Returns the keys in the response to a range delete or a multi-range read.
 fn returned_keys(op: &CompletedOp) -> Vec<ReturnedKeys> {
     let OpEnd::Ok(at, output) = &op.end else {
         return vec![];
@@ -201,14 +201,14 @@ impl<'h> View<'h> {
         &self.operations().all
     }
 
-    /// Returns the reads within transactions that refer to a fixed revision, each as a historical
-    /// range read. Serializable reads may be stale, so they count as invoked at the start of the
+    /// Returns the parts of multi-range reads that read a known revision, each as a range read at
+    /// that revision. Serializable reads may be stale, so they count as invoked at the start of the
     /// history.
     pub fn historical_reads(&self) -> &[CompletedOp] {
         &self.operations().historical_reads
     }
 
-    /// Returns the keys in the responses to range deletes and transactions of reads, including the
+    /// Returns the keys in the responses to range deletes and multi-range reads, including the
     /// revision metadata that [`View::ops`] can omit.
     pub fn returned_keys(&self) -> &[ReturnedKeys] {
         &self.operations().returned_keys

@@ -176,7 +176,8 @@ impl State {
     }
 }
 
-/// Returns whether `actual` matches `expected`. A key's revision is compared only if both have one.
+/// Returns whether the response `actual` matches `expected`. In a range read, a key's mod revision
+/// is compared only if both responses report it.
 pub(super) fn agrees(expected: &Output, actual: &Output) -> bool {
     match (expected, actual) {
         (Output::Ranged { kvs: a }, Output::Ranged { kvs: b }) => {
@@ -214,8 +215,8 @@ pub(super) fn modified(op: &Op, output: &Output) -> bool {
     }
 }
 
-/// The store as a [`Model`] for the generic search. It is exact, but slow if many operations have
-/// unknown outcomes.
+/// The key-value specification as a [`Model`] for the generic linearizability search. That search
+/// is exact, but slow if many operations have unknown outcomes.
 pub struct Store;
 
 impl Model for Store {

@@ -1,4 +1,5 @@
-//! Detects lost writes under a lock, and tickets that disappear without a release.
+//! Detects lost writes under a lock, and entries that disappear from a lock's wait queue although
+//! their client did not release them.
 
 use super::queue::violation;
 use crate::{
@@ -10,8 +11,8 @@ use crate::{
 };
 use squall_collections::Lookup;
 
-/// Finds a lost write to a key that a lock protects: the key's final read returns neither the last
-/// acknowledged write nor a possibly later one.
+/// Finds a lost write to a key that a lock protects. A write is lost if the final read of the key
+/// returns neither the last acknowledged value nor a value that may have been written after it.
 pub(super) fn lost_work(view: &View<'_>, ops: &[CompletedOp]) -> Option<Witness> {
     let (finals_at, _) = view
         .entries()
@@ -60,8 +61,8 @@ pub(super) fn lost_work(view: &View<'_>, ops: &[CompletedOp]) -> Option<Witness>
     None
 }
 
-/// Finds a fenced write that was rejected although its client had a live lease and had not released
-/// its ticket.
+/// Finds a fenced write (one that requires its client to still hold the lock) that was rejected
+/// although the client's lease was alive and the client had not released the lock.
 pub(super) fn lost_ticket(ops: &[CompletedOp]) -> Option<Witness> {
     let mut alive: Lookup<LeaseId, &CompletedOp> = Lookup::default();
     // Tickets that may legitimately be gone: those with a release request, and those with an
@@ -119,8 +120,8 @@ pub(super) fn lost_ticket(ops: &[CompletedOp]) -> Option<Witness> {
             return None;
         }
         let text = format!(
-            "{} was rejected because its queue entry {} for {name} was gone, although it was \
-             never released and {} later found its lease alive",
+            "{} was rejected because entry {} in the wait queue of {name} was gone, although \
+             the entry was never released and {} later found the entry's lease alive",
             op.id, ticket.key, later.id
         );
         violation("lost-place", *at, &[op.id, later.id], text)

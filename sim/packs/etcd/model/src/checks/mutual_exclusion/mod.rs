@@ -6,27 +6,28 @@
 //!   writes                           token 5               token 7   token 5: stale
 //! ```
 //!
-//! A client's fencing token is the create revision of its queue entry, so later clients have higher
-//! tokens. No client can know that it holds a lock *now* (Kleppmann 2016; Jepsen's analysis of etcd
-//! 3.4.3). The guarantee is instead that **writes happen in token order**. A proclamation counts as
-//! a fenced write.
+//! Clients wait for a lock or an election in a queue. A client's fencing token is the create
+//! revision of its queue entry, so later clients have higher tokens. No client can know that it
+//! holds a lock *now* (Kleppmann 2016; Jepsen's analysis of etcd 3.4.3). The guarantee is instead
+//! that **writes happen in token order**. A fenced write succeeds only while its client's queue
+//! entry exists. A proclamation (an election leader's update of its value) counts as a fenced write.
 //!
 //! The checker sorts the grants, writes, releases and leader queries of each queue by revision and
 //! by real time, and verifies:
 //!
-//! * **Token order**: no write or grant has a lower token than one at an earlier revision, or than
-//!   a holder that was observed before it was invoked. An unfenced write by a paused holder
-//!   violates this, which is the reason for fencing.
+//! * **Token order**: the tokens of writes and grants never decrease in revision order. Once a
+//!   holder has been observed, no write or grant that is invoked later has a lower token. An
+//!   unfenced write by a paused holder violates this, which is the reason for fencing.
 //! * **One holder**: no two clients are granted the same token, and a client's queue entry exists
 //!   at the revision of its grant.
-//! * **No return**: after a ticket is released, or a fenced write with it is rejected, it never
-//!   writes, holds or leads again. Queries and observers never go back to an earlier leader.
+//! * **No return**: after a token is released, or a fenced write with it is rejected, that token
+//!   never writes, holds or leads again. Queries and observers never go back to an earlier leader.
 //! * **No skipped leader**: an observer receives every leader and proclamation, unless it lags by
 //!   several seconds or a snapshot is installed in between.
-//! * **No lost write**: the final read of a work key returns the last acknowledged write or a
-//!   possibly later one.
-//! * **No lost ticket**: a fenced write is not rejected while the client's lease is alive and it
-//!   has not released its ticket.
+//! * **No lost write**: the final read of a key that a lock protects returns the last acknowledged
+//!   value, or a value that may have been written after it.
+//! * **No lost queue entry**: a fenced write is not rejected while the client's lease is alive and
+//!   the client has not released the lock.
 //!
 //! In a real etcd, an observer may miss a short-lived leader, and a former Raft leader may report
 //! an expired lease as alive because it does not confirm its leadership.
@@ -161,9 +162,10 @@ mod tests {
         WaitQueueKind, work_key,
     };
 
-    /// Checks a script. Steps such as `hold 5@7` (token 5 is granted at revision 7), `work 5@9`,
-    /// `release 5` and `lead 5` (a leader query) are complete operations. `watch 1` starts
-    /// an observer, and `see 1 5@6` delivers a leader to it.
+    /// Runs the checker on a scripted history. Steps such as `hold 5@7` (token 5 is granted at
+    /// revision 7), `work 5@9` (a write under the lock), `release 5` and `lead 5` (a leader query)
+    /// are complete operations. `watch 1` starts an election observer, and `see 1 5@6` delivers a
+    /// leader to that observer.
     fn verdict(script: &str) -> &'static str {
         let (mut history, mut next, mut t) = (Vec::new(), 100, 1);
         // A node observation marks the history as simulated, which enables the check for skipped

@@ -1,4 +1,4 @@
-//! Checks the leaders that an election's observers receive.
+//! Checks the sequence of leaders that is reported to each client that observes an election.
 
 use super::queue::violation;
 use crate::{
@@ -59,7 +59,7 @@ pub(super) fn check_observed_order(
     })
 }
 
-/// Formats a leader for a witness.
+/// Formats an election leader's value, token and revision for a violation message.
 fn show(led: &LeaderInfo) -> String {
     format!(
         "`{}` (token {}, revision {})",
@@ -71,11 +71,11 @@ fn show(led: &LeaderInfo) -> String {
 /// leader.
 const MAX_OBSERVER_LAG: Duration = Duration::from_secs(3);
 
-/// Checks that no election observer skipped a leader or a proclamation between two consecutive
-/// messages.
+/// Checks that no election observer skipped a leader or a proclamation (a leader's update of its
+/// value) between two consecutive messages.
 ///
-/// An observer may skip to the current leader if it lagged, or if a node installed a snapshot or
-/// compacted its store in between.
+/// An observer may skip to the current leader if the observer lagged, or if a node installed a
+/// snapshot or compacted its store in between.
 pub(super) fn check_no_skipped_leader(
     view: &View<'_>,
     ops: &[CompletedOp],
@@ -86,7 +86,8 @@ pub(super) fn check_no_skipped_leader(
     struct Announcement<'o> {
         op: &'o CompletedOp,
         token: u64,
-        /// The revision of a proclamation, or `None` for a won campaign.
+        /// The revision at which the leader proclaimed `value`, or `None` if `value` is the one
+        /// with which it won the election.
         revision: Option<u64>,
         value: &'o str,
     }

@@ -25,15 +25,17 @@ pub(super) struct LockQueue {
     /// For each token, the first fenced write that was rejected. This shows that the token's queue
     /// entry no longer existed.
     pub(super) rejected: Lookup<u64, TokenUse>,
-    /// The applied writes and proclamations, by revision.
+    /// The writes under the lock and the leader's value updates (proclamations) that took effect,
+    /// by revision.
     pub(super) work: BTreeMap<u64, TokenUse>,
     /// The first release of each token.
     pub(super) released: Lookup<u64, TokenUse>,
-    /// The leaders that queries and observers reported.
+    /// The election leaders that leader queries returned or that observers received.
     pub(super) leaders: Vec<TokenUse>,
 }
 
-/// Builds a witness without details.
+/// Returns a witness (the evidence for a violation) whose `details` are empty. Never returns
+/// `None`.
 pub(super) fn violation(
     kind: &'static str,
     at: SimTime,
@@ -76,7 +78,7 @@ impl LockQueue {
             if let Some((token, by, earlier)) = highest.filter(|(token, ..)| usage.token < *token) {
                 let text = format!(
                     "{} {action} {name} with stale token {} at revision {revision}, after {by} \
-                     {earlier} it with token {token}",
+                     {earlier} {name} with token {token}",
                     usage.op, usage.token
                 );
                 return violation(

@@ -82,8 +82,9 @@ fn check_group(view: &View<'_>, group: u64) -> Option<Verdict> {
     ))
 }
 
-/// The time that a node has to install a snapshot after it truncated its log for one. It counts
-/// from the truncation or from the end of all faults, whichever is later.
+/// The time within which a node must install a snapshot after truncating entries that match its
+/// leader's log. The time counts from the truncation or from the end of all faults, whichever is
+/// later.
 const SNAPSHOT_DEADLINE: Duration = Duration::from_secs(5);
 
 /// Finds a running node that truncated entries matching its leader's log, and had not installed a
@@ -109,8 +110,8 @@ fn unresolved_truncation(view: &View<'_>, raft: &Raft) -> Option<(SimTime, Strin
 
 type Violation = (&'static str, String);
 
-/// A log entry as the first node reported it: its payload hash and, if known, the term of the
-/// previous entry.
+/// A log entry, as reported by the first node that had it: the payload hash and, if known, the term
+/// of the previous entry.
 struct FirstSeenEntry {
     hash: u32,
     prev_term: Option<u64>,
@@ -127,7 +128,7 @@ struct Raft {
     memberships: BTreeMap<(u64, u64), Vec<Vec<u64>>>,
     /// For each committed index, the entry's term and the first node that committed it.
     committed: LogIndexMap<(u64, NodeId)>,
-    /// The time of the current observation.
+    /// The time of the node observation that is being checked.
     now: SimTime,
 }
 
@@ -223,7 +224,7 @@ impl Raft {
                     return Err((
                         "committed-lost",
                         format!(
-                            "{}; it restarted without the entry and later installed a snapshot",
+                            "{}; {id} restarted without the entry and later installed a snapshot",
                             missing.text
                         ),
                     ));
@@ -349,7 +350,7 @@ impl Raft {
                 return Err((
                     "committed-lost",
                     format!(
-                        "{}; it restarted without the entry and received it again",
+                        "{}; {id} restarted without that entry, and the leader had to resend it",
                         missing.text
                     ),
                 ));
@@ -418,7 +419,8 @@ impl Raft {
                     };
                     let text = format!(
                         "{holders} the same entry of term {term} at index {index}, but the \
-                         previous entry has term {other} {first} and term {ours} {second}"
+                         terms of the preceding entry differ: {other} ({first}) and {ours} \
+                         ({second})"
                     );
                     return Err(("log-matching", text));
                 }
@@ -436,7 +438,7 @@ impl Raft {
             if let Some(leads) = self.nodes[&id].leader_term.filter(|leads| *leads != term) {
                 let text = format!(
                     "{id}, the leader of term {leads}, advanced the commit index to {index}, \
-                     whose entry is from term {term} instead of its own"
+                     but the entry there is from term {term}, not from the leader's term"
                 );
                 return Err(("commit-of-another-term", text));
             }
@@ -452,8 +454,9 @@ impl Raft {
         Ok(())
     }
 
-    /// Checks that a newly committed entry is durable on a majority of each voter set. The voter
-    /// sets may come from the latest membership of either node `id` or a leader.
+    /// Checks that a newly committed entry is durable on a majority of each voter set. Tries the
+    /// latest membership of node `id` and of every node that believes it is leader. The check
+    /// passes if any one of these memberships has such a majority.
     fn check_quorum(&self, id: NodeId, index: u64, term: u64) -> Result<(), Violation> {
         let has = |member: &u64| {
             let node = u32::try_from(*member)
@@ -485,8 +488,8 @@ impl Raft {
             format!("only on {}", with.join(", "))
         };
         let text = format!(
-            "{id} committed index {index} of term {term}, but it is durable {with}, which is \
-             not a majority of the {} voters",
+            "{id} committed index {index} of term {term}, but the entry is durable {with}, which \
+             is not a majority of the {} voters",
             set.len()
         );
         Err(("no-quorum", text))
@@ -510,8 +513,8 @@ impl Raft {
     }
 }
 
-/// Returns the subject and the verb of a log-matching message, for two nodes or for one node at two
-/// times.
+/// Returns the opening words of a log-matching violation message: "n1 and n2 hold" for two nodes,
+/// or "at different times, n1 held" if `first` and `second` are the same node.
 fn describe_holders(first: NodeId, second: NodeId) -> String {
     if first == second {
         format!("at different times, {second} held")

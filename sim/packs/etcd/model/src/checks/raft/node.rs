@@ -18,7 +18,7 @@ impl Log {
         *self.entries.get_or_insert(mark.0, mark) = mark;
     }
 
-    /// Returns the last index, counting purged entries.
+    /// Returns the highest index in the log, including entries that have been purged.
     pub(super) fn last(&self) -> Option<u64> {
         self.entries
             .last()
@@ -292,7 +292,8 @@ impl NodeState {
         Some((vote.term, vote.leader?))
     }
 
-    /// Clears the pending violations that a snapshot up to index `upto` resolves.
+    /// Clears the suspected violations (truncated or missing entries) that are harmless now that a
+    /// snapshot covers the log up to index `upto`.
     fn cover_with_snapshot(&mut self, upto: u64) {
         self.needless_truncation = None;
         self.removed = self.removed.take().filter(|removed| removed.index > upto);

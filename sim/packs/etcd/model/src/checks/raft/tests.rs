@@ -513,9 +513,9 @@ fn classifies_raft_histories() {
     }
 }
 
-/// A follower keeps stale entries at the end of its log until the leader overwrites them. They are
-/// valid, but must not count towards a quorum. Each valid script is paired with a similar invalid
-/// one.
+/// A follower keeps stale entries at the end of its log until the leader overwrites them. Keeping
+/// such entries is valid, but they must not count towards a quorum. The test pairs each valid
+/// history with a similar invalid one.
 #[test]
 fn stale_log_tail_is_valid_but_does_not_count_towards_quorum() {
     // n3 was the leader of term 1, and has two synced entries that no other node has. n1 is the
