@@ -4,7 +4,8 @@ use crate::plain::flat;
 use squall_wire::{Destination, TraceEvent};
 use std::fmt::Write as _;
 
-/// Formats the source of an event and, for a message or a sync, its destination.
+/// Formats the source of an event. For a network message or a disk sync, adds the destination, as
+/// `source > destination`.
 fn endpoints(event: &TraceEvent) -> String {
     match event.to {
         Destination::Log | Destination::Clock => event.from.to_string(),

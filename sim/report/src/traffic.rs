@@ -5,10 +5,11 @@ use squall_collections::Lookup;
 use squall_history::{EffectChange, Entry, EntryKind, Observation, OpId, Party, SimTime};
 use squall_wire::{Destination, TraceEvent};
 
-/// The maximum number of characters in a description.
+/// The maximum number of characters in the description of one history entry.
 const TEXT_MAX: usize = 90;
 
-/// Returns the actor and the description of an entry, or `None` if the entry is not listed.
+/// Returns the client, node or fault that a history entry concerns, and a description of the entry.
+/// Returns `None` for entries that the traffic listing omits.
 fn line(entry: &Entry, clients: &mut Lookup<OpId, String>) -> Option<(String, String)> {
     let node = |node, what: &str| Some((format!("{node}"), what.to_string()));
     Some(match &entry.what {
@@ -43,8 +44,9 @@ fn line(entry: &Entry, clients: &mut Lookup<OpId, String>) -> Option<(String, St
     })
 }
 
-/// Lists all client operations and messages, faults and restarts.
-/// [`FailureSummary::story`](crate::FailureSummary::story) is much shorter.
+/// Formats a run as text, with one line for each client request, response and network message, and
+/// for each fault effect, node exit and restart. For only the events that led to a failure, see
+/// [`FailureSummary::story`](crate::FailureSummary::story).
 pub fn format_client_traffic(history: &[Entry], events: &[TraceEvent]) -> String {
     let mut clients = Lookup::default();
     let mut lines: Vec<(SimTime, String)> = vec![];

@@ -14,7 +14,7 @@ pub(crate) struct Incoming {
     stream: RecvStream,
     /// True once all data has been read, so that only trailers can follow.
     is_data_read: bool,
-    /// True if the trailers have been read. A reset after them does not affect the call.
+    /// True once the trailers have been read. A later stream reset does not affect the call.
     is_complete: bool,
 }
 
@@ -84,8 +84,8 @@ pub(crate) struct Outgoing {
     /// The next chunk of data. It is held back until we know whether it is the last chunk of the
     /// body.
     chunk: Option<Bytes>,
-    /// True until the first chunk is sent. That chunk does not wait for capacity, because h2
-    /// buffers it.
+    /// True until the first chunk is sent. That chunk is sent without waiting for HTTP/2
+    /// flow-control capacity, because h2 buffers it.
     is_first: bool,
 }
 

@@ -1,9 +1,9 @@
 //! A long-lived connection to one address, which reconnects with backoff after a failure.
 //!
 //! A request's `grpc-timeout` is the deadline of the whole call. The channel's default deadline
-//! only limits the time until the response begins, because some responses are endless streams. That
-//! limit is sent in a separate header, so that the server enforces it without ending the stream.
-//! HTTP/2 pings detect a dead peer.
+//! only limits the time until the response begins, because some responses are endless streams. The
+//! default deadline is sent in a separate header, so that the server can enforce it without ending
+//! a stream that has begun. HTTP/2 pings detect a dead peer.
 
 use crate::{
     body::status_of,
@@ -43,7 +43,8 @@ pub struct Channel<E: Env> {
     authority: Authority,
     options: Arc<ChannelOptions>,
     link: Arc<Mutex<Link>>,
-    /// The registry of this host's calls, if HTTP/2 faults are enabled.
+    /// The registry through which injected HTTP/2 faults reach this host's calls, or `None` if such
+    /// faults are disabled.
     http2: Option<Arc<Http2>>,
     /// A header that this handle adds to every request, in addition to the one in the options.
     header: Option<(http::HeaderName, http::HeaderValue)>,
@@ -92,7 +93,8 @@ impl<E: Env> Channel<E> {
         }
     }
 
-    /// Returns a handle on the same connection that adds this header to its requests.
+    /// Returns a channel that shares this one's connection and adds the given header to every
+    /// request.
     pub fn with_header(&self, name: http::HeaderName, value: http::HeaderValue) -> Self {
         Channel {
             header: Some((name, value)),
@@ -100,8 +102,8 @@ impl<E: Env> Channel<E> {
         }
     }
 
-    /// Returns a handle on the same connection that sets `sent` whenever it passes a request to the
-    /// connection.
+    /// Returns a channel that shares this one's connection and sets `sent` to true whenever a
+    /// request is passed to the connection.
     pub fn with_sent_flag(&self, sent: Arc<AtomicBool>) -> Self {
         Channel {
             sent: Some(sent),

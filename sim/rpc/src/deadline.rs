@@ -7,8 +7,8 @@ pub const GRPC_TIMEOUT: &str = "grpc-timeout";
 /// [`GRPC_TIMEOUT`] as a parsed header name.
 pub(crate) static HEADER: http::HeaderName = http::HeaderName::from_static(GRPC_TIMEOUT);
 
-/// The name of a header that is like `grpc-timeout`, but limits only the time until the response
-/// headers arrive. A response stream may stay open for longer.
+/// The name of the header that limits the time until the response headers arrive. Unlike
+/// `grpc-timeout`, it does not limit how long a response stream stays open.
 pub(crate) static RESPONSE_HEADER: http::HeaderName =
     http::HeaderName::from_static("squall-response-timeout");
 

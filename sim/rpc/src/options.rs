@@ -4,8 +4,8 @@ use crate::{calls::Calls, shutdown::Shutdown};
 use squall_env::Net;
 use std::{io, time::Duration};
 
-/// The time for which sent data may stay unacknowledged, unless the ping timeout is longer. This is
-/// gRPC's default.
+/// The minimum TCP user timeout, which is how long sent data may stay unacknowledged. This is
+/// gRPC's default. If the ping timeout is longer, it is used instead.
 const USER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Sets the TCP user timeout of `stream`, which limits how long the kernel retransmits
@@ -30,9 +30,9 @@ pub struct ChannelOptions {
     /// The time within which the response must begin if the request has no timeout. With `None`,
     /// such a call may wait forever.
     pub default_deadline: Option<Duration>,
-    /// Whether a request's timeout covers the whole call. If false, it only limits the time until
-    /// the response begins, and is not sent as `grpc-timeout`. Use that for long-lived streams
-    /// whose timeout is meant for opening them.
+    /// Whether a request's timeout covers the whole call. If false, the timeout only limits the
+    /// time until the response begins, and is not sent as `grpc-timeout`. Set this to false for
+    /// long-lived streams, where the timeout should apply only to opening the stream.
     pub whole_answers: bool,
     /// The timeout for establishing a connection.
     pub dial_timeout: Duration,

@@ -10,8 +10,8 @@ use tonic::{Code, Status};
 
 pub use crate::compat::outcome::*;
 
-/// The error source of a [`Status`] whose request never left this host. Error sources are not sent
-/// over the network, so a server cannot forge it.
+/// A marker attached to a [`Status`] as its error source, to show that the request never left this
+/// host. Error sources are not sent over the network, so a server cannot forge the marker.
 #[derive(Debug)]
 pub struct NeverSent(());
 
@@ -31,7 +31,7 @@ pub fn never_sent(code: Code, message: String) -> Status {
     status
 }
 
-/// The classification of a failed request.
+/// The classification of a failed request by whether it can have taken effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Certainty {
     /// The request has not taken effect and never will.
@@ -52,8 +52,8 @@ pub struct RejectionRules {
     /// The prefix of the status messages that the service itself produces. A message without this
     /// prefix is assumed to come from a library.
     pub own: &'static str,
-    /// Returns whether a status shows that the node is up and that any other node would respond in
-    /// the same way.
+    /// Returns whether a status shows that the responding node is up and that every other node
+    /// would return the same error.
     pub everywhere: fn(&Status) -> bool,
 }
 

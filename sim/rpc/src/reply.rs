@@ -26,7 +26,7 @@ pub struct Reply<E: Env> {
     call: Option<Http2Registration>,
 }
 
-/// Returns the status of a call that a fault cancelled on the client.
+/// Returns the error status for a call that an injected fault cancelled on the client side.
 pub(crate) fn dropped() -> Status {
     Status::cancelled("the client dropped the call")
 }

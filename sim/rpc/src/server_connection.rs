@@ -32,9 +32,10 @@ const STREAM_WINDOW: u32 = 1 << 20;
 const CONNECTION_WINDOW: u32 = 4 << 20;
 /// The maximum total size of a request's headers, in bytes.
 const HEADERS_MAX: u32 = 16 << 10;
-/// The maximum number of pending reset streams on one connection. When a partition heals, many
-/// cancelled calls arrive at once, and h2's default of 20 would close the connection with
-/// ENHANCE_YOUR_CALM.
+/// The value of h2's two limits on reset streams per connection: streams that the client reset
+/// before they were accepted, and streams that the server reset because of an error. When a
+/// partition heals, many cancelled calls arrive at once, and h2's default of 20 for the first limit
+/// would close the connection with ENHANCE_YOUR_CALM.
 const CANCELLED_MAX: usize = 4096;
 
 /// Serves the calls of one connection until it closes.
@@ -98,8 +99,8 @@ pub(crate) async fn connection<E: Env>(
     .await;
 }
 
-/// Completes when the connection must stop taking calls, because the server is shutting down or a
-/// fault drains the connection.
+/// Completes when the connection must stop accepting calls, because the server is shutting down or
+/// an injected fault closes the connection gracefully.
 async fn shutdown_requested(options: &ServerOptions, registration: Option<&Http2Registration>) {
     let Some(registration) = registration else {
         return options.stopping.requested().await;

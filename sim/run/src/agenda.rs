@@ -23,7 +23,8 @@ struct Waiting {
     seen: u32,
     /// The number of times that the fault may still fire.
     left: u32,
-    /// The earliest time for the next firing, so that the fault never overlaps itself.
+    /// The earliest time at which the fault may fire again, so that two occurrences of it never
+    /// overlap.
     free_at: SimTime,
 }
 
@@ -67,7 +68,8 @@ impl Agenda {
         (first.key().0 <= now).then(|| first.remove())
     }
 
-    /// Returns whether `firing` has a scheduled effect that starts the process of `party`.
+    /// Returns whether `firing`, one occurrence of a fault, is scheduled to start the process of
+    /// `party` (a node or client) later.
     pub(crate) fn will_start(&self, firing: Firing, party: Party) -> bool {
         let is_start = |action: &Action| match action {
             Action::FollowUp(by, _, effect) => {
@@ -153,7 +155,8 @@ mod tests {
         );
     }
 
-    /// A triggered fault honours `count`, `within` and `repeat`, and never overlaps itself.
+    /// A fault that is triggered by events honours `count`, `within` and `repeat`, and does not
+    /// fire again while it is still active.
     #[test]
     fn triggered_fault_fires_on_every_nth_event_within_its_window() {
         let when = "when: { event: leader-changed, count: 2, after: 10ms }\n    repeat: \

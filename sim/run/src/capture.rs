@@ -6,9 +6,9 @@ use squall_machine::{DeviceEvent, HostId, Tap, Wire, WireEvent};
 use squall_wire::{ConnectionEnd, PacketCapture};
 use std::sync::Mutex;
 
-/// A tap that records all network traffic as packets.
+/// A network observer that records all traffic as packets.
 pub(crate) struct Capture {
-    /// The number of node hosts. The other hosts are clients.
+    /// The number of hosts that run cluster nodes. The other hosts run clients.
     nodes: u32,
     packets: Mutex<PacketCapture>,
 }

@@ -7,7 +7,8 @@ use squall_machine::{HostId, Machine};
 use squall_scenario::Plan;
 use std::{sync::Arc, time::Duration};
 
-/// The machine, the recorder and the plan of a run.
+/// The state that all parts of a run share, including the simulated machine, the history recorder
+/// and the plan.
 pub(crate) struct RunContext {
     pub(crate) machine: Arc<Machine>,
     pub(crate) recorder: Arc<Recorder>,

@@ -1,4 +1,5 @@
-//! Tracks disk faults, and enforces the damage budget that keeps the cluster recoverable.
+//! Tracks disk faults, and enforces the damage budget: enough disks must stay undamaged to form a
+//! quorum, so that the cluster can recover.
 
 use crate::{context::RunContext, membership::Membership};
 use squall_effect::budget::{Budget, Voters};
@@ -80,8 +81,8 @@ impl Damage {
         failing.into_keys().collect()
     }
 
-    /// Counts the node's disk against the damage budget, although the disk may not have lost data
-    /// yet.
+    /// Treats the node's disk as damaged when deciding which further faults are allowed, although
+    /// the disk may not have lost data yet.
     pub(crate) fn mark_possibly_damaged(&self, node: NodeId) {
         self.damaged().insert(node);
     }
@@ -97,20 +98,22 @@ impl Damage {
         self.damaged().contains(&node)
     }
 
-    /// Returns whether the damage budget allows damaging this node's disk.
+    /// Returns whether a fault may damage this node's disk: either the undamaged voters would still
+    /// form a quorum, or the plan allows data loss.
     pub(crate) fn may_destroy(&self, node: NodeId) -> bool {
         self.context.plan.allow_data_loss
             || self.with_budget(|budget| budget.may_destroy(node.0.into()))
     }
 
-    /// Returns whether the damage budget allows removing this node from the cluster.
+    /// Returns whether this node may be removed from the cluster. It may if its disk is damaged, if
+    /// the other undamaged voters would still form a quorum, or if the plan allows data loss.
     pub(crate) fn may_shrink(&self, node: NodeId) -> bool {
         self.context.plan.allow_data_loss
             || self.with_budget(|budget| budget.may_shrink(node.0.into()))
     }
 
-    /// Returns how many members may stay down after the heal. Members with damaged disks count
-    /// against the limit, because they may fail to start.
+    /// Returns how many members may stay down after all faults end. Members with damaged disks
+    /// count against the limit, because they may fail to start.
     pub(crate) fn may_stay_dead(&self) -> usize {
         self.with_budget(|budget| budget.max_dead_voters())
     }

@@ -38,7 +38,7 @@ use tokio::sync::Notify;
 /// The result of running a plan.
 #[derive(Debug)]
 pub struct Run {
-    /// The record of the run.
+    /// The history that was recorded during the run.
     pub history: History,
     /// The history's digest, which identifies the run.
     pub digest: String,
@@ -55,11 +55,11 @@ pub struct Run {
 /// An error that prevents a plan from running to its end.
 #[derive(Debug, PartialEq, Eq)]
 pub enum RunError {
-    /// The plan enables a planted bug that the pack does not have.
+    /// The plan enables a planted bug that the system under test does not define.
     NoSuchBug {
         /// The unknown bug name that the plan uses.
         name: String,
-        /// The names of the pack's bugs.
+        /// The names of the planted bugs that the system under test defines.
         known: Vec<&'static str>,
     },
     /// The simulator or a client panicked, or the run was aborted. This is not a verdict on the
@@ -96,7 +96,7 @@ pub fn run(plan: &Plan, pack: Arc<dyn Pack>) -> Result<Run, RunError> {
     run_while(plan, pack, None)
 }
 
-/// Returns the configuration of a plan's machine.
+/// Returns the configuration of the simulated machine on which `plan` runs.
 fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
     let known: Vec<&'static str> = pack.bugs().iter().map(|bug| bug.name).collect();
     if let Some(name) = plan
@@ -133,8 +133,8 @@ fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
     })
 }
 
-/// Like [`run`], but passes new history entries to `should_continue` periodically, and stops if it
-/// returns false. The run is identical up to that point.
+/// Runs a plan, periodically passing new history entries to `should_continue`, and stops early if
+/// that function returns false. Up to that point, the history is the same as with [`run`].
 ///
 /// # Errors
 /// Fails in the same cases as [`run`].
@@ -146,7 +146,8 @@ pub fn run_while(
     run_with_overrides(plan, pack, Overrides::default(), should_continue)
 }
 
-/// Like [`run_while`], with overrides applied to the plan.
+/// Runs a plan with the changes in `overrides`, such as exempting a host from faults. As in
+/// [`run_while`], `should_continue` can stop the run early.
 ///
 /// # Errors
 /// Fails in the same cases as [`run`].
@@ -173,7 +174,8 @@ pub fn run_with_overrides(
     .map(|(run, _)| run)
 }
 
-/// Like [`run_while`], but calls `should_continue` only at the heal and before the final reads.
+/// Runs a plan, and stops early if `should_continue` returns false. Unlike [`run_while`], this
+/// calls the function only between phases: when all faults end, and before the final reads.
 ///
 /// # Errors
 /// Fails in the same cases as [`run`].
@@ -197,8 +199,8 @@ pub fn run_by_phases(
     .map(|(run, _)| run)
 }
 
-/// Like [`run`], but also returns the messages, syncs, timers and log lines between `from` and
-/// `to`.
+/// Runs a plan, and returns the run with a trace of the network messages, disk syncs, timers and
+/// log lines between the times `from` and `to`.
 ///
 /// # Errors
 /// Fails in the same cases as [`run`].
@@ -211,7 +213,8 @@ pub fn run_traced(
     traced(plan, pack, (from, to), None)
 }
 
-/// Like [`run_traced`], with the same errors, but stops the run at `to`.
+/// Runs a plan until the time `to`, and returns the run with a trace of the events from the time
+/// `from` onwards. Fails in the same cases as [`run_traced`].
 pub fn run_traced_until(
     plan: &Plan,
     pack: Arc<dyn Pack>,
@@ -243,7 +246,7 @@ fn traced(
     Ok((run, trace.take(schema.as_ref())))
 }
 
-/// Like [`run`], but also returns a packet capture of all network traffic.
+/// Runs a plan, and returns the run with a packet capture of all network traffic.
 ///
 /// # Errors
 /// Fails in the same cases as [`run`].
@@ -266,8 +269,8 @@ pub fn run_captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, PacketCapt
 /// The state of the nodes at one point in a run, and the messages in flight at that point.
 pub type RunSnapshot = (ProbedState, Vec<TraceEvent>);
 
-/// Like [`run`], but stops at `at` and also returns a snapshot of the cluster. The snapshot is
-/// `None` if the run ended earlier.
+/// Runs a plan until the time `at`, and returns the run with a snapshot of the cluster at that
+/// time. The snapshot is `None` if the run ended earlier.
 ///
 /// # Errors
 /// Fails in the same cases as [`run`].
@@ -478,14 +481,15 @@ impl Director {
         }
     }
 
-    /// Returns two sets of client options: the first applies before the heal, and the second after
-    /// it.
+    /// Returns two sets of client options. The first applies while faults are being injected, and
+    /// the second after all faults have ended.
     fn client_options(&self) -> [ClientOptions; 2] {
         let plan = &self.context.plan;
         [plan.client_options.clone(), timeouts::healed_clients(plan)]
     }
 
-    /// Returns the function that creates a client. It must be called on the client's host.
+    /// Returns a function that creates a client. The returned function must be called on that
+    /// client's host.
     fn connect(&self) -> Connect {
         let (pack, hosts) = (
             self.pack.clone(),
@@ -599,7 +603,7 @@ impl Director {
         }
     }
 
-    /// Performs the final reads on client c1.
+    /// Performs the reads that verify the data at the end of the run, as the first client (c1).
     async fn final_reads(
         &self,
         driver: &Driver<SimEnv>,

@@ -26,8 +26,8 @@ use tokio::sync::Notify;
 /// The main future of one client.
 type ClientFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// The runner of a run's clients, which records their operations. It is generic over the
-/// environment, so it can also drive the clients of a real cluster.
+/// Runs the clients and records their operations. The driver is generic over the environment, so it
+/// can also run the clients of a real cluster.
 pub struct Driver<E: Env> {
     shared: Arc<Shared>,
     env: PhantomData<fn() -> E>,
@@ -46,8 +46,8 @@ impl<E: Env> Driver<E> {
     /// Creates a driver that has no clients yet.
     ///
     /// Operations are recorded in `history`, and `load_factor` scales their rate. `connect` creates
-    /// each client. The two [`ClientOptions`] apply before and after the heal. `final_reads` tracks
-    /// what to read at the end.
+    /// each client. The first [`ClientOptions`] apply until all faults end, and the second from
+    /// then on. `final_reads` tracks what to read at the end of the run.
     pub fn new(
         history: Arc<dyn HistorySink>,
         load_factor: Arc<LoadFactor>,
@@ -111,8 +111,8 @@ impl<E: Env> Driver<E> {
         }
     }
 
-    /// Records the operation in flight, if any, as unknown, because the client's process was
-    /// killed.
+    /// Records that a client's process was killed. If the client had an operation in flight, its
+    /// outcome is recorded as unknown.
     pub(crate) fn on_client_killed(&self, client: ClientId) {
         let (in_flight, source) = {
             let mut progress = self.shared.lock();
@@ -164,14 +164,16 @@ impl<E: Env> Driver<E> {
         self.shared.lock().probes_after_waits = true;
     }
 
-    /// Returns whether the service has recovered: every client has had an operation succeed since
-    /// the heal, and so has at least one write if the workloads include writes.
+    /// Returns whether the service has recovered since the faults ended. Every client must have
+    /// completed an operation successfully. If the workloads include writes, at least one write
+    /// must also have succeeded.
     pub(crate) fn has_recovered(&self) -> bool {
         let progress = self.shared.lock();
         progress.all_served() && !progress.awaits_write()
     }
 
-    /// Returns how long the final reads keep retrying after their last success.
+    /// Returns the minimum time for which failed reads at the end of a run are retried, counted
+    /// from the last successful read.
     pub(crate) fn read_grace(&self) -> Duration {
         Duration::from_secs(5).max(self.shared.healed_options.timeout * 3)
     }
@@ -197,12 +199,14 @@ impl<E: Env> Driver<E> {
         self.shared.changed.notified()
     }
 
-    /// Returns the final reads that verify the operations performed so far.
+    /// Returns the reads to perform at the end of the run, to verify the effects of the operations
+    /// so far.
     pub(crate) fn final_read_plan(&self) -> FinalReadPlan {
         FinalReadPlan::new(&*self.shared.lock().final_reads)
     }
 
-    /// Performs the final reads as client c1, then polls for data that should expire.
+    /// Performs the reads in `plan` as the first client (c1), to verify the data at the end of the
+    /// run. Then polls for data that should expire.
     ///
     /// Each read is retried until it succeeds or the deadline passes. The deadline only applies
     /// after `nodes_total` failed attempts, so that every node is tried: removed members may be up
@@ -249,8 +253,8 @@ impl<E: Env> Driver<E> {
         }
     }
 
-    /// Performs the final reads that verify all operations so far, retrying failed reads for up to
-    /// `within`.
+    /// Reads the data back to verify the effects of all operations so far, retrying failed reads
+    /// for up to `within`.
     pub fn run_final_reads(&self, within: Duration) -> impl Future<Output = ()> + Send + use<E> {
         let deadline = self.shared.history.now() + within;
         self.final_reads(self.final_read_plan(), deadline, 1)

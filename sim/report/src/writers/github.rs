@@ -25,7 +25,7 @@ pub(super) const FORMAT: Format = Format {
 /// The maximum number of annotations of each level that GitHub shows per step.
 const ANNOTATIONS_MAX: usize = 10;
 
-/// The maximum number of characters in a reason.
+/// The maximum number of characters of a failure reason that an annotation shows.
 const REASON_MAX: usize = 2_000;
 
 /// Escapes the message of a workflow command, so that it stays on one line.
@@ -41,8 +41,8 @@ fn property(text: &str) -> String {
     data(text).replace(':', "%3A").replace(',', "%2C")
 }
 
-/// Returns an error for each group of failures and each other problem, and a warning for each
-/// coverage gap.
+/// Formats a sweep as GitHub annotations. Each group of failed runs, and any other reason why the
+/// sweep fails, becomes an error. The sweep's warnings and gaps in test coverage become warnings.
 fn sweep(sweep: &Sweep) -> String {
     let failures = sweep.groups().into_iter().map(|group| {
         let r = group.cheapest;

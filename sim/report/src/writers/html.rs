@@ -30,7 +30,7 @@ pub(super) const FORMAT: Format = Format {
     sweep: Some(sweep::write),
     saved_files: SavedFiles::As(
         "report.html",
-        "the run's page, which opens at the violation",
+        "a web page about the run, which opens at the violation",
     ),
     shows_messages: true,
     ..Format::new(

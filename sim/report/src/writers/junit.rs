@@ -193,7 +193,8 @@ fn sweep(sweep: &Sweep) -> String {
     text(&report)
 }
 
-/// Writes a check as JUnit XML, with a suite for the file and a case for each checker.
+/// Writes the result of checking a history file as JUnit XML, with a suite for the file and a case
+/// for each checker.
 fn check(check: &CheckReport<'_>) -> String {
     let file = one_line(&check.file, MESSAGE_MAX);
     let mut suite = TestSuite::new(file.clone());
@@ -266,7 +267,8 @@ mod tests {
         Record::without_verdict("a", &seed.to_string(), verdict, "why".to_string())
     }
 
-    /// Returns the `type` of each failure and error.
+    /// Writes the sweep as JUnit XML, and returns the `type` attribute of each `<failure>` and
+    /// `<error>` element.
     fn red(swept: &Sweep) -> Vec<String> {
         let xml = sweep(swept);
         let document = roxmltree::Document::parse(&xml).unwrap();

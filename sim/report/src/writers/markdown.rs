@@ -21,7 +21,7 @@ pub(super) const FORMAT: Format = Format {
 /// The maximum size of the summary in bytes, well below GitHub's limit of 1 MiB.
 const SUMMARY_MAX: usize = 256 << 10;
 
-/// The maximum number of characters in a reason.
+/// The maximum number of characters of a failure reason that the table shows.
 const REASON_MAX: usize = 2_000;
 
 /// Shortens and escapes text for a cell of a table.
@@ -43,7 +43,8 @@ fn cell(text: &str) -> String {
     out
 }
 
-/// Returns the job summary. Failures beyond its size limit are only counted.
+/// Formats a sweep as a Markdown job summary. Failures that do not fit within the size limit are
+/// counted but not listed.
 fn sweep(sweep: &Sweep) -> String {
     let mut out = format!(
         "## squall: {}\n\n{}\n\n",

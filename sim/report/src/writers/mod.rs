@@ -43,16 +43,16 @@ pub const REGISTRY: &[Format] = &[
     edn::FORMAT,
 ];
 
-/// The subject of a report.
+/// The kind of result that a report describes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReportKind {
-    /// One run.
+    /// A report on one run.
     Run,
-    /// Many runs of one scenario, in one process.
+    /// A report on several runs of one scenario, all executed in one process.
     Runs,
-    /// A sweep.
+    /// A report on a sweep, which runs one or more scenarios with many seeds.
     Sweep,
-    /// The check of a recorded history.
+    /// A report on the result of checking a recorded history.
     Check,
 }
 
@@ -85,12 +85,13 @@ pub struct Format {
     pub name: &'static str,
     /// A short description for help texts.
     pub about: &'static str,
-    /// Whether the output is meant for human readers, so that other messages may share standard
-    /// output with it.
+    /// Whether the output is meant for people rather than programs. If so, other messages may be
+    /// printed to standard output along with it.
     pub for_people: bool,
-    /// Whether the format shows the messages of a traced run.
+    /// Whether the format shows the network messages that were recorded by tracing a run.
     pub shows_messages: bool,
-    /// Whether the format shows only traced messages, and so requires tracing.
+    /// Whether the format requires the run to be traced, because its content comes only from the
+    /// trace.
     pub needs_messages: bool,
     run: Option<fn(&RunReport, &[Entry]) -> String>,
     runs: Option<RunsWriter>,
@@ -99,7 +100,8 @@ pub struct Format {
     saved_files: SavedFiles,
 }
 
-/// A format's writer for many runs of one scenario.
+/// The function that formats several runs of one scenario, either one run at a time or all
+/// together.
 #[derive(Clone, Copy)]
 pub enum RunsWriter {
     /// Writes each run as soon as it completes.
@@ -108,7 +110,7 @@ pub enum RunsWriter {
     Together(fn(&Sweep) -> String),
 }
 
-/// A format's writers for the check of a recorded history.
+/// The functions that format the result of checking a recorded history.
 #[derive(Clone, Copy)]
 struct CheckWriter {
     /// Writes the first part of the report, which can be printed as soon as the verdict is known,
@@ -116,14 +118,15 @@ struct CheckWriter {
     head: Option<fn(&CheckReport<'_>) -> String>,
     /// Writes the part of the report that follows `head`.
     rest: fn(&CheckReport<'_>) -> String,
-    /// Whether the output describes the calls of a linearization, rather than only numbering them.
+    /// Whether the output describes each operation of a linearization order. If false, the
+    /// operations' numbers are enough.
     shows_calls: bool,
 }
 
 /// The files that a format contributes to a saved run's directory.
 #[derive(Clone, Copy)]
 enum SavedFiles {
-    /// None. The format is written only on request.
+    /// No files. The format is written only when the user asks for it.
     No,
     /// One file, given as (name, description).
     As(&'static str, &'static str),
@@ -157,7 +160,7 @@ impl fmt::Display for UnsupportedReport {
 impl Format {
     /// Text for a terminal.
     pub const TEXT: &'static Format = &text::FORMAT;
-    /// Like [`Format::TEXT`], with more columns in a sweep's table.
+    /// Text for a terminal, with more columns in a sweep's table than [`Format::TEXT`] has.
     pub const WIDE: &'static Format = &wide::FORMAT;
     /// One JSON object per line.
     pub const JSON: &'static Format = &json::FORMAT;
@@ -230,7 +233,8 @@ impl Format {
             .ok_or(self.cannot_write(ReportKind::Run))
     }
 
-    /// Returns the writer for many runs of one scenario.
+    /// Returns the function that formats several runs of one scenario, or an error if this format
+    /// does not support such reports.
     pub fn runs(&self) -> Result<RunsWriter, UnsupportedReport> {
         self.runs.ok_or(self.cannot_write(ReportKind::Runs))
     }
@@ -242,22 +246,23 @@ impl Format {
             .ok_or(self.cannot_write(ReportKind::Sweep))
     }
 
-    /// Renders the first part of a check's report, which can be printed before the verdict's
-    /// explanation is computed. The result may be empty.
+    /// Renders the first part of the report on a checked history. This part may be empty, and can
+    /// be printed before the explanation of the verdict is computed.
     pub fn check_head(&self, check: &CheckReport<'_>) -> Result<String, UnsupportedReport> {
         let writes = self.check.ok_or(self.cannot_write(ReportKind::Check))?;
         Ok(writes.head.map_or(String::new(), |head| head(check)))
     }
 
-    /// Renders the part of a check's report that follows [`Format::check_head`].
+    /// Renders the rest of the report on a checked history, to be printed after
+    /// [`Format::check_head`].
     pub fn check_rest(&self, check: &CheckReport<'_>) -> Result<String, UnsupportedReport> {
         self.check
             .map(|writes| (writes.rest)(check))
             .ok_or(self.cannot_write(ReportKind::Check))
     }
 
-    /// Returns whether this format describes the calls of a linearization, rather than only
-    /// numbering them.
+    /// Returns whether this format describes each operation of a linearization order. If false, the
+    /// operations' numbers are enough.
     pub fn shows_calls(&self) -> bool {
         self.check.is_some_and(|writes| writes.shows_calls)
     }
@@ -282,8 +287,9 @@ pub fn saved_run_files(report: &RunReport, history: &[Entry]) -> Vec<(String, St
     )
 }
 
-/// Like [`saved_run_files`], but the HTML page also describes each violated rule in plain words,
-/// taken from `summary`.
+/// Returns the name and content of each report in a saved run's directory. Unlike with
+/// [`saved_run_files`], the HTML page also describes each violated rule in plain words, taken from
+/// `summary`.
 pub fn saved_run_files_with(
     report: &RunReport,
     history: &[Entry],

@@ -1,4 +1,5 @@
-//! The `nodes` format: a log of each node's observations and faults.
+//! The `nodes` format: a log for each node, with the events observed on it and the faults that
+//! affected it.
 
 use super::{Format, SavedFiles, nodes_of};
 use crate::{RunReport, node_log::node_log};

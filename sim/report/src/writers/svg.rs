@@ -20,13 +20,13 @@ pub(super) const FORMAT: Format = Format {
     )
 };
 
-/// The width of the lane labels. All sizes are in SVG units.
+/// The width of the labels to the left of the timeline's rows. All sizes are in SVG units.
 const NAMES: usize = 170;
 /// The width of one time column.
 const COLUMN: usize = 2;
-/// The height of one lane.
+/// The height of one lane, that is, one row of the timeline.
 const LANE: usize = 16;
-/// The height of the header above the first lane.
+/// The height of the header above the timeline's first row.
 const TOP: usize = 44;
 
 /// The number of time columns.
@@ -34,8 +34,8 @@ const COLUMNS: usize = 400;
 
 const FAULTS_MAX: usize = 40;
 
-/// The style of each lane symbol, as (symbol, colour, height, legend). The heights differ so that
-/// colour is not the only cue.
+/// The style in which each symbol of the text timeline is drawn, as (symbol, colour, height,
+/// legend). The heights differ so that colour is not the only cue.
 const SYMBOLS: [(char, &str, usize, &str); 9] = [
     ('L', "#009e73", 12, "leader"),
     ('C', "#e6c200", 8, "candidate"),
@@ -52,7 +52,8 @@ fn write(report: &RunReport, history: &[Entry]) -> String {
     xml(&picture(report, history).into_string()) + "\n"
 }
 
-/// Splits a lane into runs of equal symbols, as (first column, length, symbol). Blanks are omitted.
+/// Splits a row of the text timeline into stretches of equal symbols, as (first column, length,
+/// symbol). Blanks are omitted.
 fn marks(lane: &str) -> Vec<(usize, usize, char)> {
     let mut marks: Vec<(usize, usize, char)> = Vec::new();
     for (column, symbol) in lane.chars().enumerate() {

@@ -102,7 +102,8 @@ fn checkers<'v>(file: &str, verdicts: &'v [(&'static str, Verdict)]) -> CheckRep
     }
 }
 
-/// Renders both parts of a check, or returns `None` if the format does not support checks.
+/// Renders the whole report on a checked history, or returns `None` if `format` does not support
+/// such reports.
 fn render_check(format: &Format, check: &CheckReport<'_>) -> Option<String> {
     Some(format.check_head(check).ok()? + &format.check_rest(check).ok()?)
 }

@@ -32,7 +32,8 @@ const COLUMNS: usize = 84;
 const FAULTS_MAX: usize = 60;
 const LEADERS_MAX: usize = 100;
 
-/// Draws the lanes of nodes, clients and faults, followed by the leaders and their terms.
+/// Draws a timeline with rows for the nodes, clients and faults, then lists the leaders and their
+/// terms.
 fn write(_: &RunReport, history: &[Entry]) -> String {
     let (first, last) = (SimTime(0), history.last().map_or(SimTime(1), |e| e.t));
     let mut lanes = Lanes::new(NAMES, COLUMNS);

@@ -1,7 +1,7 @@
 //! The codec for gRPC messages.
 //!
 //! tonic's prost codec decodes a message in place, byte by byte through two layers of buffers. This
-//! codec first splits the message off as `Bytes`, which needs no copy either.
+//! codec avoids those layers by first splitting the message off as `Bytes`, which does not copy it.
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use futures_util::{Stream, future::BoxFuture, stream::BoxStream};
@@ -17,8 +17,8 @@ use tonic::{
 
 /// The initial buffer size in bytes. The buffer grows for larger messages.
 const BUFFER_SIZE: usize = 1 << 10;
-/// The number of bytes up to which small messages are batched before they are sent. This is tonic's
-/// default.
+/// The size in bytes at which a batch of small messages is sent without waiting for more. This is
+/// tonic's default.
 const YIELD_THRESHOLD: usize = 32 << 10;
 
 /// The future of a call in progress.

@@ -32,7 +32,7 @@ pub struct Methods {
 }
 
 impl Routes {
-    /// Adds a service from its methods.
+    /// Adds the service whose method handlers are in `methods`.
     ///
     /// # Panics
     /// If a service with the same name has already been added.
@@ -63,7 +63,8 @@ impl Methods {
         }
     }
 
-    /// Sets a function that checks the headers of each request first, and may reject the request.
+    /// Sets a function that checks the headers of each request before its handler runs, and may
+    /// reject the request.
     pub fn with_guard(
         self,
         guard: impl Fn(&http::HeaderMap) -> Result<(), Status> + Send + Sync + 'static,

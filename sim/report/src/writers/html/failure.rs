@@ -10,8 +10,8 @@ use crate::{
 use maud::{Markup, html};
 use squall_history::SimTime;
 
-/// The maximum number of characters in a line of a failure's narrative. The page also shows the
-/// violation in full elsewhere.
+/// The maximum number of characters in a row of the table of events that led to a violation. The
+/// page shows the violation in full elsewhere.
 const STORY_TEXT_MAX: usize = 220;
 
 /// Returns the relative link from a sweep's page to `file` in a saved run's directory, as

@@ -1,4 +1,4 @@
-//! The page for nightly runs, which shows each finding and several metrics over time.
+//! The HTML page for nightly runs, which shows each distinct failure and several metrics over time.
 
 use super::{format_date, page};
 use crate::{
@@ -12,11 +12,12 @@ const NIGHTS_MAX: usize = 60;
 /// The width of one nightly run in a chart, in pixels.
 const NIGHTLY_RUN_WIDTH: usize = 9;
 
-/// A finding is greyed out if its scenario was absent from this many of the latest nightly runs.
+/// The number of most recent nightly runs that a scenario must be absent from before its failures
+/// are greyed out.
 const STALE_AFTER: usize = 3;
 
-/// Returns the number of runs in `night` that failed with this finding, or `None` if its scenario
-/// did not run.
+/// Returns the number of runs in `night` that had the failure that `finding` describes, or `None`
+/// if the finding's scenario did not run that night.
 fn failed(night: &NightlyRun, finding: &Finding<'_>) -> Option<u64> {
     let last = finding.last;
     night
@@ -114,7 +115,8 @@ fn date_and_commit(night: &NightlyRun) -> Markup {
     html! { (format_date(night.at)) ", " code { (short(&night.commit)) } }
 }
 
-/// Returns the links to the pages of the saved run and its sweep, relative to the history file.
+/// Returns links to two HTML reports: that of the latest saved run with this failure, and that of
+/// the sweep that contained the run. Both are relative to the nightly history file.
 fn links(finding: &Finding<'_>) -> Option<(String, String)> {
     let kept = finding.last.kept.as_deref()?;
     let sweep = kept.rsplitn(3, '/').nth(2)?;
@@ -167,15 +169,15 @@ fn trend(name: &str, values: &[f64]) -> Markup {
 }
 
 impl NightlyHistory {
-    /// Renders the history as an HTML page. `now` is in milliseconds since 1970.
+    /// Renders the history of nightly runs as an HTML page. `now` is in milliseconds since 1970.
     pub fn page(&self, now: u64) -> String {
         let (nights, known) = self.sorted();
         render(self, &nights, &known, now)
     }
 }
 
-/// Renders sorted nightly runs as an HTML page. Prefer [`NightlyHistory::page`], whose commands
-/// include each sweep's options.
+/// Renders nightly runs, sorted oldest first, as an HTML page. Prefer [`NightlyHistory::page`],
+/// which also includes each sweep's options in the commands for reproducing failures.
 pub fn nightly_page(nights: &[NightlyRun], known: &[KnownIssue], now: u64) -> String {
     render(&NightlyHistory::default(), nights, known, now)
 }

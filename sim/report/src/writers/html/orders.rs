@@ -22,8 +22,9 @@ const DRAWN_MAX: usize = 4;
 /// The maximum number of operations in a diagram. A larger one would be unreadable.
 const OPS_MAX: usize = 24;
 
-/// Draws each of the witness's partial linearizations as a line through the operations. Draws
-/// nothing if the witness has none.
+/// Draws the orders of operations that explain every response before the violating one, each as a
+/// line through the operations. Draws nothing if `witness` has no such order, or if there are too
+/// many operations.
 pub(super) fn orders(ops: &[CompletedOp], witness: &Witness) -> Markup {
     // An order may include operations with an unknown outcome that the witness does not list.
     let in_orders = witness

@@ -1,7 +1,7 @@
-//! The page of one run. It opens at the violation.
+//! The HTML page of one run. If the run has a violation, the page shows that first.
 //!
 //! The run is embedded as JSON, and `page/page.js` draws it. Without scripts, the page shows the
-//! picture of [`svg`].
+//! static image from [`svg`].
 
 use super::{SCRIPT, failure::story, hash, orders::orders, page, svg};
 use crate::{
@@ -17,7 +17,7 @@ use squall_judge::{Verdict, Witness};
 use squall_wire::{Destination, TraceEvent};
 use std::collections::BTreeSet;
 
-/// The maximum number of characters in a witness's detail or in a log line.
+/// The maximum number of characters shown of a log line, or of one line of a violation's details.
 const DETAIL_MAX: usize = 600;
 
 /// The number of log lines shown before a violation.
@@ -25,7 +25,7 @@ const LOGS_BEFORE: usize = 25;
 /// The number of log lines shown after a violation.
 const LOGS_AFTER: usize = 5;
 
-/// Renders the operations of a witness.
+/// Renders the client operations that `witness` lists as evidence of a violation.
 fn operations(history: &[Entry], witness: &Witness) -> Markup {
     let (wanted, nodes) = (
         witness.ops.iter().collect::<BTreeSet<_>>(),
@@ -87,7 +87,8 @@ fn heading(violation: &Violation, position: usize) -> Markup {
     }
 }
 
-/// Renders the details of a witness, and its operations or else the state of the nodes.
+/// Renders the evidence for a violation: the details in `witness`, then the operations involved. If
+/// no operations are involved, shows the state of the nodes at the time of the violation instead.
 fn evidence(history: &[Entry], checker: &str, witness: &Witness) -> Markup {
     html! {
         @for line in &witness.details { p class="detail" { (one_line(line, DETAIL_MAX)) } }
@@ -105,7 +106,7 @@ fn evidence(history: &[Entry], checker: &str, witness: &Witness) -> Markup {
     }
 }
 
-/// Renders the log lines around a time.
+/// Renders the log lines just before and after the time `at`.
 fn logs(trace: &[TraceEvent], at: SimTime) -> Markup {
     let logs: Vec<&TraceEvent> = trace
         .iter()

@@ -12,9 +12,9 @@ use crate::{
 };
 use maud::{Markup, html};
 
-/// The size of one run's mark, in pixels.
+/// The size of the mark that represents one run in the chart of runs, in pixels.
 const MARK_SIZE: usize = 8;
-/// The number of marks in one row.
+/// The number of runs in one row of the chart of runs.
 const MARKS_PER_ROW: usize = 120;
 
 /// The maximum number of runs drawn for one scenario.
@@ -47,8 +47,8 @@ fn run(at: usize, seed: &str, run: &RunSummary) -> Markup {
     }
 }
 
-/// Draws a mark for each run, ordered by seed. If there are too many, draws only failures and
-/// caught canaries.
+/// Draws a mark for each run, ordered by seed. If there are too many runs, draws only those that
+/// failed or in which a checker found a planted bug as expected.
 fn runs(tally: &Tally) -> Markup {
     let few = tally.len() <= RUNS_MAX;
     let drawn: Vec<(String, &RunSummary)> = tally
@@ -131,7 +131,7 @@ fn index(sweep: &Sweep, groups: &[FailureGroup<'_>]) -> Markup {
     }
 }
 
-/// Lists why the sweep fails, apart from failed runs.
+/// Lists the reasons, other than failed runs, why the sweep did not pass.
 fn problems(sweep: &Sweep) -> Markup {
     html! {
         @for problem in sweep.problems() {
@@ -146,7 +146,7 @@ fn problems(sweep: &Sweep) -> Markup {
     }
 }
 
-/// Lists the canaries that failed as expected.
+/// Lists the canaries (scenarios with a planted bug) in which the expected checker found the bug.
 fn canaries(sweep: &Sweep) -> Markup {
     let caught = sweep.caught_canaries();
     html! {
@@ -239,7 +239,7 @@ fn verdict_table(sweep: &Sweep) -> Markup {
     }
 }
 
-/// Returns the page.
+/// Renders a sweep as a complete HTML page.
 pub(super) fn write(sweep: &Sweep) -> String {
     let recoveries = distributions(sweep.tallies().map(|tally| &tally.times));
     let longest = recoveries
@@ -288,8 +288,8 @@ pub(super) fn write(sweep: &Sweep) -> String {
             section {
                 h2 { "Runs" }
                 p {
-                    "One mark per run. Tall: failed. Medium: a canary was caught. Short: passed. \
-                     Point at a mark to see its seed."
+                    "One mark per run. Tall: failed. Medium: a planted bug was found, as \
+                     expected. Short: passed. Point at a mark to see its seed."
                 }
                 div class="wide" tabindex="0" role="region" aria-label="Runs" { (scenarios(sweep)) }
             }

@@ -85,7 +85,8 @@ fn by_model(out: &mut String, by: &ModelCheck<'_>) {
                         .map_or(String::new(), |key| format!(" of key {key}"));
                     say!(
                         out,
-                        "\nThe order{of} is empty: no call is known to have taken effect."
+                        "\nThe linearization order{of} is empty: no call is known to have taken \
+                         effect."
                     );
                     continue;
                 }
@@ -217,7 +218,7 @@ fn counterexample(
         let more = if why.one_minimal {
             ""
         } else {
-            " (minimization stopped early, so some may be unnecessary)"
+            " (minimization stopped early, so some of these calls may be unnecessary)"
         };
         let about: Vec<String> = why.about.iter().map(ToString::to_string).collect();
         let about = if about.is_empty() {

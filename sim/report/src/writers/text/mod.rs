@@ -31,7 +31,7 @@ pub(super) const FORMAT: Format = Format {
     }),
     saved_files: SavedFiles::As(
         "report.txt",
-        "the verdicts, and each witness's operations over time with the faults",
+        "the verdicts, and a timeline of the operations and faults in each violation",
     ),
     ..Format::new("text", "readable text for a terminal")
 };
@@ -149,7 +149,8 @@ fn run(r: &RunReport, history: &[Entry]) -> String {
     if !silent.is_empty() {
         writeln!(
             out,
-            "sometimes   not in this run (enforced with {SEEDS_FOR_SOMETIMES} or more runs): {}",
+            "sometimes   expected events that did not occur in this run (a sweep of \
+             {SEEDS_FOR_SOMETIMES} or more runs must see each one): {}",
             silent.join(", ")
         )
         .expect(infallible);

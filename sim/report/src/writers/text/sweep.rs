@@ -11,14 +11,15 @@ use squall_history::Event;
 use std::collections::BTreeMap;
 use tabled::{builder::Builder, settings::Style};
 
-/// The maximum width of a table. A narrower terminal reduces it.
+/// The maximum width of a table, in characters. If the terminal is narrower, its width is used
+/// instead.
 const COLUMNS: usize = 100;
 
 fn columns(sweep: &Sweep) -> usize {
     sweep.columns.unwrap_or(COLUMNS).clamp(60, COLUMNS)
 }
 
-/// Returns the report. Its sections are separated by empty lines.
+/// Formats a sweep as text, with empty lines between the sections.
 pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
     let mut sections = vec![table(sweep, wide) + "\n"];
     if sweep.show_coverage {
@@ -176,7 +177,8 @@ fn failure(sweep: &Sweep, group: &FailureGroup<'_>) -> String {
     out
 }
 
-/// Summarizes many runs of one scenario in one line. Failures are reported separately, before it.
+/// Summarizes several runs of one scenario in one line. The caller reports the failures separately,
+/// before this line.
 pub(super) fn runs(sweep: &Sweep) -> String {
     let sum = |of: &dyn Fn(&Tally) -> f64| sweep.tallies().map(of).sum::<f64>() + 0.0;
     let mut happened: BTreeMap<&str, u64> = BTreeMap::new();
