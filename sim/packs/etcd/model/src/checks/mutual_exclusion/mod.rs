@@ -10,7 +10,7 @@
 //! revision of its queue entry, so later clients have higher tokens. No client can know that it
 //! holds a lock *now* (Kleppmann 2016; Jepsen's analysis of etcd 3.4.3). The guarantee is instead
 //! that **writes happen in token order**. A fenced write succeeds only while its client's queue
-//! entry exists. A proclamation (an election leader's update of its value) counts as a fenced write.
+//! entry exists. A proclamation (a leader's update of its value) counts as a fenced write.
 //!
 //! The checker sorts the grants, writes, releases and leader queries of each queue by revision and
 //! by real time, and verifies:
