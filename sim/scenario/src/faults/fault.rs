@@ -1,4 +1,5 @@
-//! Type-erased faults, in scenarios and in plans.
+//! Trait objects that hold a fault of any kind: `Fault` in a scenario, and `PlannedAction` in a
+//! plan.
 
 use super::kind::{Family, Kind, PlannedEffects};
 use crate::{
@@ -17,12 +18,12 @@ pub trait Fault: Debug + Send + Sync {
     /// Returns the arguments as YAML.
     fn to_yaml(&self) -> Yaml;
 
-    /// Resolves the fault's random choices. Roles such as `leader` are resolved later, when it
-    /// fires.
+    /// Resolves the fault's random choices. Targets that are roles, such as `leader`, are resolved
+    /// later, when the fault fires.
     fn plan(&self, rng: &PlanRng) -> Box<dyn PlannedAction>;
 
-    /// Returns the fault in the form that a plan holds, or `None` if it still contains a random
-    /// choice.
+    /// Converts the fault to its planned form without drawing random values. Returns `None` if the
+    /// fault still contains a random choice, such as a range of durations.
     fn planned(&self) -> Option<Box<dyn PlannedAction>>;
 
     /// Calls `visit` with each part of the fault's arguments that the shrinker may change.
@@ -153,7 +154,7 @@ pub trait PlannedAction: Debug + Send + Sync {
     fn family(&self) -> Family;
 
     /// Returns the fault's effects, each with its delay from the fault's start. The list is empty
-    /// if no target matches.
+    /// if the fault's target matches no node or client in `view`.
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)>;
 
     /// Returns the longest time that the fault can last.
@@ -165,17 +166,18 @@ pub trait PlannedAction: Debug + Send + Sync {
     /// Returns whether the fault destroys durable data on its targets.
     fn destroys(&self) -> bool;
 
-    /// Returns the fault's primary target, if it has one.
+    /// Returns the target that the fault's kind implies, or else the first target in its arguments.
+    /// Returns `None` if there is neither.
     fn target(&self) -> Option<PlannedTarget>;
 
-    /// Converts the planned fault back into the form that a scenario holds.
+    /// Converts the planned fault back into a scenario fault that has no random choices.
     fn written(&self) -> Box<dyn Fault>;
 
     /// Returns a boxed clone.
     fn boxed(&self) -> Box<dyn PlannedAction>;
 }
 
-/// The planned arguments of a fault of kind `K`.
+/// A planned fault of kind `K`: its arguments, with their random choices resolved.
 struct Planned<K: Kind>(K::Planned);
 
 impl<K: Kind> Debug for Planned<K> {

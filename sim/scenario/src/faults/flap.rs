@@ -23,7 +23,7 @@ arguments! {
         down: Duration,
         /// the time between outages
         up: Duration,
-        /// the selection of the target's links that are affected
+        /// the kinds and the direction of the target's links to cut
         @flat reach: LinkSelector,
         /// the duration of the fault
         duration ["for"]: Span,

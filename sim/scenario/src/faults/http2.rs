@@ -1,5 +1,5 @@
-//! HTTP/2 faults, which need no network failure: `drain-connections`, `limit-streams`, `cancel` and
-//! `slow-reader`.
+//! Faults that disrupt HTTP/2 connections and calls while the network stays healthy:
+//! `drain-connections`, `limit-streams`, `cancel` and `slow-reader`.
 
 use super::{Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
@@ -25,8 +25,8 @@ arguments! {
 }
 
 arguments! {
-    /// Limits the concurrent calls on each connection. Excess calls from clients that have not yet
-    /// received the limit are rejected.
+    /// Limits the number of concurrent calls on each connection. If a client exceeds the limit
+    /// before it has learned of it, the excess calls are rejected.
     pub(crate) struct LimitStreams => PlannedLimitStreams, "a stream limit" {
         /// the nodes that set the limit
         target: NodeTarget,
@@ -57,7 +57,8 @@ arguments! {
     }
 }
 
-/// Draws the target of a fault that affects outgoing calls. It picks clients more often than nodes.
+/// Draws a random target for a fault that affects outgoing calls. Clients are picked more often
+/// than nodes.
 fn callers(rng: &mut SeededStream) -> Target {
     rng.pick(&[
         Target::Clients,

@@ -19,7 +19,7 @@ arguments! {
         target: Target,
         /// whether to cut the host's power instead of sending SIGKILL
         power_loss: bool = false,
-        /// the delay before the targets restart. If omitted, they stay down until the heal
+        /// the delay before the targets restart. If omitted, they stay down until all faults end
         restart_after: Option<Span>,
     }
 }

@@ -9,7 +9,8 @@ use crate::{
 use squall_history::SeededStream;
 use std::time::Duration;
 
-/// A group of related fault kinds. A swarm can select kinds by family.
+/// A group of related fault kinds. A swarm (a random mix of faults) can enable a whole family by
+/// its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Family {
     /// Faults of links, connections and listeners.
@@ -68,8 +69,8 @@ impl Family {
 
 /// A kind of fault. It is implemented by the struct of the fault's arguments.
 pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
-    /// The kind's name. A kind in one of the [`GROUPS`](super::GROUPS) has the group as a prefix,
-    /// as in `clock-jump`.
+    /// The kind's name. If the kind is nested under one of the [`GROUPS`](super::GROUPS) keys in
+    /// YAML, its name starts with that key, as in `clock-jump`.
     const NAME: &'static str;
     /// The kind's family.
     const FAMILY: Family;
@@ -85,7 +86,8 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
         Family::Process | Family::Disk | Family::Failpoint | Family::Membership | Family::Admin
     );
 
-    /// Draws random arguments for a swarm. The result is then planned like any other fault.
+    /// Draws a fault of this kind with random arguments, for a swarm (a random mix of faults). The
+    /// result is then planned like any other fault.
     fn draw(rng: &mut SeededStream, service: &Service) -> Self;
 
     /// Returns the smallest cluster size that the fault needs, regardless of its target.
@@ -102,7 +104,7 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
 /// The behaviour of a planned fault. Implement it for the struct of the fault's planned arguments.
 pub(crate) trait PlannedEffects {
     /// Returns the fault's effects, each with its delay from the fault's start. The list is empty
-    /// if no target matches.
+    /// if the fault's target matches no node or client in `view`.
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)>;
 
     /// Returns the longest time that the fault can last.

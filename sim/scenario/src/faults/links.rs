@@ -28,13 +28,14 @@ words! {
         Peers = "peers",
         /// Links between nodes and clients.
         Clients = "clients",
-        /// Both links between nodes and links between nodes and clients.
+        /// All links: those between nodes, and those between nodes and clients.
         All = "all",
     }
 }
 
 impl Direction {
-    /// Retains the links in this direction. `inside` returns whether a host belongs to the target.
+    /// Keeps only the links in `pairs` that carry traffic in this direction. `inside` returns
+    /// whether a host belongs to the fault's target.
     pub(super) fn keep(self, pairs: &mut BTreeSet<Link>, inside: impl Fn(Party) -> bool) {
         pairs.retain(|(from, to)| match self {
             Direction::Both => true,
@@ -60,12 +61,12 @@ pub(super) fn check(target: &Target, check: &mut Check<'_>) {
     if check.is_given("links") && target.is_only_clients() {
         check.error(
             "links",
-            "`links` has no effect on a target of only clients: all their links lead to nodes",
+            "`links` has no effect when the target is only clients, which link only to nodes",
         );
     }
 }
 
-/// Draws a target and a selection of its links for a swarm.
+/// Draws a random target for a network fault, and a random selection of that target's links.
 pub(super) fn draw(rng: &mut SeededStream) -> (Target, LinkSelector) {
     let targets = [
         Target::All,
@@ -91,7 +92,8 @@ pub(super) fn draw(rng: &mut SeededStream) -> (Target, LinkSelector) {
     (target, LinkSelector { direction, links })
 }
 
-/// Like [`draw`], but selects only links between nodes.
+/// Draws a random target that consists of nodes, and selects its links to other nodes in a random
+/// direction.
 pub(super) fn draw_peer_links(rng: &mut SeededStream) -> (Target, LinkSelector) {
     let target = rng
         .pick(&[Target::All, Target::One, Target::LEADER, Target::Minority])

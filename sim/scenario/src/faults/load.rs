@@ -11,7 +11,7 @@ use squall_history::SeededStream;
 use std::time::Duration;
 
 arguments! {
-    /// Multiplies the clients' request rate by shortening their pauses and intervals.
+    /// Multiplies the clients' request rate by shortening the waits between their operations.
     pub(crate) struct Spike => PlannedSpike, "a load change" {
         /// the factor by which the request rate is multiplied
         times: Number<2, 100>,
@@ -53,7 +53,8 @@ impl Kind for Idle {
     }
 }
 
-/// Returns the fault that multiplies a phase's load by `times`, or pauses it if `times` is 0.
+/// Returns a fault that multiplies the clients' request rate by `times` for `duration`. If `times`
+/// is 0, the fault stops clients from starting operations.
 pub(super) fn of_phase(times: u32, duration: Duration) -> Box<dyn Fault> {
     let duration = Span::fixed(duration);
     match times {
@@ -65,7 +66,7 @@ pub(super) fn of_phase(times: u32, duration: Duration) -> Box<dyn Fault> {
     }
 }
 
-/// Returns a fault that stops the load for this long.
+/// Returns a fault that stops clients from starting operations for `duration`.
 pub(crate) fn idle(duration: Duration) -> Box<dyn Fault> {
     of_phase(0, duration)
 }

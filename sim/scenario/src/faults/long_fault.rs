@@ -1,5 +1,5 @@
-//! Faults that leave a quorum connected and last a long time, for the `long-fault` condition of a
-//! swarm.
+//! Draws a long-lasting fault that leaves a quorum connected. A swarm (a random mix of faults) adds
+//! one at the end of the run when its `long-fault` option is selected.
 
 use super::{
     Fault,
@@ -17,7 +17,8 @@ use crate::{
 use squall_history::SeededStream;
 use std::time::Duration;
 
-/// Draws a fault that a cluster of `nodes` should survive for `duration`.
+/// Draws a random fault that lasts for `duration` and that a cluster of `nodes` nodes should
+/// tolerate.
 pub(crate) fn draw(
     rng: &mut SeededStream,
     capabilities: Capabilities,

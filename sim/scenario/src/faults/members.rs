@@ -83,7 +83,7 @@ impl Kind for Replace {
     }
 }
 
-/// The interval between the nodes that one `grow` adds.
+/// The delay between adding one node and the next, when a `grow` fault adds several.
 const JOIN_INTERVAL: Duration = Duration::from_millis(500);
 
 impl PlannedEffects for PlannedGrow {

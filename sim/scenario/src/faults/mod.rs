@@ -85,8 +85,8 @@ pub const REGISTRY: &[FaultKind] = &[
     FaultKind::of::<http2::SlowReader>(),
 ];
 
-/// Returns a fault that multiplies the load by `times` for `duration`, or pauses it if `times` is
-/// 0.
+/// Returns a fault that multiplies the clients' request rate by `times` for `duration`. If `times`
+/// is 0, the fault stops clients from starting operations.
 pub(crate) fn load(times: u32, duration: Duration) -> Box<dyn Fault> {
     load::of_phase(times, duration)
 }

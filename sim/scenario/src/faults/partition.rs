@@ -20,15 +20,16 @@ use squall_history::{NodeId, SeededStream};
 use std::{collections::BTreeSet, time::Duration};
 
 arguments! {
-    /// Cuts the links between sets of nodes. Segments are dropped silently and retransmitted, so
-    /// they may arrive late, after the partition ends.
+    /// Cuts the links between sets of nodes. TCP segments are dropped silently and retransmitted,
+    /// so they may arrive late, after the partition ends.
     pub(crate) struct Partition => PlannedPartition, "a partition" {
         /// the shape of the partition, which determines the links to cut
         @flat shape: Shape,
-        /// the traffic to cut: in both directions, only to the first side, or only from it
+        /// the traffic to cut: in both directions, only to the first side of the partition (such as
+        /// the `isolate` target), or only from that side
         direction: Direction = Direction::Both,
-        /// the links to cut: between nodes (`peers`), between the first side and clients
-        /// (`clients`), or both (`all`)
+        /// the links to cut: between nodes (`peers`), between clients and the first side of the
+        /// partition (`clients`), or both (`all`)
         links: Links = Links::Peers,
         /// the duration of the partition
         duration ["for"]: Span,
@@ -124,7 +125,8 @@ impl Kind for Partition {
         }
     }
 
-    /// Returns partitions that isolate one node by its role rather than by its name.
+    /// Returns simpler partitions for the shrinker to try. Each isolates one node, selected by its
+    /// role rather than by its name.
     fn alternatives(&self) -> Vec<Self> {
         let roles = [
             Target::LEADER,

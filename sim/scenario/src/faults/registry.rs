@@ -14,8 +14,8 @@ use squall_history::SeededStream;
 
 /// A registry entry for one kind of fault.
 pub struct FaultKind {
-    /// The kind's name. A kind in one of the [`GROUPS`] has the group as a prefix, as in
-    /// `clock-jump`.
+    /// The kind's name. If the kind is nested under one of the [`GROUPS`] keys in YAML, its name
+    /// starts with that key, as in `clock-jump`.
     pub name: &'static str,
     /// The kind's family.
     pub family: Family,
@@ -61,13 +61,15 @@ impl FaultKind {
 pub const GROUPS: &[&str] = &["clock", "disk", "load"];
 
 impl FaultKind {
-    /// Returns the key that selects this kind, and the nested key if the kind is in a group.
+    /// Returns the YAML key of this kind, and its nested key if it has one. For example,
+    /// `clock-jump` gives `("clock", Some("jump"))` and `kill` gives `("kill", None)`.
     pub fn keys(&self) -> (&'static str, Option<&'static str>) {
         keys(self.name)
     }
 }
 
-/// Like [`FaultKind::keys`], given the kind's name.
+/// Returns the YAML key of the fault kind called `name`, and its nested key if it has one. For
+/// example, `clock-jump` gives `("clock", Some("jump"))`.
 pub(crate) fn keys(name: &'static str) -> (&'static str, Option<&'static str>) {
     match name.split_once('-') {
         Some((group, rest)) if GROUPS.contains(&group) => (group, Some(rest)),

@@ -38,7 +38,7 @@ pub(crate) enum Order {
 
 const WORDS: [(&str, u8); 3] = [("ascending", 0), ("random", 1), ("leader-last", 2)];
 
-/// The planned form of [`Order`].
+/// The restart [`Order`] with its random choices resolved.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum PlannedOrder {
     /// All nodes, in order of their ids. Holds the number of nodes.
@@ -135,8 +135,8 @@ impl Kind for RollingRestart {
     }
 }
 
-/// The maximum initial number of nodes. This size is assumed if the actual size is unknown, as when
-/// a saved plan is read.
+/// The maximum initial number of nodes in a cluster. A rolling restart assumes this many nodes if
+/// the cluster's size is unknown, as when a saved plan is read.
 const NODES_MAX: u32 = 9;
 
 impl PlannedEffects for PlannedRollingRestart {

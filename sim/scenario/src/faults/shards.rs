@@ -14,9 +14,11 @@ use std::time::Duration;
 arguments! {
     /// Moves a shard to another replica group. `cluster.shards` sets the number of groups.
     pub(crate) struct MoveShard => PlannedMoveShard, "a shard move" {
-        /// a key of the shard to move. If omitted, a random shard that holds keys
+        /// a key that identifies the shard: the shard that holds this key is moved. If omitted, a
+        /// random non-empty shard is moved
         key: Option<AnyKey>,
-        /// the destination group, counted from 1. If omitted, a random other group
+        /// the destination replica group, counted from 1. If omitted, one of the other groups is
+        /// picked at random
         to: Option<Number<1, 16>>,
         /// the seed for choosing the shard or destination if `key` or `to` is omitted. If the seed
         /// is omitted, planning draws one

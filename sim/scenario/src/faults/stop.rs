@@ -18,12 +18,12 @@ arguments! {
     pub(crate) struct Stop => PlannedStop, "a stop" {
         /// the nodes to stop
         target: NodeTarget,
-        /// the signal to send. A process that does not handle it exits immediately
+        /// the signal to send. A process with no handler for the signal exits immediately
         signal: Signal = Signal::Terminate,
         /// the time allowed for the shutdown
         grace: Span = Span::millis(2_000, 2_000),
         /// the delay from the end of `grace` to the restart, even if the nodes exit earlier. If
-        /// omitted, they stay down until the heal
+        /// omitted, they stay down until all faults end
         restart_after: Option<Span>,
     }
 }

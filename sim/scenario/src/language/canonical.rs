@@ -1,7 +1,8 @@
-//! A stable text encoding of YAML values, used in the labels of random streams.
+//! A stable text encoding of YAML values, used in the labels from which planning derives its random
+//! streams.
 //!
-//! The way plans are printed may change, but this encoding must not: every seed would then produce
-//! a different run.
+//! This encoding must never change, or every seed would produce a different run. It is independent
+//! of the format in which plans are printed, which may change.
 
 use serde_yaml::Value as Yaml;
 

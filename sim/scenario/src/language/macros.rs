@@ -1,7 +1,7 @@
 //! Macros that derive the parser, printer, planner, schema and documentation of scenario values.
 
-/// Implements `Planned`, `plan`, `planned` and `unplanned` of [`Value`](crate::language::Value) for
-/// a type that has no random choices for planning to resolve.
+/// Implements the planning items of [`Value`](crate::language::Value) for a type that has no random
+/// choices. `Planned` is the type itself, and `plan`, `planned` and `unplanned` return a clone.
 #[macro_export]
 macro_rules! as_written {
     () => {
@@ -101,7 +101,7 @@ macro_rules! word_value {
     };
 }
 
-/// An implementation detail of [`arguments!`].
+/// Generates the code for a single field on behalf of [`arguments!`]. Do not use it directly.
 #[macro_export]
 macro_rules! argument {
     (@key $name:ident) => {

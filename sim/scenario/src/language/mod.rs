@@ -50,8 +50,8 @@ pub trait Value: Clone + Debug + PartialEq + Send + Sync + 'static {
     /// The form of the value after a seed has resolved its random choices.
     type Planned: Clone + Debug + PartialEq + Send + Sync + 'static;
 
-    /// Whether a key of this type appears in suggestions and the reference manual. It is false for
-    /// keys that appear only in plans.
+    /// Whether a key of this type is listed in the reference manual and suggested in error
+    /// messages. It is false for keys that appear only in plans.
     const OFFERED: bool = true;
 
     /// Returns the value to use if the key is omitted, or `None` if the key is required.
@@ -74,11 +74,11 @@ pub trait Value: Clone + Debug + PartialEq + Send + Sync + 'static {
     /// Resolves the value's random choices.
     fn plan(&self, rng: &PlanRng) -> Self::Planned;
 
-    /// Returns the value in the form that a plan holds, or `None` if it still contains a random
-    /// choice.
+    /// Converts the value to its planned form without drawing random values. Returns `None` if the
+    /// value still contains a random choice, such as a range of durations.
     fn planned(&self) -> Option<Self::Planned>;
 
-    /// Converts a planned value back into the form that a scenario holds.
+    /// Converts a planned value back into a scenario value that has no random choices.
     fn unplanned(planned: &Self::Planned) -> Self;
 
     /// Calls `visit` with each part of the value that the shrinker may change, and with the YAML
@@ -106,7 +106,8 @@ pub trait Arguments: Clone + Debug + PartialEq + Send + Sync + 'static {
     /// Appends a description of each argument, for the reference manual and the schema.
     fn describe(into: &mut Vec<Argument>);
 
-    /// Returns the renamed keys, each with its original and its standard spelling.
+    /// Returns the keys that have been renamed, each with its old (original) and its current
+    /// (standard) spelling.
     fn aliases() -> Vec<Alias> {
         vec![]
     }
@@ -115,11 +116,11 @@ pub trait Arguments: Clone + Debug + PartialEq + Send + Sync + 'static {
     /// one argument never affects another.
     fn resolve(&self, rng: &PlanRng) -> Self::Planned;
 
-    /// Returns the arguments in the form that a plan holds, or `None` if one of them still contains
-    /// a random choice.
+    /// Converts the arguments to their planned form without drawing random values. Returns `None`
+    /// if an argument still contains a random choice.
     fn fixed(&self) -> Option<Self::Planned>;
 
-    /// Converts planned arguments back into the form that a scenario holds.
+    /// Converts planned arguments back into scenario arguments that have no random choices.
     fn unfix(planned: &Self::Planned) -> Self;
 
     /// Calls `visit` with each part of the arguments that the shrinker may change.
@@ -190,8 +191,8 @@ impl<A: Arguments> Value for A {
     }
 }
 
-/// Returns a hint for the error that a single value was given instead of a mapping, as in `kill:
-/// leader`.
+/// Returns the help text for an error where a single value was given instead of a mapping, as in
+/// `kill: leader`.
 fn mapping_hint(arguments: &[Argument], found: &Node) -> String {
     let mut needed = arguments
         .iter()
@@ -213,8 +214,8 @@ fn mapping_hint(arguments: &[Argument], found: &Node) -> String {
     }
 }
 
-/// Returns the descriptions of a struct's arguments in order, using the standard spelling of each
-/// key.
+/// Returns the descriptions of a struct's arguments in order. A renamed key is listed under its
+/// current spelling.
 pub fn arguments_of<A: Arguments>() -> Vec<Argument> {
     let mut all = Vec::new();
     A::describe(&mut all);
@@ -355,7 +356,8 @@ pub fn describe<T: Value>(name: &'static str, lines: &[&str], default: Option<T>
     }
 }
 
-/// Joins the lines of a doc comment, and appends the default value unless it is empty.
+/// Joins the lines of a doc comment into one description. Mentions `default` at the end, unless the
+/// default is absent or empty.
 fn about(lines: &[&str], default: Option<Yaml>) -> String {
     let text = |default| match default {
         Yaml::String(text) => text,

@@ -1,15 +1,16 @@
-//! Labelled random streams for planning.
+//! Random number streams for planning, each derived from the seed and a text label.
 
 use crate::effect::RunSize;
 use squall_history::{SeededStream, stream};
 
-/// The source of random choices for one part of a scenario. Each argument gets its own labelled
-/// stream, so that changing one does not affect the others.
+/// The source of random choices for one part of a scenario. Each argument gets its own random
+/// stream, so changing one argument does not affect the values drawn for the others.
 #[derive(Clone, Debug)]
 pub struct PlanRng {
     seed: u64,
     label: String,
-    /// The size of the run that is being planned.
+    /// The numbers of nodes and clients in the run that is being planned, and whether its data is
+    /// sharded.
     pub size: RunSize,
 }
 

@@ -34,11 +34,11 @@ pub fn mapping(arguments: &[Argument], vocabulary: &Vocabulary) -> Json {
     closed(properties, &needed)
 }
 
-/// Makes the schema of a mapping accept the original spelling of a key in place of the standard
-/// one, and marks that spelling as deprecated.
+/// Makes the schema `mapping` also accept the old spelling (`original`) of a renamed key in place
+/// of the current one (`standard`). The old spelling is marked as deprecated.
 ///
 /// # Panics
-/// Panics if `mapping` has no property with the standard spelling.
+/// Panics if `mapping` has no property named `standard`.
 pub fn add_alias(mapping: &mut Json, Alias { original, standard }: Alias) {
     let mut property = mapping["properties"][standard].clone();
     assert!(property.is_object(), "the schema has no key `{standard}`");

@@ -23,7 +23,7 @@ const HOPS_PER_OPERATION: u32 = 12;
 const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 
 arguments! {
-    /// Client settings that apply until the faults end.
+    /// The settings that clients use from the start of the run until all faults end.
     pub struct ClientOptions, "`clients`" {
         /// the node that clients are pinned to: a node name pins all clients to that node, and
         /// `each` assigns them to the nodes round-robin. If omitted, a client whose request fails
@@ -70,9 +70,9 @@ impl ClientOptions {
         })
     }
 
-    /// Returns the settings that clients use after the heal. Clients may then use any node. The
-    /// timeout is long enough both for this network's latency and for observing a violation of the
-    /// latency bound.
+    /// Returns the settings that clients use after all faults have ended. Clients may then use any
+    /// node. The timeout allows for the latency of `network`. It also exceeds the latency bound
+    /// `prompt`, if given, so that a violation of the bound can be observed.
     pub fn after_heal(network: &Network, prompt: Option<&LatencyBound>) -> ClientOptions {
         let default = ClientOptions::default();
         let farthest = network.latency.0.max
@@ -97,7 +97,7 @@ impl ClientOptions {
             && node.0 > nodes
         {
             return Some(format!(
-                "`sticky` names {node}, but the cluster may start with no node beyond n{nodes}"
+                "`sticky` names {node}, but with some seeds the last initial node is n{nodes}"
             ));
         }
         (self.timeout != ClientOptions::default().timeout && self.timeout * 2 > liveness.within)

@@ -133,8 +133,8 @@ fn check(args: &Cluster, check: &mut Check<'_>) {
 }
 
 impl Cluster {
-    /// Returns the keys that are set to a non-default value although a system with these
-    /// capabilities ignores them.
+    /// Returns the keys that have a non-default value but that the system under test does not
+    /// support, according to its capabilities.
     pub(crate) fn unsupported_keys(
         &self,
         capabilities: Capabilities,
@@ -188,7 +188,7 @@ impl Cluster {
         }
     }
 
-    /// Returns the smallest initial number of nodes under any seed.
+    /// Returns the smallest initial number of nodes that any seed can pick.
     pub fn smallest(&self) -> u32 {
         self.nodes.0.iter().min().copied().unwrap_or(1)
     }

@@ -26,7 +26,7 @@ use serde_yaml::Value as Yaml;
 use squall_history::Event;
 use std::time::Duration;
 
-/// The version of the format.
+/// The version of the scenario file format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Format(u64);
 
@@ -70,7 +70,7 @@ arguments! {
         seed: PlanOnly<Name>,
         /// the timing seed, which drives latencies and scheduling
         world_seed: PlanOnly<Number<0, { u64::MAX }>>,
-        /// the system under test (see `squall list systems`). If omitted, the first one listed
+        /// the system under test. If omitted, the first system that `squall list systems` prints
         system: Option<SystemName>,
         /// the planted bugs to enable (see `squall list bugs`)
         bugs: UniqueList<BugName>,
@@ -78,9 +78,10 @@ arguments! {
         cluster: Cluster = Cluster::default(),
         /// the workloads, which run concurrently
         workloads: Workloads,
-        /// client settings that apply until the faults end
+        /// the settings that clients use from the start of the run until all faults end
         clients: ClientOptions = ClientOptions::default(),
-        /// the length of the period with faults and load. Required unless `phases` is given
+        /// the length of the period in which faults are injected and clients send requests.
+        /// Required unless `phases` is given
         duration: Option<Duration>,
         /// the faults and their schedules
         faults: LocatedList<ScheduledFault>,
@@ -90,11 +91,11 @@ arguments! {
         swarm: Option<Located<SwarmSection>>,
         /// the faults that planning removed because they would destroy data on too many nodes
         dropped: PlanOnly<Lines>,
-        /// whether faults may destroy data on a majority of the nodes. If false, at most a minority
-        /// of the disks is damaged: a plan lists the faults that it removed under `dropped`, and
-        /// the report lists those that the run skipped
+        /// whether faults may destroy data on a majority of the nodes. If false, faults that would
+        /// damage more than a minority of the disks are left out. A plan lists those removed during
+        /// planning under `dropped`, and the report lists those skipped during the run
         allow_data_loss: bool = false,
-        /// the requirement to recover after the faults end
+        /// the requirement that the system recovers after the faults end
         liveness: Liveness = Liveness::default(),
         /// a limit on the length of outages
         available: Option<Available>,
@@ -102,14 +103,16 @@ arguments! {
         quorum_writes: Option<QuorumWrites>,
         /// a limit on the latency of each operation after recovery
         prompt as "latency_bound": Option<LatencyBound>,
-        /// the checkers to run. If omitted, all that apply
+        /// the checkers to run. If omitted, every applicable checker runs
         checkers: Option<UniqueList<CheckerName>>,
-        /// events that must occur at least once in a sweep of 20 or more seeds. If one never does,
-        /// the sweep reports the scenario as vacuous
+        /// events that must each occur in at least one run when the scenario is run with 20 or more
+        /// seeds. If one never occurs, the scenario is reported as vacuous: it did not exercise
+        /// what it was meant to test
         sometimes: LocatedList<Event>,
         /// the expected verdict
         expect: Expect,
-        /// a change to the scenario, such as enabling a planted bug, that must make it fail
+        /// a change, such as enabling a planted bug, with which the scenario must fail. It shows
+        /// that the scenario can detect a bug
         bites as "sensitivity": Option<Sensitivity>,
     }
     check check_document
@@ -333,8 +336,9 @@ impl Scenario {
     }
 }
 
-/// Returns a scenario's YAML tree with each key in its standard spelling, so that two trees can be
-/// merged by key. Keys inside lists are not changed, because a merge replaces a list as a whole.
+/// Returns a scenario's YAML tree with each renamed key in its current spelling, so that two trees
+/// can be merged by key. Keys inside lists are not changed, because a merge replaces a list as a
+/// whole.
 pub(super) fn with_standard_keys(tree: &Node) -> Node {
     fn respell(node: &mut Node, aliases: Vec<Alias>) {
         for Alias { original, standard } in aliases {

@@ -1,4 +1,4 @@
-//! Checks that faults fit the run: its duration, its nodes and clients, and the other faults that
+//! Validates faults against the run's duration, its nodes and clients, and the other faults that
 //! they refer to.
 
 use super::{
@@ -89,16 +89,18 @@ impl ScheduledFault {
             return None;
         }
         let When::On(Trigger { event, .. }) = self.when else {
-            return Some("the target `subject` needs a `when` trigger".to_string());
+            return Some(
+                "`target: subject` requires the fault to have a `when` trigger".to_string(),
+            );
         };
         match (event.subject(), self.fault.takes_clients()) {
             (Some(EventSubject::Node), _) | (Some(EventSubject::Client), true) => None,
             (Some(EventSubject::Client), false) => Some(format!(
-                "the subject of `{}` is a client, but this fault applies only to nodes",
+                "`subject` is a client for the event `{}`, but this fault applies only to nodes",
                 event.name()
             )),
             (None, _) => Some(format!(
-                "the event `{}` has no `subject`: it is not about a node or a client",
+                "`subject` cannot be a target: the event `{}` is not about a node or a client",
                 event.name()
             )),
         }
@@ -115,7 +117,8 @@ impl ScheduledFault {
     }
 }
 
-/// Reports each fault that does not fit a run with these limits.
+/// Reports an error for each fault that exceeds `bounds`, such as one that starts too late or names
+/// a missing client.
 pub(crate) fn check(d: &mut Decoder, faults: &[Located<ScheduledFault>], bounds: RunBounds) {
     for Located { place, value: it } in faults {
         if it.bad_within(bounds.end) {
@@ -182,7 +185,7 @@ pub(crate) fn check_names(
             let Some(first) = binders.map(|(_, other)| other.when.earliest()).min() else {
                 let error = Diagnostic::new(*place, format!("no fault has `as: {name}`"));
                 d.mistakes
-                    .push(error.help("add `as` to the earlier fault, next to its `at` key"));
+                    .push(error.help("add an `as` key to the fault whose targets this one reuses"));
                 continue;
             };
             if let Some(last) = fault.when.latest()
@@ -196,7 +199,7 @@ pub(crate) fn check_names(
                 );
                 d.mistakes.push(
                     Diagnostic::new(*place, text)
-                        .help("schedule this fault after the one with `as`"),
+                        .help("schedule this fault after the fault whose targets it reuses"),
                 );
             }
         }

@@ -1,5 +1,5 @@
-//! Determines the nodes of a run: the initial ones, and those that `grow` and `replace` add under
-//! the next free names.
+//! Determines which nodes a run has: the initial nodes, and those that `grow` and `replace` faults
+//! add. Each added node gets the next unused node number.
 
 use super::{
     limits::JOINING_NODES_MAX, scenario::Scenario, schedule::ScheduledFault, swarm::Vary,
@@ -13,8 +13,8 @@ use crate::{
 };
 use std::time::Duration;
 
-/// A node that joins the cluster whatever the seed, provided that its fault's trigger event, if
-/// any, occurs.
+/// A node that a fault adds to the cluster with every seed. If the fault has a `when` trigger, the
+/// trigger's event is assumed to occur.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Join {
     /// The earliest time at which the node can start.
@@ -23,7 +23,7 @@ struct Join {
     enlarges: bool,
 }
 
-/// The nodes that a run has whatever the seed: the initial ones and those that faults add.
+/// The nodes that a run has with every seed: the initial nodes and those that faults add.
 pub(crate) struct Growth {
     initial: u32,
     /// The joining nodes, in order of time.
@@ -144,8 +144,8 @@ impl Growth {
     }
 }
 
-/// Returns the earliest start time of each occurrence of a fault, counting only occurrences that
-/// happen whatever the seed. `duration` is the length of one occurrence.
+/// Returns the earliest start time of each repetition of a fault. Repetitions that happen only with
+/// some seeds are left out. `duration` is the length of one repetition.
 fn certain_starts(when: When, duration: Duration, end: Duration) -> Vec<Duration> {
     let first = when.earliest();
     match when {
@@ -172,7 +172,7 @@ fn certain_starts(when: When, duration: Duration, end: Duration) -> Vec<Duration
     }
 }
 
-/// Returns the highest node number that a run of the scenario has under any seed.
+/// Returns the highest node number that any seed can produce in a run of the scenario.
 pub(crate) fn last_possible_node(scenario: &Scenario) -> u32 {
     let is_adding = |kind: &str| ADDING.iter().any(|(adding, _)| *adding == kind);
     let swarm = scenario.swarm.as_ref();

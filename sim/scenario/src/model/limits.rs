@@ -8,8 +8,8 @@ pub(crate) const CLIENTS_MAX: u32 = 200;
 /// The maximum duration of a run.
 pub(crate) const DURATION_MAX: Duration = Duration::from_secs(3600);
 
-/// The maximum number of faults in a plan. A repeating fault that could exceed it is rejected, and
-/// a swarm stops drawing faults when it is reached.
+/// The maximum number of faults in a plan. A repeating fault that could exceed this limit is
+/// rejected, and random fault generation (a swarm) stops at the limit.
 pub(crate) const FAULTS_MAX: usize = 10_000;
 
 /// The maximum number of nodes that can join during a run. The simulator reserves only this many

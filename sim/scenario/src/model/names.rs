@@ -67,8 +67,8 @@ impl Value for Prose {
     }
 }
 
-/// An optional value that appears only in plans. Its key is left out of suggestions and the
-/// reference manual.
+/// An optional value that appears only in plans. Its key is neither listed in the reference manual
+/// nor suggested in error messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlanOnly<V>(pub Option<V>);
 
@@ -175,8 +175,8 @@ impl<V> LocatedList<V> {
 
 /// Reads a name that must be one of `names`. Any name is accepted if no system is registered.
 ///
-/// `of` returns the names that a given system defines. It is used to hint that an unknown name
-/// belongs to another system.
+/// `of` returns the names that a given system defines, so that the error can say when an unknown
+/// name belongs to another system.
 fn read_known_name(
     decoder: &mut Decoder,
     node: &Node,

@@ -24,7 +24,7 @@ arguments! {
         name: Option<Prose>,
         /// the length of the phase
         duration: Duration,
-        /// the clients' request rate, relative to that of the workloads
+        /// the clients' request rate in this phase, relative to the rate that the workloads specify
         load: Load = Load::Normal,
         /// the faults, with times relative to the start of the phase
         faults: LocatedList<ScheduledFault>,
@@ -36,7 +36,7 @@ arguments! {
     }
 }
 
-/// The request rate in a phase, relative to that of the workloads.
+/// The clients' request rate in a phase, relative to the rate that the workloads specify.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Load {
     Idle,

@@ -29,7 +29,8 @@ arguments! {
         /// repairs the network and a quorum of nodes, and leaves a minority down unless a
         /// membership change was requested
         heal: Heal = Heal::All,
-        /// the time after the heal by which every client must have completed an operation
+        /// the time within which every client must complete an operation, counted from the end of
+        /// all faults
         within: Duration,
     }
 }
@@ -93,7 +94,8 @@ arguments! {
         /// have ended and every client has been served again. Operations that block by design or
         /// change the membership are exempt
         within: Duration,
-        /// the time for which the load continues after recovery, to check the bound
+        /// the time for which clients keep sending requests after recovery, so that their latency
+        /// can be checked
         lasts as "duration": Duration = Duration::from_secs(5),
     }
     check check_prompt
@@ -121,7 +123,8 @@ fn check_prompt(args: &LatencyBound, check: &mut Check<'_>) {
 const LATENCY_CHECK_MAX: Duration = Duration::from_secs(60);
 
 impl LatencyBound {
-    /// Returns the timeout that clients need in order to observe a violation of the bound.
+    /// Returns the client timeout that is long enough to observe an operation that exceeds the
+    /// latency bound.
     pub(crate) fn client_timeout(&self) -> Duration {
         self.within + TIMEOUT_MARGIN
     }
@@ -143,7 +146,7 @@ impl LatencyBound {
 }
 
 arguments! {
-    /// An expected violation.
+    /// The violation that a scenario expects a checker to report, as written under `expect`.
     pub(crate) struct Violation, "`expect`" {
         /// the checker that must report the violation
         violation: CheckerName,
@@ -233,8 +236,8 @@ impl Value for Expect {
 }
 
 arguments! {
-    /// The `sensitivity` section: a change to the scenario that must make it fail. It shows that
-    /// the scenario can detect a bug.
+    /// The `sensitivity` section: a change, such as enabling a planted bug, with which the scenario
+    /// must fail. The failure shows that the scenario can detect a bug.
     pub struct Sensitivity, "`sensitivity`" {
         /// scenario keys to override, such as `bugs` or a cluster setting
         with: Part,
@@ -246,7 +249,7 @@ arguments! {
 }
 
 impl Sensitivity {
-    /// Returns the verdict that is expected once the change is applied.
+    /// Returns the verdict that the scenario must get once the overrides in `with` are applied.
     pub(crate) fn expect(&self) -> Expect {
         Expect::Violation {
             checker: self.violation.0.clone(),

@@ -34,14 +34,15 @@ words! {
         Majority = "majority",
         /// Separates a random third of the nodes from the rest.
         MinorityThird = "minority-third",
-        /// Lets each node reach a different majority.
+        /// Arranges the nodes in a ring and cuts links so that each node reaches a different
+        /// majority.
         MajoritiesRing = "majorities-ring",
         /// Splits the nodes into two halves, with one node that can still reach both.
         Bridge = "bridge",
     }
 }
 
-/// The planned form of [`Shape`].
+/// A partition's [`Shape`] with its random choices resolved.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum PlannedShape {
     Isolate(PlannedTarget),
