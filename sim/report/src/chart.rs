@@ -43,28 +43,33 @@ pub(crate) struct Chart {
     pub(crate) ops: Vec<OpRow>,
     /// The faults, as (id, description, start, end).
     pub(crate) faults: Vec<(String, String, u64, u64)>,
-    /// The effects of faults on nodes and clients: the target, the kind, the fault, a description,
-    /// the start and the end.
+    /// The effects of faults on nodes and clients, as (target, kind of effect, fault, description,
+    /// start, end).
     pub(crate) impacts: Vec<(String, ImpactKind, String, String, u64, u64)>,
     /// For each violation in `broken`, the time window that shows the violation and the fault most
     /// likely to have triggered it.
     pub(crate) windows: Vec<(u64, u64)>,
-    /// The periods of ownership, as (resource, owner, start, end).
+    /// The periods in which a resource, such as a lock or a shard, had one owner, as (resource,
+    /// owner, start, end).
     pub(crate) owners: Vec<(String, String, u64, u64)>,
-    /// Observations and effects in order, as (time, node, description). The node is 0 for an
-    /// effect. Routine observations appear only shortly before a violation.
+    /// The nodes' observations and the faults' effects in order, as (time, node, description). The
+    /// node is 0 for an effect. Frequent observations, such as log appends, are included only
+    /// shortly before a violation.
     pub(crate) told: Vec<(u64, u32, String)>,
     /// The violations, as (time, indexes of the witness's operations in `ops`).
     pub(crate) broken: Vec<(u64, Vec<usize>)>,
-    /// The occurrences of each event, as (time, node). The node is 0 if there is none.
+    /// The occurrences of each named event, as (time, node). The node is 0 if the occurrence is not
+    /// tied to a node.
     pub(crate) events: BTreeMap<&'static str, Vec<(u64, u32)>>,
     /// The traced messages, syncs, timers and log lines, in order.
     pub(crate) messages: Vec<MessageRow>,
 }
 
-/// A trace event, as (sender, receiver, time sent, time of arrival, index of the cause, text).
+/// A traced message, disk sync, timer or log line, as (sender, receiver, time sent, time of
+/// arrival, index of the row that caused it, text).
 ///
-/// The receiver is the sender for a sync, and empty for a timer or a log line.
+/// For a disk sync, the receiver equals the sender. For a timer or a log line, the receiver is
+/// empty.
 pub(crate) type MessageRow = (String, String, u64, Option<u64>, Option<usize>, String);
 
 fn micros(at: SimTime) -> u64 {
@@ -271,7 +276,7 @@ fn events(history: &[Entry]) -> BTreeMap<&'static str, Vec<(u64, u32)>> {
     events
 }
 
-/// The maximum number of ownership periods shown.
+/// The maximum number of ownership periods, such as a client holding a lock, that the chart shows.
 const OWNED_MAX: usize = 2_000;
 
 fn owners(report: &RunReport, view: &View<'_>) -> Vec<(String, String, u64, u64)> {
@@ -288,8 +293,8 @@ fn owners(report: &RunReport, view: &View<'_>) -> Vec<(String, String, u64, u64)
     .collect()
 }
 
-/// The maximum time before a violation to which its chart window is extended, in order to show the
-/// start of a suspected fault that has already ended.
+/// The maximum age of a fault that a violation's chart window is widened to include. The age is
+/// measured from the start of the fault to the violation.
 const TRIGGER_REACH: Duration = Duration::from_secs(30);
 
 fn window(

@@ -22,7 +22,7 @@ pub enum CheckedBy<'h> {
     Checkers {
         /// The verdict of each checker that finished.
         verdicts: &'h [(&'static str, Verdict)],
-        /// The reason why the remaining checkers did not finish, if any.
+        /// The reason why checking stopped early, or `None` if every checker finished.
         stopped: Option<&'h str>,
         /// The total CPU time.
         cpu: Duration,
@@ -36,7 +36,7 @@ pub struct ModelCheck<'h> {
     pub model: &'h str,
     /// The name of the file's format, or an empty string if it has not been detected yet.
     pub format: &'h str,
-    /// The result of the check.
+    /// The verdict of checking the history against the model, with its details.
     pub judged: &'h CheckResult,
     /// The parsed history. Without it, reports identify calls only by number.
     pub history: Option<&'h RawHistory>,
@@ -74,8 +74,8 @@ impl CheckSummary {
 }
 
 impl ModelCheck<'_> {
-    /// Returns the phrase that reports use for the offending call: `cannot be linearized`, or `is
-    /// invalid` for the two models that also check other rules.
+    /// Returns the phrase that describes the call that violates the model. It is `is invalid` for
+    /// the `set-full` and `bank` models, and `cannot be linearized` for all others.
     pub(crate) fn violation(&self) -> &'static str {
         if matches!(self.model, "set-full" | "bank") {
             "is invalid"

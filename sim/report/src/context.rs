@@ -14,13 +14,16 @@ pub struct SweepContext {
     pub timeout: Option<Duration>,
     /// The memory limit of one run in bytes, if it is known.
     pub memory_limit: Option<u64>,
-    /// The sweep's first seed. Each canary scenario also starts at this seed.
+    /// The sweep's first seed. Canary scenarios, which must find a planted bug, also start at this
+    /// seed.
     pub first_seed: u64,
-    /// The file of each plan, by scenario name and seed. Several plans can share a name.
+    /// The path of each plan file, keyed by (scenario name, seed). The seed is part of the key
+    /// because several plans can have the same scenario name.
     pub plan_files: BTreeMap<(String, String), String>,
     /// Whether coverage gaps fail the sweep (`--strict`).
     pub strict: bool,
-    /// The reason why some runs are missing: an interrupt, an internal error or a lost shard. This
-    /// is not set for runs that were skipped because a budget ran out.
+    /// The reason why some runs are missing: an interrupt, an internal error, or missing results
+    /// from one shard of the sweep. Runs that were skipped because a budget ran out do not set this
+    /// field.
     pub incomplete: Option<String>,
 }

@@ -1,5 +1,5 @@
-//! Collects the evidence for one group of failures in a sweep, from an example run and from its
-//! shrunk run if there is one.
+//! Collects the evidence for one group of failures in a sweep. The evidence comes from one example
+//! run and, if that run was shrunk, from the shrunk run.
 
 use crate::{
     FailureGroup, Record, Sweep, failure::Violation, narrative::seconds, suspects::Suspect,
@@ -13,8 +13,8 @@ const UNSHRUNK_FAULTS_MAX: usize = 3;
 
 /// The evidence that reports show for one failure.
 pub(crate) struct Diagnosis<'s> {
-    /// The violation in the shrunk run, or else in the example run. `None` if the run has no
-    /// violation or was not saved.
+    /// The violation to show. It comes from the shrunk run if there is one, and otherwise from the
+    /// example run. It is `None` if that run has no violation or was not saved.
     pub(crate) violation: Option<&'s Violation>,
     /// The shrunk plan in YAML.
     pub(crate) plan: Option<&'s str>,
@@ -41,8 +41,8 @@ impl Sweep {
 }
 
 impl Diagnosis<'_> {
-    /// Returns the faults to list: those of a shrunk plan in order of time, or else the likeliest
-    /// triggers first.
+    /// Returns the few faults that most likely triggered the violation. They are in chronological
+    /// order if the run was shrunk, and otherwise in order of likelihood.
     pub(crate) fn faults(&self) -> Vec<&Suspect> {
         let most = if self.is_shrunk {
             SHRUNK_FAULTS_MAX
@@ -88,8 +88,8 @@ impl Diagnosis<'_> {
             }
             (true, 1) => "The only fault left after shrinking.".to_string(),
             (true, _) if all > listed => format!(
-                "Showing the {listed} faults closest to the violation, of {all} left after \
-                 shrinking."
+                "Of the {all} faults left after shrinking, these {listed} most likely triggered \
+                 the violation."
             ),
             (true, _) => format!("The {all} faults left after shrinking."),
             (false, 1) => {
@@ -97,8 +97,8 @@ impl Diagnosis<'_> {
                     .to_string()
             }
             (false, _) => format!(
-                "Showing the faults closest to the violation, of {all} in total. Shrink the run \
-                 to find out which are needed."
+                "Showing the faults that most likely triggered the violation, of {all} in total. \
+                 Shrink the run to find out which are needed."
             ),
         }
     }

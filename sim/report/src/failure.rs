@@ -1,6 +1,6 @@
-//! Summarizes each violation of a run: the violated rule, the faults that likely triggered it, and
-//! a short list of the events that led to it (its story). The summary is stored with a saved run,
-//! for use in the sweep's reports.
+//! Summarizes each violation of a run: the violated rule, the faults that likely triggered the
+//! violation, and a short list of the events that led to it. The summary is stored with a saved
+//! run, for use in the sweep's reports.
 
 use crate::{
     RunReport,
@@ -59,8 +59,8 @@ pub struct FailureSummary {
 }
 
 impl FailureSummary {
-    /// Summarizes a run. `rule` returns the violated rule in plain words, given a checker's name
-    /// and the kind of its witness.
+    /// Summarizes the violations of a run. The callback `rule` receives a checker's name and a kind
+    /// of violation, and returns the violated rule in plain words.
     pub fn of(
         report: &RunReport,
         history: &[Entry],

@@ -6,8 +6,8 @@ use crate::{FailureGroup, Sweep, plain::count, sweep::SEEDS_FOR_SOMETIMES, tally
 /// fewer runs, the bound is too high to be useful.
 const RUNS_FOR_BOUND: u64 = 10;
 
-/// Pairs of an event name and a warning. Each event indicates that a run tested less than it
-/// appears to.
+/// The events that trigger a warning, as (event name, warning text). Each event indicates that a
+/// run left something untested, such as durability.
 pub(crate) const WARNINGS: [(&str, &str); 2] = [
     (
         "restart-without-disk-read",
@@ -103,10 +103,10 @@ impl Sweep {
         WARNINGS.into_iter().filter_map(warning).collect()
     }
 
-    /// Returns what the scenarios were meant to test but did not, as pairs of a scenario and a
-    /// message.
+    /// Returns what the scenarios were meant to test but did not, as (scenario, message).
     ///
-    /// A strict sweep omits the gaps that fail it, because [`Sweep::problems`] lists those.
+    /// With `--strict`, the gaps that fail the sweep are left out, because [`Sweep::problems`]
+    /// lists them.
     pub(crate) fn coverage_gaps(&self) -> Vec<(&str, String)> {
         let mut gaps = if self.context.strict {
             vec![]
@@ -130,8 +130,8 @@ impl Sweep {
             gaps.push((
                 scenario,
                 format!(
-                    "the fault `{fault}` never had an effect: no running target, or its trigger \
-                     never occurred"
+                    "the fault `{fault}` never had an effect: either it had no running target, or \
+                     its trigger never occurred"
                 ),
             ));
         }
@@ -157,7 +157,8 @@ impl Sweep {
         gaps
     }
 
-    /// Returns the other rules that the runs of `group` violate, each with its number of runs.
+    /// Returns the kinds of violation that occur in the runs of `group` besides the group's own
+    /// kind, as (`CHECKER/KIND`, number of runs).
     pub(crate) fn other_violations(&self, group: &FailureGroup<'_>) -> Vec<(&str, u64)> {
         let mut counts = std::collections::BTreeMap::new();
         for record in self
@@ -176,8 +177,8 @@ impl Sweep {
         counts.into_iter().collect()
     }
 
-    /// Returns the fault kind that best separates the runs of `group` from the passing runs of the
-    /// same scenario, if one clearly does.
+    /// Returns a fault kind that is markedly more common in the failed runs of `group` than in the
+    /// passing runs of the same scenario. If several qualify, returns the one that differs most.
     pub(crate) fn correlation(&self, group: &FailureGroup<'_>) -> Option<Correlation<'_>> {
         let tally = self.tally(&group.cheapest.scenario);
         let failing: Vec<_> = tally

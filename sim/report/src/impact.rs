@@ -13,9 +13,9 @@ pub(crate) enum ImpactKind {
     Down,
     Paused,
     Partitioned,
-    /// Slow or lossy links, resets and HTTP/2 faults.
+    /// The fault makes links slow or lossy, resets connections, or disrupts HTTP/2.
     Degraded,
-    /// Disk, clock, failpoint and administrative faults.
+    /// The fault is a disk fault, a clock fault, a failpoint or an administrative action.
     Other,
     Load,
 }
@@ -30,7 +30,7 @@ pub(crate) struct Impact<'h> {
     /// The affected hosts. For a fault on links, these are the hosts that the fault isolates,
     /// rather than both ends of every link.
     pub(crate) targets: Vec<Party>,
-    /// The target that was the leader when the effect began.
+    /// The node among `targets` that was the leader when the effect began, if any.
     pub(crate) leader: Option<NodeId>,
     pub(crate) from: SimTime,
     /// The time at which the effect ended. It equals `from` for an instantaneous effect, and is
@@ -83,7 +83,8 @@ fn links_of(change: &EffectChange) -> Option<&[(Party, Party)]> {
     Some(links)
 }
 
-/// Returns the effects that changed something, in order.
+/// Returns the fault effects in `history` that changed something, in order, each with its targets
+/// and its duration.
 pub(crate) fn impacts(history: &[Entry]) -> Vec<Impact<'_>> {
     let mut all: Vec<Impact<'_>> = Vec::new();
     let mut open: Vec<usize> = Vec::new();
@@ -183,8 +184,8 @@ fn peers(links: impl Iterator<Item = (Party, Party)>) -> Peers {
     peers
 }
 
-/// Groups links into pairs of host sets, where each pair stands for all links from the first set to
-/// the second. The pair for the host with the most links comes first.
+/// Groups links into pairs of host sets. A pair `(A, B)` stands for every link from a host in `A`
+/// to a host in `B`. The pairs whose `B` is largest come first.
 fn sides(mut peers: Peers, is_symmetric: bool) -> Vec<(Vec<Party>, Vec<Party>)> {
     let mut sides = Vec::new();
     while let Some(right) = peers
@@ -210,8 +211,8 @@ fn sides(mut peers: Peers, is_symmetric: bool) -> Vec<(Vec<Party>, Vec<Party>)> 
     sides
 }
 
-/// Returns the hosts that a fault on these links isolates. These are the hosts with the most
-/// affected links, and the first set of each pair from [`sides`].
+/// Returns the hosts that a fault on `links` cuts off. These are the hosts with the most affected
+/// links, plus the hosts on the first side of each split that [`sides`] finds.
 fn isolated(links: &[(Party, Party)]) -> Vec<Party> {
     let peers = peers(links.iter().flat_map(|(a, b)| [(*a, *b), (*b, *a)]));
     let most = peers.values().map(BTreeSet::len).max();
@@ -232,8 +233,8 @@ fn names(parties: &[Party]) -> String {
         .join(", ")
 }
 
-/// Describes an effect like its `Display` does, but names the sides of a partition instead of
-/// listing its links.
+/// Returns a description of a fault's effect. A partition is described by the hosts on each side
+/// rather than link by link. Other effects use their `Display` text.
 pub(crate) fn describe(effect: &Effect) -> String {
     let Some(links) =
         links_of(&effect.change).filter(|links| !links.is_empty() && effect.took_effect())

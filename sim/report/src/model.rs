@@ -14,9 +14,9 @@ pub struct PlanInfo<'p> {
     pub seed: &'p str,
     /// The number of nodes.
     pub nodes: u32,
-    /// The events that the scenario lists under `sometimes`.
+    /// The events that the scenario expects in at least one run (its `sometimes` list).
     pub sometimes: &'p [Event],
-    /// The checker that is expected to fail, if the scenario is a canary.
+    /// The checker that is expected to find a planted bug, if the scenario is a canary.
     pub canary: Option<&'p str>,
 }
 
@@ -35,9 +35,9 @@ pub struct RunReport {
     pub not_applicable: Vec<&'static str>,
     /// The run's statistics.
     pub facts: RunStats,
-    /// The events that the scenario lists under `sometimes`.
+    /// The events that the scenario expects in at least one run (its `sometimes` list).
     pub sometimes: Vec<Event>,
-    /// The run's digest.
+    /// The hash of the run's history, which is the same whenever the run is reproduced.
     pub digest: String,
     /// The CPU time in seconds, including the checkers.
     pub cpu_s: f64,
@@ -47,16 +47,17 @@ pub struct RunReport {
     pub replay: Option<String>,
     /// The part of `cpu_s` that the checkers took.
     pub checking_s: f64,
-    /// The checker that is expected to fail, if the scenario is a canary.
+    /// The checker that is expected to find a planted bug, if the scenario is a canary.
     pub canary: Option<String>,
     /// The width of the terminal, or `None` if the output is not a terminal.
     pub columns: Option<usize>,
     /// The trace events of the traced part of the run. This is empty without tracing.
     pub told: Vec<TraceEvent>,
-    /// The pack's function that derives periods of ownership from a history.
+    /// A function that finds the periods in a history in which a resource, such as a lock, had one
+    /// owner. The pack (the adapter for the service under test) supplies it.
     pub owners: fn(&View<'_>) -> Vec<Ownership>,
-    /// The pack's function that converts a history to the service-independent calls of a
-    /// `RawHistory`. It returns `None` if no conversion is possible.
+    /// A function that converts a history to a service-independent `RawHistory`, or returns `None`
+    /// if it cannot. The pack (the adapter for the service under test) supplies it.
     pub calls: fn(&View<'_>) -> Option<RawHistory>,
 }
 
@@ -70,7 +71,8 @@ impl RunReport {
         }
     }
 
-    /// Creates the report of a checked run. The cost, trace and replay fields start out empty.
+    /// Creates the report of a checked run. The fields for CPU time, memory use, trace events and
+    /// the replay command are left empty for the caller to fill in.
     pub fn of(plan: &PlanInfo<'_>, results: CheckResults, digest: &str) -> RunReport {
         let CheckResults {
             verdicts,

@@ -85,9 +85,10 @@ pub(crate) fn node_table(history: &[Entry], at: SimTime) -> String {
 pub struct Moment<'r> {
     /// The point in time.
     pub at: SimTime,
-    /// The history up to that time.
+    /// The run's history up to the time `at`.
     pub history: &'r [Entry],
-    /// The probed node state and the in-flight messages, or `None` if they were not captured.
+    /// The internal state of all nodes and the messages in flight at the time `at`, or `None` if
+    /// they were not captured.
     pub inside: Option<(&'r ProbedState, &'r [TraceEvent])>,
 }
 
@@ -114,8 +115,8 @@ impl Moment<'_> {
         open
     }
 
-    /// Returns each service's probed state. The state that a running node last reported is included
-    /// under the key `said`.
+    /// Returns the internal state of the service on each node, as JSON. If a running node has
+    /// reported a state of its own, the latest such report is included under the key `said`.
     fn services(&self) -> BTreeMap<NodeId, Value> {
         let mut states = BTreeMap::new();
         for entry in self.history {
@@ -307,7 +308,8 @@ fn flatten(path: &str, value: &Value, out: &mut BTreeMap<String, String>) {
     }
 }
 
-/// Writes the most common service state in full, followed by the differences of the other nodes.
+/// Writes the service state that most nodes share in full, and then how each other node's state
+/// differs from it.
 fn write_service_states(services: &BTreeMap<NodeId, Value>, out: &mut String) {
     let mut groups: Vec<(BTreeMap<String, String>, Vec<String>)> = vec![];
     for (node, probed) in services {

@@ -22,7 +22,8 @@ const LINES_MAX: usize = 12;
 /// The maximum number of characters in a request, a response or an error.
 const TEXT_MAX: usize = 70;
 
-/// The number of suspected faults whose effects are shown.
+/// The number of faults, starting with the likeliest trigger of the violation, whose effects the
+/// narrative shows.
 const SUSPECTS_SHOWN: usize = 3;
 
 /// The kind of a line in the narrative of a violation.
@@ -132,7 +133,8 @@ fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {
     }
 }
 
-/// Returns whether an observation only restates the initial state.
+/// Returns whether an observation only repeats what holds when a cluster starts: the initial
+/// membership, or that nothing has been compacted.
 fn is_initial(observation: &Observation) -> bool {
     if let Observation::Group { saw: inner, .. } = observation {
         return is_initial(inner);

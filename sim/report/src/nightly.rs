@@ -1,4 +1,5 @@
-//! Tracks failures across nightly runs, and derives the status of each finding.
+//! Tracks failures across nightly runs. Failures with the same scenario and fingerprint form a
+//! finding, whose status changes as in this example:
 //!
 //! ```text
 //!   nightly run   1   2     3         4       5          6
@@ -30,7 +31,7 @@ const NOT_CAUGHT: &str = "canary/not-caught";
 pub enum NightlyEntry {
     /// The summary of one nightly run.
     Night(NightlyRun),
-    /// An acknowledgement that marks a finding as a known issue.
+    /// A record that marks a recurring failure as a known issue.
     Known(KnownIssue),
 }
 
@@ -43,7 +44,7 @@ pub struct NightlyRun {
     pub at: u64,
     /// The commit that the program was built from.
     pub commit: String,
-    /// The [`Sweep::records_digest`] that identifies the sweep.
+    /// The hash of the sweep's results ([`Sweep::records_digest`]), which identifies the sweep.
     pub digest: String,
     /// The totals of each scenario, by name.
     pub scenarios: BTreeMap<String, ScenarioTotals>,
@@ -51,7 +52,7 @@ pub struct NightlyRun {
     pub found: Vec<NightlyFailure>,
     /// The number of distinct events and fault kinds that occurred.
     pub coverage: usize,
-    /// The 90th percentile of the time without a leader, in seconds.
+    /// The 90th percentile of the lengths of all periods without a leader, in seconds.
     pub leaderless_s: f64,
 }
 
@@ -87,7 +88,8 @@ pub struct NightlyFailure {
     pub kept: Option<String>,
 }
 
-/// A temporary acknowledgement of a finding, which marks it as known.
+/// A record that marks a finding (a failure tracked across nightly runs) as a known issue until an
+/// expiry time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownIssue {
     /// The finding's fingerprint, such as `liveness/not-served`.
@@ -229,7 +231,8 @@ pub struct NightlyHistory {
     commands: BTreeMap<(u64, String, String, String), CommandLine>,
 }
 
-/// An entry of the `commands` key of a stored nightly run. Older files lack this key.
+/// The command that reproduces one failure, as stored in the `commands` list of a nightly run.
+/// Older files have no such list.
 #[derive(Serialize, Deserialize)]
 struct StoredCommand {
     scenario: String,
@@ -237,13 +240,13 @@ struct StoredCommand {
     arguments: CommandLine,
 }
 
-/// The prefixes with which a valid line starts. They cannot occur inside a JSON string, where the
-/// quotes would be escaped.
+/// The prefixes with which a valid line starts. A prefix cannot occur inside a JSON string, because
+/// its quotes would be escaped there.
 const LINE_STARTS: [&str; 2] = [r#"{"night":"#, r#"{"known":"#];
 
 impl NightlyHistory {
-    /// Serializes `night`, and the commands that reproduce its findings in `sweep`, as one line
-    /// without a trailing newline.
+    /// Serializes `night` as one line of JSON, without a trailing newline. The line includes the
+    /// command that reproduces each failure, which is derived from `sweep`.
     pub fn line(night: &NightlyRun, sweep: &Sweep) -> String {
         let failures = sweep.failures();
         let stored = |found: &NightlyFailure| {
@@ -327,8 +330,8 @@ impl NightlyHistory {
             .filter(|format| *format > u64::from(FORMAT))
         {
             return Err(format!(
-                "has format {format}, but this version reads up to {FORMAT}: use a newer version \
-                 of Squall"
+                "has format {format}, but this build reads only formats up to {FORMAT}: use a \
+                 newer version of Squall"
             ));
         }
         let Ok(line) = NightlyEntry::deserialize(&value) else {
@@ -353,7 +356,7 @@ impl NightlyHistory {
         Ok(true)
     }
 
-    /// Returns the nightly runs in order and without duplicates, and the acknowledged findings.
+    /// Returns the nightly runs, sorted and without duplicates, and the known issues.
     pub fn sorted(&self) -> (Vec<NightlyRun>, Vec<KnownIssue>) {
         sort_nightly_entries(self.lines.iter().cloned())
     }
@@ -380,7 +383,7 @@ impl NightlyHistory {
     }
 }
 
-/// Splits entries into nightly runs and acknowledgements, each sorted and without duplicates.
+/// Splits entries into nightly runs and known issues, each sorted and without duplicates.
 pub fn sort_nightly_entries(
     lines: impl IntoIterator<Item = NightlyEntry>,
 ) -> (Vec<NightlyRun>, Vec<KnownIssue>) {

@@ -5,7 +5,8 @@ use squall_history::{
 };
 use std::fmt::Write as _;
 
-/// Returns a node's observations and the effects on it, one per line with the virtual time.
+/// Returns a node's log: its observations and the fault effects that hit it, one per line, each
+/// with its virtual time.
 pub fn node_log(history: &[Entry], node: NodeId) -> String {
     let mut out = String::new();
     for entry in history {
@@ -101,7 +102,9 @@ pub(crate) fn describe(observation: &Observation) -> String {
                 if *here { "takes over" } else { "hands off" }
             )
         }
-        Observation::Forgot { before } => format!("retains history from position {before}"),
+        Observation::Forgot { before } => {
+            format!("has compacted its store before position {before}")
+        }
         Observation::Synced { index } => format!("syncs its log up to index {index}"),
         Observation::Membership {
             index,

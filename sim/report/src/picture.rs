@@ -1,5 +1,5 @@
-//! Draws a violation as a text timeline: the witness's operations, or else the nodes' states,
-//! together with the faults.
+//! Draws a violation as a text timeline. The timeline shows the faults and the operations that
+//! prove the violation. If there are no such operations, it shows the nodes' states instead.
 //!
 //! ```text
 //!                           12.301s                                    14.377s
@@ -18,7 +18,8 @@ use squall_judge::Witness;
 use squall_linear::Lanes;
 use std::time::Duration;
 
-/// The widths of the timeline's three parts, in characters.
+/// The widths, in characters, of a timeline's three parts: the row names, the time axis and the
+/// notes.
 #[derive(Clone, Copy)]
 struct Widths {
     names: usize,

@@ -2,14 +2,19 @@
 
 use crate::{CommandLine, Sweep, sweep::SEEDS_FOR_SOMETIMES};
 
-/// A reason for a nonzero exit code that is not a failed run.
+/// A reason, other than a failed run, for which a sweep exits with a nonzero code.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Problem {
     /// The affected scenario, or `None` if the problem concerns the whole sweep.
     pub scenario: Option<String>,
-    /// A stable identifier: `mute-canary`, `undecided-canary`, `not-run`, `coverage-gap` or
-    /// `incomplete`.
+    /// A stable identifier of the kind of problem:
+    ///
+    /// * `mute-canary`: no seed of a canary scenario found its planted bug.
+    /// * `undecided-canary`: a canary has not found its planted bug, but not all its seeds ran.
+    /// * `not-run`: a scenario has no runs.
+    /// * `coverage-gap`: a scenario did not test something that it was meant to test.
+    /// * `incomplete`: some or all of the sweep's runs are missing.
     pub kind: &'static str,
     /// A description that does not repeat the scenario's name. It may contain untrusted text.
     pub message: String,
@@ -46,7 +51,7 @@ impl Sweep {
         }
         for canary in self.undecided_canaries() {
             let message = format!(
-                "canary undecided: only {} of its {} seeds ran",
+                "canary undecided: only {} of its {} seeds ran, and none found the planted bug",
                 self.runs_of(&canary.scenario),
                 canary.seeds
             );
@@ -81,7 +86,8 @@ impl Sweep {
         all
     }
 
-    /// Describes each gap that makes [`Sweep::has_full_coverage`] false.
+    /// Returns each coverage gap that makes [`Sweep::has_full_coverage`] false, as (scenario,
+    /// message).
     pub(crate) fn gap_messages(&self) -> Vec<(&str, String)> {
         let mut gaps = Vec::new();
         for (scenario, event) in self.missing_events() {

@@ -10,8 +10,8 @@ use std::{
 /// The path that this program was started with (`argv[0]`).
 static STARTED_AS: OnceLock<String> = OnceLock::new();
 
-/// Returns `squall` if this program is Squall itself, wherever it is installed. For a custom
-/// harness, returns the path that it was started with.
+/// Returns `squall` if this program is Squall itself, wherever it is installed. If this program is
+/// a custom harness, returns the path that the harness was started with.
 ///
 /// Use the result to identify the program. To print a command, use [`CommandLine`].
 pub fn program() -> &'static str {
@@ -29,8 +29,8 @@ pub fn set_program_path(path: &str) {
     }
 }
 
-/// Returns the program followed by `arguments`, which must already be quoted for a shell. Prefer
-/// [`CommandLine`].
+/// Returns a shell command that runs this program with `arguments`, which must already be quoted
+/// for a shell. Prefer [`CommandLine`], which quotes arguments itself.
 pub fn command(arguments: &str) -> String {
     format!("{} {arguments}", CommandLine::quote(CommandLine::program()))
 }
@@ -60,7 +60,8 @@ fn shortest_name<'a>(started_as: &'a str, search_path: &OsStr) -> &'a str {
     }
 }
 
-/// A command of this program. It displays as one line of printable text, quoted for a POSIX shell.
+/// A command line that runs this program. It displays as one line of printable text, quoted for a
+/// POSIX shell.
 ///
 /// ```
 /// use squall_report::CommandLine;
@@ -106,8 +107,8 @@ impl CommandLine {
         self
     }
 
-    /// Appends a path. A leading dash gets the prefix `./`, so that the path is not taken for an
-    /// option.
+    /// Appends a path. A path that starts with a dash is prefixed with `./`, so that it is not
+    /// taken for an option.
     #[must_use]
     pub fn path(self, path: impl AsRef<Path>) -> CommandLine {
         let path = path.as_ref();

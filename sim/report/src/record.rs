@@ -7,8 +7,8 @@ use squall_history::{Latency, OpCounts, Recovery};
 use squall_judge::{Verdict, VerdictKind};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The version of the record format. In version 1, `met` was false for every canary run that found
-/// no violation.
+/// The version of the record format. Version 1 differs in that it sets the `met` (passed) field to
+/// false for every canary run that found no violation.
 pub const FORMAT: u32 = 2;
 
 /// The final status of a run: its verdict, or the reason why it has none.
@@ -58,18 +58,19 @@ impl RunStatus {
 /// The result of a run as a test, given what its scenario expects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TestResult {
-    /// The run passed. For a canary, this means that this seed did not expose the planted bug,
-    /// although another seed may.
+    /// The run passed. A run of a canary scenario has this result if it did not expose the planted
+    /// bug, because another seed may still expose the bug.
     Met,
-    /// The canary's checker found the expected violation.
+    /// The run belongs to a canary scenario, and the expected checker found the planted bug.
     Caught,
     /// The run failed.
     Failed,
 }
 
 impl TestResult {
-    /// Classifies a run. `canary` is `None` for an ordinary scenario, and otherwise holds whether
-    /// the expected checker found a violation.
+    /// Returns the test result of a run that ended with the status `ending`. For a canary scenario,
+    /// `canary` holds whether the expected checker found a violation. For other scenarios it is
+    /// `None`.
     pub fn of(ending: RunStatus, canary: Option<bool>) -> TestResult {
         match (ending, canary) {
             // A run without a verdict always fails, even for a canary.
@@ -106,7 +107,7 @@ pub struct Record {
     /// Whether the run counts as passed. A canary run passes even if it finds no violation, because
     /// only one seed needs to find the planted bug.
     pub met: bool,
-    /// The expected checker and its result, if the scenario is a canary.
+    /// For a canary scenario, the checker that should find the planted bug and whether it did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub canary: Option<CanaryResult>,
     /// Each checker's verdict: `valid`, `invalid` or `unknown`.
@@ -138,7 +139,7 @@ pub struct Record {
     /// kind if it has no id.
     #[serde(default)]
     pub missed: Vec<String>,
-    /// The history's digest.
+    /// The hash of the run's history, which is the same whenever the run is reproduced.
     pub digest: String,
     /// The number of nodes.
     #[serde(default)]
@@ -160,13 +161,14 @@ pub struct Record {
     /// The latency of successful operations.
     #[serde(default)]
     pub latency_ms: Latency,
-    /// The virtual seconds without a leader.
+    /// The time for which the cluster had no leader, in virtual seconds.
     #[serde(default)]
     pub leaderless_s: f64,
-    /// The recovery times.
+    /// The times that the cluster took to recover, such as the length of each period without a
+    /// leader.
     #[serde(default)]
     pub recovery: Recovery,
-    /// The time, machine and commit of the run.
+    /// The run's start time, the machine that ran it, and the commit that was tested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub made: Option<Provenance>,
     /// The directory in which the plan, history and verdict were saved, if any.
@@ -174,7 +176,7 @@ pub struct Record {
     pub kept: Option<String>,
 }
 
-/// The time, machine and commit of a run.
+/// The origin of a run: its start time, the machine that ran it, and the commit that was tested.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Provenance {
     /// The start time, in milliseconds since the Unix epoch.
@@ -190,7 +192,7 @@ pub struct Provenance {
     pub twice: bool,
 }
 
-/// The result of one run of a canary.
+/// The result of one run of a canary, a scenario that is expected to expose a planted bug.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CanaryResult {
     /// The checker that is expected to find a violation.
@@ -203,8 +205,9 @@ fn rounded(x: f64) -> f64 {
     (x * 1000.0).round() / 1000.0
 }
 
-/// The checkers in order of preference for a fingerprint. Internal invariants come first, because
-/// they are closer to the cause than client-visible symptoms.
+/// The order in which checkers are preferred when several find a violation and one must name the
+/// run's fingerprint. Checkers of internal invariants come first, because their violations are
+/// closer to the cause than symptoms that clients see.
 const CHECKER_PRIORITY: &[&str] = &[
     "raft",
     "replicas-equal",
@@ -344,7 +347,8 @@ impl Record {
         }
     }
 
-    /// Returns whether a fault took effect whose kind, or whose id in the scenario, is `name`.
+    /// Returns whether the fault called `name` took effect. `name` is either a fault kind or the id
+    /// of a fault in the scenario.
     pub fn fault_took_effect(&self, name: &str) -> bool {
         self.faults.contains_key(name) || self.named.contains_key(name)
     }
@@ -360,7 +364,8 @@ impl Record {
         serde_json::from_slice(line).or_else(|error| Record::from_partial_line(line).ok_or(error))
     }
 
-    /// Parses the incomplete record of a passing run, ignoring the fields that are not aggregated.
+    /// Parses the record of a passing run that may lack some fields. Fields that a sweep does not
+    /// aggregate are ignored.
     fn from_partial_line(line: &[u8]) -> Option<Record> {
         let mut fields: Map<String, Value> = serde_json::from_slice(line).ok()?;
         for name in ["reasons", "fingerprint", "broken", "nodes", "answered_by"] {
@@ -423,7 +428,8 @@ impl Record {
         TestResult::of(self.verdict, self.canary.as_ref().map(|c| c.caught))
     }
 
-    /// Returns the reason from the checker that the fingerprint names, or else the first reason.
+    /// Returns the reason for the run's failure, as given by the checker that the fingerprint
+    /// names. Falls back to the first entry of `reasons`, and then to an empty string.
     pub fn main_reason(&self) -> &str {
         let reason = self
             .group()

@@ -2,11 +2,11 @@
 
 use squall_history::Recovery;
 
-/// All samples of each recovery time in [`KINDS`], in milliseconds.
+/// The measured recovery times in milliseconds, with one list for each kind in [`KINDS`].
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RecoveryTimes([Vec<u32>; 3]);
 
-/// The labels of the recovery times. They are also keys in the JSON report.
+/// The label of each kind of recovery time. The labels are also keys in the JSON report.
 const KINDS: [&str; 3] = [
     "without a leader",
     "from the heal to the first write",
@@ -23,8 +23,8 @@ impl RecoveryTimes {
     }
 }
 
-/// Returns the count, median, 90th percentile and maximum of one recovery time, or `None` without
-/// samples. Times are in seconds.
+/// Returns the count, median, 90th percentile and maximum of the recovery times labelled
+/// `KINDS[kind]`, or `None` if there are none. Times are in seconds.
 fn spread<'t>(all: impl Iterator<Item = &'t RecoveryTimes>, kind: usize) -> Option<[f64; 4]> {
     let mut times: Vec<u32> = all
         .flat_map(|times| times.0[kind].iter().copied())
@@ -35,7 +35,8 @@ fn spread<'t>(all: impl Iterator<Item = &'t RecoveryTimes>, kind: usize) -> Opti
     (!times.is_empty()).then(|| [times.len() as f64, at(50), at(90), at(100)])
 }
 
-/// Returns the label and [`spread`] of each recovery time that has samples.
+/// Returns the label and the statistics (see [`spread`]) of each kind of recovery time that was
+/// measured at least once.
 pub(crate) fn distributions<'t>(
     all: impl Iterator<Item = &'t RecoveryTimes> + Clone,
 ) -> Vec<(&'static str, [f64; 4])> {
@@ -46,7 +47,7 @@ pub(crate) fn distributions<'t>(
         .collect()
 }
 
-/// Returns the 90th percentile of the time without a leader, in seconds.
+/// Returns the 90th percentile of the lengths of all periods without a leader, in seconds.
 pub(crate) fn leaderless<'t>(all: impl Iterator<Item = &'t RecoveryTimes>) -> f64 {
     spread(all, 0).map_or(0.0, |[_, _, p90, _]| p90)
 }

@@ -55,7 +55,8 @@ impl Sweep {
         Some(self.with_bugs(command))
     }
 
-    /// Returns the commands to print for a failed run: the replay first, then the rerun.
+    /// Returns the commands that reproduce a failed run: first the one that replays the saved run,
+    /// then the one that runs the scenario file again.
     pub fn commands(&self, record: &Record) -> Vec<CommandLine> {
         self.replay_command(record)
             .into_iter()

@@ -1,4 +1,4 @@
-//! Draws the states of nodes and the outcomes of clients' operations as text lanes.
+//! Draws the states of nodes and the outcomes of clients' operations as rows of a text timeline.
 
 use squall_collections::Lookup;
 use squall_history::{ClientId, Entry, EntryKind, NodeId, Observation, OpEnd, Role, SimTime, View};
@@ -51,8 +51,8 @@ struct NodeLane {
     now: char,
 }
 
-/// Draws a timeline row from `first` to `last` for each observed node, using the symbols of
-/// [`changes`]. The candidate role is drawn as `candidate` instead of `C`.
+/// Draws a timeline row from `first` to `last` for each observed node, using the state symbols of
+/// [`changes`]. The `candidate` argument is the symbol to draw in place of `C`.
 pub(crate) fn node_lanes(
     history: &[Entry],
     (first, last): (SimTime, SimTime),
@@ -93,8 +93,8 @@ pub(crate) fn node_lanes(
     lanes.into_iter().map(whole).collect()
 }
 
-/// Draws a lane up to `last` for each client. The symbols are `█` (ok), `?` (unknown), `!` (failed)
-/// and `─` (pending).
+/// Draws a timeline row of each client's operations, up to the time `last`. The symbols are `█`
+/// (ok), `?` (unknown), `!` (failed) and `─` (pending).
 pub(crate) fn client_lanes(
     history: &[Entry],
     last: SimTime,

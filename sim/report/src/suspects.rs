@@ -25,8 +25,8 @@ pub(crate) struct Suspect {
     pub(crate) to_ns: Option<u64>,
 }
 
-/// Returns the nodes that the violation's summary names, and the node that served the witness's
-/// last response.
+/// Returns the nodes involved in a violation: those named in `witness.summary`, and the node that
+/// served the last operation of the witness to complete.
 pub(crate) fn involved_nodes(history: &[Entry], witness: &Witness) -> BTreeSet<NodeId> {
     let words = witness.summary.split(|c: char| !c.is_ascii_alphanumeric());
     let mut nodes = BTreeSet::new();
@@ -48,8 +48,8 @@ pub(crate) fn involved_nodes(history: &[Entry], witness: &Witness) -> BTreeSet<N
     nodes
 }
 
-/// Returns whether the faults before the violation hit only clients without an operation in the
-/// witness.
+/// Returns whether the faults before the violation hit only clients that are not involved in it,
+/// meaning that none of their operations is in `witness`.
 pub(crate) fn are_unrelated(history: &[Entry], witness: &Witness, impacts: &[Impact<'_>]) -> bool {
     let view = View::new(history);
     let clients: Vec<Party> = view

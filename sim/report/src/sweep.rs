@@ -13,13 +13,13 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct SelectedScenario {
     /// The scenario's name.
     pub scenario: String,
-    /// The path of the scenario's file, and whether that file is a fixed plan, which is run without
-    /// seeds.
+    /// The path of the scenario's file, and a flag that is true if the file is a fixed plan. A
+    /// fixed plan is run as it is, without seeds.
     #[serde(default)]
     pub file: (String, bool),
     /// The checker that must find a violation, if the scenario is a canary.
     pub canary: Option<String>,
-    /// The events that the scenario lists under `sometimes`.
+    /// The events that the scenario expects in at least one run (its `sometimes` list).
     pub sometimes: Vec<String>,
     /// The checkers that the scenario names.
     #[serde(default)]
@@ -41,8 +41,8 @@ pub struct Sweep {
     pub cut_short: Option<String>,
     /// Whether the text report includes the coverage counts and the recovery times.
     pub show_coverage: bool,
-    /// The summaries of saved failures, keyed by directory. A shrunk run's summary is keyed by
-    /// `DIR/small`.
+    /// The summary of each saved failure, keyed by the directory `DIR` in which it was saved. The
+    /// summary of its shrunk run has the key `DIR/small`.
     pub failure_summaries: BTreeMap<String, FailureSummary>,
     /// The number of runs that were repeated to check determinism.
     pub rechecked: u64,
@@ -83,8 +83,8 @@ pub struct ViolationCount<'s> {
     pub kind: &'s str,
     /// The number of runs with this violation.
     pub runs: usize,
-    /// The other violation that most often preceded this one, and the number of runs in which it
-    /// did.
+    /// The other kind of violation that most often came earlier in the same run, and the number of
+    /// runs in which it came earlier.
     pub after: Option<(&'s str, usize)>,
 }
 
@@ -214,7 +214,7 @@ impl Sweep {
             .collect()
     }
 
-    /// Returns the canaries whose planted bug was not found although all their seeds ran.
+    /// Returns the canary scenarios that ran all their seeds without finding their planted bug.
     pub fn missed_canaries(&self) -> Vec<&SelectedScenario> {
         self.uncaught_canaries()
             .filter(|s| self.runs_of(&s.scenario) as u64 >= s.seeds)
@@ -256,13 +256,15 @@ impl Sweep {
             .any(|r| r.test_result() == TestResult::Caught)
     }
 
-    /// Returns the `sometimes` events that never occurred despite enough runs, as (scenario,
-    /// event).
+    /// Returns the events that a scenario lists under `sometimes` but that never occurred, as
+    /// (scenario, event). Only scenarios with at least 20 `valid` or `invalid` runs are included.
     pub fn missing_events(&self) -> Vec<(&str, &str)> {
         self.never_happened(|runs| runs >= SEEDS_FOR_SOMETIMES)
     }
 
-    /// Like [`Sweep::missing_events`], but for scenarios with too few runs to draw a conclusion.
+    /// Returns the events that a scenario lists under `sometimes` but that have not occurred yet,
+    /// as (scenario, event). Only scenarios with 1 to 19 `valid` or `invalid` runs are included,
+    /// which is too few for [`Sweep::missing_events`] to report them.
     pub fn pending_events(&self) -> Vec<(&str, &str)> {
         self.never_happened(|runs| runs > 0 && runs < SEEDS_FOR_SOMETIMES)
     }
@@ -315,7 +317,8 @@ impl Sweep {
         self.tallies.iter().flat_map(of).collect()
     }
 
-    /// Returns the faults that never fired despite enough runs, as (scenario, fault).
+    /// Returns the faults that never fired in a scenario with at least 20 runs, as (scenario,
+    /// fault). Canary scenarios are excluded.
     pub fn unfired_faults(&self) -> Vec<(&str, &str)> {
         let enough = |s: &&SelectedScenario| {
             s.canary.is_none() && self.runs_of(&s.scenario) >= SEEDS_FOR_SOMETIMES
@@ -395,8 +398,8 @@ impl Sweep {
             && !unjudged
     }
 
-    /// Returns the number of runs in which each fault kind took effect and each event occurred,
-    /// labelled `faults` and `events`.
+    /// Returns two labelled maps of run counts. `faults` counts the runs in which each fault kind
+    /// took effect, and `events` counts the runs in which each event occurred.
     pub fn coverage(&self) -> [(&'static str, BTreeMap<&str, usize>); 2] {
         let (mut faults, mut events): (BTreeMap<&str, usize>, BTreeMap<&str, usize>) =
             Default::default();

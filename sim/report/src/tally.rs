@@ -1,5 +1,5 @@
-//! Aggregates the runs of one scenario. To scale to large sweeps, only failures and caught canaries
-//! keep their full records.
+//! Aggregates the runs of one scenario. To scale to large sweeps, a full record is kept only for a
+//! run that failed or found a canary's planted bug.
 
 use crate::{Record, RunStatus, TestResult, recovery::RecoveryTimes};
 use squall_history::OpCounts;
@@ -26,7 +26,7 @@ impl std::fmt::Display for Seed {
     }
 }
 
-/// The part of a record that is retained for every run.
+/// The few fields of a run's record that are kept in memory for every run, even a passing one.
 #[derive(Clone, Debug)]
 pub(crate) struct RunSummary {
     pub(crate) verdict: RunStatus,
@@ -61,13 +61,15 @@ pub struct VerdictCounts {
 /// The result of adding a run to a sweep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AddResult {
-    /// The seed is new.
+    /// The sweep had no run of this seed, so the run was added.
     New,
-    /// The seed was already present, and the run adds no information.
+    /// The sweep already had a run of this seed. The new run was ignored, because it has the same
+    /// digest or has no verdict.
     Again,
     /// The run replaces an earlier run of the seed that had no verdict.
     Instead,
-    /// The seed was already present with a different digest, which is a determinism failure.
+    /// The sweep already had a run of this seed with a different digest, which is a determinism
+    /// failure.
     Differs,
 }
 
@@ -75,7 +77,7 @@ pub enum AddResult {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Tally {
     runs: BTreeMap<Seed, RunSummary>,
-    /// The full records of failures and caught canaries.
+    /// The full records of the runs that failed or found a canary's planted bug.
     full_records: BTreeMap<Seed, Record>,
     /// The number of runs that are not canary runs.
     pub(crate) non_canary_runs: u64,
@@ -151,7 +153,7 @@ impl Tally {
 
     fn mark_nondeterministic(&mut self, seed: Seed, other: &Record) -> AddResult {
         let why = format!(
-            "the same seed produced two different runs, {} and {}",
+            "the same seed produced two different runs, {} and {} (their digests)",
             self.runs[&seed].digest, other.digest
         );
         let record = Record {
@@ -257,7 +259,7 @@ impl Tally {
             .map(|(seed, summary)| (seed.to_string(), summary))
     }
 
-    /// Returns the full records of failures and caught canaries.
+    /// Returns the full records of the runs that failed or found a canary's planted bug.
     pub(crate) fn full_records(&self) -> impl Iterator<Item = &Record> {
         self.full_records.values()
     }
@@ -289,7 +291,8 @@ impl Tally {
             .is_some_and(|seen| seen.decided_runs > 0)
     }
 
-    /// Returns whether a fault took effect whose kind, or whose id in the scenario, is `fault`.
+    /// Returns whether `fault` took effect in any run. `fault` is either a fault kind or the id of
+    /// a fault in the scenario.
     pub(crate) fn fault_took_effect(&self, fault: &str) -> bool {
         self.faults.contains_key(fault) || self.named_faults.contains(fault)
     }
