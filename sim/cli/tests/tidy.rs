@@ -549,7 +549,7 @@ fn generic_crates_name_no_service() {
 /// programs: libtest, Jepsen or an etcd server.
 const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/harness/src/test/worker.rs",
-    "sim/linear/src/formats/line.rs",
+    "sim/linear/src/formats/text_log.rs",
     "sim/packs/etcd/src/client/wait_queue.rs",
 ];
 
