@@ -104,7 +104,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             println!("{difference}");
             return Ok(Exit::Violation);
         }
-        println!("the same run, entry for entry");
+        println!("the two histories are identical");
     } else {
         return print_report(&replay, args, systems);
     }

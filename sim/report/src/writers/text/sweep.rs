@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use tabled::{builder::Builder, settings::Style};
 
 /// The maximum width of a table, in characters. If the terminal is narrower, its width is used
-/// instead.
+/// instead, down to 60 characters.
 const COLUMNS: usize = 100;
 
 fn columns(sweep: &Sweep) -> usize {
