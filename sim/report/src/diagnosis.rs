@@ -82,9 +82,9 @@ impl Diagnosis<'_> {
                  in the violation."
                     .to_string()
             }
-            (true, 0) => "No fault is needed: the shrunk plan fails without one.".to_string(),
+            (true, 0) => "No fault is needed: the shrunk plan fails without faults.".to_string(),
             (false, 0) => {
-                "No fault is needed: none had taken effect when the rule was violated.".to_string()
+                "No fault is needed: no fault took effect before the violation.".to_string()
             }
             (true, 1) => "The only fault left after shrinking.".to_string(),
             (true, _) if all > listed => format!(
@@ -97,8 +97,8 @@ impl Diagnosis<'_> {
                     .to_string()
             }
             (false, _) => format!(
-                "Showing the faults that most likely triggered the violation, of {all} in total. \
-                 Shrink the run to find out which are needed."
+                "Of the {all} faults before the violation, these most likely triggered it. \
+                 Shrink the run to find out which faults are needed."
             ),
         }
     }

@@ -12,13 +12,12 @@ pub(crate) const WARNINGS: [(&str, &str); 2] = [
     (
         "restart-without-disk-read",
         "a restarted node never read its disk. Statics and thread-locals survive a simulated \
-         restart, so state kept in them is not tested \
-         for durability.",
+         restart, so the durability of state stored in such variables was not tested.",
     ),
     (
         "no-peer-messages",
-        "the nodes exchanged no messages. All nodes share statics and thread-locals, so state kept \
-         in them is not tested for replication.",
+        "the nodes exchanged no messages. All nodes share statics and thread-locals, so the \
+         replication of state stored in such variables was not tested.",
     ),
 ];
 

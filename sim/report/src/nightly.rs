@@ -313,8 +313,8 @@ impl NightlyHistory {
         }
         match foreign.filter(|_| self.lines.len() == before) {
             Some(number) => Err(format!(
-                "not a history of nightly runs: line {number} is neither a `night` nor a `known` \
-                 entry"
+                "the file is not a history of nightly runs: line {number} is neither a `night` \
+                 nor a `known` entry"
             )),
             None => Ok(damaged),
         }

@@ -71,7 +71,7 @@ pub(crate) fn describe(observation: &Observation) -> String {
             term,
             voted_for: None,
             ..
-        } => format!("enters term {term} without a vote"),
+        } => format!("enters term {term} without voting"),
         Observation::Vote {
             term,
             voted_for: Some(node),

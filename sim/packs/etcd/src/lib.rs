@@ -177,7 +177,7 @@ impl Pack for Etcd {
         ];
         Some(
             Schema::new(squall_cluster::DESCRIPTORS, EMBEDDED_MESSAGES)
-                .expect("the generated descriptors are valid"),
+                .expect("the generated protobuf descriptors must be valid"),
         )
     }
 

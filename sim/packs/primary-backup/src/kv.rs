@@ -87,7 +87,9 @@ struct Replica {
 
 impl Replica {
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("this mutex is never poisoned")
+        self.state
+            .lock()
+            .expect("the state mutex must not be poisoned")
     }
 
     /// Sends an update to every peer without waiting for the responses.

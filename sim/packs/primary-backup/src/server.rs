@@ -90,7 +90,9 @@ impl Replica {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("this mutex is never poisoned")
+        self.state
+            .lock()
+            .expect("the state mutex must not be poisoned")
     }
 
     /// Locks the state, or returns an error if a node with a lower id seems to be alive.

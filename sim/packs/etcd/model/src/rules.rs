@@ -18,7 +18,8 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "A read of a past revision must return what the store held at that revision."
         }
         ("linearizable", "write-in-the-past") => {
-            "A write must get a higher revision than any that was observed before the write began."
+            "A write must get a higher revision than every revision that was observed before the \
+             write began."
         }
         ("linearizable", "two-writes-of-one-revision") => {
             "Two writes must not get the same revision."
@@ -64,8 +65,8 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "A term must have at most one leader (Raft's election safety)."
         }
         ("raft", "log-matching") => {
-            "Log entries with the same index and term must be identical, and so must all before \
-             them (Raft's log matching)."
+            "If two logs have an entry with the same index and term, the logs must be identical \
+             up to and including that entry (Raft's log matching)."
         }
         ("raft", "log-gap") => "A log must have no gaps.",
         ("raft", "leader-completeness") => {
@@ -104,14 +105,14 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
              voters."
         }
         ("mutual-exclusion", "two-holders") => {
-            "A lock or an election must have at most one holder at a time."
+            "At most one client at a time may hold a given lock or lead a given election."
         }
         ("mutual-exclusion", "held-without-place") => {
             "A client may hold a lock only while its key is in the lock's wait queue."
         }
         ("mutual-exclusion", "held-too-late") => {
-            "A client must not be granted a lock after a client with a higher fencing token has \
-             held that lock."
+            "After a client has held a lock, the lock must not be granted with a lower fencing \
+             token than that client's."
         }
         ("mutual-exclusion", "returns") => {
             "A client that released or lost a lock must not hold it again with the same \
@@ -121,7 +122,8 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "A write with an outdated fencing token must be rejected."
         }
         ("mutual-exclusion", "old-leader") => {
-            "A query for an election's leader must not return one that has already been replaced."
+            "A query for an election's leader must not return a leader that has already been \
+             replaced."
         }
         ("mutual-exclusion", "lost-work") => {
             "A write that the holder of a lock completed must not be lost."
@@ -160,8 +162,8 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "A watch must deliver only the keys, revisions and event types that were requested."
         }
         ("watch", "overtaken") => {
-            "A watch must not report progress to a revision before it has delivered every change \
-             up to that revision."
+            "A watch must deliver every change up to a revision before it sends a progress \
+             notification for that revision."
         }
         ("watch", "progress-goes-back") => {
             "The revision in a watch's progress notifications must never decrease."

@@ -149,7 +149,9 @@ pub(super) fn parse(call: &RawCall) -> Result<Option<(Request, Option<Response>)
         return Ok(None);
     }
     let present = |name: &str| match output.get(name) {
-        Value::Nil => Err(format!("the `Output` has neither `{name}` nor an `Error`")),
+        Value::Nil => Err(format!(
+            "the operation's `Output` has neither `{name}` nor an `Error`"
+        )),
         value => Object::new(value, name),
     };
     let (failed, results) = match &*kind {

@@ -262,7 +262,7 @@ impl Source {
                     &FILLER[..=last
                         + FILLER[last..]
                             .find('.')
-                            .expect("the filler has a dot after every number")],
+                            .expect("`FILLER` must have a dot after every number")],
                 );
             }
         }

@@ -105,7 +105,7 @@ impl Value for SessionOp {
     }
 
     fn form() -> String {
-        "{ put: { key, value } }, or cas, delete, txn".to_string()
+        "{ put: { key, value } }, or a cas, delete or txn operation".to_string()
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
@@ -131,7 +131,7 @@ fn schema_of(key: &str, vocabulary: &Vocabulary) -> Json {
         "compact" => Revision::schema(vocabulary),
         "txn" => Transaction::schema(vocabulary),
         "once" => SessionRequest::schema(vocabulary),
-        key => unreachable!("no operation has the key {key}"),
+        key => unreachable!("expected an operation name, found `{key}`"),
     }
 }
 
@@ -234,7 +234,7 @@ pub(crate) fn read(decoder: &mut Decoder, key: &str, node: &Node) -> Option<Op> 
                 anew,
             }
         }
-        key => unreachable!("no operation has the key {key}"),
+        key => unreachable!("expected an operation name, found `{key}`"),
     })
 }
 
