@@ -434,7 +434,7 @@ impl Sweep {
                 cheapest: records
                     .into_iter()
                     .min_by(|a, b| a.cpu_s.total_cmp(&b.cpu_s))
-                    .expect("groups are not empty"),
+                    .expect("a failure group must have at least one run"),
             })
             .collect();
         groups.sort_by(|a, b| {

@@ -153,7 +153,7 @@ impl Tally {
 
     fn mark_nondeterministic(&mut self, seed: Seed, other: &Record) -> AddResult {
         let why = format!(
-            "the same seed produced two different runs, {} and {} (their digests)",
+            "the same seed produced two different runs, {} and {} (the digests of the runs)",
             self.runs[&seed].digest, other.digest
         );
         let record = Record {

@@ -113,13 +113,13 @@ fn check(args: &FailpointFault, check: &mut Check<'_>) {
         _ => {}
     }
     if args.errno.is_some() && args.action != Action::Error {
-        check.error("errno", "`errno` needs `action: error`");
+        check.error("errno", "`errno` applies only to `action: error`");
     }
     if args.action == Action::Error && !args.point.0.can_fail {
         check.error(
             "action",
             format!(
-                "`action: error` does not apply to `{}`: the step after it cannot fail",
+                "`action: error` does not apply to `{}`: the step after this failpoint cannot fail",
                 args.point.0.name
             ),
         );

@@ -61,7 +61,8 @@ pub(super) fn check(target: &Target, check: &mut Check<'_>) {
     if check.is_given("links") && target.is_only_clients() {
         check.error(
             "links",
-            "`links` has no effect when the target is only clients, which link only to nodes",
+            "`links` has no effect when the target contains only clients: all links of a client \
+             lead to nodes",
         );
     }
 }

@@ -80,7 +80,7 @@ macro_rules! word_value {
                 words
                     .iter()
                     .find(|(_, value)| value == self)
-                    .expect("every value has a keyword")
+                    .expect("every enum variant must have a keyword")
                     .0
                     .into()
             }

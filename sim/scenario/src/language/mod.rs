@@ -260,7 +260,7 @@ impl<'c> Check<'c> {
         self.decoder
             .mistakes
             .last_mut()
-            .expect("an error was just pushed")
+            .expect("the error list must contain the error that was just added")
     }
 
     /// Returns whether the mapping has unknown keys, which no argument has consumed.
@@ -293,7 +293,7 @@ pub fn default_arguments<A: Arguments>() -> A {
         place,
         kind: Kind::Map(vec![]),
     };
-    A::read(&mut decoder, &empty).expect("every argument has a default")
+    A::read(&mut decoder, &empty).expect("every argument must have a default value")
 }
 
 /// Returns whether the arguments pass [`Arguments::check`].

@@ -97,7 +97,8 @@ impl ClientOptions {
             && node.0 > nodes
         {
             return Some(format!(
-                "`sticky` names {node}, but with some seeds the last initial node is n{nodes}"
+                "`sticky` names {node}, but with some seeds the cluster starts with only the \
+                 nodes up to n{nodes}"
             ));
         }
         (self.timeout != ClientOptions::default().timeout && self.timeout * 2 > liveness.within)

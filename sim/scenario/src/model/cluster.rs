@@ -108,7 +108,7 @@ fn check(args: &Cluster, check: &mut Check<'_>) {
         };
         let (timeout, heartbeat) = (format_duration(timeouts.min), format_duration(heartbeat));
         let text = format!(
-            "`election_timeout` starts at {timeout}, but must be at least 1ms longer than \
+            "the shortest `election_timeout` ({timeout}) must be at least 1ms longer than \
              `heartbeat` ({heartbeat})"
         );
         check.error(key, text).help =

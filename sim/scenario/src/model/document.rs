@@ -37,7 +37,8 @@ impl Value for Format {
         let Number(format) = Number::<1, { u64::MAX }>::read(decoder, node)?;
         if format > FORMAT {
             let text = format!(
-                "format {format} is newer than {FORMAT}, the newest that this squall reads"
+                "the file has format {format}, but this version of squall reads only formats up \
+                 to {FORMAT}"
             );
             return decoder.error(Diagnostic::new(node.place, text).help("use a newer squall"));
         }
@@ -220,11 +221,11 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
         let (last, end) = (format_duration(last), format_duration(whole));
         check.error(
             "workloads",
-            format!("a script has an operation at {last}, but faults and load end at {end}"),
+            format!("a script has an operation at {last}, but workloads and faults end at {end}"),
         );
     }
     if args.swarm.is_some() && args.cluster.nodes.0.contains(&1) {
-        check.error("swarm", "a swarm needs at least two nodes");
+        check.error("swarm", "`swarm` needs a cluster of at least two nodes");
     }
     if args
         .checkers
@@ -241,7 +242,7 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
     {
         check.error(
             "expect",
-            format!("`{checker}` is expected to fail, but `checkers` leaves it out"),
+            format!("the checker `{checker}` is expected to fail, but `checkers` leaves it out"),
         );
     }
 }

@@ -232,7 +232,7 @@ fn render(
             h1 { "Nightly runs" }
             p {
                 "Nightly runs: " (nights.len()) ". Findings: " (findings.len()) ", of which " (open)
-                " occurred in the latest one."
+                " occurred in the latest nightly run."
             }
         }
         main {

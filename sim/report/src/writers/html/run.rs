@@ -94,7 +94,7 @@ fn evidence(history: &[Entry], checker: &str, witness: &Witness) -> Markup {
         @for line in &witness.details { p class="detail" { (one_line(line, DETAIL_MAX)) } }
         @if witness.ops.is_empty() {
             pre tabindex="0" role="region"
-                aria-label=(format!("The nodes when {checker} was violated")) {
+                aria-label=(format!("Node states at the violation of the {checker} checker")) {
                 (node_table(history, witness.at))
             }
         } @else {
@@ -176,8 +176,8 @@ fn tables(has_messages: bool) -> Markup {
             p class="note" {
                 "A suffix such as @7 is the response's position in the service's order of changes."
                 @if has_messages {
-                    " Arrows are messages, and a cross marks a lost one. Zoom in to see them, or \
-                     select an operation to see those that led to its response."
+                    " Arrows are messages, and a cross marks a lost message. Zoom in to see the \
+                     arrows. Select an operation to see the messages that led to its response."
                 }
             }
             div class="wide" tabindex="0" role="region" aria-label="Operations" {

@@ -74,7 +74,8 @@ fn by_model(out: &mut String, by: &ModelCheck<'_>) {
         (HistoryVerdict::Linearizable(orders), _) if by.witness && orders.is_empty() => {
             say!(
                 out,
-                "\nNo linearization order is shown, because computing it exceeded the limits."
+                "\nNo linearization order is shown, because computing one exceeded the limits \
+                 of the check."
             )
         }
         (HistoryVerdict::Linearizable(orders), Some(history)) if by.witness => {
@@ -195,7 +196,7 @@ fn counterexample(
     if !why.states.is_empty() {
         say!(
             out,
-            "Possible states before its response: {}",
+            "Possible states before that call's response: {}",
             flat(&why.states.join(", "))
         );
     }

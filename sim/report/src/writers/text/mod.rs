@@ -108,7 +108,8 @@ fn run(r: &RunReport, history: &[Entry]) -> String {
     for (_, verb, attempts) in Sweep::of_one(r).verbs_without_success() {
         writeln!(
             out,
-            "            none of {attempts} `{verb}` operations succeeded, so they were not tested"
+            "            none of {attempts} `{verb}` operations succeeded, so `{verb}` was not \
+             tested"
         )
         .expect(infallible);
     }

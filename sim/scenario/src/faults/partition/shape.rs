@@ -172,14 +172,14 @@ impl Arguments for Shape {
             argument(
                 "groups",
                 Vec::<Vec<NodeId>>::form(),
-                "cuts the links between nodes that share no group. Unlisted nodes are \
-                 isolated, unless there is only one group: then they form the other side",
+                "cuts the links between nodes that share no group. With several groups, each \
+                 unlisted node is isolated. With one group, the unlisted nodes form a second group",
                 Vec::<Vec<NodeId>>::schema,
             ),
             argument(
                 "cut",
                 "[[leader, one-follower], [c1, n2]]".to_string(),
-                "cuts the links between the two targets of each pair. It cannot be combined \
+                "cuts the links between the two targets of each pair. `cut` cannot be combined \
                  with `links`",
                 cut_schema,
             ),
