@@ -111,12 +111,15 @@ impl<O: Operation> OpRequest for OpPayload<O> {
         let json = to_value(&self.0);
         let verb = match &json {
             Json::String(name) => name,
-            Json::Object(fields) if fields.len() == 1 => {
-                fields.keys().next().expect("the map has one key")
-            }
+            Json::Object(fields) if fields.len() == 1 => fields
+                .keys()
+                .next()
+                .expect("a map of length 1 must have a key"),
             _ => "operation",
         };
-        let mut verbs = VERBS.lock().expect("the mutex is not poisoned");
+        let mut verbs = VERBS
+            .lock()
+            .expect("the `VERBS` mutex must not be poisoned");
         if let Some(known) = verbs.get(verb) {
             return known;
         }

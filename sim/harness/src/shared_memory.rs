@@ -48,8 +48,8 @@ pub(crate) fn check_isolated(
             };
             return Verdict::Unknown(format!(
                 "at {}, {target} returned data {source}. Simulated nodes share statics and \
-                 thread-locals, which also survive a restart: keep the state in values that the \
-                 service function creates",
+                 thread-locals, which also survive a restart. Keep each node's state in values \
+                 that the service function creates",
                 witness.at
             ));
         }

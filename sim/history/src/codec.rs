@@ -78,7 +78,7 @@ pub enum ReadError {
         source: serde_json::Error,
     },
     /// The history invokes or completes the same operation twice.
-    #[error("line {line} contradicts an earlier one: {op} {what} before")]
+    #[error("line {line} contradicts an earlier line: {op} {what} twice")]
     Twice {
         /// The line number, starting at 1.
         line: usize,
@@ -302,11 +302,11 @@ mod tests {
         assert_eq!(read(&[invoke, ok]).unwrap().len(), 2);
         assert_eq!(
             read(&[invoke, ok, info]).unwrap_err(),
-            "line 4 contradicts an earlier one: op1 completed before"
+            "line 4 contradicts an earlier line: op1 completed twice"
         );
         assert_eq!(
             read(&[invoke, ok, invoke]).unwrap_err(),
-            "line 4 contradicts an earlier one: op1 was invoked before"
+            "line 4 contradicts an earlier line: op1 was invoked twice"
         );
     }
 

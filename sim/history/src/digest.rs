@@ -17,7 +17,9 @@ pub fn digest_of(history: &[Entry]) -> String {
     };
     out.number(FORMAT);
     for entry in history {
-        entry.serialize(&mut out).expect("hashing does not fail");
+        entry
+            .serialize(&mut out)
+            .expect("a history entry must be serializable");
         out.flush_when_full();
     }
     out.hash.update(&out.buffer);

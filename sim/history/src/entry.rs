@@ -191,7 +191,7 @@ impl<O: OpRequest, A: Payload, H: Payload> Entry<O, A, H> {
         );
         Entry {
             t: self.t,
-            what: what.expect("type erasure cannot fail"),
+            what: what.expect("converting an entry to its untyped form must succeed"),
         }
     }
 }

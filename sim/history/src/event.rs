@@ -156,7 +156,9 @@ impl<'de> Deserialize<'de> for Event {
         if let Some(known) = Event::from_name(&name) {
             return Ok(known);
         }
-        let mut events = CUSTOM_EVENTS.lock().expect("this mutex is never poisoned");
+        let mut events = CUSTOM_EVENTS
+            .lock()
+            .expect("the `CUSTOM_EVENTS` mutex must not be poisoned");
         if let Some(kind) = events.get(&name) {
             return Ok(Event::custom(kind));
         }

@@ -10,8 +10,8 @@ use std::{
 #[non_exhaustive]
 pub enum Error {
     /// The directory given as `--path` does not contain Squall's sources.
-    #[error("{} is not a checkout of Squall: it has no sim/harness/Cargo.toml. Pass the top \
-        directory as --path", .0.display())]
+    #[error("{} is not a checkout of Squall: it has no sim/harness/Cargo.toml. Set --path to \
+        the top directory of a Squall checkout", .0.display())]
     NoCheckout(PathBuf),
     /// No git URL for Squall was given, and none was recorded when this program was built.
     #[error(
@@ -20,7 +20,10 @@ pub enum Error {
     )]
     UnknownUrl,
     /// No commit of Squall was given, and none was recorded when this program was built.
-    #[error("this build did not record its git commit. Pass --rev COMMIT, or use --path DIR")]
+    #[error(
+        "this program does not know which commit of Squall it was built from. Pass --rev COMMIT \
+         or --path DIR"
+    )]
     UnknownCommit,
     /// The value of `--git` is neither a URL nor an existing directory.
     #[error(
@@ -39,8 +42,8 @@ pub enum Error {
         directory of a Cargo project", .0.display())]
     NotEmpty(PathBuf),
     /// One of the files to write already exists.
-    #[error("{} already exists, so nothing was written. Move it away, or pass a new \
-        directory", .0.display())]
+    #[error("{} already exists, so nothing was written. Move that file elsewhere, or pass a \
+        new directory", .0.display())]
     Exists(PathBuf),
     /// An existing TOML file cannot be updated.
     #[error("{}: {}", .0.display(), .1)]

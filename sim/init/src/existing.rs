@@ -22,8 +22,8 @@ pub(crate) fn add_alias(root: &Path) -> Result<Option<File>, Error> {
         Some(alias) if alias.as_str() == Some(ALIAS) => return Ok(None),
         Some(_) => {
             return Err(invalid(
-                "the alias `harness` is already defined, so nothing was written. Rename it \
-                    and try again",
+                "the alias `harness` is already defined, so nothing was written. Rename the \
+                    existing alias and try again",
             ));
         }
         None => aliases.insert("harness", toml_edit::value(ALIAS)),

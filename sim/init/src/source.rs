@@ -101,7 +101,8 @@ impl Source {
                 if commit != ORIGIN_COMMIT {
                     notes.push(
                         "the lock files were generated for the commit that this program \
-                         was built from. If `--locked` fails, build once without it."
+                         was built from, but the project uses another commit. If a build with \
+                         `--locked` fails, build once without that flag."
                             .into(),
                     );
                 }

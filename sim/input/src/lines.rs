@@ -68,7 +68,7 @@ pub fn normalize_owned(mut text: String) -> String {
         written += length + 1;
     }
     bytes.truncate(written);
-    String::from_utf8(bytes).expect("only ASCII bytes were replaced or removed")
+    String::from_utf8(bytes).expect("the text must still be UTF-8, as only ASCII bytes changed")
 }
 
 #[cfg(test)]

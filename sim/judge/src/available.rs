@@ -148,8 +148,8 @@ fn check_ops(
                         Verdict::invalid("never-available", entry.t, text)
                     }
                     false => Verdict::Unknown(
-                        "availability could not be checked: no operation succeeded, but clients \
-                         did not wait longer than `available.max_gap`"
+                        "availability could not be checked: no operation succeeded, but the \
+                         clients' waiting time stayed within `available.max_gap`"
                             .to_string(),
                     ),
                 };
@@ -160,7 +160,8 @@ fn check_ops(
     match outage.exceeded {
         Some(at) => Verdict::invalid("too-long-unavailable", at, outage.describe(max_gap, false)),
         None => Verdict::Unknown(
-            "the history stops before the end of the period that `available` checks".to_string(),
+            "the history stops before the end of the period that the `available` checker covers"
+                .to_string(),
         ),
     }
 }

@@ -143,8 +143,8 @@ fn check_replicas(
             Some((_, applied)) if *applied == most => {}
             Some((at, applied)) => {
                 let text = format!(
-                    "{node} did not catch up within {}: it ended at applied index {applied}, and \
-                     another node at {most}",
+                    "{node} did not catch up within {}: its final applied index is {applied}, \
+                     but another node reached {most}",
                     format_duration(within)
                 );
                 return Verdict::invalid("lagging-replica", *at, text);

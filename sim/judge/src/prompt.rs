@@ -183,8 +183,8 @@ fn check(view: &View<'_>) -> Verdict {
             EntryKind::FinalReads if tracker.any_succeeded => return Verdict::Valid,
             EntryKind::FinalReads => {
                 return Verdict::Unknown(
-                    "the latency bound is unconfirmed: no operation succeeded in the fault-free \
-                     period"
+                    "`latency_bound` could not be checked: no operation succeeded in the \
+                     fault-free period"
                         .to_string(),
                 );
             }
@@ -193,12 +193,13 @@ fn check(view: &View<'_>) -> Verdict {
     }
     match bound {
         Some(_) => Verdict::Unknown(
-            "the history stops before the end of the fault-free period that `prompt` \
-             checks"
+            "the history stops before the end of the fault-free period that the `prompt` \
+             checker covers"
                 .to_string(),
         ),
         None => Verdict::Unknown(
-            "the run never reached the fault-free period that `prompt` checks".to_string(),
+            "the run never reached the fault-free period that the `prompt` checker covers"
+                .to_string(),
         ),
     }
 }

@@ -54,7 +54,7 @@ enum TestFailure {
     NoViolation { checker: String, runs: usize },
     #[error(
         "`sometimes` lists `{event}`, which occurred in none of {runs} runs. Add a fault or \
-         workload that causes it, or remove it from the list"
+         workload that causes this event, or remove the event from `sometimes`"
     )]
     MissingEvent { event: String, runs: usize },
 }

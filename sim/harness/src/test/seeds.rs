@@ -16,8 +16,8 @@ pub(super) enum SeedsError {
     )]
     Overflow { first: u64, count: u64 },
     #[error(
-        "the scenario expects a violation, so `within_seeds` sets its number of seeds: remove \
-         `.seeds(..)`"
+        "the scenario expects a violation, so its `within_seeds` key sets the number of seeds. \
+         Remove the `.seeds(..)` call from the test"
     )]
     CanaryCount,
 }

@@ -61,8 +61,8 @@ pub(super) enum WorkerError {
     Run(String),
     #[error(
         "the run's child process exited without a result ({0}). The child runs the test function \
-         again, so that function must reach the same `Harness::test` call every time, on the \
-         test's own thread"
+         again. The test function must therefore reach the same `Harness::test` call every time, \
+         on the test's own thread"
     )]
     NoResult(ExitStatus),
     #[error("the run's child process was terminated ({0})")]
@@ -146,17 +146,19 @@ impl TestCall {
     /// this `Harness::test` call. Otherwise does nothing.
     pub(super) fn serve_if_requested(&self, systems: &Systems) {
         let Some(dir) = &self.worker_dir else { return };
-        let request = fs::read(dir.join(REQUEST_FILE)).expect("the parent wrote a request");
-        let (index, request): (u32, Request) =
-            serde_json::from_slice(&request).expect("the request is valid");
+        let request = fs::read(dir.join(REQUEST_FILE))
+            .expect("the parent process must have written a request file");
+        let (index, request): (u32, Request) = serde_json::from_slice(&request)
+            .expect("expected a valid request from the parent process");
         if index != self.index {
             return;
         }
         process::die_with_parent();
         squall_host::hide_environment();
         let result = execute(&request, systems).map_err(|error| error.to_string());
-        let result = serde_json::to_vec(&result).expect("the result can be serialized");
-        fs::write(dir.join(RESULT_FILE), result).expect("the test's directory is writable");
+        let result =
+            serde_json::to_vec(&result).expect("the run's result must be serializable as JSON");
+        fs::write(dir.join(RESULT_FILE), result).expect("the test's directory must be writable");
         std::process::exit(0);
     }
 }

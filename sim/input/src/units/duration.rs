@@ -187,8 +187,8 @@ fn nanos(text: &str, bare: Option<u64>) -> Result<u128, UnitError> {
         let unit = unit(name)?;
         if unit >= previous || (!rest.is_empty() && number.whole().is_none()) {
             return Err(UnitError::new(
-                "write each unit once, from largest to smallest; only the last number may have \
-                 decimals, as in `1m30.5s`",
+                "write each unit once, from largest to smallest, as in `1m30.5s`. Only the last \
+                 number may have decimals",
             ));
         }
         (sum, previous) = (sum.saturating_add(number.times(unit)), unit);
