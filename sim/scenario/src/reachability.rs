@@ -83,14 +83,14 @@ impl Reachability {
             ),
             Event::NodeRestarted => (
                 self.bugs || self.ends_a_process(),
-                "no fault ends a process",
+                "no fault in this scenario terminates a node's process",
             ),
             Event::SnapshotBuilt
             | Event::LogPurged
             | Event::SnapshotInstalled
             | Event::LogTruncated => (
                 self.service.gives.log,
-                "this system reports no log and no snapshots",
+                "this system does not report log or snapshot events",
             ),
             Event::MemberAdded
             | Event::MemberRemoved
@@ -522,7 +522,7 @@ mod tests {
                 log: false,
                 ..Capabilities::EVERYTHING
             })
-            .is_some_and(|reason| reason.contains("no log and no snapshots"))
+            .is_some_and(|reason| reason.contains("log or snapshot events"))
         );
         assert_eq!(parse_error(Capabilities::EVERYTHING), None);
     }

@@ -120,7 +120,8 @@ impl OpSource for Source {
 }
 
 fn note(op: &Op) -> &Note {
-    op.get().expect("an operation of this system")
+    op.get()
+        .expect("expected an operation of the `notes` test system")
 }
 
 static LINES: ScriptSyntax = ScriptSyntax {

@@ -158,7 +158,7 @@ impl PacketCapture {
         };
         let mut packet = Vec::with_capacity(tcp.size(bytes.len()));
         tcp.write(&mut packet, bytes)
-            .expect("the segment fits in one IPv4 packet");
+            .expect("a TCP segment must fit in one IPv4 packet");
         let counts = bytes.len() as u32
             + u32::from(matches!(
                 kind,

@@ -82,7 +82,9 @@ impl Schema {
     }
 
     fn cache(&self) -> MutexGuard<'_, Cache> {
-        self.cache.lock().expect("this mutex is never poisoned")
+        self.cache
+            .lock()
+            .expect("the schema cache's mutex must not be poisoned")
     }
 
     fn decoded(&self, kind: MessageDescriptor, message: &[u8]) -> Option<String> {

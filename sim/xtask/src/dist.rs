@@ -38,8 +38,8 @@ pub(crate) fn run(args: &Args) -> Result {
     };
     if url.is_none() {
         eprintln!(
-            "warning: no remote has this commit, so this build's `squall init` will need --git or \
-             --path. Pass --git URL to set a default"
+            "warning: no git remote has this commit, so users of this build must pass --git or \
+             --path to `squall init`. To set a default, rerun this command with --git URL"
         );
     }
     let target = target_dir()?;

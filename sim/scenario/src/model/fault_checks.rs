@@ -96,7 +96,8 @@ impl ScheduledFault {
         match (event.subject(), self.fault.takes_clients()) {
             (Some(EventSubject::Node), _) | (Some(EventSubject::Client), true) => None,
             (Some(EventSubject::Client), false) => Some(format!(
-                "`subject` is a client for the event `{}`, but this fault applies only to nodes",
+                "the event `{}` is about a client, so `subject` means that client, but this fault \
+                 applies only to nodes",
                 event.name()
             )),
             (None, _) => Some(format!(
@@ -184,8 +185,9 @@ pub(crate) fn check_names(
                 .filter(|(_, other)| other.bind.as_deref() == Some(name.as_str()));
             let Some(first) = binders.map(|(_, other)| other.when.earliest()).min() else {
                 let error = Diagnostic::new(*place, format!("no fault has `as: {name}`"));
-                d.mistakes
-                    .push(error.help("add an `as` key to the fault whose targets this one reuses"));
+                d.mistakes.push(error.help(
+                    "to reuse an earlier fault's targets, name them with `as` on that fault",
+                ));
                 continue;
             };
             if let Some(last) = fault.when.latest()

@@ -115,7 +115,7 @@ fn check_prompt(args: &LatencyBound, check: &mut Check<'_>) {
     }
     if args.lasts > LATENCY_CHECK_MAX {
         check.error("lasts", "`duration` must be at most 1m").help =
-            Some("run more seeds instead".to_string());
+            Some("to test for longer, run more seeds".to_string());
     }
 }
 

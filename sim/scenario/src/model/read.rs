@@ -96,7 +96,7 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
             let checkers = changed.checkers.clone().unwrap_or(UniqueList(vec![]));
             if !checkers.0.is_empty() && !checkers.0.contains(&bites.violation) {
                 let text = format!(
-                    "the checker `{}` is expected to fail, but `checkers` leaves it out",
+                    "the checker `{}` is expected to fail, but is not listed in `checkers`",
                     bites.violation.0
                 );
                 d.mistakes

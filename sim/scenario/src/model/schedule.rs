@@ -205,7 +205,7 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
         let kind = faults::REGISTRY
             .iter()
             .find(|k| k.name == name)
-            .expect("`one_of` returns one of the given names");
+            .expect("`one_of` must return a registered fault kind");
         return (kind.read)(d, node);
     }
     let mut group = d.fields(node, "a group of faults")?;
@@ -214,7 +214,7 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
         let kind = faults::REGISTRY
             .iter()
             .find(|k| k.keys() == (name, Some(kind)))
-            .expect("`one_of` returns one of the given names");
+            .expect("`one_of` must return a registered fault kind");
         (kind.read)(d, node)
     });
     if found.is_some() {
@@ -344,7 +344,7 @@ impl Value for ScheduledFault {
                     group["properties"][key] = value;
                     let keys: Vec<&str> = group["properties"]
                         .as_object()
-                        .expect("`properties` is an object")
+                        .expect("the `properties` of a fault group's schema must be an object")
                         .keys()
                         .map(String::as_str)
                         .collect();

@@ -85,9 +85,9 @@ fn check_elections(cluster: &Cluster, check: &mut Check<'_>) {
     let [vote, round_trip, sync, timeout, enough] =
         [vote, round_trip, sync, timeout, enough].map(format_duration);
     let text = format!(
-        "no leader can be elected: a vote takes at least {vote} (a round trip of \
-         {round_trip} at this `latency` and a disk sync of {sync}), \
-         but a candidate waits only for {share}the shortest `election_timeout`, {timeout}"
+        "no leader can be elected: a vote takes at least {vote}, but a candidate waits only for \
+         {share}the shortest `election_timeout` ({timeout}). Each vote needs a network round trip \
+         ({round_trip} at this `latency`) and a disk sync ({sync})"
     );
     check.error("cluster", text).help = Some(format!(
         "set `election_timeout: {enough}`, or lower the latency or the sync time"
@@ -121,8 +121,8 @@ fn check_time_passes(
             capabilities.durable && syncs_take_time && workload.asks().iter().any(Op::may_write);
         if never_pauses && !waits_for_disk {
             let text = format!(
-                "no simulated time can pass: `latency` is 0, and the clients of `{}` have \
-                 `think: 0s` and never wait for a disk",
+                "no simulated time can pass: `latency` is 0, and the clients of the `{}` workload \
+                 have `think: 0s` and never wait for a disk",
                 workload.kind()
             );
             check.error("workloads", text).help = Some(

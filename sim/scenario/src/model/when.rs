@@ -231,13 +231,14 @@ pub(super) fn read_when(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<When
         if let Some(node) = within_node {
             d.mistakes.push(Diagnostic::new(
                 node.place,
-                "`within` needs `every` or `when`",
+                "`within` applies only to a fault that has `every` or `when`",
             ));
         }
         if let Some(node) = repeat_node {
             d.mistakes.push(Diagnostic::new(
                 node.place,
-                "`repeat` needs `every` or `when`; `at` and `between` fire once",
+                "`repeat` applies only to a fault that has `every` or `when`; a fault with `at` \
+                     or `between` fires once",
             ));
         }
     }

@@ -39,7 +39,7 @@ impl Value for Box<dyn Workload> {
         let kind = kinds
             .into_iter()
             .find(|kind| kind.name == name)
-            .expect("`one_of` returns one of the given names");
+            .expect("`one_of` must return a known workload kind");
         let workload = (kind.read)(decoder, node);
         fields.finish(decoder);
         workload

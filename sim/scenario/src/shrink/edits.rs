@@ -50,7 +50,7 @@ pub(super) fn with_script(plan: &Scenario, clients: u32, ops: Vec<ScriptOp>) -> 
     let lines = plan
         .service
         .script_syntax()
-        .expect("the system supports scripts");
+        .expect("the system under test must support `script` workloads");
     let workloads: Vec<Box<dyn Workload>> = vec![Box::new(Script::of(lines, clients, ops))];
     Scenario {
         workloads,

@@ -50,7 +50,8 @@ pub const TARGET_WORDS: &[(&str, &str)] = &[
     ),
     (
         "follower: 2",
-        "the second follower in order of node ids; planning turns `one-follower` into this form",
+        "the second follower, ordered by node id; a generated plan uses this form in place of \
+         `one-follower`",
     ),
     (
         "clients",
@@ -117,13 +118,14 @@ fn singular_hint(text: &str) -> Option<String> {
         Some("did you mean `one-follower`? `followers` means every node but the leader".to_string())
     } else if has("client") {
         Some(format!(
-            "did you mean `c{}`, or `{{ clients: 1 }}` for a random one? `clients` means \
+            "did you mean `c{}`, or `{{ clients: 1 }}` for a random client? `clients` means \
              every client",
             number.unwrap_or(1)
         ))
     } else if let Some(number) = number.filter(|_| words.is_empty()) {
         Some(format!(
-            "write `n{number}` for that node, or `{{ nodes: {number} }}` for that many random nodes"
+            "write `n{number}` to target node {number}, or `{{ nodes: {number} }}` to target that \
+             many random nodes"
         ))
     } else {
         number
@@ -212,7 +214,7 @@ impl Value for Target {
                 WORDS
                     .iter()
                     .find(|(_, t)| t == other)
-                    .expect("every other target is a word")
+                    .expect("a target without arguments must have a keyword")
                     .0,
             ),
         }

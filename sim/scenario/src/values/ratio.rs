@@ -15,7 +15,11 @@ use squall_input::units::{self, Decimal};
 /// other forms are normalized to whole percent if possible, or else to a fraction in lowest terms,
 /// so that equal values give equal plans.
 fn probability(text: &str) -> Result<Probability, String> {
-    let too_fine = || "the denominator must fit into 32 bits: use fewer digits".to_string();
+    let too_fine = || {
+        "this probability is too precise: as a fraction, its denominator must fit into 32 bits. \
+         Use fewer digits"
+            .to_string()
+    };
     let too_large = || "a probability can be at most 100%".to_string();
     if let Some((above, below)) = text.split_once('/') {
         let (numerator, denominator) = (
@@ -38,7 +42,7 @@ fn probability(text: &str) -> Result<Probability, String> {
             if numerator > denominator && numerator <= denominator * 100 =>
         {
             return Err(format!(
-                "a bare number must be from 0 to 1: for percent, write `{}%`",
+                "a probability without `%` must be from 0 to 1; for a percentage, write `{}%`",
                 text.trim()
             ));
         }
@@ -88,7 +92,8 @@ fn per_second(text: &str) -> Result<PerSecond, String> {
         .ok()
         .filter(|rate| *rate > 0 && scaled.is_multiple_of(period));
     rate.map(PerSecond).ok_or_else(|| {
-        "the rate must be a whole number per second, at least 1; use `think` for slower clients"
+        "the rate must be a whole number per second, at least 1; for slower clients, use \
+         `think` instead of `rate`"
             .to_string()
     })
 }

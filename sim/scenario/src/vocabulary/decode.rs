@@ -60,7 +60,7 @@ impl Decoder {
             )),
             None => has_none.then(|| {
                 format!(
-                    "the system `{}` defines no names of this kind",
+                    "the system `{}` defines no names that can be used here",
                     service.name
                 )
             }),

@@ -40,8 +40,10 @@ impl Arguments for Pacing {
     fn take(decoder: &mut Decoder, fields: &mut Fields<'_>) -> Option<Pacing> {
         match (fields.optional("think"), fields.optional("rate")) {
             (Some(_), Some(rate)) => decoder.error(
-                Diagnostic::new(rate.place, "a workload cannot have both `think` and `rate`")
-                    .help("use `think` for a closed loop, or `rate` for an open loop"),
+                Diagnostic::new(rate.place, "a workload cannot have both `think` and `rate`").help(
+                    "use `think` to pause after each response (closed loop), or `rate` to \
+                         send requests at a set rate (open loop)",
+                ),
             ),
             (Some(node), None) => SampledSpan::read(decoder, node).map(Pacing::Think),
             (None, Some(node)) => PerSecond::read(decoder, node).map(Pacing::Rate),
@@ -157,7 +159,7 @@ impl<O: MixOperations> Mix<O> {
                 Some(left) => at = left,
             }
         }
-        unreachable!("a number below the total weight always selects an operation")
+        unreachable!("a random number below the total weight of `mix` must select an operation")
     }
 
     /// Filters `all`, which must have one item per operation in the order of

@@ -153,7 +153,7 @@ impl Value for Ops {
     fn write(&self) -> Yaml {
         let line = |line: &ScriptOp| {
             let (key, op) = (self.lines.write)(&line.op)
-                .expect("a script holds only operations that its syntax can express");
+                .expect("every operation in a script must be expressible in the script syntax");
             let entries = [
                 ("client", line.client.into()),
                 ("at", line.at.write()),

@@ -471,7 +471,8 @@ impl<'n> Fields<'n> {
                     )
                 }
                 _ if name.starts_with(|c: char| c.is_ascii_digit()) => {
-                    "inside `{ }` a comma ends the value: write numbers as in `1.5` or `1_500`"
+                    "inside `{ }` a comma ends the value: write numbers without commas, such as \
+                     `1.5` or `1_500`"
                         .to_string()
                 }
                 _ => {

@@ -302,7 +302,7 @@ impl Builder<'_> {
         let Some(mut first) = self.anchors.get(&anchor).copied() else {
             return Err(Diagnostic::new(
                 here,
-                "this alias refers to a value that contains it",
+                "this YAML alias is circular: it appears inside the value that it refers to",
             ));
         };
         let outer = self.alias;

@@ -289,7 +289,7 @@ impl<'de> MapAccess<'de> for Entries<'_> {
         seed.deserialize(NodeDeserializer(
             self.value
                 .take()
-                .expect("serde requests a key before its value"),
+                .expect("serde must request a mapping key before its value"),
         ))
     }
 }
