@@ -36,7 +36,7 @@ pub(crate) fn write_file(history: &[Entry], path: &Path) -> io::Result<()> {
 /// Encodes a history so that a worker process can return it.
 pub(crate) fn encode(history: &[Entry]) -> String {
     let mut lines = Vec::new();
-    write_jsonl(history, &mut lines).expect("writing to memory succeeds");
+    write_jsonl(history, &mut lines).expect("writing a history to memory must not fail");
     String::from_utf8(lines).expect("JSON is UTF-8")
 }
 

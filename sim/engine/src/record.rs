@@ -198,7 +198,7 @@ async fn run_clients(
     let final_reads = pack.leftovers();
     let connect: Connect = Arc::new(move |client: NewClient| {
         pack.connect(context(client.ordinal, client.sink))
-            .expect("`connect` already returned a client for this system")
+            .expect("`connect` must return a client, because an earlier call returned one")
     });
     let sink = Arc::new(RealTimeSink {
         started: TokioEnv::now(),

@@ -161,7 +161,8 @@ impl<'a> Replay<'a> {
             return Ok(());
         }
         Err(Error::NonDeterminism(format!(
-            "this run differs from the one saved in {} (digest {}), although the build is the same",
+            "the replayed run differs from the run saved in {} (digest {}), although the same \
+             build produced both runs",
             self.path.display(),
             saved.digest
         )))

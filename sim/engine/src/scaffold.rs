@@ -19,7 +19,8 @@ pub fn create_scenario(path: &Path, systems: &Systems) -> Result<(), Error> {
     let name = path.file_stem().unwrap_or_default().to_string_lossy();
     if !is_valid_name(&name) || path.extension().is_none_or(|extension| extension != "yaml") {
         return Err(Error::Usage(format!(
-            "{}: expected a file such as my-first.yaml, named with letters, digits and dashes",
+            "{}: expected a file name such as my-first.yaml. Use only letters, digits and dashes \
+             before `.yaml`",
             path.display()
         )));
     }

@@ -207,7 +207,7 @@ pub fn shrink(
     let text = format!(
         "# Shrunk from `{}`, seed {}: it fails by {violation}.\n\
          # Original failure: {:.SUMMARY_MAX$}\n\
-         # It fails with the timing seed below (world_seed); {}.\n{}",
+         # This plan fails with the timing seed in `world_seed` below; {}.\n{}",
         plan.name,
         plan.seed.as_deref().unwrap_or("?"),
         failure.summary,

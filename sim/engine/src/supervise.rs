@@ -64,8 +64,14 @@ pub fn run(command: &mut Command, limits: Limits, cancel: &AtomicBool) -> io::Re
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()?;
-    let mut stdout_pipe = child.stdout.take().expect("standard output is piped");
-    let stderr_pipe = child.stderr.take().expect("standard error is piped");
+    let mut stdout_pipe = child
+        .stdout
+        .take()
+        .expect("the child's stdout must be piped");
+    let stderr_pipe = child
+        .stderr
+        .take()
+        .expect("the child's stderr must be piped");
     let (pid, child) = (child.id(), Mutex::new(child));
     let lock_child = || child.lock().expect("this mutex is never poisoned");
     let kill = || {

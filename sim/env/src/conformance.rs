@@ -33,7 +33,7 @@ async fn pair<N: Net>(fixture: &NetFixture<N>) -> (N::Stream, N::Stream, N::List
 pub async fn connect_is_refused_where_nothing_listens<E: Env>(fixture: NetFixture<E::Net>) {
     let tried = timeout::<E, _>(Duration::from_secs(5), fixture.net.connect(fixture.closed))
         .await
-        .expect("the connect must fail before the timeout");
+        .expect("connecting to a closed port must fail before the timeout");
     assert_eq!(
         tried.err().map(|e| e.kind()),
         Some(io::ErrorKind::ConnectionRefused)
@@ -67,19 +67,19 @@ pub async fn bytes_arrive_in_order_and_a_half_close_ends_one_way<E: Env>(
         client
             .read_to_end(&mut back)
             .await
-            .expect("read after the half-close");
+            .expect("the client must be able to read after it shuts down writing");
         back
     });
     let mut got = Vec::new();
     server
         .read_to_end(&mut got)
         .await
-        .expect("read to the half-close");
+        .expect("the server must be able to read until the client shuts down writing");
     assert_eq!(got, sent);
     server
         .write_all(b"still open this way")
         .await
-        .expect("write after the peer's half-close");
+        .expect("the server must be able to write after the client shuts down writing");
     drop(server);
     assert_eq!(
         writer.await.expect("join the writer"),
@@ -93,14 +93,20 @@ pub async fn a_closed_peer_is_seen<E: Env>(fixture: NetFixture<E::Net>) {
     let (mut client, server, _listener) = pair(&fixture).await;
     drop(server);
     let mut buffer = [0; 8];
-    assert_eq!(client.read(&mut buffer).await.expect("read end-of-file"), 0);
+    assert_eq!(
+        client
+            .read(&mut buffer)
+            .await
+            .expect("reading from a closed peer must return end-of-file"),
+        0
+    );
     for _ in 0..100 {
         if client.write_all(b"x").await.is_err() {
             return;
         }
         E::sleep(Duration::from_millis(20)).await;
     }
-    panic!("writes to a closed peer never failed");
+    panic!("expected a write to a closed peer to fail, but every write succeeded");
 }
 
 /// Checks that a peer that closes with unread data resets the connection.
@@ -116,7 +122,7 @@ pub async fn a_peer_gone_with_unread_data_resets<E: Env>(fixture: NetFixture<E::
     let mut buffer = [0; 8];
     let read = timeout::<E, _>(Duration::from_secs(5), client.read(&mut buffer))
         .await
-        .expect("the reset must arrive before the timeout");
+        .expect("the connection must be reset before the timeout");
     assert_eq!(
         read.err().map(|e| e.kind()),
         Some(io::ErrorKind::ConnectionReset)
@@ -211,11 +217,16 @@ pub async fn files_read_what_was_written<E: Env>(disk: E::Disk) {
     file.write_at(4, b"O W".to_vec()).await.expect("write_at");
     assert_eq!(file.read_at(0, 100).await.expect("read"), b"hellO World");
     assert_eq!(file.read_at(6, 3).await.expect("read"), b"Wor");
-    assert_eq!(file.read_at(50, 3).await.expect("read past the end"), b"");
+    assert_eq!(
+        file.read_at(50, 3)
+            .await
+            .expect("reading past the end of a file must succeed"),
+        b""
+    );
 
     file.write_at(1200, b"far".to_vec())
         .await
-        .expect("write past the end");
+        .expect("writing past the end of a file must succeed");
     assert_eq!(file.len().await.expect("len"), 1203);
     assert_eq!(
         file.read_at(11, 1189).await.expect("read the gap"),
@@ -228,7 +239,7 @@ pub async fn files_read_what_was_written<E: Env>(disk: E::Disk) {
     assert_eq!(file.append(b"!".to_vec()).await.expect("append"), 8);
     file.allocate(4)
         .await
-        .expect("allocate less than the length");
+        .expect("allocating fewer bytes than the file's length must succeed");
     let reserved = disk.open("reserved", OpenMode::New).await.expect("create");
     reserved.append(b"head".to_vec()).await.expect("append");
     reserved.allocate(4096).await.expect("reserve");

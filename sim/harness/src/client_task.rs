@@ -169,7 +169,9 @@ impl<O: Operation, A: Response> ClientHandle<O, A> {
 
 impl<O: Operation, A: Response> RunClient for ClientHandle<O, A> {
     fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome> {
-        let op: &OpPayload<O> = op.get().expect("the operation belongs to this harness");
+        let op: &OpPayload<O> = op
+            .get()
+            .expect("expected an operation of this harness's operation type");
         let (reply, outcome) = oneshot::channel();
         // If the task has exited, `reply` is dropped, which the receiver reports.
         drop(self.0.send((op.0.clone(), reply)));

@@ -154,10 +154,9 @@ impl<O: Operation, A: Response> Harness<O, A> {
     /// Panics unless `descriptors` is an encoded `FileDescriptorSet`, such as tonic-build writes to
     /// `file_descriptor_set_path`.
     pub fn descriptors(mut self, descriptors: &[u8]) -> Self {
-        self.schema =
-            Some(Schema::new(descriptors, &[]).unwrap_or_else(|e| {
-                panic!("the descriptors are not a valid FileDescriptorSet: {e}")
-            }));
+        self.schema = Some(Schema::new(descriptors, &[]).unwrap_or_else(|e| {
+            panic!("the argument of `descriptors` is not a valid FileDescriptorSet: {e}")
+        }));
         self
     }
 

@@ -142,8 +142,8 @@ fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
         _ => "It is new.".to_string(),
     };
     let mut text = format!(
-        "# {} in {}\n\n{}\nIn {} of {runs} runs at commit {}, this failure occurred ({count} \
-         times in total). {origin}\n\n",
+        "# {} in {}\n\n{}\nIn {} of {runs} runs at commit {}, this failure occurred. It has \
+         occurred {count} times across all recorded sweeps. {origin}\n\n",
         escape_markdown(&last.fingerprint),
         escape_markdown(&last.scenario),
         code_block("", &escape_line(&last.why)),

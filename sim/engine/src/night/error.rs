@@ -8,8 +8,8 @@ use std::path::PathBuf;
 pub enum NightError {
     /// An option's value is empty or contains characters that some job file formats cannot hold.
     #[error(
-        "job files cannot hold a value that is empty or that contains `$`, control characters or \
-         repeated spaces"
+        "job files cannot hold this value. A value must not be empty, and must not contain `$`, \
+         control characters or repeated spaces"
     )]
     NotEmbeddable,
     /// A number of shards was given for a cron job, which always runs on one machine.
@@ -40,8 +40,8 @@ pub enum NightError {
     },
     /// This output directory for scripts is not below the current directory.
     #[error(
-        "--out {}: must be below this directory (the current one), because the generated scripts \
-         run in it",
+        "--out {}: the generated scripts run in the current directory, so they must be written \
+         below this directory. Pass a relative path without `..`",
         .0.display()
     )]
     OutputOutsideProject(PathBuf),
@@ -58,7 +58,7 @@ pub enum NightError {
     /// install Squall.
     #[error(
         "--git and --rev install Squall, but this job already gets its program from --binary or \
-         --image: remove --git and --rev"
+         --image. Remove --git and --rev"
     )]
     UnusedGitSource,
     /// This `--binary` path is inside Cargo's output directory, but its file name is not a valid
@@ -71,19 +71,20 @@ pub enum NightError {
     /// The job would have to build the named program, but the current directory is not that
     /// program's project.
     #[error(
-        "the job cannot build `{0}`: run this command in that program's project directory, or \
-         pass the program's path with --binary"
+        "the job cannot build `{0}`, because the current directory is not that program's project. \
+         Run this command in the project's directory, or pass the program's path with --binary"
     )]
     CannotBuild(String),
     /// The repository from which to install Squall is unknown.
     #[error(
-        "the job must install Squall, but the repository of this build is unknown: pass --git \
-         URL, or --binary PATH"
+        "the job must install Squall, but the repository that this program was built from is \
+         unknown. Pass --git URL or --binary PATH"
     )]
     UnknownOrigin,
     /// The commit of Squall to install is unknown.
     #[error(
-        "the job must install Squall, but the commit of this build is unknown: pass --rev COMMIT"
+        "the job must install Squall, but the commit that this program was built from is unknown. \
+         Pass --rev COMMIT"
     )]
     UnknownCommit,
     /// This text is not a git URL.
@@ -113,7 +114,11 @@ pub enum NightError {
     EmptySweep(PathBuf),
     /// The history of sweeps has no failure with the requested fingerprint, the identifier that
     /// groups equal failures.
-    #[error("{} has no finding `{fingerprint}`. Its findings: {}", path.display(), list(known))]
+    #[error(
+        "{} has no finding with the fingerprint `{fingerprint}`. Known fingerprints: {}",
+        path.display(),
+        list(known)
+    )]
     UnknownFinding {
         /// The history file.
         path: PathBuf,
@@ -123,7 +128,7 @@ pub enum NightError {
         known: Vec<String>,
     },
     /// The history has no sweeps.
-    #[error("the history is empty: add a sweep with `night add` first")]
+    #[error("the nightly history is empty: add a sweep with `night add` first")]
     EmptyHistory,
 }
 

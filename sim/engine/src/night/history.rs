@@ -99,7 +99,10 @@ pub fn mark_known(
         }));
     }
     let line = serde_json::to_string(&NightlyEntry::Known(known));
-    append(path, &line.expect("a history line serializes to JSON"))
+    append(
+        path,
+        &line.expect("a nightly history entry must serialize to JSON"),
+    )
 }
 
 /// Combines the given history files, and writes the result to `out` as an HTML page.

@@ -11,8 +11,8 @@ pub(super) type OnWarning<'a> = &'a dyn Fn(NightWarning);
 pub enum NightWarning {
     /// The time budget is too long for the time limit of a hosted GitLab runner.
     #[error(
-        "hosted runners stop a job after {limit_minutes} minutes, so --time-budget can be at most \
-         {max_budget_minutes}m, unless you use your own runners"
+        "hosted runners stop a job after {limit_minutes} minutes. Set --time-budget to at most \
+         {max_budget_minutes}m, or use your own runners"
     )]
     BudgetTooLong {
         /// The runner's time limit for one job, in minutes.
@@ -35,7 +35,7 @@ pub enum NightWarning {
         flag: &'static str,
     },
     /// The job runs the named program, but neither builds nor installs it.
-    #[error("the job does not install `{0}`, so it must be on the runner's PATH")]
+    #[error("the job does not install `{0}`, so that program must already be on the runner's PATH")]
     BinaryNotInstalled(String),
     /// A line of a history file could not be parsed, and was skipped.
     #[error("{}:{line}: skipped a damaged line", path.display())]

@@ -14,7 +14,7 @@ pub enum RecordError {
     /// that node.
     #[error(
         "the scenario's clients must connect to {node}, but --endpoints has no address for that \
-         node (addresses given: {endpoints})"
+         node (number of addresses given: {endpoints})"
     )]
     NoEndpoint {
         /// The node that the scenario's clients must connect to.

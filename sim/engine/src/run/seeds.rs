@@ -247,7 +247,9 @@ pub fn run_seeds(
     };
     std::thread::scope(|scope| (0..options.jobs.max(1)).for_each(|_| drop(scope.spawn(work))));
 
-    let results = results.into_inner().expect("no thread has panicked");
+    let results = results
+        .into_inner()
+        .expect("the threads that run seeds must not panic");
     if let Some(error) = results.error {
         return Err(error);
     }

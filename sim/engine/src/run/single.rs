@@ -52,7 +52,7 @@ impl CheckedRun {
     pub fn to_text(&self) -> String {
         Format::TEXT
             .run(&self.report, &self.run.history)
-            .expect("the text format supports runs")
+            .expect("the text format must be able to render a run report")
     }
 
     /// Returns a summary with, for each violation, the violated rule, the likely triggers and the

@@ -51,7 +51,7 @@ impl fmt::Display for ShrinkProgress {
             (1, _) => Ok(()),
             (required, seeds) => write!(
                 f,
-                ", candidates must fail with {required} of {seeds} timing seeds"
+                ", each candidate plan must fail with {required} of {seeds} timing seeds"
             ),
         }
     }

@@ -38,7 +38,8 @@ pub enum SweepError {
     /// The sweep in this directory cannot be resumed, because a different build of the program
     /// started it.
     #[error(
-        "{} was started by a different build, so it cannot be resumed: start a new sweep",
+        "cannot resume the sweep in {}: a different build of this program started it. Start a new \
+         sweep",
         .0.display()
     )]
     DifferentBuild(PathBuf),

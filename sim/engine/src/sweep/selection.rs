@@ -97,7 +97,7 @@ pub(crate) fn regressions_dir() -> Option<PathBuf> {
 pub fn seed_from_text(text: &str) -> u64 {
     let hash = Sha256::digest(text.as_bytes());
     // 40 bits keep the seed readable, and a range that starts at it cannot overflow.
-    u64::from_be_bytes(hash[..8].try_into().expect("the slice has eight bytes")) >> 24
+    u64::from_be_bytes(hash[..8].try_into().expect("expected an 8-byte slice")) >> 24
 }
 
 /// Applies a scenario's `sensitivity` section, and writes the result to a file below `dir`.

@@ -15,13 +15,13 @@ pub struct Shard(u64, u64);
 #[non_exhaustive]
 pub enum ShardError {
     /// The given text is neither a valid shard, such as `1/4`, nor `auto`.
-    #[error("`{0}` is not a shard such as 1/4; pass INDEX/COUNT, or `auto` to detect the shard")]
+    #[error("`{0}` is not a shard such as 1/4. Pass INDEX/COUNT, or `auto` to detect the shard")]
     Syntax(String),
     /// No environment variable of a supported job scheduler, such as Slurm, is set.
     #[error("cannot detect the shard: none of {} is set", SCHEDULERS.map(|s| s.index).join(", "))]
     NoScheduler,
     /// Only some of the job scheduler's environment variables are set.
-    #[error("{set} is set, but {missing} is not: set it to the number of tasks")]
+    #[error("{set} is set, but {missing} is not: set {missing} to the number of tasks")]
     MissingVariable {
         /// The variable that is set.
         set: &'static str,

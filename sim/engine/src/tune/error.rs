@@ -10,7 +10,7 @@ pub enum TuneError {
     /// The tool that merges profiles is not installed.
     #[error(
         "llvm-profdata was not found. Run `rustup component add llvm-tools`, or set LLVM_PROFDATA \
-         to its path"
+         to the path of llvm-profdata"
     )]
     NoProfdata,
     /// A build command failed. The field holds the command, which has already written its own
@@ -20,8 +20,8 @@ pub enum TuneError {
     /// The program wrote no profile when it ran, because it was built without profiling
     /// instrumentation.
     #[error(
-        "the program wrote no profile: unset RUSTFLAGS, which replaces the flags that \
-         `squall tune` passes to cargo"
+        "the program wrote no profiling data. RUSTFLAGS overrides the profiling flags that \
+         `squall tune` passes to cargo, so unset RUSTFLAGS"
     )]
     NoProfile,
 }
