@@ -24,7 +24,7 @@ use std::{
 pub const QUORUM_CONNECTED: Event = Event::custom(&EventKind {
     name: "quorum-connected",
     subject: Some(EventSubject::Node),
-    about: "this node is in a healthy quorum whose members reach each other and the clients",
+    about: "this node is in a healthy quorum whose members can reach each other and the clients",
 });
 
 /// The event recorded once the quorum has been connected and undisturbed for
@@ -46,8 +46,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "quorum-writes",
     client_side: false,
     prefix: true,
-    about: "a quorum that stays connected and healthy serves writes within `quorum_writes.within`, \
-            even while faults last",
+    about: "a quorum that stays connected and healthy serves writes within the time limit \
+            `quorum_writes.within`, even while faults are active",
     applies: &|view| {
         let is_due = |what: &EntryKind| match what {
             EntryKind::Event { event, .. } => *event == QUORUM_DUE,

@@ -34,7 +34,7 @@ impl StateHashes {
         let (first, by) = *self.states.get_or_insert(index, (state, node));
         (first != state).then(|| {
             let now = if by == node {
-                "it now".to_string()
+                "the same node now".to_string()
             } else {
                 node.to_string()
             };

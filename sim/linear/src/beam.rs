@@ -210,7 +210,7 @@ pub(crate) fn beam_search<M: Model>(
             open,
         } = checkpoints
             .pop()
-            .expect("a checkpoint was pushed for the current return");
+            .expect("the beam search must have a saved position to backtrack to");
     }
     Decision::Linearizable(search.order(configs[0].last))
 }

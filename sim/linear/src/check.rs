@@ -191,7 +191,7 @@ pub(crate) fn check_erased(
         && successes.all(RawCall::is_read_of_nil)
     {
         result.verdict = HistoryVerdict::Unknown(
-            "only reads of nil succeeded, and those are not checked".to_string(),
+            "only reads of nil succeeded, and reads of nil are not checked".to_string(),
         );
     }
     Ok(result)
@@ -238,8 +238,8 @@ fn check_keys<'m>(
     }
     keys.sort_by_key(|(key, _)| *key);
     let what =
-        "reads of nil were not checked, as in Knossos; with --nil-means-absent they count as \
-                reads of an empty value"
+        "reads of nil were not checked, as in Knossos; pass --nil-means-absent to check them as \
+         reads of an empty value"
             .to_string();
     let remarks = if nil_reads > 0 {
         vec![Remark {
@@ -478,7 +478,7 @@ fn check_keys<'m>(
                         unknown = Some(format!(
                             "the history{of} is linearizable up to the response of call {at} \
                              ({events} of {} events); the search was stopped before it could \
-                             check the rest",
+                             check the remaining events",
                             2 * searched.len()
                         ));
                     }

@@ -61,7 +61,7 @@ impl Opaque {
 fn downcast<T: 'static>(value: &dyn Any) -> &T {
     value
         .downcast_ref()
-        .expect("an erased value has the type that its model declares")
+        .expect("a type-erased value must have the type that its model declares")
 }
 
 impl PartialEq for Opaque {

@@ -141,7 +141,9 @@ impl<M: Model> IncrementalChecker<M> {
             match step {
                 Ok(()) => {}
                 Err(Halt::NotLinearizable(stuck)) => self.violation = Some(stuck),
-                Err(Halt::Stopped) => unreachable!("a search without a limit was stopped"),
+                Err(Halt::Stopped) => {
+                    unreachable!("a search without a limit must never stop early")
+                }
             }
         }
         self.violation.as_ref().map_or(Ok(()), Err)

@@ -218,7 +218,7 @@ pub fn describe_dead_ends<M: Model>(
             true => "no other call is pending".to_string(),
         };
         let more = if more > 0 {
-            format!("; and up to {more} more pending calls")
+            format!("; up to {more} more pending calls are not shown")
         } else {
             String::new()
         };

@@ -84,9 +84,11 @@ impl Builder {
         }
         event.key.take_if(|key| *key == Value::Nil);
         match event_type {
-            Type::Invoke if self.completions_only => {
-                Err("found an invocation, but an earlier completion had no invocation".into())
-            }
+            Type::Invoke if self.completions_only => Err(
+                "this event is an invocation, but an earlier call was recorded without one; \
+                     record an invocation for every call or for none"
+                    .into(),
+            ),
             Type::Invoke => self.invoke(event, at),
             _ if self.completions_only => self.whole_call(event_type, event, at),
             Type::Ok | Type::Fail | Type::Info => self.complete(event_type, event, at),
@@ -165,8 +167,8 @@ impl Builder {
             None if event.value.iter().chain(&event.input).any(is_transaction) => "txn",
             None => {
                 return Err(
-                    "the invocation has no `f` to name its operation, and its value is not a \
-                     transaction"
+                    "the invocation has no `f` field to name its operation; `f` may be omitted \
+                     only if the value is a transaction"
                         .into(),
                 );
             }

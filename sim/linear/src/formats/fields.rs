@@ -66,7 +66,7 @@ pub(super) struct Fields {
 }
 
 fn misnamed(name: &str) -> String {
-    let fix = "rename it to `value`, or to `input` or `output`, or add an explicit nil value";
+    let fix = "rename that field to `value`, `input` or `output`, or add an explicit nil value";
     format!(
         "the event has no value, but it has the unknown field `{}`; {fix}",
         excerpt(name)
@@ -118,7 +118,7 @@ impl Fields {
             let usage = self
                 .usage
                 .get_mut(&**name)
-                .expect("the field was just inserted");
+                .expect("expected a usage record for this field");
             match needs {
                 Some(needs) if has_value => usage.with_value[needs as usize] = true,
                 Some(needs) => _ = usage.without_value[needs as usize].get_or_insert(at),

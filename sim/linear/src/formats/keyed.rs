@@ -46,7 +46,7 @@ pub(super) fn remark(calls: &[RawCall], evidence: Evidence) -> Option<Remark> {
     let (count, what) = if evidence != Evidence::None {
         (
             count(|call| call.input != Value::Nil),
-            "<call has|calls have> a pair as the value; if that is `[key value]`, pass \
+            "<call has|calls have> a pair as the value; if such pairs mean `[key value]`, pass \
              --independent",
         )
     } else if has_keys(calls) {

@@ -140,8 +140,8 @@ fn event(reader: &mut Reader<'_, '_>, builder: &mut Builder) -> Result<(), Error
         }
         if event.unknown.iter().any(|name| name == "squall_history") {
             return Err(in_event(
-                "the `squall_history` header must start the file, with no comment before it and no \
-                 array around it"
+                "the `squall_history` header must start the file; do not put the header after a \
+                 comment or inside an array"
                     .into(),
             ));
         }

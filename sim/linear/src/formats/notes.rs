@@ -38,11 +38,11 @@ impl Note {
                  because of an unexpected log prefix"
             }
             Note::TextAfterResult => {
-                "`ok` <event has|events have> text after the value, which was ignored"
+                "`ok` <event has|events have> extra text after the value; that text was ignored"
             }
             Note::FailedCasIsMismatch => {
-                "failed `cas` <call has no error, so it counts|calls have no error, so they count> \
-                 as having found a value other than the expected one"
+                "failed `cas` <call has|calls have> no error; such a call is assumed to have \
+                 failed because the current value differed from the expected value"
             }
             Note::MissingValueIsNil => "<event has|events have> no value, which was read as nil",
             Note::MissingResultIsUnknown => {

@@ -323,8 +323,8 @@ impl<'t, 'p> Reader<'t, 'p> {
             "..." => {
                 return Err((
                     start,
-                    "the value was abbreviated with `...` when it was printed; use the run's \
-                     history.edn"
+                    "the value was abbreviated with `...` when it was printed; use the Jepsen \
+                     run's history.edn, which has the full value"
                         .into(),
                 ));
             }

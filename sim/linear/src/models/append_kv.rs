@@ -197,7 +197,8 @@ impl Model for AppendKv {
             };
             let why = match &call.input {
                 AppendKvOp::Append(piece) => format!(
-                    "{} was appended before the get was invoked, but is missing from its result",
+                    "{} was appended before the get was invoked, but is missing from the get's \
+                     result",
                     Value::Text(piece.clone())
                 ),
                 _ => format!(

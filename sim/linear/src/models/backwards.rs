@@ -276,13 +276,13 @@ fn refute_subset(
         }
         CallId(u64::MAX) => {
             format!(
-                "later reads need {needs}, which is not the initial state, and no call can have \
-                 written it"
+                "later reads require the state {needs}, but the initial state is different, and no \
+                 call can have written the required state"
             )
         }
         call => format!(
-            "later reads need {needs} after call {call}, but neither that call nor a later one \
-             can have written it"
+            "later reads require the state {needs} after call {call}, but neither that call nor a \
+             later call can have written that state"
         ),
     })
 }

@@ -382,8 +382,8 @@ fn initial_states(
     }
     if early.len() > EARLY_TRANSFERS_MAX {
         return Ok(Err(format!(
-            "{} transfers may precede the first read, too many to infer the initial balances; give \
-             the initial balances with --initial a=10,b=10",
+            "the initial balances cannot be inferred because too many transfers ({}) may precede \
+             the first read; give the balances with --initial, as in `--initial a=10,b=10`",
             early.len()
         )));
     }

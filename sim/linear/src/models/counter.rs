@@ -263,7 +263,7 @@ fn parse(call: &RawCall, reads: NilReads) -> Parsed<CounterOp, Option<i64>> {
         ("dec" | "decrement", Value::Nil) => (CounterOp::Add(-1), Some(None)),
         ("dec" | "decrement", Value::Int(n)) => match n.checked_neg() {
             Some(n) => (CounterOp::Add(n), Some(None)),
-            None => return bad_input(call, "a decrement whose negation fits in 64 bits"),
+            None => return bad_input(call, "a decrement amount greater than -2^63"),
         },
         ("read" | "get", _) => match &call.end {
             RawOutcome::Ok(Some(Value::Int(n))) => (CounterOp::Read, Some(Some(*n))),

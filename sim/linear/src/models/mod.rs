@@ -131,9 +131,9 @@ pub static MODELS: &[NamedModel] = &[
     NamedModel {
         name: "set-full",
         about: "A set with add and read. Reads may be stale, as in Jepsen's set-full checker \
-                without its :linearizable? option. The history is invalid if the final read lacks \
-                an element that was acknowledged or read before, or if a read has duplicates. The \
-                verdict is unknown if no final read shows that any element is present",
+                without its :linearizable? option. The final read must contain every element \
+                that was acknowledged or read earlier. No read may contain duplicates. The \
+                verdict is unknown unless a final read confirms at least one element",
         initial: false,
         judge: set_full::check_raw,
     },
@@ -200,8 +200,9 @@ pub static MODELS: &[NamedModel] = &[
         about: "Accounts with transfer {:from :to :amount} and a read of all balances. As in \
                 Jepsen, reads must have a constant total and no nil or negative balance \
                 (--allow-negative-balances permits negative ones). Unlike in Jepsen, the history \
-                must also be linearizable, so a stale read is invalid; a read of nil is skipped; \
-                and the accounts and total come from --initial or the first read",
+                must also be linearizable, so a stale read is invalid. Also unlike in Jepsen, a \
+                read of nil is skipped, and the accounts and their total come from --initial or \
+                the first read",
         initial: true,
         judge: bank::check_raw,
     },

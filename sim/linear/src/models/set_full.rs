@@ -83,8 +83,8 @@ pub(super) fn check_raw(
         if summary.stable == 0 {
             let of = key.map_or(String::new(), |key| format!(" of key {key}"));
             judged.verdict = HistoryVerdict::Unknown(format!(
-                "cannot tell whether the set keeps its elements: no element{of} is known to be \
-                 lost, but no final read confirmed that any element is present"
+                "cannot tell whether the set keeps its elements: no final read confirmed that any \
+                 element{of} is present; no element is known to be lost either"
             ));
         }
     }

@@ -145,7 +145,7 @@ impl<'h> Txns<'h> {
                         return Err(error(
                             call,
                             format!(
-                                "the steps in the response do not match those in the request, {}",
+                                "the steps in the response do not match the requested steps {}",
                                 call.input
                             ),
                         ));

@@ -256,8 +256,8 @@ impl<'h> Resolver<'_, 'h> {
                         this.versions.value(this.txns, write.last),
                     );
                     format!(
-                        "that value is an intermediate state of call {writer}, which later {} \
-                         {last}",
+                        "that value is an intermediate state of call {writer}; call {writer} later \
+                         {} {last}",
                         this.txns.workload.wrote()
                     )
                 })

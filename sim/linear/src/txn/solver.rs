@@ -246,7 +246,7 @@ impl Solver<'_> {
             let guess = proof
                 .guesses
                 .pop()
-                .expect("one of the proofs depends on a guess");
+                .expect("at least one of the conflicting proofs must depend on a guessed order");
             let (before, after) = self.choices[guess as usize].pair;
             for choice in std::mem::take(&mut self.choices[guess as usize].dependents)
                 .into_iter()
@@ -333,7 +333,7 @@ impl Solver<'_> {
                 choice
                     .proof
                     .as_ref()
-                    .expect("every choice on the cycle has a proof")
+                    .expect("every ordering choice in the dependency cycle must have a proof")
                     .evidence
                     .clone(),
             ));

@@ -75,7 +75,7 @@ impl Clock {
     fn rebase(&mut self, now: SimTime) {
         assert!(
             now >= self.base_time,
-            "a clock is changed at {now}, before its previous change at {}",
+            "cannot change a clock at {now}: the clock was last changed at the later time {}",
             self.base_time
         );
         self.base_local = self.local(now).0;

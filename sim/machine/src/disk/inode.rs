@@ -197,7 +197,8 @@ impl Inode {
     fn take_covered(&mut self, layer: u64) -> BTreeMap<usize, OldSector> {
         assert!(
             self.syncing.iter().any(|(n, _)| *n == layer),
-            "a sync completed for layer {layer} of {}, which is not being synced",
+            "cannot complete sync {layer} of this file because that sync is not in flight; the \
+             file's latest sync is number {}",
             self.layers
         );
         let mut layers = self.syncing.extract_if(.., |(n, _)| *n <= layer);

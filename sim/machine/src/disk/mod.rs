@@ -295,7 +295,8 @@ impl DiskState {
         let previous = std::mem::replace(&mut self.last_completed, ticket);
         assert!(
             ticket > previous,
-            "sync {ticket} completed after sync {previous}, but syncs complete once and in order"
+            "sync {ticket} completed after sync {previous}, but each sync must complete only once \
+             and in order"
         );
         sync.done = true;
         if let Some(waker) = sync.waker.take() {
