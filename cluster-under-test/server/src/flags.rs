@@ -145,8 +145,8 @@ pub enum SetupError {
     /// The member with this id is a voter or has received log entries, but its data directory is
     /// empty.
     #[error(
-        "member {0:x} already joined the cluster, but its data directory is empty, so the entries \
-         it acknowledged are lost; remove the member and add a new one"
+        "member {0:x} already joined the cluster, but its data directory is empty. The log \
+         entries that the member acknowledged are lost. Remove the member and add a new one"
     )]
     Lost(u64),
     /// This member tried to join an existing cluster, but that cluster has no member with its peer
@@ -340,7 +340,8 @@ impl Flags {
     pub async fn setup(&self) -> Result<Setup, SetupError> {
         if self.heartbeat_ms == 0 || self.election_ms < 5 * self.heartbeat_ms {
             return Err(flag_error("election-ms")(
-                "must be at least 5 times --heartbeat-ms, which must be at least 1".to_string(),
+                "must be at least 5 times --heartbeat-ms, and --heartbeat-ms must be at least 1"
+                    .to_string(),
             ));
         }
         if self.snapshot_count == 0 {

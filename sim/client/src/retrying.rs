@@ -196,7 +196,7 @@ impl<E: Env, S: Stub<E>> Client for Retrying<E, S> {
     fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome> {
         let request: &S::Ask = op
             .get()
-            .expect("the operation must have this stub's request type");
+            .expect("the operation's type must match the request type of the client stub");
         Box::pin(async move {
             match self.execute(request).await {
                 Ok(answer) => Outcome::Ok(answer).untyped(),

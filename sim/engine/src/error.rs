@@ -13,11 +13,11 @@ use std::{
 };
 
 /// Advice to show after [`Error::NonDeterminism`].
-pub const NONDETERMINISM_CAUSES: &str = "likely causes: iterating over a map whose hasher is \
-    seeded from an address (ahash, hashbrown, dashmap: use std's HashMap, a BTreeMap or a fixed \
-    seed); ordering or hashing by pointer; values that `main` reads before the simulation starts, \
-    such as the time, random numbers or the environment; a thread started in `main`; a build \
-    without --cfg tokio_unstable";
+pub const NONDETERMINISM_CAUSES: &str = "likely causes: (1) iterating over a map whose hasher is \
+    seeded from a memory address, as in ahash, hashbrown and dashmap (use std's HashMap, a \
+    BTreeMap or a fixed seed instead); (2) ordering or hashing by pointer; (3) reading the time, \
+    random numbers, the environment or similar values in `main`, before the simulation starts; \
+    (4) starting a thread in `main`; (5) building without --cfg tokio_unstable";
 
 /// An error that prevented an engine function from completing.
 ///
@@ -42,7 +42,10 @@ pub enum Error {
         reason: String,
     },
     /// A file was written by a newer version of Squall.
-    #[error("{} has a newer format: use a newer version of Squall", path.display())]
+    #[error(
+        "{} has a newer format than this program can read: use a newer version of Squall",
+        path.display()
+    )]
     NewerFormat {
         /// The file.
         path: PathBuf,
@@ -71,7 +74,11 @@ pub enum Error {
         reason: String,
     },
     /// A directory or archive does not contain a saved run.
-    #[error("{} has no plan.yaml: expected one saved run, or a file from `export`", path.display())]
+    #[error(
+        "{} has no plan.yaml: pass the directory of one saved run, or a file written by the \
+         `export` command",
+        path.display()
+    )]
     NotASavedRun {
         /// The directory or archive.
         path: PathBuf,
@@ -143,8 +150,8 @@ pub enum Error {
     /// A command has to rebuild the program, but the program's sources are not in the current
     /// directory.
     #[error(
-        "`{program} {command}` rebuilds {program} and needs its sources, but {} has no \
-         {manifest}. Run it in {expected_in}, or pass --build COMMAND",
+        "`{program} {command}` needs its sources to rebuild {program}, but {} has no {manifest}. \
+         Run the command in {expected_in}, or pass --build COMMAND",
         dir.display()
     )]
     SourcesNotFound {

@@ -89,7 +89,7 @@ impl Explanation {
         if let Some((from, to)) = self.damage {
             // Given an archive, `replay` would run the original plan.
             let (first_step, plan) = match self.origin {
-                PlanOrigin::ShrunkInArchive => (", unpack the file and run", "plan.min.yaml"),
+                PlanOrigin::ShrunkInArchive => (", unpack the archive and run", "plan.min.yaml"),
                 _ => ("", self.plan_name.as_str()),
             };
             let replay = CommandLine::replay(plan).option("--trace", format!("{from}..{to}"));

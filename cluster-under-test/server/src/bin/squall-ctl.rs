@@ -376,7 +376,7 @@ async fn move_shard(node: Channel<ServerEnv>, key: &str, group: u64) -> Result<(
         let shard = now
             .iter()
             .find(|shard| shard.slot == slot)
-            .ok_or("the shard is missing from the shard list")?;
+            .ok_or("the cluster's shard list does not include the key's shard")?;
         if shard.epoch >= epoch {
             println!(
                 "shard {slot}, which contains {key}, is in group {}",

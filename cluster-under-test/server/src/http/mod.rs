@@ -114,7 +114,7 @@ impl HttpServer {
         HttpServer {
             in_process_net,
             pool: DescriptorPool::decode(squall_cluster::DESCRIPTORS)
-                .expect("generated descriptors are valid"),
+                .expect("the generated protobuf descriptors must be valid"),
             metrics,
             buffer_budget: Arc::new(Semaphore::new(reader::SHARED_BUFFER_BYTES)),
         }

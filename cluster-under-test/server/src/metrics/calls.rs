@@ -61,7 +61,7 @@ impl Default for CallMetrics {
             &["grpc_code", "grpc_method", "grpc_service", "grpc_type"],
         );
         let pool = DescriptorPool::decode(squall_cluster::DESCRIPTORS)
-            .expect("generated descriptors are valid");
+            .expect("the generated protobuf descriptors must be valid");
         // Skip the peer services, which use a different port.
         let is_for_clients =
             |name: &str| name.starts_with("etcdserverpb.") || name.starts_with("v3");

@@ -22,7 +22,7 @@ use std::{
     time::Duration,
 };
 
-const VALID_METRIC: &str = "metric names and labels are valid and unique";
+const VALID_METRIC: &str = "metric names and labels must be valid and unique";
 
 /// The metrics that a running node collects.
 #[derive(Debug)]

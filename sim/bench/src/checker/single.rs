@@ -78,7 +78,7 @@ fn check(
     };
     let model = MODELS.iter().find(|known| known.name == model);
     let check = model
-        .expect("cas-register and append-kv are built-in models")
+        .expect("cas-register and append-kv must be built-in models")
         .judge;
     let mut options = Options {
         explain,

@@ -36,7 +36,7 @@ pub(crate) fn create_report_dir(reports: &Path) -> Result<PathBuf, Error> {
             Err(e) => return Err(Error::io(&dir)(e)),
         }
     }
-    let error = io::Error::other("too many reports were created in this second");
+    let error = io::Error::other("too many reports were created within the same second");
     Err(Error::io(reports)(error))
 }
 

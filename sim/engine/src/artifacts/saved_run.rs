@@ -149,8 +149,8 @@ impl fmt::Display for BuildMismatch {
         };
         write!(
             f,
-            "this run was saved by a different build ({parts} differ; saved at commit {}, now \
-             {}), so it may run differently",
+            "this run was saved by a different build ({parts} differ), so its replay may behave \
+             differently. The run was saved at commit {}, and this build is from commit {}",
             self.commit,
             build_info::current().commit
         )

@@ -59,7 +59,7 @@ pub(super) fn streaming(
         Some(StreamingVerdict::Stopped { ops, at }) => {
             let reason = format!(
                 "stopped at position {at} in the system's commit order; the history is \
-                 linearizable up to there, and the rest was not checked"
+                 linearizable up to that position, and the rest was not checked"
             );
             (ops, HistoryVerdict::Unknown(reason))
         }
@@ -180,8 +180,8 @@ fn general_model(
     let name = options.model.as_deref().unwrap_or_default();
     let Some(model) = MODELS.iter().find(|model| model.name == name) else {
         let reason = format!(
-            "the model {name} applies only to histories of its own system; try register or \
-             append-kv"
+            "the model `{name}` applies only to histories of the system that it describes; try \
+             --model register or --model append-kv"
         );
         return Err(CheckError::input(session.path, reason));
     };

@@ -140,7 +140,9 @@ impl CheckOptions {
         } else if self.allow_negative_balances && model != "bank" {
             "--allow-negative-balances applies only to the model bank".into()
         } else if self.witness && model == "set-full" {
-            "--witness does not apply to set-full, which does not order the calls".into()
+            "--witness does not apply to the model `set-full`, which does not search for an order \
+             of the calls"
+                .into()
         } else {
             return None;
         };

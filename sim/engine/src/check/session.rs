@@ -230,7 +230,7 @@ impl Session<'_> {
                     0 => format!("{stopped} before any result was known"),
                     _ if *has_positions => format!(
                         "{stopped} at position {events} in the system's commit order; the history \
-                         is linearizable up to there, and the rest was not checked"
+                         is linearizable up to that position, and the rest was not checked"
                     ),
                     _ => format!(
                         "{stopped} before reaching a verdict, after checking {events} events of \

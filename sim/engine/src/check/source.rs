@@ -48,8 +48,8 @@ pub(super) fn is_native_file(path: &Path) -> Result<bool, Error> {
 pub(super) fn reject_foreign_options(path: &Path, options: &CheckOptions) -> Result<(), Error> {
     if options.independent || options.nil_means_absent {
         let reason = "--independent and --nil-means-absent do not apply to Squall's own \
-                      histories, which already state each operation's key and whether a read \
-                      found no value";
+                      histories. Those histories already record each operation's key, and whether \
+                      each read found a value";
         return Err(CheckError::input(path, reason).into());
     }
     Ok(())
@@ -78,7 +78,8 @@ pub(super) fn read(
     }
     if !squall_input::is_stdin(path) && path.is_dir() {
         return invalid(
-            "this is a directory; name the history in it, such as history.edn or history.jsonl",
+            "this is a directory; pass the path of a history file, such as history.edn or \
+             history.jsonl",
         );
     }
     let bytes = squall_input::read_bytes(path).map_err(Error::io(path))?;
@@ -219,21 +220,22 @@ fn mismatch(loaded: &Loaded, options: &CheckOptions) -> Option<String> {
             checker.input, checker.model
         )
     } else if loaded.looks_keyed {
-        "the values are `[key value]` pairs, as Maelstrom and jepsen.independent write them; pass \
-         --independent"
+        "the history's values are `[key value]` pairs, as written by Maelstrom and \
+         jepsen.independent; pass --independent"
             .into()
     } else if loaded.completions_only && !matches!(model, "list-append" | "rw-register") {
         format!(
-            "the history has no invocations, but the model {model} needs them to know which calls \
-             overlap"
+            "the history has no invocations (records of when each call started). The model \
+             `{model}` needs invocations to tell which calls overlap"
         )
     } else if loaded.completions_only && needs_real_time {
-        "the history has no invocations, so strict-serializable cannot be checked; pass a level \
-         that needs no real-time order, such as --isolation serializable"
+        "the history has no invocations (records of when each call started), so \
+         strict-serializable cannot be checked. Pass an isolation level that ignores real-time \
+         order, such as --isolation serializable"
             .into()
     } else if loaded.has_decimals && model == "priority-queue" {
-        "the model priority-queue cannot order numbers that are not 64-bit integers; scale them \
-         to integers"
+        "the model `priority-queue` can order numbers only if they are 64-bit integers; scale \
+         the history's numbers to integers"
             .into()
     } else {
         return None;

@@ -145,7 +145,7 @@ pub enum Finding {
     },
 }
 
-const BUDGET_RAN_OUT: &str = "the CPU budget ran out before this interval was narrowed down";
+const BUDGET_RAN_OUT: &str = "the CPU budget ran out before a more exact time was found";
 
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -170,8 +170,8 @@ impl fmt::Display for Finding {
                 response,
             } => write!(
                 f,
-                "\n{client} sent `{request}` and received `{response}`. These messages led to the \
-                 response:"
+                "\n{client} sent `{request}` and received `{response}`. These messages led to \
+                 that response:"
             ),
             Finding::Messages(table) => f.write_str(table.strip_suffix('\n').unwrap_or(table)),
             Finding::LocalResponse => {
@@ -184,7 +184,7 @@ impl fmt::Display for Finding {
             Finding::Reproducibility(tally) if tally.failed + 1 < MIN_RUNS_FOR_CONCLUSION => {
                 write!(
                     f,
-                    "\nThe failure reproduces with {tally} other timing seeds, which is too rare \
+                    "\nThe failure reproduces with {tally} other timing seeds. That is too few \
                      to rank the faults reliably."
                 )
             }
@@ -206,12 +206,11 @@ impl fmt::Display for Finding {
             ),
             Finding::Search(search) => f.write_str(match search {
                 Search::EndEarly => {
-                    "\nEnding the plan and healing all faults at each time below (one run per \
-                     time, with the plan's timing seed):"
+                    "\nEach run below uses the plan's timing seed, but ends the plan and heals \
+                     all faults at the time shown:"
                 }
                 Search::StopClients => {
-                    "\nEnding the plan and killing all clients at each time below (one run per \
-                     time):"
+                    "\nEach run below ends the plan and kills all clients at the time shown:"
                 }
                 Search::Rerandomize => {
                     "\nNumber of runs that still fail if latencies, disks and timeouts are \
@@ -253,12 +252,14 @@ fn count_targets(targets: &[Exemption]) -> String {
 fn describe_needed(needed: Option<&[Exemption]>) -> String {
     match needed {
         None => "the CPU budget ran out before every host and link was tested".to_string(),
-        Some([]) => "sparing any one host or link does not prevent the failure".to_string(),
+        Some([]) => "exempting any single host or link from the faults does not prevent the \
+                     failure"
+            .to_string(),
         Some([target]) => format!("the failure needs the fault on {target}"),
         Some(targets) => {
             let names: Vec<String> = targets.iter().map(ToString::to_string).collect();
             format!(
-                "the failure needs the fault on each of these: {}",
+                "the failure needs the fault on each of these hosts or links: {}",
                 names.join(", ")
             )
         }
@@ -269,8 +270,8 @@ fn describe_inevitable(threshold: Threshold) -> String {
     match threshold {
         Threshold::Never => "The failure is not detected if the plan ends early.".into(),
         Threshold::Always => {
-            "The run fails even if the plan ends immediately, so that only startup and the final \
-             reads happen."
+            "The run fails even if the plan ends immediately. Such a run consists only of startup \
+             and the final reads."
                 .into()
         }
         Threshold::Between(_, to) => {

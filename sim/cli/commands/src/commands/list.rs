@@ -193,7 +193,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         }
         Topic::Reference => print!("{}", reference::markdown(systems)),
         Topic::Formats => {
-            println!("Formats for --format NAME, and the results that each can write:\n");
+            println!("Formats for --format NAME, and the kinds of result that each supports:\n");
             print_table(
                 REGISTRY
                     .iter()

@@ -98,7 +98,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     } else if let Some(file) = &args.packets {
         let capture = replay.capture_packets(file)?;
         let (file, bytes, end) = (file.display(), capture.bytes, capture.end);
-        println!("{file}: {bytes} bytes of packets, from 0 to {end}");
+        println!("{file}: {bytes} bytes of packets, captured from time 0 to {end}");
     } else if let Some(other) = &args.diff {
         if let Some(difference) = replay.diff(other)? {
             println!("{difference}");
@@ -158,8 +158,8 @@ fn print_report(replay: &Replay<'_>, args: &Args, systems: &Systems) -> Result<E
         mismatch = replay.digest_mismatch(run)?;
         Ok(mismatch.as_ref().map(|saved| {
             format!(
-                "DIFFERENT RUN  the run saved in {} had digest {}; this build ran the plan \
-                 differently, and the report below describes the new run",
+                "DIFFERENT RUN  the run saved in {} had digest {}, but this build ran the same \
+                 plan differently. The report below describes the new run",
                 args.plan.display(),
                 saved.digest
             )

@@ -186,8 +186,8 @@ pub(crate) fn run_and_print(
         && checked.report.violated().contains(&checker)
     {
         eprintln!(
-            "note: this plan expects a violation of `{checker}`, so `run` exits with 0. `replay` \
-             exits with 1 for every invalid run"
+            "note: `run` exits with 0 because this plan expects a violation of the `{checker}` \
+             checker. `replay` exits with 1 for any violation, even an expected one"
         );
     }
     if output.recheck {
@@ -245,7 +245,7 @@ fn run_seeds(
     if !missing.is_empty() {
         let caveat = match done {
             MIN_RUNS_FOR_COVERAGE.. => String::new(),
-            _ => format!(" (this may be chance: try at least {MIN_RUNS_FOR_COVERAGE} runs)"),
+            _ => format!(" (possibly by chance: try at least {MIN_RUNS_FOR_COVERAGE} runs)"),
         };
         let missing = missing.join(", ");
         eprintln!("`sometimes` events that never happened in {done} runs: {missing}{caveat}");
@@ -256,7 +256,8 @@ fn run_seeds(
     if outcome.exit == Exit::Violation && outcome.finding.is_none() {
         let name = &loaded.scenario.name;
         eprintln!(
-            "{name}: a violation is expected, but the canary did not fail within {total} seeds"
+            "{name}: this scenario is a canary, which means that it expects a violation, but the \
+             canary did not fail within {total} seeds"
         );
     }
     Ok(outcome.exit)

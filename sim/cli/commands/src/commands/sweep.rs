@@ -97,7 +97,7 @@ fn parse_percent(text: &str) -> Result<u64, String> {
 fn parse_memory_limit(text: &str) -> Result<u64, String> {
     Some(units::size(text)?)
         .filter(|bytes| *bytes >= 16 << 20)
-        .ok_or_else(|| "the limit must be at least 16MiB".to_string())
+        .ok_or_else(|| "the memory limit must be at least 16MiB".to_string())
 }
 
 impl Args {
@@ -194,7 +194,8 @@ impl<'a> EventPrinter<'a> {
     fn print(&self, event: SweepEvent<'_>) {
         match event {
             SweepEvent::ScenariosSkipped { skipped, total } => eprintln!(
-                "note: skipped {skipped} of {total} scenarios, which have no `sensitivity` section"
+                "note: skipped {skipped} of {total} scenarios because they have no `sensitivity` \
+                 section"
             ),
             SweepEvent::BudgetAlreadySpent => eprintln!(
                 "note: the time budget is spent; to run more seeds, resume with a new --time-budget"

@@ -45,7 +45,8 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             println!("the optimized program needs {ratio:.2} times the CPU time of the original")
         }
         None => println!(
-            "speed not compared: the two programs differ in their sources or build settings"
+            "speed was not compared, because the original and the optimized program differ in \
+             their sources or build settings"
         ),
     }
     Ok(Exit::Ok)

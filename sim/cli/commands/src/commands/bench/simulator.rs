@@ -47,7 +47,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         return count_instructions(args);
     }
     if args.scenarios.len() > 1 {
-        let message = "several scenarios can be measured only with --instructions";
+        let message = "to measure more than one scenario, pass --instructions";
         return Err(Error::Usage(message.to_string()));
     }
     let scenario = args.scenarios.first().map(PathBuf::as_path);
@@ -94,7 +94,7 @@ fn count_instructions(args: &Args) -> Result<Exit, Error> {
     }
     if counts.iter().any(|count| count.has_grown_by(args.at_most)) {
         let (percent, baseline) = (args.at_most, baseline.display());
-        println!("an instruction count exceeds its baseline in {baseline} by over {percent} %");
+        println!("an instruction count is more than {percent} % above its baseline in {baseline}");
         return Ok(Exit::Violation);
     }
     Ok(Exit::Ok)

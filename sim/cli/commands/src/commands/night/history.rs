@@ -86,7 +86,8 @@ pub(super) fn add(args: &AddArgs, warn: &dyn Fn(NightWarning)) -> Result<Exit, E
         }
         if let skipped @ 1.. = drafts.skipped {
             eprintln!(
-                "note: {skipped} findings got no issue draft; at most {MAX_DRAFTS} are written"
+                "note: no issue draft was written for {skipped} findings, because the limit is \
+                 {MAX_DRAFTS} drafts"
             );
         }
     }
