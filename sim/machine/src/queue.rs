@@ -25,7 +25,7 @@ impl Key {
     fn new(at: SimTime, sequence: u64, slot: usize) -> Key {
         assert!(
             slot >> Key::SLOT_BITS == 0 && sequence >> (64 - Key::SLOT_BITS) == 0,
-            "the event queue overflowed: {sequence} events in total, {slot} pending"
+            "the event queue overflowed: {sequence} events were scheduled, and {slot} are pending"
         );
         Key(u128::from(at.0) << 64 | u128::from(sequence << Key::SLOT_BITS | slot as u64))
     }
@@ -97,7 +97,7 @@ impl Queue {
     pub(crate) fn push(&mut self, at: SimTime, event: TimerEvent) -> Key {
         assert!(
             at >= self.now,
-            "{event:?} is scheduled for {at}, but it is already {}",
+            "{event:?} is scheduled for {at}, but the simulated time is already {}",
             self.now
         );
         let slot = self.free.pop().unwrap_or_else(|| {
@@ -140,7 +140,7 @@ impl Queue {
         let previous = self.last_fired.replace(key);
         assert!(
             previous < Some(key),
-            "event {} at {} fired after a later one, at {:?}",
+            "events fired out of order: event {} was due at {}, but fired after one due at {:?}",
             key.sequence(),
             key.at(),
             previous.map(Key::at)

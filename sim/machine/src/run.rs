@@ -95,7 +95,10 @@ impl Machine {
             }),
         )?;
         let result = result.lock().expect(NOT_POISONED).take();
-        Ok((result.expect("the body must have completed"), cpu))
+        Ok((
+            result.expect("the machine's control function must have returned a result"),
+            cpu,
+        ))
     }
 
     /// Runs the boxed function that controls the machine. This is not generic, so that it is

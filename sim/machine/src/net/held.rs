@@ -24,7 +24,8 @@ impl Traffic<'_> {
             let held = self.net.nics[host].held.len();
             assert!(
                 held == 0,
-                "output on {id:?} would be sent before {held} earlier outputs that are held back"
+                "output on connection {id:?} would be sent out of order: {held} earlier outputs of \
+                 the same host are still held back"
             );
             return match output {
                 Output::Send(body) => self.send(now, id, end, body),

@@ -276,7 +276,7 @@ impl Network {
         let cuts = self.links.iter().filter(|link| link.is_cut()).count();
         assert!(
             cuts == self.cuts,
-            "{cuts} links are cut, but the count is {}",
+            "{cuts} links are cut, but the cached count of cut links is {}",
             self.cuts
         );
         let conns = self.conns.iter().count();

@@ -263,7 +263,7 @@ impl Traffic<'_> {
                     peer.fin_received = true;
                     peer.wake_reader();
                 }
-                None => unreachable!("the queue was checked to be non-empty"),
+                None => unreachable!("expected a queued segment to deliver"),
             }
         }
         if acked > 0 {
@@ -383,8 +383,8 @@ impl Traffic<'_> {
         let undelivered = (sender.pipe.written - sender.pipe.delivered) as usize;
         assert!(
             read + undelivered <= unread,
-            "the peer read {read} bytes from end {end} of {id:?}, which is more than were \
-             available: {unread} were unread, and {undelivered} of those had not arrived"
+            "the peer read {read} bytes from end {end} of {id:?}, but fewer bytes were \
+             available: {unread} bytes were unread, and {undelivered} of them had not arrived yet"
         );
         if cut || sender.pipe.ack_stall.is_some() {
             sender.pipe.unreported += read;

@@ -18,8 +18,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "durable",
     client_side: true,
     prefix: true,
-    about: "no acknowledged write is lost: the final read of its key returns the written value, \
-            or the value of a write that may have come later",
+    about: "no acknowledged write is lost: the final read of the written key returns the written \
+            value, or the value of a write that may have come later",
     applies: &|view| applies(view, |view| view.requests().any(|op| !op.keys().is_empty())),
     check: &|view| check_each_shard(view, check),
 };
@@ -93,7 +93,7 @@ fn check_key(key: &str, writes: &[Write<'_>], read: Option<&str>, at: SimTime) -
         format!("the final read of {key} returned {value}")
     });
     if read.is_some() && latest_end.is_none() {
-        let summary = format!("{result}, which no operation wrote");
+        let summary = format!("{result}, but no operation wrote that value");
         return Some(Witness {
             kind: "invented-value",
             summary,

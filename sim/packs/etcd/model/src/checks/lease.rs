@@ -44,8 +44,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "lease",
     client_side: true,
     prefix: true,
-    about: "a lease never expires early, eventually expires, deletes its keys in one revision \
-        and never comes back",
+    about: "a lease expires eventually, but never early; its keys are deleted in one revision, \
+            and an expired lease never comes back",
     applies: &|view| {
         applies(view, |view| {
             view.requests().any(|op| matches!(op, Op::Lease(_)))
@@ -472,8 +472,8 @@ fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -
                     <= ttl
             {
                 let text = format!(
-                    "lease {lease} (TTL {} s) was renewed by {}, invoked at {}, but {} at {} \
-                     reported only {left} s remaining",
+                    "lease {lease} (TTL {} s) was renewed by {} (invoked at {}), but {} (returned \
+                     at {}) reported only {left} s remaining",
                     ttl.as_secs(),
                     renewed.op,
                     renewed.invoked,
@@ -511,8 +511,8 @@ fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -
             let elapsed = clocks.min_measured(evidence.invoked.since(from.returned));
             if quiet && reported > most.saturating_sub(elapsed) {
                 let text = format!(
-                    "lease {lease} (TTL {} s) had at most {} remaining according to {} at {} and \
-                     was not renewed, but {} at {} reported {left} s",
+                    "lease {lease} (TTL {} s) had at most {} remaining, according to {} at {}. \
+                     The lease was not renewed since, but {} at {} reported {left} s remaining",
                     ttl.as_secs(),
                     format_duration(most),
                     from.op,
@@ -594,8 +594,8 @@ fn check_lifetime(
             .find(|renewed| gone.returned + leapt(renewed.invoked) < renewed.invoked + record.ttl)
         {
             let text = format!(
-                "lease {lease} (TTL {}) expired early: {}, invoked at {}, granted or renewed \
-                 it, but {} found it gone at {}",
+                "lease {lease} (TTL {}) expired early: {} (invoked at {}) granted or renewed \
+                 the lease, but {} found the lease gone at {}",
                 format_duration(record.ttl),
                 renewed.op,
                 renewed.invoked,
@@ -630,7 +630,8 @@ fn check_lifetime(
     let due = quiet.max(renewable) + record.ttl + GRACE;
     let late = record.alive.iter().find(|alive| alive.invoked > due)?;
     let text = format!(
-        "lease {lease} (TTL {}) still existed at {} ({}), {} after its last possible renewal",
+        "lease {lease} (TTL {}) still existed at {}, according to {}. That is {} after the last \
+         possible renewal of the lease",
         format_duration(record.ttl),
         late.returned,
         late.op,

@@ -19,7 +19,7 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "membership",
     client_side: true,
     prefix: true,
-    about: "an added member is listed until it is removed, and never afterwards",
+    about: "member lists include an added member until it is removed, and never afterwards",
     applies: &|view| {
         applies(view, |view| {
             view.requests().any(|op| matches!(op, Op::Member(_)))
@@ -202,7 +202,7 @@ fn check_listing(
                 "lost",
                 *by,
                 "did not list",
-                "had shown that the member exists and no client had removed it",
+                "had shown that the member exists. No client had removed the member",
             )
         }
         _ => return None,

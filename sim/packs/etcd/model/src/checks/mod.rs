@@ -53,9 +53,9 @@ fn check_each_shard(
             None
         }
         Verdict::Invalid(mut witness) => {
-            witness
-                .details
-                .extend(shard.map(|shard| format!("found in shard {shard}, checked separately")));
+            witness.details.extend(shard.map(|shard| {
+                format!("the violation is in shard {shard}; each shard is checked separately")
+            }));
             Some(Verdict::Invalid(witness))
         }
     });

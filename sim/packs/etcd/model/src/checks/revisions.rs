@@ -107,7 +107,7 @@ fn check_compaction_errors(view: &View<'_>) -> Option<Verdict> {
                 {
                     let text = format!(
                         "{op} read revision {at} and failed with `{why}`, but no node has \
-                         compacted beyond {compacted}"
+                         compacted beyond revision {compacted}"
                     );
                     return Some(invalid("compacted-too-much", entry.t, vec![*op], text));
                 }

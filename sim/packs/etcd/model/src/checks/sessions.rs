@@ -13,7 +13,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "sessions",
     client_side: true,
     prefix: true,
-    about: "a session request is applied once and gets the same response, however often it is sent",
+    about: "a request in a client session is applied once and always gets the same response, no \
+            matter how often it is sent",
     applies: &|view| {
         applies(view, |view| {
             view.requests().any(|op| matches!(op, Op::Once { .. }))

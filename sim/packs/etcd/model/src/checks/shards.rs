@@ -22,8 +22,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "shards",
     client_side: false,
     prefix: true,
-    about: "each shard has one owner at a time, keeps its data when it moves and eventually \
-        arrives; cross-shard requests are rejected",
+    about: "each shard has one owner at a time; a moved shard eventually reaches its new owner \
+            with its data intact; cross-shard requests are rejected",
     applies: &|view| moves(view).next().is_some() || first_cross_shard_success(view).is_some(),
     check: &check,
 };

@@ -38,8 +38,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "watch",
     client_side: true,
     prefix: true,
-    about: "a watch delivers every matching change exactly once and in order, with each \
-        revision in one response",
+    about: "a watch delivers every matching change exactly once and in order; all changes of \
+            one revision arrive in the same response",
     applies: &|view| {
         applies(view, |view| {
             view.requests().any(|op| matches!(op, Op::Watch { .. }))
@@ -289,7 +289,7 @@ impl<'h> Watches<'h> {
         let watch = self
             .by_op
             .get_mut(&op)
-            .expect("the caller found this watch");
+            .expect("the operation must belong to a known watch");
         let label = format!("{op} ({})", watch.describe());
         let before = watch.delivered;
         for event in events {
@@ -470,7 +470,7 @@ impl<'h> Watches<'h> {
             {
                 let text = format!(
                     "{by} received {key} at revision {revision} with create revision {}, but \
-                     {op} shows its deletion at {at}",
+                     {op} shows that the key was deleted at revision {at}",
                     event.created
                 );
                 return Err(violation("is-create", self.last, &[*by, *op], text));

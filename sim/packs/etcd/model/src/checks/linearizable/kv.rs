@@ -63,8 +63,9 @@ pub fn check_kv(ops: &[CompletedOp], options: &mut Options<'_>) -> CheckResult {
             )))
         }
         Decision::Unknown { at, events } => HistoryVerdict::Unknown(format!(
-            "the search was stopped before it could check the whole history; the {events} \
-             invocations and responses before the response of call {at} are linearizable"
+            "the search was stopped before it could check the whole history; the first {events} \
+             events (invocations and responses) are linearizable, up to just before the response \
+             of call {at}"
         )),
     })
 }

@@ -216,10 +216,7 @@ fn check_store(ops: &[CompletedOp]) -> Verdict {
 fn check_keys(ops: &[CompletedOp]) -> Verdict {
     let mut keys: BTreeMap<&str, Vec<&CompletedOp>> = BTreeMap::new();
     for op in ops {
-        let key = op
-            .ask
-            .key()
-            .expect("the caller excluded multi-key operations");
+        let key = op.ask.key().expect("expected an operation on a single key");
         keys.entry(key).or_default().push(op);
     }
     let mut unknown = None;
@@ -361,14 +358,14 @@ fn witness(key: &str, ops: &[CompletedOp], why: &Counterexample) -> Witness {
     let culprit = ops
         .iter()
         .find(|op| op.id.0 == why.call.0)
-        .expect("every call id is an operation id");
+        .expect("the counterexample's call must be an operation in the history");
     let on = if key.is_empty() {
         String::new()
     } else {
         format!(" on {key}")
     };
     let mut details = vec![format!(
-        "possible values before that response: {}",
+        "possible values before the invalid response: {}",
         why.states.join(", ")
     )];
     if why.states_in_all > why.states.len() {

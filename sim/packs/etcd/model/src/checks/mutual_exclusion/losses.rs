@@ -120,8 +120,8 @@ pub(super) fn lost_ticket(ops: &[CompletedOp]) -> Option<Witness> {
             return None;
         }
         let text = format!(
-            "{} was rejected because entry {} in the wait queue of {name} was gone, although \
-             the entry was never released and {} later found the entry's lease alive",
+            "{} was rejected because entry {} in the wait queue of {name} was gone. However, \
+             the entry was never released, and {} later found the entry's lease alive",
             op.id, ticket.key, later.id
         );
         violation("lost-place", *at, &[op.id, later.id], text)

@@ -23,7 +23,7 @@ pub(super) fn check_observed_order(
             let ((_, before), (at, now)) = (pair[0], pair[1]);
             if (now.token, now.revision) < (before.token, before.revision) {
                 let text = format!(
-                    "{op}, an observer of {name}, received leader {} after the newer {}",
+                    "{op}, an observer of {name}, received leader {} after the newer leader {}",
                     show(now),
                     show(before)
                 );

@@ -39,8 +39,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: "raft",
     client_side: false,
     prefix: true,
-    about: "election safety, log matching, leader completeness, state-machine safety, quorums, \
-        joint consensus",
+    about: "the nodes follow Raft's rules: election safety, log matching, leader completeness, \
+            state-machine safety, quorums and joint consensus",
     applies: &|view| {
         view.observations().any(|(_, _, observation)| {
             matches!(
@@ -295,8 +295,9 @@ impl Raft {
             ),
             false => {
                 format!(
-                    "{id} truncated its log from index {from}, although its entry of term \
-                    {entry_term} matched that of {leader}, the leader of term {term}"
+                    "{id} truncated its log from index {from}, although there was no \
+                     conflict: its entry there (term {entry_term}) matched the entry on {leader}, \
+                     the leader of term {term}"
                 )
             }
         })
@@ -321,8 +322,8 @@ impl Raft {
             return Err((
                 "leader-completeness",
                 format!(
-                    "{id} became leader of term {term} with {has} at index {index}, where {by} \
-                     committed an entry of term {committed}"
+                    "{id} became leader of term {term} with {has} at index {index}, but {by} had \
+                     committed an entry of term {committed} at that index"
                 ),
             ));
         }

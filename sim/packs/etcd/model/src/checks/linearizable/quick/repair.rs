@@ -90,7 +90,7 @@ impl Replay<'_> {
             if at == 0 {
                 return fill;
             }
-            let filled = filled.expect("every gap but the first is filled");
+            let filled = filled.expect("a write must already be assigned to this revision");
             let outgoing = std::mem::replace(&mut self.fills[filled], fill);
             self.journal.push(Undo::Filled(filled, outgoing));
             incoming = (outgoing.op, outgoing.deadline);

@@ -125,7 +125,7 @@ impl<'o> Engine<'o> {
             // An empty store is at revision 1.
             if revision < 1 + u64::from(modified(&op.ask, output)) {
                 let summary = format!(
-                    "{}, which is below the first possible revision",
+                    "{}, but that revision is lower than the first possible revision",
                     describe_op(op)
                 );
                 return self.reject(

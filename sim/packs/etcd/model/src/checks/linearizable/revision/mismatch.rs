@@ -49,10 +49,10 @@ impl Engine<'_> {
             .filter(|(_, op)| op.position.is_some_and(|r| r >= revision));
         let (seen, op) = observers
             .min_by_key(|(_, op)| (op.position, op.ended_at))
-            .expect("the replay stops at the last observed revision");
+            .expect("some operation must have observed this revision or a later one");
         let summary = format!(
-            "no acknowledged write and no write of unknown outcome can have created revision \
-                     {revision}"
+            "no write can have created revision {revision}: neither an acknowledged write nor \
+             a write of unknown outcome fits"
         );
         contradiction(
             self.ops,
@@ -93,8 +93,10 @@ impl Engine<'_> {
                     (after.apply(&op.ask), after.revision)
                 }
             };
-            if !agrees(&expected, op.output().expect("every reader has a response"))
-                || (!past && reached != revision)
+            if !agrees(
+                &expected,
+                op.output().expect("a checked read must have a response"),
+            ) || (!past && reached != revision)
             {
                 let kind = if past { "wrong-past" } else { "wrong-answer" };
                 return Err(DeadEnd::Wrong {

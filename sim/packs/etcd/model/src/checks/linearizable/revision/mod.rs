@@ -199,8 +199,8 @@ fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> CheckFailure 
         .into_iter()
         .collect();
     details.push(format!(
-        "{key} had another value at revision {since}, and no write of unknown outcome can have \
-         changed it by revision {revision}"
+        "at revision {since}, {key} differed from the response, and no write of unknown outcome \
+         can have changed the key by revision {revision}"
     ));
     if why.filled.as_ref().is_some_and(|filled| !filled.is_empty()) {
         details.push(

@@ -264,7 +264,7 @@ impl<'o> Engine<'o> {
                         paths,
                         path_count,
                         ..
-                    } = furthest.expect("a failed search records a dead end");
+                    } = furthest.expect("a failed search must record where it got stuck");
                     return Err(CheckFailure::Invalid(Box::new(Contradiction {
                         paths,
                         path_count,
@@ -274,7 +274,9 @@ impl<'o> Engine<'o> {
                 path.truncate(forks_before(&path, fork.before.state.revision));
                 let revision = fork.before.state.revision + 1;
                 let Some(choice) = fork.choices.next() else {
-                    let ended = forks.pop().expect("the loop just borrowed this fork");
+                    let ended = forks
+                        .pop()
+                        .expect("the backtracking stack must not be empty");
                     let wrong = ended
                         .first_failure
                         .or_else(|| ended.dead.then_some(DeadEnd::Unexplained(revision)));
@@ -342,7 +344,9 @@ impl<'o> Engine<'o> {
     ) -> Result<(), DeadEnd> {
         let op = &self.ops[claim];
         let expected = store.state.apply(&self.mask_unseen(&op.ask));
-        let output = op.output().expect("every claim has a response");
+        let output = op
+            .output()
+            .expect("an acknowledged write must have a response");
         match agrees(&expected, output) && store.state.revision == revision {
             true => Ok(()),
             false => Err(DeadEnd::Wrong {
