@@ -96,7 +96,9 @@ pub(crate) fn worker_command(mode: &str) -> Result<Command, Error> {
     let mut command = process::this_program();
     command.args([WORKER_FLAG, mode]);
     if FIX_ADDRESSES.load(Ordering::Relaxed) {
-        process::with_fixed_addresses(&mut command);
+        // `with_fixed_addresses` would make the command use `fork` and `exec`, which do not pass on
+        // an environment that squall-host has hidden. The worker inherits this thread's flag.
+        process::disable_randomization_on_exec();
     }
     Ok(command)
 }

@@ -59,7 +59,7 @@ pub fn restart_with_fixed_addresses() {
 
 /// Disables address space randomization, starting with this process's next `exec`. Returns true if
 /// randomization was enabled before.
-fn disable_randomization_on_exec() -> bool {
+pub(crate) fn disable_randomization_on_exec() -> bool {
     // SAFETY: these calls only read and set flags of this process.
     #[allow(unsafe_code, reason = "rustix has no `personality`")]
     unsafe {
