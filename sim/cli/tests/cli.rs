@@ -322,7 +322,7 @@ fn replay_stops_steps_traces_and_diffs() {
     );
     assert!(
         expect_exit(&squall(dir.path(), &["replay", saved, "--diff", saved]), 0)
-            .contains("the same run")
+            .contains("the two histories are identical")
     );
     // With another timing seed, the run diverges at some entry.
     let plan = fs::read_to_string(dir.path().join(saved).join("plan.yaml")).unwrap();

@@ -1613,7 +1613,7 @@ fn saved_regressions_run_first_in_every_sweep() {
     );
     let shrunk = fs::read_to_string(dir.path().join(failing).join("plan.min.yaml")).unwrap();
     assert!(
-        shrunk.starts_with("# Shrunk from `00-broken-store`, seed 0: it fails by tickets/"),
+        shrunk.starts_with("# Shrunk from `00-broken-store`, seed 0: the violation is tickets/"),
         "{shrunk}"
     );
     assert!(shrunk.lines().count() < 60, "{shrunk}");
@@ -1629,7 +1629,7 @@ fn saved_regressions_run_first_in_every_sweep() {
     let saved =
         fs::read_to_string(dir.path().join("scenarios/regressions/two-primaries.yaml")).unwrap();
     assert!(
-        saved.contains("# Kept from `00-broken-store`, seed 0"),
+        saved.contains("# Saved from `00-broken-store`, seed 0"),
         "{saved}"
     );
     assert!(

@@ -66,7 +66,7 @@ pub fn keep(path: &Path, options: &KeepOptions, systems: &Systems) -> Result<Pat
     let comments = source.lines().take_while(|line| line.starts_with('#'));
     let mut text: String = comments.map(|line| format!("{line}\n")).collect();
     text += &format!(
-        "# Kept from `{}`, seed {}, found at commit {}.\n",
+        "# Saved from `{}`, seed {}, found at commit {}.\n",
         plan.name,
         plan.seed.as_deref().unwrap_or_default(),
         build_info::current().commit

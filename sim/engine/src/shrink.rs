@@ -205,7 +205,7 @@ pub fn shrink(
     let out = options.out.clone();
     let out = out.unwrap_or_else(|| saved.shrunk_plan_path());
     let text = format!(
-        "# Shrunk from `{}`, seed {}: it fails by {violation}.\n\
+        "# Shrunk from `{}`, seed {}: the violation is {violation}.\n\
          # Original failure: {:.SUMMARY_MAX$}\n\
          # This plan fails with the timing seed in `world_seed` below; {}.\n{}",
         plan.name,

@@ -228,7 +228,7 @@ mod tests {
             (
                 "SLURM_ARRAY_TASK_ID=7 SLURM_ARRAY_TASK_MIN=1 SLURM_ARRAY_TASK_STEP=4 \
                  SLURM_ARRAY_TASK_COUNT=3",
-                "not in a range",
+                "not in the range",
             ),
         ] {
             let message = detect_in(env).unwrap_err().to_string();

@@ -773,7 +773,7 @@ fn page_draws_the_surviving_order() {
         .and_then(|rest| rest.split("</figure>").next())
         .expect("the page has a figure");
     assert!(
-        figure.contains("leaves <code>both &lt;b&gt;</code>"),
+        figure.contains("leads to the state <code>both &lt;b&gt;</code>"),
         "{figure}"
     );
     // op2 is linearized first, and op3 cannot be linearized.

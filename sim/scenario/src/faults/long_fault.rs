@@ -59,7 +59,7 @@ pub(crate) fn draw(
             target: victim.clone(),
             duration,
         }),
-        7 | 8 => partition(Shape::NamedShape(shape), Direction::Both),
+        7 | 8 => partition(Shape::Predefined(shape), Direction::Both),
         _ => partition(Shape::Isolate(victim.clone()), direction),
     };
     if fault.least_nodes() <= nodes {

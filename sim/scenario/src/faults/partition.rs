@@ -40,8 +40,8 @@ arguments! {
 fn check(args: &Partition, check: &mut Check<'_>) {
     let two_sides = match &args.shape {
         Shape::Groups(groups) => groups.len() <= 2,
-        Shape::NamedShape(Word::MajoritiesRing | Word::Bridge) => false,
-        Shape::Isolate(_) | Shape::NamedShape(_) | Shape::Cut(_) => true,
+        Shape::Predefined(Word::MajoritiesRing | Word::Bridge) => false,
+        Shape::Isolate(_) | Shape::Predefined(_) | Shape::Cut(_) => true,
     };
     if !two_sides && args.direction != Direction::Both {
         check.error(
@@ -51,7 +51,7 @@ fn check(args: &Partition, check: &mut Check<'_>) {
     }
     let names_links = matches!(
         args.shape,
-        Shape::Cut(_) | Shape::NamedShape(Word::MajoritiesRing)
+        Shape::Cut(_) | Shape::Predefined(Word::MajoritiesRing)
     );
     if names_links && (check.is_given("links") || args.links != Links::Peers) {
         check.error(
@@ -77,16 +77,16 @@ impl Kind for Partition {
         ];
         let shape = match rng.below(10) {
             0..4 => Shape::Isolate(rng.pick(&isolated).clone()),
-            4 => Shape::NamedShape(Word::RandomHalves),
-            5 => Shape::NamedShape(Word::Majority),
-            6 => Shape::NamedShape(Word::MinorityThird),
-            7 => Shape::NamedShape(Word::MajoritiesRing),
-            8 => Shape::NamedShape(Word::Bridge),
+            4 => Shape::Predefined(Word::RandomHalves),
+            5 => Shape::Predefined(Word::Majority),
+            6 => Shape::Predefined(Word::MinorityThird),
+            7 => Shape::Predefined(Word::MajoritiesRing),
+            8 => Shape::Predefined(Word::Bridge),
             _ => Shape::Cut(vec![[Target::LEADER, Target::OneFollower]]),
         };
         let two_sides = !matches!(
             shape,
-            Shape::NamedShape(Word::MajoritiesRing | Word::Bridge)
+            Shape::Predefined(Word::MajoritiesRing | Word::Bridge)
         );
         let direction = *rng.pick(&[
             Direction::Both,
@@ -99,7 +99,7 @@ impl Kind for Partition {
         Partition {
             links: if matches!(
                 shape,
-                Shape::Cut(_) | Shape::NamedShape(Word::MajoritiesRing)
+                Shape::Cut(_) | Shape::Predefined(Word::MajoritiesRing)
             ) {
                 Links::Peers
             } else {
@@ -117,10 +117,10 @@ impl Kind for Partition {
 
     fn least_nodes(&self) -> u32 {
         match &self.shape {
-            Shape::NamedShape(Word::Halves | Word::RandomHalves | Word::MinorityThird) => 2,
-            Shape::NamedShape(Word::Bridge | Word::Majority) => 3,
+            Shape::Predefined(Word::Halves | Word::RandomHalves | Word::MinorityThird) => 2,
+            Shape::Predefined(Word::Bridge | Word::Majority) => 3,
             // In a ring of three, all nodes are neighbours, so nothing would be cut.
-            Shape::NamedShape(Word::MajoritiesRing) => 4,
+            Shape::Predefined(Word::MajoritiesRing) => 4,
             Shape::Isolate(_) | Shape::Groups(_) | Shape::Cut(_) => 1,
         }
     }
@@ -359,7 +359,7 @@ mod tests {
                     };
                     (1..=nodes).filter(reaches).collect::<Vec<_>>()
                 };
-                let ring = fixed(Shape::NamedShape(Word::MajoritiesRing));
+                let ring = fixed(Shape::Predefined(Word::MajoritiesRing));
                 let seen: BTreeSet<Vec<u32>> = (1..=nodes).map(|a| sees(&ring, a)).collect();
                 assert!(
                     seen.iter().all(|s| s.len() as u32 > nodes / 2),
@@ -369,12 +369,12 @@ mod tests {
                     nodes == 4 || seen.len() as u32 == nodes,
                     "{nodes}: two nodes see the same majority: {seen:?}"
                 );
-                let bridge = fixed(Shape::NamedShape(Word::Bridge));
+                let bridge = fixed(Shape::Predefined(Word::Bridge));
                 let all = (1..=nodes)
                     .filter(|a| sees(&bridge, *a).len() as u32 == nodes)
                     .count();
                 assert_eq!(all, 1, "exactly one node reaches all others");
-                let majority = fixed(Shape::NamedShape(Word::Majority));
+                let majority = fixed(Shape::Predefined(Word::Majority));
                 let large = (1..=nodes)
                     .filter(|a| sees(&majority, *a).len() as u32 > nodes / 2)
                     .count() as u32;

@@ -155,7 +155,7 @@ fn ambiguous_text_is_rejected_with_its_cause() {
         ("name: base", "name: base\ndefaults: &d {}", "`x-defaults`"),
         ("name: base", "name: *other", "define the anchor"),
         ("name: base", "name: base\nabout: Note: text", "quote text"),
-        ("name: base", "name: caf\u{e9}", "`A-Z`"),
+        ("name: base", "name: caf\u{e9}", "ASCII letters"),
         ("50%", "1e-12", "the smallest probability"),
         (
             "kill: { target: one }",

@@ -18,7 +18,7 @@ pub(crate) const SHAPE_KEYS: [&str; 4] = ["isolate", "shape", "groups", "cut"];
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Shape {
     Isolate(Target),
-    NamedShape(Word),
+    Predefined(Word),
     Groups(Vec<Vec<NodeId>>),
     Cut(Vec<[Target; 2]>),
 }
@@ -121,7 +121,7 @@ impl Arguments for Shape {
             .one_of(decoder, &SHAPE_KEYS)
             .and_then(|(key, node)| match key {
                 "isolate" => read_isolated(decoder, node).map(Shape::Isolate),
-                "shape" => Word::read(decoder, node).map(Shape::NamedShape),
+                "shape" => Word::read(decoder, node).map(Shape::Predefined),
                 "groups" => Value::read(decoder, node).map(Shape::Groups),
                 _ => read_cut(decoder, node).map(Shape::Cut),
             })
@@ -130,7 +130,7 @@ impl Arguments for Shape {
     fn put(&self, into: &mut Mapping) {
         let (key, value): (_, Yaml) = match self {
             Shape::Isolate(target) => ("isolate", target.write()),
-            Shape::NamedShape(word) => ("shape", word.write()),
+            Shape::Predefined(word) => ("shape", word.write()),
             Shape::Groups(groups) => ("groups", groups.write()),
             Shape::Cut(pairs) => (
                 "cut",
@@ -216,12 +216,12 @@ impl Arguments for Shape {
                         .collect(),
                 )
             }
-            Shape::NamedShape(Word::Halves) => PlannedShape::Halves,
-            Shape::NamedShape(Word::RandomHalves) => split(nodes / 2),
-            Shape::NamedShape(Word::Majority) => split(nodes / 2 + 1),
-            Shape::NamedShape(Word::MinorityThird) => split((nodes / 3).max(1)),
-            Shape::NamedShape(Word::MajoritiesRing) => PlannedShape::Cut(ring(&shuffled())),
-            Shape::NamedShape(Word::Bridge) => {
+            Shape::Predefined(Word::Halves) => PlannedShape::Halves,
+            Shape::Predefined(Word::RandomHalves) => split(nodes / 2),
+            Shape::Predefined(Word::Majority) => split(nodes / 2 + 1),
+            Shape::Predefined(Word::MinorityThird) => split((nodes / 3).max(1)),
+            Shape::Predefined(Word::MajoritiesRing) => PlannedShape::Cut(ring(&shuffled())),
+            Shape::Predefined(Word::Bridge) => {
                 let mut left = shuffled();
                 let bridge = left.pop().expect("a cluster has nodes");
                 let mut right = left.split_off(left.len() / 2);
@@ -244,15 +244,15 @@ impl Arguments for Shape {
                     .collect::<Option<Vec<_>>>()
                     .map(PlannedShape::Cut)
             }
-            Shape::NamedShape(Word::Halves) => Some(PlannedShape::Halves),
-            Shape::NamedShape(_) => None,
+            Shape::Predefined(Word::Halves) => Some(PlannedShape::Halves),
+            Shape::Predefined(_) => None,
         }
     }
 
     fn unfix(planned: &PlannedShape) -> Self {
         match planned {
             PlannedShape::Isolate(target) => Shape::Isolate(Target::unplanned(target)),
-            PlannedShape::Halves => Shape::NamedShape(Word::Halves),
+            PlannedShape::Halves => Shape::Predefined(Word::Halves),
             PlannedShape::Groups(groups) => Shape::Groups(groups.clone()),
             PlannedShape::Cut(pairs) => Shape::Cut(
                 pairs
@@ -271,7 +271,7 @@ impl Arguments for Shape {
                 .iter_mut()
                 .flatten()
                 .for_each(|target| target.parts("cut", visit)),
-            Shape::NamedShape(_) => {}
+            Shape::Predefined(_) => {}
         }
     }
 

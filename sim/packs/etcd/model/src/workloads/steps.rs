@@ -175,7 +175,8 @@ arguments! {
                 .map(|step| &step.0)
                 .find(|step| is_write(step) && !written.insert(step.key().to_string()));
             if let Some(step) = twice {
-                check.error("", format!("the key `{}` is written twice in one transaction branch", step.key()));
+                let key = step.key();
+                check.error("", format!("the key `{key}` is written twice in one transaction branch"));
             }
         }
         if it.then.0.is_empty() && it.otherwise.0.is_empty() {
