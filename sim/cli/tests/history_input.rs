@@ -180,7 +180,7 @@ fn decimals_are_compared_but_not_ordered() {
             .replace("read", "dequeue"),
         "- --model priority-queue",
         2,
-        "cannot order",
+        "only if they are 64-bit integers",
     );
 }
 

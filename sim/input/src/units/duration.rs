@@ -271,7 +271,7 @@ mod tests {
             ("1m30", "every part needs a unit"),
             ("30s1m", "largest to smallest"),
             ("1s1s", "each unit once"),
-            ("1.5m3s", "only the last number"),
+            ("1.5m3s", "Only the last number"),
             ("1s..2s", "one duration"),
             ("1m+2s", "one duration"),
             ("99999999999999999999s", "584 years"),
