@@ -3,7 +3,7 @@
 //! run, for use in the sweep's reports.
 
 use crate::{
-    RunReport,
+    ParseError, RunReport,
     chart::sorted_violations,
     fingerprint,
     impact::impacts,
@@ -114,14 +114,17 @@ impl FailureSummary {
     ///
     /// # Errors
     /// The text is malformed, or has a newer format.
-    pub fn from_json(text: &str) -> Result<FailureSummary, String> {
-        let value: serde_json::Value = serde_json::from_str(text).map_err(|e| e.to_string())?;
+    pub fn from_json(text: &str) -> Result<FailureSummary, ParseError> {
+        let malformed = |error: serde_json::Error| ParseError::Malformed(error.to_string());
+        let value: serde_json::Value = serde_json::from_str(text).map_err(malformed)?;
+        let supported = u64::from(FORMAT);
         match value["format"].as_u64() {
-            Some(format) if format > u64::from(FORMAT) => Err(format!(
-                "the summary has format {format}, but this build reads only formats up to \
-                 {FORMAT}: upgrade squall"
-            )),
-            _ => serde_json::from_str(text).map_err(|e| e.to_string()),
+            Some(found) if found > supported => Err(ParseError::NewerFormat {
+                line: 1,
+                found,
+                supported,
+            }),
+            _ => serde_json::from_str(text).map_err(malformed),
         }
     }
 
@@ -324,10 +327,9 @@ mod tests {
     fn the_stored_form_is_read_back_and_a_newer_one_is_rejected() {
         let summary = summarize(traffic(), 50, "bad", &[]);
         assert_eq!(FailureSummary::from_json(&summary.to_json()), Ok(summary));
-        assert!(
-            FailureSummary::from_json(r#"{"format":2}"#)
-                .unwrap_err()
-                .contains("upgrade")
-        );
+        assert!(matches!(
+            FailureSummary::from_json(r#"{"format":2}"#),
+            Err(ParseError::NewerFormat { found: 2, .. })
+        ));
     }
 }

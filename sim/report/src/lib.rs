@@ -43,6 +43,7 @@ mod moment;
 mod narrative;
 mod nightly;
 mod node_log;
+mod parse_error;
 mod picture;
 mod plain;
 mod problems;
@@ -71,6 +72,7 @@ pub use nightly::{
     Finding, FindingStatus, KnownIssue, NightlyEntry, NightlyFailure, NightlyHistory, NightlyRun,
     ScenarioTotals, findings, sort_nightly_entries,
 };
+pub use parse_error::ParseError;
 pub use plain::wrap_text;
 pub use problems::Problem;
 pub use program::{CommandLine, command, program, set_program_path};

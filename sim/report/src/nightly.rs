@@ -9,7 +9,7 @@
 //!
 //! A finding is resolved once it has been absent for more runs than chance can plausibly explain.
 
-use crate::{CommandLine, Sweep, recovery::leaderless};
+use crate::{CommandLine, ParseError, Sweep, recovery::leaderless};
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
 use std::collections::{BTreeMap, BTreeSet};
@@ -279,17 +279,14 @@ impl NightlyHistory {
     ///
     /// # Errors
     /// Fails if the file is not a nightly history at all, or if a newer version of Squall wrote it.
-    pub fn read(&mut self, bytes: &[u8]) -> Result<Vec<usize>, String> {
+    pub fn read(&mut self, bytes: &[u8]) -> Result<Vec<usize>, ParseError> {
         let text = String::from_utf8_lossy(bytes);
         let (before, mut damaged, mut foreign) = (self.lines.len(), Vec::new(), None);
         for (number, line) in (1..)
             .zip(text.lines())
             .filter(|(_, line)| !line.trim().is_empty())
         {
-            if self
-                .read_line(line)
-                .map_err(|why| format!("line {number} {why}"))?
-            {
+            if self.read_line(line, number)? {
                 continue;
             }
             damaged.push(number);
@@ -300,8 +297,7 @@ impl NightlyHistory {
                 .max()
                 .filter(|start| *start > 0)
             {
-                self.read_line(&line[start..])
-                    .map_err(|why| format!("line {number} {why}"))?;
+                self.read_line(&line[start..], number)?;
             }
             let line = line.trim_matches('\0');
             if !LINE_STARTS
@@ -312,16 +308,13 @@ impl NightlyHistory {
             }
         }
         match foreign.filter(|_| self.lines.len() == before) {
-            Some(number) => Err(format!(
-                "the file is not a history of nightly runs: line {number} is neither a `night` \
-                 nor a `known` entry"
-            )),
+            Some(line) => Err(ParseError::NotANightlyHistory { line }),
             None => Ok(damaged),
         }
     }
 
     /// Adds one line, and returns whether it was intact.
-    fn read_line(&mut self, line: &str) -> Result<bool, String> {
+    fn read_line(&mut self, line: &str, number: usize) -> Result<bool, ParseError> {
         let Ok(value) = serde_json::from_str::<serde_json::Value>(line) else {
             return Ok(false);
         };
@@ -329,10 +322,11 @@ impl NightlyHistory {
             .as_u64()
             .filter(|format| *format > u64::from(FORMAT))
         {
-            return Err(format!(
-                "has format {format}, but this build reads only formats up to {FORMAT}: use a \
-                 newer version of Squall"
-            ));
+            return Err(ParseError::NewerFormat {
+                line: number,
+                found: format,
+                supported: u64::from(FORMAT),
+            });
         }
         let Ok(line) = NightlyEntry::deserialize(&value) else {
             return Ok(false);
@@ -651,11 +645,13 @@ mod tests {
         assert!(
             read(b"format: 1\nname: s\n")
                 .unwrap_err()
+                .to_string()
                 .contains("not a history")
         );
         assert!(
             read(first.replace(r#""format":1"#, r#""format":2"#).as_bytes())
                 .unwrap_err()
+                .to_string()
                 .contains("line 1 has format 2")
         );
     }
