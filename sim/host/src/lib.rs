@@ -30,6 +30,7 @@
 
 #[cfg(madsim)]
 mod clock;
+#[cfg(madsim)]
 mod compat;
 #[cfg(madsim)]
 mod context;
@@ -101,6 +102,7 @@ pub use waker::await_on_machine;
 
 #[cfg(not(madsim))]
 mod production;
+#[cfg(madsim)]
 pub use compat::*;
 #[cfg(not(madsim))]
 pub use production::*;
