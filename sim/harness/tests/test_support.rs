@@ -219,14 +219,14 @@ fn each_run_has_fresh_statics() {
 }
 
 #[test]
-#[ignore = "fails on purpose; other tests run it"]
-fn failing_bug() {
+#[should_panic(expected = "INVALID")]
+fn a_violation_fails_the_test() {
     store().test(short("all-ops").bug("blind-cas").build());
 }
 
 #[test]
-#[ignore = "fails on purpose; other tests run it"]
-fn failing_nondeterminism() {
+#[should_panic(expected = "seed 1 gave two different runs")]
+fn nondeterminism_fails_the_test() {
     let pid = std::process::id();
     let harness = store().service(move |node| {
         node.report_state(&pid);
@@ -238,8 +238,13 @@ fn failing_nondeterminism() {
 #[test]
 fn a_failure_prints_the_witness_the_report_and_the_command() {
     let reports = tempfile::tempdir().unwrap();
-    let (passed, output) = run_test("failing_bug", &[("SQUALL_SEED", "41")], reports.path());
-    assert!(!passed && output.contains("seed 41 failed"), "{output}");
+    let (passed, output) = run_test(
+        "a_violation_fails_the_test",
+        &[("SQUALL_SEED", "41")],
+        reports.path(),
+    );
+    // That test expects its panic, so it passes.
+    assert!(passed && output.contains("seed 41 failed"), "{output}");
     assert!(
         output.contains("INVALID") && output.contains("linearizable"),
         "{output}"
@@ -248,8 +253,7 @@ fn a_failure_prints_the_witness_the_report_and_the_command() {
         output.contains("panicked at sim/harness/tests/test_support.rs"),
         "{output}"
     );
-    let command =
-        "SQUALL_SEED=41 cargo test -- --exact test_support::failing_bug --include-ignored";
+    let command = "SQUALL_SEED=41 cargo test -- --exact test_support::a_violation_fails_the_test";
     assert!(output.contains(command), "{output}");
 
     let report = output
@@ -314,15 +318,6 @@ fn the_variables_do_not_change_the_seed_count_of_an_expected_violation() {
         );
         assert!(passed, "{output}");
     }
-}
-
-#[test]
-fn nondeterminism_fails_the_test() {
-    let output = failure_of("failing_nondeterminism", &[]);
-    assert!(
-        output.contains("seed 1 gave two different runs"),
-        "{output}"
-    );
 }
 
 #[test]
