@@ -26,6 +26,7 @@ const LAYERS: &[(&str, i32)] = &[
     ("squall-etcd-model", 4),
     ("squall-server", 4),
     ("squall-host", 3),
+    ("squall-supervisor", 3),
     ("squall-run", 3),
     ("squall-report", 3),
     ("squall-machine", 2),

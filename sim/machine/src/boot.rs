@@ -3,9 +3,27 @@
 use crate::signal_state::Signals;
 use squall_history::SeededStream;
 use std::sync::{
-    Mutex,
+    Mutex, OnceLock,
     atomic::{AtomicBool, Ordering},
 };
+
+/// A change to a host that matters to a process which holds state outside the machine, such as
+/// memory-mapped files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum HostEvent {
+    /// The process is about to be killed or to lose power. It can still write to its files.
+    BeforeEnd,
+    /// A fault is about to corrupt a file.
+    BeforeDiskDamage,
+    /// A fault may have corrupted a file.
+    AfterDiskDamage,
+    /// A fault has changed the host's clocks.
+    AfterClockChange,
+}
+
+/// A function that receives the [`HostEvent`]s of a process.
+pub(crate) type HostListener = Box<dyn Fn(HostEvent) + Send + Sync>;
 
 /// The state of a process from its boot until it ends.
 pub(crate) struct Boot {
@@ -15,6 +33,7 @@ pub(crate) struct Boot {
     pub(crate) node: madsim::runtime::NodeHandle,
     /// The signals that the process has received or listens for.
     pub(crate) signals: Signals,
+    pub(crate) listener: OnceLock<HostListener>,
     alive: AtomicBool,
     rng: Mutex<SeededStream>,
 }
@@ -29,6 +48,7 @@ impl Boot {
             incarnation,
             node,
             signals: Signals::default(),
+            listener: OnceLock::new(),
             alive: AtomicBool::new(true),
             rng: Mutex::new(rng),
         }

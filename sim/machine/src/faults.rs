@@ -1,6 +1,7 @@
 //! Applies and reverts faults on a machine's clocks, network and disks.
 
 use crate::{
+    boot::HostEvent,
     clock::PERFECT_RATE_PPM,
     ids::HostId,
     machine::{Machine, State},
@@ -23,6 +24,8 @@ impl Machine {
         if clock.change(now, change) {
             timers.rearm(queue, clock, now, host.0);
         }
+        drop(state);
+        self.notify(host, HostEvent::AfterClockChange);
     }
 }
 
@@ -171,7 +174,10 @@ impl Machine {
     pub fn damage_disk(&self, host: HostId, damage: &Damage) -> Option<String> {
         // Reverting writes later would also revert the damage.
         self.finish_blocking_syncs(host);
-        self.lock().1.hosts[host.0].disk.damage(damage)
+        self.notify(host, HostEvent::BeforeDiskDamage);
+        let description = self.lock().1.hosts[host.0].disk.damage(damage);
+        self.notify(host, HostEvent::AfterDiskDamage);
+        description
     }
 
     /// Replaces a host's disk with an empty one. The host must be powered off.

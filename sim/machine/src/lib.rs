@@ -65,6 +65,7 @@ mod clock;
 mod compat;
 mod disk;
 mod env;
+mod external;
 mod failpoint;
 mod failpoint_state;
 mod faults;
@@ -86,9 +87,13 @@ mod watchdog;
 mod watcher;
 
 pub use abort::{Abort, AbortKind, take_abort};
+pub use boot::HostEvent;
 pub use clock::SimSleep;
 pub use compat::*;
-pub use disk::{BlockingSync, DiskProfile, SECTOR, SimDir, SimDisk, SimFile};
+pub use disk::{
+    BlockingSync, DiskGuarantees, DiskProfile, FileAttributes, FileStatus, SECTOR, SimDir, SimDisk,
+    SimFile,
+};
 pub use env::SimEnv;
 pub use failpoint_state::FailpointHit;
 pub use hosting::{ThreadWrapper, set_thread_wrapper};
@@ -96,7 +101,7 @@ pub use ids::HostId;
 pub use machine::{Machine, MachineConfig};
 pub use net::{
     BACKLOG, CONNECT_TIMEOUT, Keepalive, LinkProfile, RETRANSMIT_TIMEOUT, RTO_MAX, RTO_MIN,
-    SimListener, SimNet, SimStream, USER_TIMEOUT, WINDOW,
+    SimListener, SimNet, SimStream, StreamStatus, USER_TIMEOUT, WINDOW,
 };
 pub use process::{Process, SimJoin, take_panic};
 pub use run::{cpu_clock, virtual_time};

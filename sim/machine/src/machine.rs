@@ -92,7 +92,7 @@ pub(crate) struct State {
     pub(crate) seed: u64,
     pending_reseed: Option<(SimTime, u64)>,
     watcher: Arc<dyn Watcher>,
-    tap: Option<Arc<dyn Tap>>,
+    pub(crate) tap: Option<Arc<dyn Tap>>,
 }
 
 /// A simulated cluster of hosts and their network. Create one with [`Machine::run`]; the [crate

@@ -6,7 +6,13 @@
 //! its writes, syncs and spawns have no effect. A paused process is resumed before it is killed,
 //! because madsim would otherwise drop its futures inside `kill()`, on the supervisor's task.
 
-use crate::{boot::Boot, ids::HostId, machine::Machine, queue::TimerEvent, signal_state::Signals};
+use crate::{
+    boot::{Boot, HostEvent},
+    ids::HostId,
+    machine::Machine,
+    queue::TimerEvent,
+    signal_state::Signals,
+};
 use pin_project_lite::pin_project;
 use squall_effect::PowerLoss;
 use squall_env::{Bug, JoinError};
@@ -45,7 +51,7 @@ pub struct Process {
     pub(crate) host: usize,
     /// The number of this boot on its host, counted from 1.
     pub incarnation: u32,
-    boot: Arc<Boot>,
+    pub(crate) boot: Arc<Boot>,
 }
 
 impl Process {
@@ -364,6 +370,16 @@ impl Machine {
         })
     }
 
+    /// Passes `event` to the listener of the host's process, if it is alive and has one. The
+    /// machine must not be locked.
+    pub(crate) fn notify(&self, host: HostId, event: HostEvent) {
+        let boot = self.lock().1.hosts[host.0].boot.clone();
+        let alive = boot.as_ref().filter(|boot| boot.is_alive());
+        if let Some(listener) = alive.and_then(|boot| boot.listener.get()) {
+            listener(event);
+        }
+    }
+
     /// Powers on a host. Until a process listens there, its kernel refuses connections.
     pub fn power_on(&self, host: HostId) {
         self.lock().1.net.nics[host.0].powered = true;
@@ -408,6 +424,7 @@ impl Machine {
     /// If `power_loss` is `None`, this is SIGKILL. Otherwise the host loses power, and the given
     /// mode decides what happens to unsynced writes. See also [`Machine::end_process`].
     pub fn end(&self, host: HostId, power_loss: Option<PowerLoss>) -> bool {
+        self.notify(host, HostEvent::BeforeEnd);
         let (loss_mode, power_loss) = (power_loss, power_loss.is_some());
         let boot = {
             let (now, mut guard) = self.lock();

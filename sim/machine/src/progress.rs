@@ -38,6 +38,10 @@ pub(crate) struct Progress {
     nodes: u32,
     polls: AtomicU64,
     host: AtomicUsize,
+    /// The CPU time that one poll may take, or `None` if the watchdog is disabled.
+    pub(crate) limit: Option<Duration>,
+    /// The CPU time that child processes used for this run, in nanoseconds.
+    pub(crate) child_cpu: AtomicU64,
     busy_samples_max: u64,
     busy: Mutex<Busy>,
     /// The `/proc` directories of the run's threads.
@@ -69,6 +73,8 @@ impl Progress {
             nodes,
             polls: AtomicU64::new(0),
             host: AtomicUsize::new(NO_HOST),
+            limit,
+            child_cpu: AtomicU64::new(0),
             busy_samples_max: limit.map_or(u64::MAX, |limit| {
                 (limit.as_secs_f64() * POLLS_PER_SECOND) as u64 / SAMPLE
             }),

@@ -18,7 +18,7 @@ use std::{
     any::Any,
     future::{Future, poll_fn},
     pin::Pin,
-    sync::{Arc, Mutex, mpsc},
+    sync::{Arc, Mutex, atomic::Ordering, mpsc},
     task::Poll,
     time::Duration,
 };
@@ -119,8 +119,8 @@ impl Machine {
         let thread = thread.spawn(move || {
             let (_running, cpu) = (running, cpu_clock());
             shared.add_thread();
-            hosting::wrapped(|| Machine::simulate(config, watcher, shared, body));
-            cpu.elapsed()
+            hosting::wrapped(|| Machine::simulate(config, watcher, shared.clone(), body));
+            cpu.elapsed() + Duration::from_nanos(shared.child_cpu.load(Ordering::Relaxed))
         });
         let thread = thread.expect("failed to spawn the simulation thread");
         // A thread that is stuck cannot be stopped, so it is left behind.

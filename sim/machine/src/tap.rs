@@ -71,12 +71,22 @@ pub trait Tap: Send + Sync {
     /// Receives an event on a host's disk or clock.
     fn device(&self, at: SimTime, host: HostId, event: DeviceEvent<'_>);
 
-    /// Receives a `tracing` event from a host's process. `level` is `INFO`, `WARN` or `ERROR`.
+    /// Receives a `tracing` event from a host's process. `level` is `INFO`, `WARN` or `ERROR`. For
+    /// a line of a supervised binary's output, it is `stdout` or `stderr`.
     fn log(&self, at: SimTime, host: HostId, level: &'static str, text: String);
 
     /// Returns whether this tap wants to receive log events through [`Tap::log`]. If false, the
     /// simulated software's `tracing` subscriber is left in place.
     fn wants_logs(&self) -> bool {
         true
+    }
+
+    /// Receives the description of a system call that a supervised binary has completed. It is
+    /// called only if [`Tap::wants_system_calls`] returns true.
+    fn system_call(&self, _at: SimTime, _host: HostId, _call: &str) {}
+
+    /// Returns whether this tap wants to receive system calls through [`Tap::system_call`].
+    fn wants_system_calls(&self) -> bool {
+        false
     }
 }

@@ -146,15 +146,17 @@ fn status(thread: &Path) -> Option<(bool, Duration)> {
 
 /// Returns whether all other threads of this OS process are asleep. A running thread may be a
 /// checker that the run is waiting for. A thread that is blocked in a write does not count as
-/// asleep, because it may be waiting for a pager such as `less`.
+/// asleep, because it may be waiting for a pager such as `less`. Neither does a thread that waits
+/// for a supervised binary, which has its own limit.
 fn all_threads_sleep() -> Option<bool> {
-    const WRITE_SYSCALLS: [&str; 2] = ["1", "20"];
+    // `write`, `writev` and `wait4`.
+    const WAITS_FOR_OTHERS: [&str; 3] = ["1", "20", "61"];
     let own = fs::read_link("/proc/thread-self").ok()?;
     for thread in fs::read_dir("/proc/self/task").ok()? {
         let thread = thread.ok()?.path();
         if thread.file_name() != own.file_name() {
             let syscall = fs::read_to_string(thread.join("syscall")).ok()?;
-            if !status(&thread)?.0 || WRITE_SYSCALLS.contains(&syscall.split(' ').next()?) {
+            if !status(&thread)?.0 || WAITS_FOR_OTHERS.contains(&syscall.split(' ').next()?) {
                 return Some(false);
             }
         }

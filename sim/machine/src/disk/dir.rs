@@ -10,8 +10,8 @@ use std::{io, sync::Arc};
 
 /// An open directory. It stays valid when the directory is renamed.
 pub struct SimDir {
-    process: Arc<Process>,
-    id: u64,
+    pub(super) process: Arc<Process>,
+    pub(super) id: u64,
 }
 
 impl SimDir {

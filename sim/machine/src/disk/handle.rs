@@ -26,8 +26,8 @@ pub struct SimDisk {
 
 /// An open file of a process.
 pub struct SimFile {
-    process: Arc<Process>,
-    inode: u64,
+    pub(super) process: Arc<Process>,
+    pub(super) inode: u64,
 }
 
 impl SimDisk {
@@ -72,7 +72,7 @@ impl SimDisk {
                 return Ok(None);
             };
             state.note_disk_read(now, host);
-            Ok(Some(state.hosts[host].disk.inode(inode).data().len() as u64))
+            Ok(Some(state.hosts[host].disk.inode(inode).len() as u64))
         })
     }
 
@@ -253,7 +253,7 @@ impl Future for SyncFuture {
 }
 
 /// Returns an error if a fault makes this access fail.
-fn check_fault(host: &mut Host, access: DiskAccess) -> io::Result<()> {
+pub(super) fn check_fault(host: &mut Host, access: DiskAccess) -> io::Result<()> {
     let Some((_, errno)) = host.disk.injected_error(access) else {
         return Ok(());
     };
@@ -362,12 +362,14 @@ impl Disk for SimDisk {
     }
 }
 
-/// Releases the space of a file that has been unlinked.
+/// Releases the space of a file that has been unlinked, unless it has another name.
 fn free_space_of(disk: &mut DiskState, node: Node) {
-    let bytes = node
-        .inode()
-        .map_or(0, |inode| disk.inode(inode).data().len());
-    disk.release(bytes);
+    if let Some(inode) = node.inode()
+        && disk.names.current.links(node) == 0
+    {
+        let bytes = disk.inode(inode).len();
+        disk.release(bytes);
+    }
 }
 
 impl File for SimFile {
@@ -376,9 +378,7 @@ impl File for SimFile {
             state.note_disk_read(now, host);
             check_fault(&mut state.hosts[host], DiskAccess::Read)?;
             let disk = &mut state.hosts[host].disk;
-            let data = disk.inode(self.inode).data();
-            let from = (offset as usize).min(data.len());
-            Ok(data[from..from.saturating_add(len).min(data.len())].to_vec())
+            Ok(disk.inode(self.inode).read(offset as usize, len))
         })
     }
 
@@ -390,7 +390,7 @@ impl File for SimFile {
         on_disk(&self.process, |_, state, host| {
             check_fault(&mut state.hosts[host], DiskAccess::Write)?;
             let disk = &mut state.hosts[host].disk;
-            let end = disk.inode(self.inode).data().len();
+            let end = disk.inode(self.inode).len();
             disk.allocate((offset as usize + data.len()).saturating_sub(end))?;
             disk.write(self.inode, offset as usize, &data);
             Ok(())
@@ -402,7 +402,7 @@ impl File for SimFile {
             check_fault(&mut state.hosts[host], DiskAccess::Write)?;
             let disk = &mut state.hosts[host].disk;
             disk.allocate(data.len())?;
-            let end = disk.inode(self.inode).data().len();
+            let end = disk.inode(self.inode).len();
             disk.write(self.inode, end, &data);
             Ok(end as u64)
         })
@@ -412,7 +412,7 @@ impl File for SimFile {
         on_disk(&self.process, |_, state, host| {
             check_fault(&mut state.hosts[host], DiskAccess::Write)?;
             let disk = &mut state.hosts[host].disk;
-            let before = disk.inode(self.inode).data().len();
+            let before = disk.inode(self.inode).len();
             // Extending a file creates a hole, which takes no space.
             disk.release(before.saturating_sub(len as usize));
             disk.truncate(self.inode, len as usize);
@@ -424,7 +424,7 @@ impl File for SimFile {
         on_disk(&self.process, |_, state, host| {
             check_fault(&mut state.hosts[host], DiskAccess::Write)?;
             let disk = &mut state.hosts[host].disk;
-            let before = disk.inode(self.inode).data().len();
+            let before = disk.inode(self.inode).len();
             if before < len as usize {
                 disk.allocate(len as usize - before)?;
                 disk.truncate(self.inode, len as usize);
@@ -440,7 +440,7 @@ impl File for SimFile {
 
     async fn len(&self) -> io::Result<u64> {
         on_disk(&self.process, |_, state, host| {
-            Ok(state.hosts[host].disk.inode(self.inode).data().len() as u64)
+            Ok(state.hosts[host].disk.inode(self.inode).len() as u64)
         })
     }
 }

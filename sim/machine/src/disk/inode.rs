@@ -18,6 +18,14 @@ struct OldSector {
 #[derive(Default)]
 struct Layer {
     before: BTreeMap<usize, OldSector>,
+    /// The previous value of [`Inode::padded_len`], if it changed.
+    padded_len_before: Option<usize>,
+}
+
+impl Layer {
+    fn is_empty(&self) -> bool {
+        self.before.is_empty() && self.padded_len_before.is_none()
+    }
 }
 
 /// The information needed to revert one operation on an inode.
@@ -39,6 +47,11 @@ pub(super) enum Undo {
 #[derive(Default)]
 pub(crate) struct Inode {
     data: Vec<u8>,
+    /// The length up to which zeros follow `data`. They take no memory, so that preallocating a
+    /// large file is cheap.
+    padded_len: usize,
+    /// True if a power loss never leaves a sector partly written.
+    pub(super) atomic_sectors: bool,
     /// The batches of changed sectors that the syncs in flight will make durable, oldest first,
     /// each with its sequence number.
     syncing: Vec<(u64, Layer)>,
@@ -62,12 +75,39 @@ impl Inode {
         &self.data
     }
 
+    /// Returns the file's length, which includes any zeros after [`Inode::data`].
+    pub(crate) fn len(&self) -> usize {
+        self.data.len().max(self.padded_len)
+    }
+
+    /// Returns up to `len` bytes from `offset`.
+    pub(crate) fn read(&self, offset: usize, len: usize) -> Vec<u8> {
+        let (from, to) = (
+            offset.min(self.len()),
+            offset.saturating_add(len).min(self.len()),
+        );
+        let stored = self.data.len();
+        let mut bytes = self.data[from.min(stored)..to.min(stored)].to_vec();
+        bytes.resize(to - from, 0);
+        bytes
+    }
+
+    /// Changes the file's length like [`Inode::truncate`], but does not store the zeros that extend
+    /// it.
+    pub(crate) fn resize_sparse(&mut self, len: usize) {
+        if len < self.data.len() {
+            self.truncate(len);
+        }
+        let before = std::mem::replace(&mut self.padded_len, len);
+        self.unsynced.padded_len_before.get_or_insert(before);
+    }
+
     /// Returns whether a power loss could change the file.
     pub(crate) fn is_at_risk(&self) -> bool {
         let layers = [&self.unsynced, &self.failed, &self.misplaced]
             .into_iter()
             .chain(self.syncing.iter().map(|(_, layer)| layer));
-        !self.stray.is_empty() || layers.into_iter().any(|layer| !layer.before.is_empty())
+        !self.stray.is_empty() || layers.into_iter().any(|layer| !layer.is_empty())
     }
 
     /// Returns the size in bytes of the sectors that are written but not durable.
@@ -262,8 +302,10 @@ impl Inode {
     /// Durably removes up to `bytes` bytes from the end of the file, and returns how many were
     /// removed.
     pub(crate) fn cut_tail(&mut self, bytes: usize) -> usize {
-        let lost = bytes.min(self.data.len());
-        self.data.truncate(self.data.len() - lost);
+        let lost = bytes.min(self.len());
+        let len = self.len() - lost;
+        self.data.truncate(len);
+        self.padded_len = self.padded_len.min(len);
         let sectors = self.data.len().div_ceil(SECTOR);
         let layers = self.syncing.iter_mut().map(|(_, layer)| layer);
         for layer in layers.chain([&mut self.unsynced, &mut self.failed, &mut self.misplaced]) {
@@ -304,14 +346,21 @@ impl Inode {
         );
         layers.push(std::mem::take(&mut self.unsynced));
         let mut sectors: BTreeMap<usize, Vec<u8>> = BTreeMap::new();
-        for layer in layers.into_iter().rev().filter(|l| !l.before.is_empty()) {
+        for layer in layers.into_iter().rev().filter(|l| !l.is_empty()) {
             let truncation_lost = rng.ratio(1, 2) || mode == PowerLoss::Everything;
+            if let Some(before) = layer.padded_len_before.filter(|_| truncation_lost) {
+                self.padded_len = before;
+            }
             for (n, before) in layer.before {
                 let now = sectors.entry(n).or_insert_with(|| self.sector(n).to_vec());
                 let drawn = match (mode, rng.below(3)) {
                     (PowerLoss::Chance, drawn) => drawn,
                     (PowerLoss::Everything, _) => 1,
                     (PowerLoss::Torn, _) => 2,
+                };
+                let drawn = match drawn {
+                    2 if self.atomic_sectors => rng.below(2),
+                    drawn => drawn,
                 };
                 match (before.by_truncate, drawn) {
                     (true, _) if truncation_lost => *now = before.bytes,
@@ -409,6 +458,47 @@ mod tests {
             lengths.contains(&4) && lengths.contains(&2004) && lengths.len() > 5,
             "{lengths:?}"
         );
+    }
+
+    #[test]
+    fn sparse_extension_reads_as_zeros_and_needs_a_sync() {
+        let lengths = |synced: bool| -> BTreeSet<usize> {
+            let length = |seed| {
+                let mut inode = Inode::default();
+                inode.write(0, b"head");
+                let layer = inode.begin_sync();
+                inode.complete_sync(layer);
+                inode.resize_sparse(1 << 40);
+                assert_eq!(inode.read(2, 4), b"ad\0\0");
+                if synced {
+                    let layer = inode.begin_sync();
+                    inode.complete_sync(layer);
+                }
+                inode.power_loss(PowerLoss::Chance, &mut stream(seed, "disk"));
+                inode.len()
+            };
+            (0..40).map(length).collect()
+        };
+        assert_eq!(lengths(false), [4, 1 << 40].into());
+        assert_eq!(lengths(true), [1 << 40].into());
+    }
+
+    #[test]
+    fn atomic_sectors_are_kept_or_lost_but_never_torn() {
+        let new_bytes = |seed| {
+            let mut inode = Inode {
+                atomic_sectors: true,
+                ..Inode::default()
+            };
+            inode.write(0, &[1; 2 * SECTOR]);
+            let layer = inode.begin_sync();
+            inode.complete_sync(layer);
+            inode.write(0, &[2; 2 * SECTOR]);
+            inode.power_loss(PowerLoss::Torn, &mut stream(seed, "disk"));
+            inode.data().iter().filter(|byte| **byte == 2).count()
+        };
+        let counts: BTreeSet<usize> = (0..60).map(new_bytes).collect();
+        assert_eq!(counts, [0, SECTOR, 2 * SECTOR].into());
     }
 
     #[test]

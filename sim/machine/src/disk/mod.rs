@@ -22,9 +22,11 @@ mod handle;
 mod inode;
 mod loss_report;
 mod names;
+mod posix;
 
 pub use dir::SimDir;
 pub use handle::{BlockingSync, SimDisk, SimFile};
+pub use posix::{DiskGuarantees, FileAttributes, FileStatus};
 
 use crate::queue::{Key, Queue, TimerEvent};
 use inode::{Inode, Undo};
@@ -66,6 +68,8 @@ enum SyncTarget {
 
 struct PendingSync {
     target: SyncTarget,
+    /// The number of changes to the directory tree when the sync was requested.
+    name_changes: u64,
     waker: Option<Waker>,
     done: bool,
     /// The fault that makes the sync fail, and its error.
@@ -118,6 +122,9 @@ pub(crate) struct DiskState {
     pub(crate) wiped: bool,
     inodes: BTreeMap<u64, Inode>,
     names: Names,
+    guarantees: DiskGuarantees,
+    /// The permissions and times that a process has set.
+    attributes: BTreeMap<Node, FileAttributes>,
     blocking: VecDeque<Blocking>,
     next_inode: u64,
     free_at: SimTime,
@@ -149,6 +156,8 @@ impl DiskState {
             wiped: false,
             inodes: BTreeMap::new(),
             names: Names::default(),
+            guarantees: DiskGuarantees::default(),
+            attributes: BTreeMap::new(),
             blocking: VecDeque::new(),
             next_inode: 1,
             free_at: SimTime(0),
@@ -206,6 +215,7 @@ impl DiskState {
         let started_at = self.free_at.max(now);
         let sync = PendingSync {
             target,
+            name_changes: self.names.changes,
             waker: None,
             done: false,
             failure,
@@ -302,6 +312,11 @@ impl DiskState {
         if let Some(waker) = sync.waker.take() {
             waker.wake();
         }
+        if self.guarantees.journaled_names && sync.failure.is_none() && self.names.pending() > 0 {
+            self.names.commit_journal(sync.name_changes);
+            self.drop_unreachable_inodes();
+        }
+        let sync = &self.syncs[&ticket];
         match &sync.target {
             SyncTarget::File { inode, layer } => {
                 let (inode, layer, failed) = (*inode, *layer, sync.failure.is_some());
@@ -351,6 +366,8 @@ impl DiskState {
         let named = self.names.inodes();
         self.inodes
             .retain(|id, inode| inode.handles > 0 || named.contains(id));
+        self.attributes
+            .retain(|node, _| node.inode().is_none_or(|id| self.inodes.contains_key(&id)));
     }
 
     /// Applies a power loss. Syncs in flight never complete, and `mode` decides what happens to
@@ -373,6 +390,7 @@ impl DiskState {
         let live = self.names.inodes();
         self.inodes.retain(|id, _| live.contains(id));
         for inode in self.inodes.values_mut() {
+            inode.atomic_sectors = self.guarantees.atomic_sectors;
             inode.power_loss(mode, &mut self.rng);
         }
     }
@@ -417,6 +435,7 @@ impl DiskState {
         self.names = Names::default();
         self.syncs.clear();
         self.inodes.clear();
+        self.attributes.clear();
         self.wiped = true;
     }
 }

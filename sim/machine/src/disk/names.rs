@@ -110,6 +110,11 @@ impl Tree {
             .map(|((_, name), node)| (name.as_str(), *node))
     }
 
+    /// Returns the number of entries that refer to `node`.
+    pub(super) fn links(&self, node: Node) -> usize {
+        self.0.values().filter(|other| **other == node).count()
+    }
+
     /// Returns every node below the root, by path. The path of a directory ends in a slash.
     pub(super) fn paths(&self) -> BTreeMap<String, Node> {
         let (mut paths, mut unvisited) = (BTreeMap::new(), vec![(ROOT, String::new())]);
@@ -292,6 +297,11 @@ impl Names {
                     .or(change.from.as_ref())
                     .is_some_and(|entry| entry.0 == dir)
         });
+    }
+
+    /// Makes all changes durable up to change number `upto`, as a journal commit does.
+    pub(super) fn commit_journal(&mut self, upto: u64) {
+        self.commit(|change| change.ordinal <= upto);
     }
 
     /// Makes the selected changes durable, together with the earlier changes that they depend on. A

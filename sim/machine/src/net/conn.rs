@@ -116,7 +116,7 @@ pub(super) struct End {
     pub(super) error: Option<io::ErrorKind>,
     /// True once a read or a write has returned the socket's error. As on Linux, the error is
     /// returned only once: later reads see end-of-file, and later writes fail with `BrokenPipe`.
-    error_reported: bool,
+    pub(super) error_reported: bool,
     /// True if `connect` or `accept` has handed this end to its process.
     pub(super) is_owned: bool,
     /// True if the process has shut down its writing side.
@@ -124,6 +124,8 @@ pub(super) struct End {
     /// The number of written bytes that are held back until a blocking sync completes.
     pub(super) held: usize,
     pub(super) user_timeout: Option<Duration>,
+    /// True if closing this end sends a reset instead of a FIN.
+    pub(super) resets_on_close: bool,
     pub(super) keepalive: Option<Probing>,
     /// The time at which a segment or an acknowledgement last arrived from the peer.
     pub(super) last_received: SimTime,
@@ -148,6 +150,7 @@ impl End {
             is_shut_down: false,
             held: 0,
             user_timeout: None,
+            resets_on_close: false,
             keepalive: None,
             last_received: SimTime(0),
             reader: None,

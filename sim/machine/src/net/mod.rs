@@ -24,6 +24,7 @@ mod keepalive;
 mod link;
 mod listeners;
 mod network;
+mod readiness;
 mod stream;
 mod teardown;
 mod traffic;
@@ -31,6 +32,7 @@ mod traffic;
 pub use conn::Keepalive;
 pub use link::LinkProfile;
 pub(crate) use network::{Network, Nic};
+pub use readiness::StreamStatus;
 pub use stream::{SimListener, SimNet, SimStream};
 pub(crate) use traffic::Traffic;
 

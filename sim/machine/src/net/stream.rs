@@ -161,14 +161,14 @@ impl Drop for ConnectFuture {
 
 /// A listening socket of a process.
 pub struct SimListener {
-    process: Arc<Process>,
-    addr: SocketAddr,
+    pub(super) process: Arc<Process>,
+    pub(super) addr: SocketAddr,
     next_waiter: AtomicU64,
 }
 
 /// The key under which [`SimListener::poll_accept`] stores its caller's waker in the listener's
 /// table of waiting tasks. All callers share this key.
-const POLLING_WAITER: u64 = 0;
+pub(super) const POLLING_WAITER: u64 = 0;
 
 /// The registration of a task that waits in [`SimListener::accept_shared`]. Dropping it removes the
 /// task's waker.
@@ -274,8 +274,8 @@ impl Drop for SimListener {
 /// One end of a connection.
 pub struct SimStream {
     process: Arc<Process>,
-    id: ConnId,
-    end: usize,
+    pub(super) id: ConnId,
+    pub(super) end: usize,
     local: SocketAddr,
     peer: SocketAddr,
 }
@@ -350,7 +350,7 @@ impl SimStream {
 
     /// Locks the machine's state, or returns `None` if the process is dead.
     #[inline(always)]
-    fn live(&self) -> Option<(SimTime, MutexGuard<'_, State>)> {
+    pub(super) fn live(&self) -> Option<(SimTime, MutexGuard<'_, State>)> {
         self.process
             .is_alive()
             .then(|| self.process.machine().lock())

@@ -90,7 +90,7 @@ impl Traffic<'_> {
         this.inbox.clear();
         if this.error.is_some() {
             this.state = EndState::Gone;
-        } else if unread {
+        } else if unread || this.resets_on_close {
             this.state = EndState::Gone;
             self.clear_pipe(id, end);
             self.send_reset(now, id, end);

@@ -1,0 +1,227 @@
+//! The file operations that only unmodified binaries need: metadata, hard links, sparse files and
+//! memory mappings.
+
+use super::{
+    DiskState,
+    dir::SimDir,
+    handle::{SimDisk, SimFile, check_fault, on_disk},
+    names::Node,
+};
+use squall_effect::DiskAccess;
+use squall_env::WallTime;
+use std::io;
+
+/// Guarantees that a disk gives beyond those of POSIX. The default is none.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct DiskGuarantees {
+    /// If true, a power loss keeps or loses each sector as a whole. A write of several sectors can
+    /// still be torn between them.
+    pub atomic_sectors: bool,
+    /// If true, every sync also makes all earlier creations, renames and removals durable, as a
+    /// journal commit of ext4 does.
+    pub journaled_names: bool,
+}
+
+/// The permissions and modification time of a file or directory. They are durable at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FileAttributes {
+    /// The permission bits.
+    pub mode: u32,
+    /// The time of the last modification.
+    pub modified: WallTime,
+}
+
+/// The metadata of a file or directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FileStatus {
+    /// A number that identifies the file or directory on its disk. It is never 0.
+    pub id: u64,
+    /// True for a directory.
+    pub is_dir: bool,
+    /// The length in bytes, which is 0 for a directory.
+    pub len: u64,
+    /// The number of hard links, counted as on Linux.
+    pub links: u64,
+    /// The value of the last [`SimDisk::set_attributes`], if any.
+    pub attributes: Option<FileAttributes>,
+}
+
+fn id_of(node: Node) -> u64 {
+    match node {
+        Node::Dir(dir) => 2 * dir + 1,
+        Node::File(inode) => 2 * inode,
+    }
+}
+
+fn node_of(id: u64) -> Node {
+    if id.is_multiple_of(2) {
+        Node::File(id / 2)
+    } else {
+        Node::Dir(id / 2)
+    }
+}
+
+impl DiskState {
+    fn status(&self, node: Node) -> FileStatus {
+        let tree = &self.names.current;
+        let (len, links) = match node {
+            Node::File(inode) => (self.inodes[&inode].len(), tree.links(node)),
+            Node::Dir(dir) => {
+                let subdirs = tree
+                    .children(dir)
+                    .filter(|(_, node)| node.inode().is_none());
+                (0, 2 + subdirs.count())
+            }
+        };
+        FileStatus {
+            id: id_of(node),
+            is_dir: node.inode().is_none(),
+            len: len as u64,
+            links: links as u64,
+            attributes: self.attributes.get(&node).copied(),
+        }
+    }
+}
+
+impl SimDisk {
+    fn with_state<T>(&self, act: impl FnOnce(&mut DiskState) -> io::Result<T>) -> io::Result<T> {
+        on_disk(&self.process, |_, state, host| {
+            act(&mut state.hosts[host].disk)
+        })
+    }
+
+    /// Sets the guarantees that the host's disk gives from now on.
+    ///
+    /// # Errors
+    /// If the process is dead.
+    pub fn set_guarantees(&self, guarantees: DiskGuarantees) -> io::Result<()> {
+        self.with_state(|disk| {
+            disk.guarantees = guarantees;
+            Ok(())
+        })
+    }
+
+    /// Returns the metadata of the file or directory at `path`.
+    ///
+    /// # Errors
+    /// `NotFound`, or `NotADirectory` if an ancestor of `path` is a file.
+    pub fn status(&self, path: &str) -> io::Result<FileStatus> {
+        self.with_state(|disk| Ok(disk.status(disk.names.current.get(&self.path(path))?)))
+    }
+
+    /// Sets the attributes of the file or directory whose [`FileStatus::id`] is `id`.
+    ///
+    /// # Errors
+    /// If the process is dead.
+    pub fn set_attributes(&self, id: u64, attributes: FileAttributes) -> io::Result<()> {
+        self.with_state(|disk| {
+            disk.attributes.insert(node_of(id), attributes);
+            Ok(())
+        })
+    }
+
+    /// Gives the file at `from` the additional name `to`.
+    ///
+    /// # Errors
+    /// `NotFound`, `AlreadyExists`, or `PermissionDenied` if `from` is a directory.
+    pub fn hard_link(&self, from: &str, to: &str) -> io::Result<()> {
+        self.with_state(|disk| match disk.names.current.get(&self.path(from))? {
+            Node::Dir(_) => Err(io::ErrorKind::PermissionDenied.into()),
+            file => disk.names.link(&self.path(to), file),
+        })
+    }
+
+    /// Returns the number of bytes that can still be allocated, or `None` unless a fault limits
+    /// the space.
+    pub fn free_space(&self) -> Option<u64> {
+        let free = self.with_state(|disk| Ok(disk.is_full().then_some(disk.free)));
+        free.ok().flatten()
+    }
+}
+
+impl SimDir {
+    /// Returns the directory's current path from the disk's root, without a trailing slash.
+    ///
+    /// # Errors
+    /// `NotFound` if the directory has been removed.
+    pub fn current_path(&self) -> io::Result<String> {
+        on_disk(&self.process, |_, state, host| {
+            let (tree, this) = (&state.hosts[host].disk.names.current, Node::Dir(self.id));
+            if tree.get("")? == this {
+                return Ok(String::new());
+            }
+            let found = tree.paths().into_iter().find(|(_, node)| *node == this);
+            let (path, _) = found.ok_or(io::ErrorKind::NotFound)?;
+            Ok(path.trim_end_matches('/').to_string())
+        })
+    }
+
+    /// Returns the directory's metadata.
+    ///
+    /// # Errors
+    /// If the process is dead.
+    pub fn status(&self) -> io::Result<FileStatus> {
+        on_disk(&self.process, |_, state, host| {
+            Ok(state.hosts[host].disk.status(Node::Dir(self.id)))
+        })
+    }
+}
+
+impl SimFile {
+    /// Returns the file's metadata.
+    ///
+    /// # Errors
+    /// If the process is dead.
+    pub fn status(&self) -> io::Result<FileStatus> {
+        on_disk(&self.process, |_, state, host| {
+            Ok(state.hosts[host].disk.status(Node::File(self.inode)))
+        })
+    }
+
+    /// Changes the file's length. The zeros that extend the file take no memory. If `allocate` is
+    /// true they take disk space, as with `fallocate`. Otherwise they are a hole.
+    ///
+    /// Do not use this on a file that has blocking syncs, which cannot revert it.
+    ///
+    /// # Errors
+    /// If a fault makes the write fail, or the disk is full.
+    pub fn resize_sparse(&self, len: u64, allocate: bool) -> io::Result<()> {
+        on_disk(&self.process, |_, state, host| {
+            check_fault(&mut state.hosts[host], DiskAccess::Write)?;
+            let disk = &mut state.hosts[host].disk;
+            let (before, len) = (disk.inode(self.inode).len(), len as usize);
+            if allocate {
+                disk.allocate(len.saturating_sub(before))?;
+            }
+            disk.release(before.saturating_sub(len));
+            disk.inode(self.inode).resize_sparse(len);
+            Ok(())
+        })
+    }
+
+    /// Calls `read` with the file's cached contents and its length. Any bytes between the two are
+    /// zeros. Faults do not affect this. `read` must not call into the machine.
+    ///
+    /// # Errors
+    /// If the process is dead.
+    pub fn with_cache<T>(&self, read: impl FnOnce(&[u8], u64) -> T) -> io::Result<T> {
+        on_disk(&self.process, |_, state, host| {
+            let inode = state.hosts[host].disk.inode(self.inode);
+            Ok(read(inode.data(), inode.len() as u64))
+        })
+    }
+
+    /// Changes the file's cached contents, as a store to a shared mapping does. Faults do not
+    /// affect this.
+    ///
+    /// # Errors
+    /// If the process is dead.
+    pub fn write_to_cache(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        on_disk(&self.process, |_, state, host| {
+            let disk = &mut state.hosts[host].disk;
+            disk.write(self.inode, offset as usize, bytes);
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,91 @@
+//! Support for `squall-supervisor`, whose simulated processes are backed by real ones.
+
+use crate::{
+    abort::AbortKind, boot::HostEvent, ids::HostId, machine::Machine, process::Process, tap::Tap,
+};
+use squall_history::{SeededStream, stream};
+use std::{
+    net::IpAddr,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
+
+impl Process {
+    /// Returns the process of the running task, or `None` outside a simulated process.
+    pub fn running() -> Option<Arc<Process>> {
+        Process::try_current()
+    }
+
+    /// Returns the name of the process's host, such as `n1`.
+    pub fn host_name(&self) -> String {
+        self.machine().progress.name(self.host)
+    }
+
+    /// Returns the name and address of every host of the machine.
+    pub fn hosts(&self) -> Vec<(String, IpAddr)> {
+        let (_, state) = self.machine().lock();
+        let nics = state.net.nics.iter();
+        nics.map(|nic| (nic.label.clone(), nic.ip)).collect()
+    }
+
+    /// Returns the random stream with this label. Each boot of each host has its own streams.
+    pub fn stream(&self, label: &str) -> SeededStream {
+        let seed = self.machine().lock().1.seed;
+        let (host, incarnation) = (self.host_name(), self.incarnation);
+        stream(seed, &format!("{label} {host}/{incarnation}"))
+    }
+
+    /// Registers the function that receives the [`HostEvent`]s of this process. It is called
+    /// outside any task, while the machine is unlocked.
+    ///
+    /// # Panics
+    /// If the process already has a listener.
+    pub fn on_host_event(&self, listener: impl Fn(HostEvent) + Send + Sync + 'static) {
+        let is_first = self.boot.listener.set(Box::new(listener)).is_ok();
+        assert!(is_first, "a process can have only one host event listener");
+    }
+
+    fn tap(&self) -> Option<Arc<dyn Tap>> {
+        self.machine().lock().1.tap.clone()
+    }
+
+    /// Passes a line of the process's output to the machine's [`Tap`], if it wants logs.
+    pub fn log(&self, level: &'static str, line: &str) {
+        if let Some(tap) = self.tap().filter(|tap| tap.wants_logs()) {
+            let now = self.machine().now();
+            tap.log(now, HostId(self.host), level, line.to_string());
+        }
+    }
+
+    /// Returns whether the machine's [`Tap`] wants to receive system calls.
+    pub fn logs_system_calls(&self) -> bool {
+        self.tap().is_some_and(|tap| tap.wants_system_calls())
+    }
+
+    /// Passes the description of a completed system call to the machine's [`Tap`].
+    pub fn log_system_call(&self, call: &str) {
+        if let Some(tap) = self.tap() {
+            tap.system_call(self.machine().now(), HostId(self.host), call);
+        }
+    }
+
+    /// Adds the CPU time of a child process to the CPU time of the run.
+    pub fn add_cpu_time(&self, time: Duration) {
+        let child_cpu = &self.machine().progress.child_cpu;
+        child_cpu.fetch_add(time.as_nanos() as u64, Ordering::Relaxed);
+    }
+
+    /// Returns the CPU time for which code may run without yielding, or `None` if `SQUALL_WATCHDOG`
+    /// disables that limit.
+    pub fn watchdog_limit(&self) -> Option<Duration> {
+        self.machine().progress.limit
+    }
+
+    /// Marks the process as dead and aborts the run, which ends once the current poll returns.
+    pub fn abort_run(&self, kind: AbortKind, reason: &str) {
+        let machine: &Machine = self.machine();
+        self.mark_dead();
+        let message = format!("{} at {}: {reason}", self.host_name(), machine.now());
+        machine.progress.abort(kind, message);
+    }
+}

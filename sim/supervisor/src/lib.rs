@@ -1,0 +1,7 @@
+//! Runs an unmodified Linux x86-64 program as a process of Squall's simulated machine.
+
+mod program;
+mod unavailable;
+
+pub use program::{CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, Program, Requirement};
+pub use unavailable::{check_requirements, cpu_profile, run};

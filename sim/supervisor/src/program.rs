@@ -1,0 +1,102 @@
+//! The description of a program to run, and of how it ended.
+
+use squall_machine::DiskGuarantees;
+use std::{fmt, path::PathBuf};
+
+/// The path at which a program sees its node's simulated disk. It is also the program's working
+/// directory, and the only place where it can write.
+pub const DATA_DIR: &str = "/data";
+
+/// The path at which a program sees its own installation, wherever that is on the host.
+///
+/// For `PREFIX/bin/server` or `PREFIX/sbin/server`, this is `PREFIX`. For an executable in any
+/// other directory, `bin` below this path is that directory.
+pub const INSTALL_DIR: &str = "/opt/service";
+
+/// A Linux x86-64 program, and the environment that it runs in.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Program {
+    /// The path of the ELF executable on the host. `PATH` is not searched.
+    pub executable: PathBuf,
+    /// The arguments that follow the program's name.
+    pub args: Vec<String>,
+    /// Environment variables. They add to, or replace, fixed values of `HOME`, `PATH`, `TMPDIR` and
+    /// `TZ`. Nothing is inherited from the harness.
+    pub env: Vec<(String, String)>,
+    /// Further files or directories of the host that the program can read, each as the absolute
+    /// path that the program sees and the path on the host.
+    pub mounts: Vec<(String, PathBuf)>,
+    /// The number of CPUs that the program sees, from 1 to 64. Only one thread runs at a time in
+    /// any case.
+    pub cpus: u32,
+    /// The CPU that the `cpuid` instruction describes.
+    pub cpu: CpuModel,
+    /// The guarantees of the node's disk.
+    pub disk: DiskGuarantees,
+}
+
+impl Program {
+    /// Describes `executable` with no arguments, on one [`CpuModel::Portable`] CPU and a disk with
+    /// only the guarantees of POSIX.
+    pub fn new(executable: impl Into<PathBuf>) -> Program {
+        Program {
+            executable: executable.into(),
+            args: Vec::new(),
+            env: Vec::new(),
+            mounts: Vec::new(),
+            cpus: 1,
+            cpu: CpuModel::Portable,
+            disk: DiskGuarantees::default(),
+        }
+    }
+}
+
+/// The CPU that a program sees. Where the kernel cannot intercept `cpuid`, programs see the host's
+/// CPU unchanged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CpuModel {
+    /// A fixed x86-64-v2 CPU with AES instructions, so that runs repeat on other computers.
+    Portable,
+    /// The host's CPU without its sources of randomness, for programs that need AVX.
+    Host,
+}
+
+/// One of a program's two output streams.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OutputStream {
+    /// Standard output.
+    Stdout,
+    /// Standard error.
+    Stderr,
+}
+
+/// The way in which a program ended by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Exit {
+    /// The program exited with this code.
+    Code(i32),
+    /// This signal terminated the program.
+    Signal(i32),
+}
+
+impl fmt::Display for Exit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Exit::Code(code) => write!(f, "exited with code {code}"),
+            Exit::Signal(signal) => write!(f, "was terminated by signal {signal}"),
+        }
+    }
+}
+
+/// The result of checking one requirement of the supervisor on this computer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Requirement {
+    /// The name of the requirement, such as `ptrace`.
+    pub name: &'static str,
+    /// False if programs can run without it, though with weaker guarantees.
+    pub is_essential: bool,
+    /// What is missing and how to fix it, or `None` if the requirement is met.
+    pub problem: Option<String>,
+}
