@@ -187,6 +187,23 @@ pub trait Pack: Send + Sync {
         false
     }
 
+    /// Returns true if the nodes are unmodified binaries. Saved runs then include the nodes' output
+    /// and system calls, and a rerun must repeat those calls as well as the history.
+    fn runs_binaries(&self) -> bool {
+        false
+    }
+
+    /// Returns what a run depends on besides its plan and this build, such as the hashes of the
+    /// nodes' binaries. Saved runs and sweeps record it, so that they can report what has changed.
+    ///
+    /// Keys and values must not depend on where files are installed. Reports show the entries whose
+    /// key has the word `executable`. Those with the word `cpu` or `kernel` describe the computer,
+    /// and are the only ones that may differ within a sweep. This method is not called during a
+    /// run, but may be called several times per process.
+    fn environment(&self) -> BTreeMap<String, String> {
+        BTreeMap::new()
+    }
+
     /// Returns the main future of a node's process. It is called inside the new process at every
     /// boot.
     ///

@@ -1,0 +1,331 @@
+//! Identifies the files, the CPU and the kernel on which a program's behavior depends.
+
+use crate::{
+    cpu_profile,
+    program::{INSTALL_DIR, Program},
+};
+use elf::{ElfStream, abi, endian::AnyEndian, string_table::StringTable};
+use sha2::{Digest, Sha256};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    fs::{self, File},
+    io,
+    os::unix::fs::FileExt,
+    path::{Component, Path, PathBuf},
+};
+
+/// The directories that dynamic loaders search last. Programs cannot see `/etc/ld.so.cache`.
+const DEFAULT_LIBRARY_DIRS: [&str; 7] = [
+    "/lib/x86_64-linux-gnu",
+    "/usr/lib/x86_64-linux-gnu",
+    "/lib64",
+    "/usr/lib64",
+    "/lib",
+    "/usr/lib",
+    "/usr/local/lib",
+];
+
+/// Returns what the behavior of `program` depends on, apart from its arguments, its environment
+/// variables and its data. The program is not executed.
+///
+/// | Key | Value |
+/// | --- | --- |
+/// | `executable` | `sha256:` and the file's hash |
+/// | `interpreter` | the same for the dynamic loader, if there is one |
+/// | `library NAME` | the same for each shared library, or `not found` |
+/// | `cpu` | the result of [`cpu_profile`] |
+/// | `kernel` | the kernel's release, which determines memory addresses |
+///
+/// The result does not depend on where the program is installed. It omits libraries that the
+/// program loads with `dlopen`.
+///
+/// ```
+/// use squall_supervisor::{Program, fingerprint};
+///
+/// let parts = fingerprint(&Program::new(std::env::current_exe()?));
+/// assert!(parts["executable"].starts_with("sha256:"));
+/// # Ok::<(), std::io::Error>(())
+/// ```
+pub fn fingerprint(program: &Program) -> BTreeMap<String, String> {
+    let kernel = fs::read_to_string("/proc/sys/kernel/osrelease");
+    let kernel = kernel.as_deref().map_or(std::env::consts::OS, str::trim);
+    let mut parts = BTreeMap::from([
+        ("executable".to_string(), hash(&program.executable)),
+        ("cpu".to_string(), cpu_profile(program.cpu)),
+        ("kernel".to_string(), kernel.to_string()),
+    ]);
+    let loader = Loader::new(program);
+    let Some(mut executable) = loader.open(&loader.executable) else {
+        return parts;
+    };
+    let mut interpreter_name = None;
+    if let Some(interpreter) = executable.interpreter.take() {
+        parts.insert("interpreter".into(), hash(&loader.host_path(&interpreter)));
+        interpreter_name = Some(file_name(&interpreter));
+    }
+    let preloaded = loader.variable("LD_PRELOAD").split([':', ' ']);
+    let preloaded = preloaded.filter(|name| !name.is_empty());
+    executable.needed.splice(..0, preloaded.map(String::from));
+
+    // Like the loader, search breadth first and load each name once.
+    let mut queue = VecDeque::from([executable]);
+    while let Some(object) = queue.pop_front() {
+        for needed in &object.needed {
+            let name = file_name(Path::new(needed));
+            let key = format!("library {name}");
+            if parts.contains_key(&key) || interpreter_name.as_ref() == Some(&name) {
+                continue;
+            }
+            let Some(mut library) = loader.find(needed, &object) else {
+                parts.insert(key, "not found".to_string());
+                continue;
+            };
+            parts.insert(key, hash(&loader.host_path(&library.path)));
+            library.rpath.extend(object.rpath.iter().cloned());
+            queue.push_back(library);
+        }
+    }
+    parts
+}
+
+fn file_name(path: &Path) -> String {
+    let name = path.file_name().unwrap_or_default();
+    name.to_string_lossy().into_owned()
+}
+
+fn hash(file: &Path) -> String {
+    let mut hasher = Sha256::new();
+    match File::open(file).and_then(|mut file| io::copy(&mut file, &mut hasher)) {
+        Ok(_) => format!("sha256:{}", hex::encode(hasher.finalize())),
+        Err(error) => format!("unreadable ({})", error.kind()),
+    }
+}
+
+/// The parts of an ELF file that determine which other files are loaded. All paths are as the
+/// program sees them.
+#[derive(Default)]
+struct Object {
+    path: PathBuf,
+    interpreter: Option<PathBuf>,
+    needed: Vec<String>,
+    /// The directories in `DT_RPATH`, followed by those of the objects that loaded this one.
+    rpath: Vec<PathBuf>,
+    runpath: Option<Vec<PathBuf>>,
+}
+
+/// A model of the dynamic loader's search for libraries.
+struct Loader<'a> {
+    program: &'a Program,
+    /// The executable's path as the program sees it.
+    executable: PathBuf,
+    /// Pairs of a path that the program sees and the corresponding path on the host.
+    mounts: Vec<(PathBuf, PathBuf)>,
+}
+
+impl<'a> Loader<'a> {
+    fn new(program: &'a Program) -> Loader<'a> {
+        let on_host = fs::canonicalize(&program.executable);
+        let on_host = on_host.as_deref().unwrap_or(&program.executable);
+        let dir = on_host.parent().unwrap_or(Path::new("/"));
+        let install_dir = Path::new(INSTALL_DIR);
+        let (origin, installation) = match (file_name(dir).as_str(), dir.parent()) {
+            (name @ ("bin" | "sbin"), Some(prefix)) => {
+                (install_dir.join(name), (install_dir.into(), prefix.into()))
+            }
+            _ => (
+                install_dir.join("bin"),
+                (install_dir.join("bin"), dir.into()),
+            ),
+        };
+        let mounts = program.mounts.iter();
+        let mounts = mounts.map(|(path, on_host)| (path.into(), on_host.clone()));
+        Loader {
+            program,
+            executable: origin.join(on_host.file_name().unwrap_or_default()),
+            mounts: [installation].into_iter().chain(mounts).collect(),
+        }
+    }
+
+    /// Returns the value of one of the program's environment variables, or an empty string.
+    fn variable(&self, name: &str) -> &str {
+        let found = self.program.env.iter().rfind(|(key, _)| key == name);
+        found.map_or("", |(_, value)| value)
+    }
+
+    /// Converts a path that the program sees to a path on the host.
+    fn host_path(&self, path: &Path) -> PathBuf {
+        let mut normal = PathBuf::new();
+        for component in path.components() {
+            match component {
+                Component::ParentDir => _ = normal.pop(),
+                _ => normal.push(component),
+            }
+        }
+        let below_mounts = self.mounts.iter().filter_map(|(mount, on_host)| {
+            let rest = normal.strip_prefix(mount).ok()?;
+            Some((mount, on_host.iter().chain(rest).collect()))
+        });
+        let innermost = below_mounts.max_by_key(|(mount, _)| mount.as_os_str().len());
+        innermost.map_or(normal, |(_, path)| path)
+    }
+
+    /// Finds the library `name` that `parent` needs, in the order that ld.so(8) describes.
+    fn find(&self, name: &str, parent: &Object) -> Option<Object> {
+        if name.contains('/') {
+            return self.open(search_path(name, &parent.path).first()?);
+        }
+        let rpath = parent.rpath.iter().filter(|_| parent.runpath.is_none());
+        let from_variable = search_path(self.variable("LD_LIBRARY_PATH"), &self.executable);
+        rpath
+            .chain(&from_variable)
+            .chain(parent.runpath.iter().flatten())
+            .map(PathBuf::as_path)
+            .chain(DEFAULT_LIBRARY_DIRS.map(Path::new))
+            .find_map(|dir| self.open(&dir.join(name)))
+    }
+
+    /// Reads the ELF file that the program sees at `path`. Returns `None` if it is missing,
+    /// malformed or for another architecture.
+    fn open(&self, path: &Path) -> Option<Object> {
+        let on_host = Some(self.host_path(path)).filter(|path| path.is_file())?;
+        let file = File::open(on_host).ok()?;
+        let mut elf = ElfStream::<AnyEndian, _>::open_stream(&file).ok()?;
+        if elf.ehdr.e_machine != abi::EM_X86_64 {
+            return None;
+        }
+        let file_len = file.metadata().ok()?.len();
+        let read = |offset: u64, len: u64| {
+            let mut bytes = vec![0; usize::try_from(len.min(file_len)).ok()?];
+            file.read_exact_at(&mut bytes, offset).ok().map(|()| bytes)
+        };
+        let mut object = Object {
+            path: path.to_path_buf(),
+            ..Object::default()
+        };
+        let segments = elf.segments().clone();
+        if let Some(segment) = segments.iter().find(|s| s.p_type == abi::PT_INTERP) {
+            let bytes = read(segment.p_offset, segment.p_filesz)?;
+            object.interpreter = Some(StringTable::new(&bytes).get(0).ok()?.into());
+        }
+        let Some(dynamic) = elf.dynamic().ok()? else {
+            return Some(object);
+        };
+        let value = |tag| Some(dynamic.iter().find(|entry| entry.d_tag == tag)?.d_val());
+        let address = value(abi::DT_STRTAB)?;
+        let offset = segments.iter().find_map(|segment| {
+            let offset = address.checked_sub(segment.p_vaddr)?;
+            let contains = segment.p_type == abi::PT_LOAD && offset < segment.p_filesz;
+            segment.p_offset.checked_add(offset).filter(|_| contains)
+        })?;
+        let strings = read(offset, value(abi::DT_STRSZ)?)?;
+        let string = |index: u64| StringTable::new(&strings).get(index as usize).ok();
+        let dirs = |tag| Some(search_path(string(value(tag)?)?, path));
+        object.needed = dynamic
+            .iter()
+            .filter(|entry| entry.d_tag == abi::DT_NEEDED)
+            .filter_map(|entry| string(entry.d_val()).map(String::from))
+            .collect();
+        object.runpath = dirs(abi::DT_RUNPATH);
+        if object.runpath.is_none() {
+            object.rpath = dirs(abi::DT_RPATH).unwrap_or_default();
+        }
+        Some(object)
+    }
+}
+
+/// Splits a list of paths, and replaces `$ORIGIN` with the directory of `object`. Relative paths
+/// are omitted, because they refer to the simulated disk.
+fn search_path(list: &str, object: &Path) -> Vec<PathBuf> {
+    let origin = object.parent().unwrap_or(object).to_string_lossy();
+    list.split(':')
+        .map(|dir| {
+            dir.replace("${ORIGIN}", &origin)
+                .replace("$ORIGIN", &origin)
+        })
+        .map(PathBuf::from)
+        .filter(|dir| dir.is_absolute())
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Writes a minimal x86-64 ELF file whose dynamic segment has these string entries.
+    fn write_elf(path: &Path, entries: &[(i64, &str)]) {
+        const HEADERS_LEN: u64 = 64 + 2 * 56;
+        let dynamic_len = 16 * (entries.len() as u64 + 3);
+        let (mut dynamic, mut strings) = (Vec::new(), vec![0]);
+        for (tag, text) in entries {
+            dynamic.extend([*tag as u64, strings.len() as u64]);
+            strings.extend(text.bytes().chain([0]));
+        }
+        dynamic.extend([abi::DT_STRTAB as u64, 0x1000 + HEADERS_LEN + dynamic_len]);
+        dynamic.extend([abi::DT_STRSZ as u64, strings.len() as u64, 0, 0]);
+        let len = HEADERS_LEN + dynamic_len + strings.len() as u64;
+        let identity = u64::from_le_bytes(*b"\x7fELF\x02\x01\x01\0");
+        let kind = 3 | u64::from(abi::EM_X86_64) << 16 | 1 << 32;
+        let header = [identity, 0, kind, 0, 64, 0, 64 << 32 | 56 << 48, 2];
+        let load = [abi::PT_LOAD.into(), 0, 0x1000, 0, len, len, 8];
+        let table = [abi::PT_DYNAMIC.into(), HEADERS_LEN, 0, 0, dynamic_len, 0, 8];
+        let words = [&header[..], &load, &table, &dynamic].concat();
+        let bytes = words.into_iter().flat_map(u64::to_le_bytes).chain(strings);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, bytes.collect::<Vec<u8>>()).unwrap();
+    }
+
+    /// Installs a program that needs `liba.so`, which needs `libb.so`, which needs `liba.so`.
+    fn install(prefix: &Path, path_tag: i64) -> Program {
+        let entries = [(abi::DT_NEEDED, "liba.so"), (path_tag, "$ORIGIN/../lib")];
+        write_elf(&prefix.join("bin/server"), &entries);
+        write_elf(&prefix.join("lib/liba.so"), &[(abi::DT_NEEDED, "libb.so")]);
+        write_elf(&prefix.join("lib/libb.so"), &[(abi::DT_NEEDED, "liba.so")]);
+        Program::new(prefix.join("bin/server"))
+    }
+
+    #[test]
+    fn depends_on_contents_but_not_on_location() {
+        let dir = tempfile::tempdir().unwrap();
+        let [a, b] = ["a", "b"].map(|name| install(&dir.path().join(name), abi::DT_RPATH));
+        assert_eq!(fingerprint(&a), fingerprint(&b));
+
+        write_elf(&dir.path().join("b/lib/libb.so"), &[]);
+        let (mut a, b) = (fingerprint(&a), fingerprint(&b));
+        a.retain(|key, value| b[key] != *value);
+        assert_eq!(Vec::from_iter(a.keys()), ["library libb.so"]);
+    }
+
+    #[test]
+    fn runpath_is_not_inherited_and_follows_ld_library_path() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut program = install(dir.path(), abi::DT_RUNPATH);
+        let parts = fingerprint(&program);
+        let installed = hash(&dir.path().join("lib/liba.so"));
+        assert_eq!(parts["library liba.so"], installed);
+        assert_eq!(parts["library libb.so"], "not found");
+
+        let other = dir.path().join("other/liba.so");
+        write_elf(&other, &[]);
+        program.mounts = vec![("/extra".into(), dir.path().join("other"))];
+        program.env = vec![("LD_LIBRARY_PATH".into(), "/extra".into())];
+        assert_eq!(fingerprint(&program)["library liba.so"], hash(&other));
+    }
+
+    #[test]
+    fn describes_files_that_are_not_programs() {
+        let dir = tempfile::tempdir().unwrap();
+        let program = Program::new(dir.path().join("server"));
+        assert!(fingerprint(&program)["executable"].starts_with("unreadable"));
+        fs::write(&program.executable, "abc").unwrap();
+        assert!(fingerprint(&program)["executable"].starts_with("sha256:ba7816bf"));
+    }
+
+    #[test]
+    #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+    fn finds_the_loader_and_libc_of_a_real_program() {
+        let parts = fingerprint(&Program::new("/bin/sh"));
+        for key in ["executable", "interpreter", "library libc.so.6"] {
+            assert!(parts[key].starts_with("sha256:"), "{parts:?}");
+        }
+    }
+}
