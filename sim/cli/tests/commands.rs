@@ -4,6 +4,7 @@
 
 mod availability;
 mod backoff;
+mod binary_reports;
 mod check;
 mod cli;
 mod compat;

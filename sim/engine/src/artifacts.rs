@@ -23,6 +23,11 @@ mod saved_run;
 mod writer;
 
 pub(crate) use directory::{create_report_dir, run_dir};
-pub use saved_run::{BuildMismatch, SavedDigest, SavedRun, plan_path, smallest_plan_path};
-pub(crate) use writer::save_plan;
-pub use writer::{render, replay_hint, save, save_plan_if_aborted, save_to};
+pub use saved_run::{
+    BuildMismatch, SavedDigest, SavedRun, environment_mismatch, plan_path, smallest_plan_path,
+};
+pub use writer::{
+    render, render_recorded, replay_hint, save, save_if_aborted, save_plan_if_aborted,
+    save_recorded, save_to,
+};
+pub(crate) use writer::{save_aborted, save_plan, save_recorded_to};

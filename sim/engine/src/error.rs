@@ -19,6 +19,12 @@ pub const NONDETERMINISM_CAUSES: &str = "likely causes: (1) iterating over a map
     random numbers, the environment or similar values in `main`, before the simulation starts; \
     (4) starting a thread in `main`; (5) building without --cfg tokio_unstable";
 
+/// Advice to show after [`Error::NonDeterminism`] if the nodes are unmodified binaries.
+pub const BINARY_NONDETERMINISM_CAUSES: &str = "likely causes: (1) the program uses a CPU \
+    instruction for random numbers that this computer cannot hide (run `squall doctor`); (2) it \
+    reads a file or loads a library of the host that has changed; (3) a bug in Squall, which the \
+    first differing call helps to find";
+
 /// An error that prevented an engine function from completing.
 ///
 /// A violation that a checker finds is a result, not an error.

@@ -18,7 +18,7 @@ pub use tally::Tally;
 
 use crate::{
     Error, Exit, Systems,
-    artifacts::smallest_plan_path,
+    artifacts::{environment_mismatch, smallest_plan_path},
     bundle::RunInput,
     plural::plural,
     scenario::load_plan,
@@ -141,6 +141,9 @@ pub fn explain(
     let path = smallest_plan_path(&input.path)?;
     let name = input.display_name(&path);
     let plan = load_plan(&path, systems)?;
+    if let Some(mismatch) = environment_mismatch(&path, systems) {
+        on_event(ExplainEvent::EnvironmentMismatch(&mismatch));
+    }
     let Some((failure, history)) = find_failure(&plan, Selection::Earliest, systems)? else {
         let operation = "explain";
         return Err(Error::DoesNotFail { name, operation });

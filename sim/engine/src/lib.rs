@@ -46,6 +46,7 @@ pub mod build_info;
 pub mod bundle;
 pub mod check;
 pub mod clock;
+mod environment;
 mod error;
 mod exit_code;
 pub mod explain;
@@ -75,7 +76,8 @@ pub mod tune;
 mod violation;
 mod worker;
 
-pub use error::{Aborted, Error, NONDETERMINISM_CAUSES};
+pub use environment::EnvironmentMismatch;
+pub use error::{Aborted, BINARY_NONDETERMINISM_CAUSES, Error, NONDETERMINISM_CAUSES};
 pub use exit_code::Exit;
 pub use systems::Systems;
 pub use violation::Violation;

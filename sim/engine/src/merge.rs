@@ -83,6 +83,9 @@ pub fn merge(
     (manifest.shard, manifest.ended) = (None, None);
     manifest.ended_after = Some(sweep.runs());
     manifest.merged = shards.into_iter().collect();
+    for input in &inputs {
+        manifest.retain_common_environment(&input.manifest.environment);
+    }
     manifest.save(&dir)?;
 
     sweep.selected = expectations(manifest.runs(None));

@@ -5,22 +5,27 @@ mod error;
 pub use error::ReplayError;
 
 use crate::{
-    Error, Systems,
-    artifacts::{BuildMismatch, SavedDigest, SavedRun, plan_path},
+    EnvironmentMismatch, Error, Systems,
+    artifacts::{BuildMismatch, SavedDigest, SavedRun, environment_mismatch, plan_path},
     bundle::RunInput,
     history,
-    run::{CheckedRun, isolated_history, run_once, run_traced},
+    run::{
+        CheckedRun, Recording, isolated_history,
+        recording::{compare_calls, open_calls},
+        run_once,
+    },
     scenario::load_plan,
 };
 use squall_history::{Entry, EntryKind, History, Party, SimTime, digest_of};
 use squall_report::{CommandLine, Moment};
-use squall_run::{Pack, Run, RunSnapshot, TraceEvent, causal_chain};
+use squall_run::{CallDifference, Pack, Run, RunSnapshot, TraceEvent, causal_chain};
 use squall_scenario::Plan;
 use std::{
     collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
     sync::Arc,
+    time::Duration,
 };
 
 /// A plan that has been loaded for replaying.
@@ -46,6 +51,9 @@ pub struct Replay<'a> {
     /// The differences between the current build of the program and the build that saved the run,
     /// if there are any.
     pub build_mismatch: Option<BuildMismatch>,
+    /// The differences between the current binaries, libraries, CPU and kernel and those of the
+    /// saved run, if there are any.
+    pub environment_mismatch: Option<EnvironmentMismatch>,
     /// The command line that replays the plan.
     pub command: String,
     /// The path that was passed to [`Replay::open`].
@@ -115,6 +123,7 @@ impl<'a> Replay<'a> {
         let plan = load_plan(&file, systems)?;
         Ok(Replay {
             build_mismatch: SavedRun::new(&input.path).build_mismatch()?,
+            environment_mismatch: environment_mismatch(&file, systems),
             pack: systems.get(&plan.system)?,
             plan,
             command: command.to_string(),
@@ -125,13 +134,45 @@ impl<'a> Replay<'a> {
     }
 
     /// Runs and checks the plan. Fails with [`Error::NonDeterminism`] if the history differs from
-    /// that of the saved run although the build is the same.
+    /// that of the saved run although the build and the environment are the same.
     pub fn run(&self) -> Result<CheckedRun, Error> {
-        let checked = run_once(&self.plan, self.systems)?;
-        if let Some(saved) = self.digest_mismatch(&checked.run)? {
-            self.require_other_build(&saved)?;
+        let recording = Recording::new(&self.plan, self.systems)?;
+        let checked = recording.run_until(&self.plan, None, self.systems)?;
+        if let Some(saved) = self.digest_mismatch(&checked.run)?
+            && let Err(error) = self.require_other_build(&saved)
+        {
+            return Err(match self.call_mismatch(&checked.run, &recording) {
+                Ok(Some(calls)) => Error::NonDeterminism(format!("{error}; {calls}")),
+                _ => error,
+            });
         }
         Ok(checked)
+    }
+
+    /// Returns the first difference between the system calls of the saved run and those of `run`,
+    /// which are in `recording`. Returns `None` if they match or either run has no log of calls.
+    pub fn call_mismatch(
+        &self,
+        run: &Run,
+        recording: &Recording,
+    ) -> Result<Option<CallDifference>, Error> {
+        if !self.input.path.is_dir() {
+            return Ok(None);
+        }
+        let saved = SavedRun::new(&self.input.path);
+        let is_complete = saved
+            .digest()
+            .is_some_and(|saved| saved.stopped_after.is_none());
+        let path = saved.calls_path();
+        compare_calls(
+            open_calls(&path)?,
+            recording.calls()?,
+            run.stopped || !is_complete,
+        )
+        .map_err(|error| {
+            let reason = format!("cannot read the saved system calls: {error}");
+            Error::invalid_file(self.input.display_name(&path).as_ref(), reason)
+        })
     }
 
     /// Returns the saved run's digest if `run` differs from the saved run. If either run was
@@ -154,10 +195,10 @@ impl<'a> Replay<'a> {
     }
 
     /// Checks that a [digest mismatch](Replay::digest_mismatch) can be explained by a change of
-    /// build. Succeeds if a different build saved the run, and otherwise fails with
-    /// [`Error::NonDeterminism`].
+    /// build or environment. Succeeds if either differs from that of the saved run, and otherwise
+    /// fails with [`Error::NonDeterminism`].
     pub fn require_other_build(&self, saved: &SavedDigest) -> Result<(), Error> {
-        if self.build_mismatch.is_some() {
+        if self.build_mismatch.is_some() || self.environment_mismatch.is_some() {
             return Ok(());
         }
         Err(Error::NonDeterminism(format!(
@@ -208,13 +249,47 @@ impl<'a> Replay<'a> {
 
     /// Runs and checks the plan, recording the messages and log lines between two times.
     pub fn trace(&self, window: (SimTime, SimTime)) -> Result<CheckedRun, Error> {
-        let mut checked = run_traced(&self.plan, window, self.systems)?;
+        self.trace_recorded(window, &Recording::default())
+    }
+
+    /// Like [`Replay::trace`], and records the run in `recording`.
+    pub fn trace_recorded(
+        &self,
+        window: (SimTime, SimTime),
+        recording: &Recording,
+    ) -> Result<CheckedRun, Error> {
+        let mut checked = recording.run_traced(&self.plan, window, self.systems)?;
         let (requested, end) = (window.0, end_time(&checked.run));
         if requested > end {
             return Err(ReplayError::AfterEnd { requested, end }.into());
         }
         checked.report.replay = Some(self.command.clone());
         Ok(checked)
+    }
+
+    /// Runs the plan until the time `to`, and passes `on_call` a line for each system call since
+    /// `from`. If the run is aborted, this passes the calls up to that point and then fails.
+    pub fn system_calls(
+        &self,
+        (from, to): (SimTime, SimTime),
+        on_call: &mut dyn FnMut(&str),
+    ) -> Result<(), Error> {
+        let recording = Recording::within(from..=to, &self.plan, self.systems)?;
+        if !recording.is_active() {
+            let system = self.plan.system.clone();
+            return Err(ReplayError::NotBinaries { system }.into());
+        }
+        let mut options = recording.options();
+        options.until = Some(to + Duration::from_nanos(1));
+        let result = squall_run::run_with(&self.plan, self.pack.clone(), options);
+        for line in recording.calls()?.into_iter().flatten() {
+            on_call(&line.map_err(Error::io(&std::env::temp_dir()))?);
+        }
+        let (requested, end) = (from, end_time(&result?.0));
+        if requested > end {
+            return Err(ReplayError::AfterEnd { requested, end }.into());
+        }
+        Ok(())
     }
 
     /// Runs the plan, and returns the chain of events that led to the last message that `host`

@@ -21,12 +21,14 @@
 //! ```
 
 mod monitor;
+pub(crate) mod recording;
 mod rerun;
 mod rules;
 mod seeds;
 mod single;
 
 pub use monitor::StopAt;
+pub use recording::Recording;
 pub(crate) use rerun::RerunJob;
 pub use rerun::{isolated_history, recheck};
 pub(crate) use seeds::SeedJob;

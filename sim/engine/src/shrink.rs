@@ -14,11 +14,11 @@ pub use oracle::ShrinkProgress;
 
 use crate::{
     Error, Exit, Systems,
-    artifacts::{SavedRun, plan_path, save_to},
+    artifacts::{SavedRun, plan_path, save_recorded_to},
     isolate::Job,
     parallel,
     plural::plural,
-    run::run_traced,
+    run::Recording,
     scenario::load_plan,
     violation::{Selection, Violation, find_failure, timing_seed},
 };
@@ -268,7 +268,8 @@ impl Job for SaveTracedJob {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<(), Error> {
         let from = SimTime(0) + plan.duration.saturating_sub(TRACE_WINDOW);
-        let checked = run_traced(plan, (from, SimTime::MAX), systems)?;
-        save_to(plan, None, &checked, Path::new(&self.0)).map(drop)
+        let recording = Recording::new(plan, systems)?;
+        let checked = recording.run_traced(plan, (from, SimTime::MAX), systems)?;
+        save_recorded_to(plan, None, &checked, &recording, Path::new(&self.0)).map(drop)
     }
 }

@@ -26,4 +26,6 @@ pub struct SweepContext {
     /// from one shard of the sweep. Runs that were skipped because a budget ran out do not set this
     /// field.
     pub incomplete: Option<String>,
+    /// What the runs depend on besides their plans, such as the hashes of unmodified binaries.
+    pub environment: BTreeMap<String, String>,
 }

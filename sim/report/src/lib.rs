@@ -28,6 +28,7 @@
 //! ```
 
 mod bands;
+mod binaries;
 mod cause;
 mod chart;
 mod check;
@@ -61,6 +62,7 @@ mod trace;
 mod traffic;
 mod writers;
 
+pub use binaries::BinaryDetails;
 pub use check::{CheckReport, CheckedBy, ModelCheck};
 pub use compat::*;
 pub use context::SweepContext;
@@ -85,6 +87,6 @@ pub use trace::format_trace;
 pub use traffic::format_client_traffic;
 pub use writers::nightly_page;
 pub use writers::{
-    Format, REGISTRY, ReportKind, RunsWriter, UnsupportedReport, run_page, saved_run_files,
-    saved_run_files_with,
+    Format, REGISTRY, ReportKind, RunsWriter, UnsupportedReport, node_log_files, run_page,
+    saved_run_files, saved_run_files_detailed, saved_run_files_with,
 };

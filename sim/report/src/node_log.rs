@@ -1,14 +1,15 @@
 //! The log of one node, derived from its observations and the faults that hit it.
 
+use crate::plain::{log_line, printable};
 use squall_history::{
     BootData, DiskHealth, Entry, EntryKind, FileLoss, NodeId, Observation, Party, Role,
 };
-use std::fmt::Write as _;
+use squall_wire::TraceEvent;
 
-/// Returns a node's log: its observations and the fault effects that hit it, one per line, each
-/// with its virtual time.
-pub fn node_log(history: &[Entry], node: NodeId) -> String {
-    let mut out = String::new();
+/// Returns a node's log: its observations, the fault effects that hit it and its lines from
+/// `output`, one per line, each with its virtual time.
+pub(crate) fn node_log(history: &[Entry], output: &[TraceEvent], node: NodeId) -> String {
+    let mut lines = Vec::new();
     for entry in history {
         let line = match &entry.what {
             EntryKind::Node {
@@ -20,15 +21,15 @@ pub fn node_log(history: &[Entry], node: NodeId) -> String {
             }
             _ => continue,
         };
-        writeln!(
-            out,
-            "{:>14}  {}",
-            entry.t.to_string(),
-            crate::plain::printable(&line).replace('\n', " ")
-        )
-        .expect("writing to a String cannot fail");
+        lines.push((entry.t, printable(&line).replace('\n', " ")));
     }
-    out
+    let output = output.iter().filter(|line| line.from == Party::Node(node));
+    lines.extend(output.map(|line| (line.at, log_line(&format!("{}| {}", line.about, line.text)))));
+    lines.sort_by_key(|(at, _)| *at);
+    lines
+        .iter()
+        .map(|(at, line)| format!("{:>14}  {line}\n", at.to_string()))
+        .collect()
 }
 
 /// Describes an observation as a phrase that follows the node's name.
@@ -227,7 +228,7 @@ mod tests {
             },
         };
         let expect = "loses unsynced data: a is missing, deleted b is back, c from byte 7\n";
-        assert!(node_log(std::slice::from_ref(&lost), NodeId(2)).ends_with(expect));
-        assert_eq!(node_log(&[lost], NodeId(1)), "");
+        assert!(node_log(std::slice::from_ref(&lost), &[], NodeId(2)).ends_with(expect));
+        assert_eq!(node_log(&[lost], &[], NodeId(1)), "");
     }
 }

@@ -30,6 +30,11 @@ pub(crate) fn flat(text: &str) -> String {
         .collect()
 }
 
+/// Like [`flat`], but replaces tabs, which are common in programs' output, with spaces.
+pub(crate) fn log_line(text: &str) -> String {
+    flat(&text.trim_end_matches('\r').replace('\t', "  "))
+}
+
 /// Replaces the characters that XML 1.0 forbids even when escaped.
 pub(crate) fn xml(text: &str) -> String {
     let is_forbidden = |c| match c {

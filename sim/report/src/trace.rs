@@ -1,6 +1,6 @@
 //! Formats trace events as text, one per line, so that traces can be searched and compared.
 
-use crate::plain::flat;
+use crate::plain::{flat, log_line};
 use squall_wire::{Destination, TraceEvent};
 use std::fmt::Write as _;
 
@@ -55,7 +55,11 @@ fn lines(all: &[&TraceEvent]) -> String {
             (true, None) => "  (lost)",
             (true, Some(_)) => "  (retransmitted)",
         };
-        let (at, hosts, text) = (event.at.to_string(), endpoints(event), flat(&event.text));
+        let text = match event.to {
+            Destination::Log => log_line(&event.text),
+            _ => flat(&event.text),
+        };
+        let (at, hosts) = (event.at.to_string(), endpoints(event));
         let line = format!(
             "{at:>12} {hosts:<10} {took:>9} {:<width$} {text}{again}",
             flat(&event.about)

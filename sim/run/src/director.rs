@@ -6,6 +6,7 @@
 
 use crate::{
     audit,
+    binary_recorder::{BinaryRecorder, BinaryTap},
     capture::Capture,
     clients::Clients,
     context::RunContext,
@@ -157,21 +158,68 @@ pub fn run_with_overrides(
     overrides: Overrides,
     should_continue: Option<ContinueFn>,
 ) -> Result<Run, RunError> {
+    let options = RunOptions {
+        overrides,
+        should_continue,
+        ..Default::default()
+    };
+    run_with(plan, pack, options).map(|(run, _)| run)
+}
+
+/// Options for [`run_with`]. The default is an ordinary run.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct RunOptions {
+    /// Changes to the run, such as exempting a host from faults.
+    pub overrides: Overrides,
+    /// A function that can stop the run early, as in [`run_while`].
+    pub should_continue: Option<ContinueFn>,
+    /// The time at which to stop the run.
+    pub until: Option<SimTime>,
+    /// The times between which to trace, as in [`run_traced`].
+    pub trace: Option<(SimTime, SimTime)>,
+    /// The recorder of the nodes' output and system calls. It retains them if the run is aborted.
+    pub binaries: Option<Arc<BinaryRecorder>>,
+}
+
+/// Runs a plan with any combination of options. Returns the run and its trace, which is empty
+/// unless one was requested.
+///
+/// # Errors
+/// Fails in the same cases as [`run`].
+pub fn run_with(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    options: RunOptions,
+) -> Result<(Run, Vec<TraceEvent>), RunError> {
     let config = MachineConfig {
-        drawn_anew: overrides.drawn_anew,
+        drawn_anew: options.overrides.drawn_anew,
         ..config(plan, &*pack)?
     };
-    run_observed(
-        config,
-        plan,
-        pack,
-        overrides,
-        RunObserver {
-            should_continue,
-            ..Default::default()
-        },
-    )
-    .map(|(run, _)| run)
+    let nodes = config.nodes;
+    let trace = options
+        .trace
+        .map(|(from, to)| (Arc::new(Trace::new(from, to, nodes)), pack.schema()));
+    let mut tap = trace
+        .as_ref()
+        .map(|(trace, _)| trace.clone() as Arc<dyn Tap>);
+    if let Some(recorder) = options.binaries {
+        let next = tap;
+        tap = Some(Arc::new(BinaryTap {
+            recorder,
+            nodes,
+            next,
+        }));
+    }
+    let observer = RunObserver {
+        should_continue: options.should_continue,
+        until: options.until,
+        tap,
+        ..Default::default()
+    };
+    let (run, _) = run_observed(config, plan, pack, options.overrides, observer)?;
+    let events = trace.map(|(trace, schema)| trace.take(schema.as_ref()));
+    Ok((run, events.unwrap_or_default()))
 }
 
 /// Runs a plan, and stops early if `should_continue` returns false. Unlike [`run_while`], this
@@ -227,23 +275,15 @@ pub fn run_traced_until(
 fn traced(
     plan: &Plan,
     pack: Arc<dyn Pack>,
-    (from, to): (SimTime, SimTime),
+    window: (SimTime, SimTime),
     until: Option<SimTime>,
 ) -> Result<(Run, Vec<TraceEvent>), RunError> {
-    let config = config(plan, &*pack)?;
-    let (trace, schema) = (Arc::new(Trace::new(from, to, config.nodes)), pack.schema());
-    let (run, _) = run_observed(
-        config,
-        plan,
-        pack,
-        Overrides::default(),
-        RunObserver {
-            tap: Some(trace.clone()),
-            until,
-            ..Default::default()
-        },
-    )?;
-    Ok((run, trace.take(schema.as_ref())))
+    let options = RunOptions {
+        trace: Some(window),
+        until,
+        ..Default::default()
+    };
+    run_with(plan, pack, options)
 }
 
 /// Runs a plan, and returns the run with a packet capture of all network traffic.

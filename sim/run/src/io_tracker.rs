@@ -159,6 +159,18 @@ impl Tap for IoTracker {
         }
     }
 
+    fn system_call(&self, at: SimTime, host: HostId, call: &str) {
+        if let Some(next) = &self.next {
+            next.system_call(at, host, call);
+        }
+    }
+
+    fn wants_system_calls(&self) -> bool {
+        self.next
+            .as_ref()
+            .is_some_and(|next| next.wants_system_calls())
+    }
+
     fn wants_logs(&self) -> bool {
         self.next.as_ref().is_some_and(|next| next.wants_logs())
     }

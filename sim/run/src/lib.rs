@@ -87,6 +87,8 @@
 
 mod agenda;
 mod audit;
+mod binary_recorder;
+mod call_log;
 mod capture;
 mod clients;
 mod compat;
@@ -103,6 +105,7 @@ mod interpreter;
 mod io_tracker;
 mod load_factor;
 mod membership;
+mod node_output;
 mod op_queue;
 mod overlap;
 mod overrides;
@@ -119,9 +122,11 @@ mod timeouts;
 mod trace;
 mod write_recovery;
 
+pub use binary_recorder::BinaryRecorder;
+pub use call_log::{CallDifference, CallLog};
 pub use director::{
-    Run, RunError, RunSnapshot, run, run_by_phases, run_captured, run_to, run_traced,
-    run_traced_until, run_while, run_with_overrides,
+    Run, RunError, RunOptions, RunSnapshot, run, run_by_phases, run_captured, run_to, run_traced,
+    run_traced_until, run_while, run_with, run_with_overrides,
 };
 pub use driver::Driver;
 pub use history_sink::HistorySink;

@@ -75,6 +75,9 @@ enum Command {
     /// Benchmark the simulator or the linearizability checker
     #[cfg(feature = "etcd")]
     Bench(commands::bench::Args),
+    /// Check that this computer can run unmodified binaries, and show how to fix what is missing
+    #[cfg(feature = "etcd")]
+    Doctor(commands::doctor::Args),
     /// Print a shell completion script
     Completions {
         /// The shell to generate completions for
@@ -138,6 +141,8 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
         Command::List(args) => commands::list::run(&args, &systems),
         #[cfg(feature = "etcd")]
         Command::Bench(args) => commands::bench::run(&args, &systems),
+        #[cfg(feature = "etcd")]
+        Command::Doctor(args) => Ok(commands::doctor::run(&args)),
         Command::Completions { shell } => {
             clap_complete::generate(shell, &mut Cli::command(), "squall", &mut std::io::stdout());
             Ok(Exit::Ok)
@@ -147,6 +152,10 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
         Ok(exit) => exit.into(),
         Err(error) => {
             terminal::print_error(&error);
+            if error.exit() == Exit::NonDeterminism {
+                let runs_binaries = systems.all().iter().any(|pack| pack.runs_binaries());
+                terminal::print_nondeterminism_causes(runs_binaries);
+            }
             error.code().into()
         }
     }

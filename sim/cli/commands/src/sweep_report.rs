@@ -2,9 +2,9 @@
 
 use crate::{
     format::FormatOf,
-    terminal::{columns, print_error, show},
+    terminal::{columns, print_error, print_nondeterminism_causes, show},
 };
-use squall_engine::{Error, Exit, NONDETERMINISM_CAUSES, sweep::SweepOutcome};
+use squall_engine::{Error, Exit, sweep::SweepOutcome};
 use squall_report::{Format, ReportKind, Sweep};
 use std::{
     fs::{self, File},
@@ -104,7 +104,7 @@ impl Output {
             Ok(()) => {}
         }
         if exit == Exit::NonDeterminism {
-            eprintln!("{NONDETERMINISM_CAUSES}");
+            print_nondeterminism_causes(!outcome.sweep.context.environment.is_empty());
         }
         outcome.into_result()
     }

@@ -1,9 +1,13 @@
 //! Terminal output: line width, colours, errors and progress.
 
 use console::{Style, Term, colors_enabled};
-use squall_engine::{Error, Exit, NONDETERMINISM_CAUSES, clock::unix_ms, process::write_unlocked};
+use squall_engine::{
+    BINARY_NONDETERMINISM_CAUSES, Error, Exit, NONDETERMINISM_CAUSES, Systems, artifacts,
+    clock::unix_ms, process::write_unlocked,
+};
 use std::{
     io::IsTerminal as _,
+    path::Path,
     sync::atomic::{AtomicU64, Ordering},
 };
 
@@ -37,7 +41,6 @@ pub(crate) fn print_error(error: &Error) {
         // Diagnostics have their own `error:` labels.
         Error::Scenario(_) => error.to_string(),
         Error::Worker { exit, message } if *exit == Exit::Scenario => message.clone(),
-        Error::NonDeterminism(_) => format!("error: {error}\n{NONDETERMINISM_CAUSES}\n"),
         Error::Aborted(aborted) => match &aborted.replay {
             Some(replay) => format!("error: {error}\nreplay      {replay}\n"),
             None => format!("error: {error}\n"),
@@ -45,6 +48,24 @@ pub(crate) fn print_error(error: &Error) {
         _ => format!("error: {error}\n"),
     };
     _ = write_unlocked(std::io::stderr(), &text);
+}
+
+/// Prints advice for two runs of one plan that differ, on standard error.
+pub(crate) fn print_nondeterminism_causes(runs_binaries: bool) {
+    let causes = if runs_binaries {
+        BINARY_NONDETERMINISM_CAUSES
+    } else {
+        NONDETERMINISM_CAUSES
+    };
+    _ = write_unlocked(std::io::stderr(), &format!("{causes}\n"));
+}
+
+/// Warns on standard error if the plan `file` belongs to a run that was saved with other binaries,
+/// or on another kind of computer.
+pub(crate) fn warn_about_environment(file: &Path, systems: &Systems) {
+    if let Some(mismatch) = artifacts::environment_mismatch(file, systems) {
+        eprintln!("warning: {mismatch}");
+    }
 }
 
 /// Adds terminal colours to a report: red, yellow or green for verdicts, and magenta for the

@@ -1,6 +1,6 @@
 //! The files of a saved run.
 
-use crate::{Error, Systems, build_info, history, scenario};
+use crate::{EnvironmentMismatch, Error, Systems, build_info, history, scenario};
 use serde_json::Value;
 use squall_history::History;
 use squall_report::CommandLine;
@@ -86,6 +86,11 @@ impl SavedRun {
         self.dir.join("failure.json")
     }
 
+    /// Returns the path of `calls.log.gz`, which exists if the nodes are unmodified binaries.
+    pub fn calls_path(&self) -> PathBuf {
+        self.dir.join("calls.log.gz")
+    }
+
     /// Returns the path of `run.json`, which identifies the build and holds the digest.
     pub(super) fn provenance_path(&self) -> PathBuf {
         self.dir.join("run.json")
@@ -117,6 +122,16 @@ impl SavedRun {
                 _ => None,
             },
         })
+    }
+
+    /// Compares the environment of the saved run with the current [`Pack::environment`]. Returns
+    /// `None` if they match, or if `run.json` is missing or unreadable.
+    pub fn environment_mismatch(&self, pack: &dyn Pack) -> Option<EnvironmentMismatch> {
+        let text = fs::read_to_string(self.provenance_path()).ok()?;
+        let run: Value = serde_json::from_str(&text).ok()?;
+        let saved = serde_json::from_value(run["environment"].clone()).unwrap_or_default();
+        let current = pack.environment();
+        (saved != current).then_some(EnvironmentMismatch { saved, current })
     }
 
     /// Compares the build that saved the run with the running build. Returns `None` if the builds
@@ -155,6 +170,19 @@ impl fmt::Display for BuildMismatch {
             build_info::current().commit
         )
     }
+}
+
+/// Compares the current environment with that of the saved run to which the plan `file` belongs.
+/// Returns `None` if they match, or if `file` is not the original or shrunk plan of a saved run.
+pub fn environment_mismatch(file: &Path, systems: &Systems) -> Option<EnvironmentMismatch> {
+    let original = SavedRun::new(file.parent()?);
+    let saved = if file == original.shrunk_plan_path() {
+        original.shrunk_run()
+    } else {
+        Some(original).filter(|original| file == original.plan_path())?
+    };
+    let plan = scenario::load_plan(file, systems).ok()?;
+    saved.environment_mismatch(&*systems.get(&plan.system).ok()?)
 }
 
 /// Returns the `plan.yaml` in `path` if that is a directory, and otherwise `path` itself.

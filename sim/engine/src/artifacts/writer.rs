@@ -4,10 +4,15 @@ use super::{
     directory::{create_report_dir, run_dir},
     saved_run::{FORMAT, SavedRun},
 };
-use crate::{Error, build_info, history, process::hostname, run::CheckedRun};
+use crate::{
+    Error, build_info, history,
+    process::hostname,
+    run::{CheckedRun, Recording},
+};
 use serde_json::{Value, json};
 use squall_report::{
-    FailureSummary, Format, RunReport, run_page, saved_run_files_with, trace_excerpt,
+    BinaryDetails, FailureSummary, Format, RunReport, node_log_files, saved_run_files_detailed,
+    trace_excerpt,
 };
 use squall_run::Run;
 use squall_scenario::Plan;
@@ -20,12 +25,31 @@ const MAX_RETRACE_CPU_S: f64 = 10.0;
 /// Renders the report of a run in `format`. An HTML report also includes the violated rules, and
 /// the log lines and messages around the violation.
 pub fn render(format: &Format, plan: &Plan, checked: &CheckedRun) -> Result<String, Error> {
+    render_recorded(format, plan, checked, &Recording::default())
+}
+
+/// Like [`render`], but the `html` and `nodes` formats also show the output in `recording`.
+pub fn render_recorded(
+    format: &Format,
+    plan: &Plan,
+    checked: &CheckedRun,
+    recording: &Recording,
+) -> Result<String, Error> {
+    let (history, details) = (&checked.run.history, details(checked, recording));
     if format.name != Format::HTML.name {
-        return Ok(format.run(&checked.report, &checked.run.history)?);
+        let summary = || checked.failure_summary();
+        return Ok(format.run_detailed(&checked.report, history, &summary, &details)?);
     }
     let summary = checked.failure_summary();
     let report = with_trace(plan, checked, &summary);
-    Ok(run_page(&report, &checked.run.history, &summary))
+    Ok(format.run_detailed(&report, history, &|| summary.clone(), &details)?)
+}
+
+fn details(checked: &CheckedRun, recording: &Recording) -> BinaryDetails {
+    let mut details = BinaryDetails::default();
+    details.environment = checked.pack.environment();
+    details.output = recording.output();
+    details
 }
 
 /// Saves a run in a new report directory below `reports`. `source` is the scenario's text.
@@ -35,8 +59,19 @@ pub fn save(
     checked: &CheckedRun,
     reports: &Path,
 ) -> Result<SavedRun, Error> {
+    save_recorded(plan, source, checked, &Recording::default(), reports)
+}
+
+/// Like [`save`], but also saves the output and the system calls in `recording`.
+pub fn save_recorded(
+    plan: &Plan,
+    source: Option<&str>,
+    checked: &CheckedRun,
+    recording: &Recording,
+    reports: &Path,
+) -> Result<SavedRun, Error> {
     let dir = run_dir(&create_report_dir(reports)?, plan);
-    save_to(plan, source, checked, &dir)
+    save_recorded_to(plan, source, checked, recording, &dir)
 }
 
 /// Saves a run's plan, history and reports in `dir`, replacing that directory.
@@ -50,7 +85,19 @@ pub fn save_to(
     checked: &CheckedRun,
     dir: &Path,
 ) -> Result<SavedRun, Error> {
+    save_recorded_to(plan, source, checked, &Recording::default(), dir)
+}
+
+/// Like [`save_to`], but also saves the output and the system calls in `recording`.
+pub(crate) fn save_recorded_to(
+    plan: &Plan,
+    source: Option<&str>,
+    checked: &CheckedRun,
+    recording: &Recording,
+    dir: &Path,
+) -> Result<SavedRun, Error> {
     let saved = SavedRun::new(dir);
+    let details = details(checked, recording);
     // Processes that share a sweep may save the same run at the same time.
     let staging = SavedRun::new(dir.with_extension(format!(
         "partial-{}-{}",
@@ -74,21 +121,49 @@ pub fn save_to(
         }
         fs::write(staging.plan_path(), plan.to_yaml_text())?;
         history::write_file(&checked.run.history, &staging.history_path())?;
-        let provenance = format!("{:#}\n", provenance(plan, checked));
-        fs::write(staging.provenance_path(), provenance)?;
+        let mut provenance = provenance(plan, checked);
+        if !details.environment.is_empty() {
+            provenance["environment"] = json!(details.environment);
+        }
+        // The log is by far the largest file, and the run can be replayed without it.
+        if let Err(error) = recording.write_calls(&staging.calls_path()) {
+            _ = fs::remove_file(staging.calls_path());
+            provenance["calls_not_saved"] = error.to_string().into();
+        }
+        fs::write(staging.provenance_path(), format!("{provenance:#}\n"))?;
         if !summary.is_empty() {
             fs::write(staging.summary_path(), summary.to_json())?;
             fs::write(staging.story_path(), summary.story())?;
         }
-        for (name, text) in saved_run_files_with(&report, &checked.run.history, &summary) {
-            let path = staging.dir().join(name);
-            path.parent().map_or(Ok(()), fs::create_dir_all)?;
-            fs::write(path, text)?;
-        }
+        let files = saved_run_files_detailed(&report, &checked.run.history, &summary, &details);
+        write_files(staging.dir(), files)?;
         replace(staging.dir(), &saved)
     };
     write()
         .inspect_err(|_| _ = fs::remove_dir_all(staging.dir()))
+        .map_err(Error::io(dir))?;
+    Ok(saved)
+}
+
+/// Writes files, each given as its path below `dir` and its content.
+fn write_files(dir: &Path, files: Vec<(String, String)>) -> io::Result<()> {
+    for (name, text) in files {
+        let path = dir.join(name);
+        path.parent().map_or(Ok(()), fs::create_dir_all)?;
+        fs::write(path, text)?;
+    }
+    Ok(())
+}
+
+/// Saves the plan of an aborted run in `dir`, with the output and the calls up to the abort.
+pub(crate) fn save_aborted(
+    plan: &Plan,
+    recording: &Recording,
+    dir: &Path,
+) -> Result<SavedRun, Error> {
+    let saved = save_plan(plan, dir)?;
+    write_files(dir, node_log_files(&recording.output()))
+        .and_then(|()| recording.write_calls(&saved.calls_path()))
         .map_err(Error::io(dir))?;
     Ok(saved)
 }
@@ -104,10 +179,20 @@ pub(crate) fn save_plan(plan: &Plan, dir: &Path) -> Result<SavedRun, Error> {
 
 /// Returns `error`. If it is an [`Error::Aborted`], first saves the plan below `reports` and adds
 /// the replay command to the error.
-pub fn save_plan_if_aborted(mut error: Error, plan: &Plan, reports: &Path) -> Error {
+pub fn save_plan_if_aborted(error: Error, plan: &Plan, reports: &Path) -> Error {
+    save_if_aborted(error, plan, &Recording::default(), reports)
+}
+
+/// Like [`save_plan_if_aborted`], but also saves the output and the system calls in `recording`.
+pub fn save_if_aborted(
+    mut error: Error,
+    plan: &Plan,
+    recording: &Recording,
+    reports: &Path,
+) -> Error {
     if let Error::Aborted(aborted) = &mut error {
-        let saved =
-            create_report_dir(reports).and_then(|dir| save_plan(plan, &run_dir(&dir, plan)));
+        let saved = create_report_dir(reports)
+            .and_then(|dir| save_aborted(plan, recording, &run_dir(&dir, plan)));
         aborted.replay = Some(replay_hint(&saved));
     }
     error

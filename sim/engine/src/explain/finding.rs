@@ -26,6 +26,8 @@ pub enum ExplainEvent<'a> {
     },
     /// A new part of the explanation is ready to be shown.
     Finding(&'a Finding),
+    /// The run was saved with other binaries, or on another kind of computer.
+    EnvironmentMismatch(&'a crate::EnvironmentMismatch),
 }
 
 /// The source of the plan that is explained.

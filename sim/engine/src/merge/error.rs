@@ -26,6 +26,21 @@ pub enum MergeError {
         /// The first difference that was found.
         difference: ShardDifference,
     },
+    /// Two inputs tested different binaries.
+    #[error(
+        "{} and {} are not shards of one sweep: they tested different binaries (first -> \
+         second):{differences}",
+        first.display(),
+        second.display()
+    )]
+    DifferentEnvironment {
+        /// The directory of one sweep.
+        first: PathBuf,
+        /// The directory of the other sweep.
+        second: PathBuf,
+        /// A line for each difference, each preceded by a newline.
+        differences: String,
+    },
 }
 
 /// A difference between two sweeps that prevents merging them.

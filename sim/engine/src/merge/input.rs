@@ -4,6 +4,7 @@ use super::error::{MergeError, ShardDifference};
 use crate::{
     Error,
     bundle::unzip,
+    environment::software_differences,
     sweep::{
         legacy,
         manifest::{MANIFEST_FILE, Manifest, MergedShard},
@@ -72,6 +73,14 @@ pub(super) fn load_all(
                 first: first.dir.clone(),
                 second: other.dir.clone(),
                 difference,
+            }));
+        }
+        let (a, b) = (&first.manifest.environment, &other.manifest.environment);
+        if let Some(differences) = software_differences(a, b) {
+            return Err(Error::Merge(MergeError::DifferentEnvironment {
+                first: first.dir.clone(),
+                second: other.dir.clone(),
+                differences,
             }));
         }
     }

@@ -22,6 +22,15 @@ pub enum ReplayError {
         /// The names of the events that did occur in the run.
         occurred: Vec<String>,
     },
+    /// System calls were requested, but the system's nodes are not unmodified binaries.
+    #[error(
+        "the nodes of `{system}` are not unmodified binaries, so they have no system calls to \
+         show: use --trace, or pass --system FILE"
+    )]
+    NotBinaries {
+        /// The name of the system.
+        system: String,
+    },
     /// No message arrived at the host in the traced interval.
     #[error("no message reached {host} between {from} and {to}")]
     NoMessage {

@@ -3,12 +3,14 @@
 
 use super::{
     monitor::StopAt,
-    single::{CheckedRun, run_until},
+    recording::{Recording, compare_calls, describe_divergence, open_calls},
+    single::CheckedRun,
 };
 use crate::{Error, Systems, history, isolate::Job};
 use serde::{Deserialize, Serialize};
 use squall_history::History;
 use squall_scenario::Plan;
+use std::{ffi::OsString, path::Path};
 
 /// A job that runs a plan again and returns the run's digest and encoded history.
 #[derive(Serialize, Deserialize)]
@@ -17,6 +19,8 @@ pub(crate) struct RerunJob {
     /// The digest that the run is expected to have. If it matches, the job returns `None` instead
     /// of the history.
     expected_digest: Option<String>,
+    /// The file to which the system calls of binaries are written.
+    calls: Option<OsString>,
 }
 
 impl Job for RerunJob {
@@ -25,7 +29,14 @@ impl Job for RerunJob {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
-        let run = run_until(plan, stop_at, systems)?.run;
+        let recording = match self.calls {
+            Some(_) => Recording::new(plan, systems)?,
+            None => Recording::default(),
+        };
+        let run = recording.run_until(plan, stop_at, systems)?.run;
+        if let Some(path) = self.calls.as_ref().map(Path::new) {
+            recording.write_calls(path).map_err(Error::io(path))?;
+        }
         let differs = self.expected_digest.as_ref() != Some(&run.digest);
         Ok(differs.then(|| (run.digest, history::encode(&run.history))))
     }
@@ -37,6 +48,7 @@ pub fn isolated_history(plan: &Plan, systems: &Systems) -> Result<History, Error
     let job = RerunJob {
         fail_fast: false,
         expected_digest: None,
+        calls: None,
     };
     let (_, lines) = job.run(plan, systems)?.unwrap_or_default();
     history::decode(&lines, &*systems.get(&plan.system)?)
@@ -50,21 +62,47 @@ pub fn recheck(
     fail_fast: bool,
     systems: &Systems,
 ) -> Result<(), Error> {
-    let job = RerunJob {
-        fail_fast,
-        expected_digest: Some(first.run.digest.clone()),
-    };
-    let Some((digest, lines)) = job.run(plan, systems)? else {
-        return Ok(());
-    };
-    let difference = history::decode(&lines, &*first.pack)
-        .ok()
-        .and_then(|second| history::first_difference(&first.run.history, &second))
-        .unwrap_or_default();
-    let seed = plan.seed.as_deref().unwrap_or_default();
-    Err(Error::NonDeterminism(format!(
-        "seed {seed}: the same plan gave two runs that differ (digests {} and {digest}); \
-         {difference}",
-        first.run.digest
-    )))
+    Recording::default().recheck(plan, first, fail_fast, systems)
+}
+
+impl Recording {
+    /// Like [`recheck`], for the run `first` that this value recorded. Binaries must also repeat
+    /// their system calls, and the error shows the first call that differs.
+    pub fn recheck(
+        &self,
+        plan: &Plan,
+        first: &CheckedRun,
+        fail_fast: bool,
+        systems: &Systems,
+    ) -> Result<(), Error> {
+        let file = self.is_active().then(tempfile::NamedTempFile::new);
+        let file = file.transpose().map_err(Error::io(&std::env::temp_dir()))?;
+        let path = file.as_ref().map(|file| file.path());
+        let job = RerunJob {
+            fail_fast,
+            expected_digest: Some(first.run.digest.clone()),
+            calls: path.map(Into::into),
+        };
+        let second = job.run(plan, systems)?;
+        let calls = match path {
+            Some(path) => {
+                compare_calls(self.calls()?, open_calls(path)?, false).map_err(Error::io(path))?
+            }
+            None => None,
+        };
+        if second.is_none() && calls.is_none() {
+            return Ok(());
+        }
+        let digest = second
+            .as_ref()
+            .map_or(&first.run.digest, |(digest, _)| digest);
+        let difference = second
+            .as_ref()
+            .and_then(|(_, lines)| history::decode(lines, &*first.pack).ok())
+            .and_then(|second| history::first_difference(&first.run.history, &second))
+            .unwrap_or_default();
+        let seed = plan.seed.as_deref().unwrap_or_default();
+        let reason = describe_divergence([&first.run.digest, digest], calls.as_ref(), &difference);
+        Err(Error::NonDeterminism(format!("seed {seed}: {reason}")))
+    }
 }

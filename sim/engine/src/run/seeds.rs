@@ -1,6 +1,6 @@
 //! Runs a range of seeds of one scenario, up to the first violation.
 
-use super::{monitor::StopAt, rerun::recheck, single::run_until};
+use super::{monitor::StopAt, recording::Recording};
 use crate::{
     Error, Exit, Systems, artifacts,
     isolate::Job,
@@ -132,15 +132,18 @@ impl Job for SeedJob {
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let reports = Path::new(&self.reports);
         let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
-        let checked = run_until(plan, stop_at, systems)
-            .map_err(|error| artifacts::save_plan_if_aborted(error, plan, reports))?;
+        let recording = Recording::new(plan, systems)?;
+        let checked = recording
+            .run_until(plan, stop_at, systems)
+            .map_err(|error| artifacts::save_if_aborted(error, plan, &recording, reports))?;
         if self.recheck {
-            recheck(plan, &checked, self.fail_fast, systems)?;
+            recording.recheck(plan, &checked, self.fail_fast, systems)?;
         }
         let report = &checked.report;
         let record = Record::of(report, report.canary.as_deref());
         let finding = (record.test_result() != TestResult::Met).then(|| {
-            let saved = artifacts::save(plan, Some(&self.source), &checked, reports);
+            let saved =
+                artifacts::save_recorded(plan, Some(&self.source), &checked, &recording, reports);
             SeedFinding {
                 seed: self.seed,
                 exit: checked.exit(),
@@ -263,6 +266,7 @@ pub fn run_seeds(
     );
     sweep.cut_short = is_cancelled.then(|| "interrupted".to_string());
     sweep.context.bugs.clone_from(&options.bugs);
+    sweep.context.environment = systems.get(&loaded.scenario.system)?.environment();
     sweep.context.first_seed = start;
     sweep.context.incomplete.clone_from(&sweep.cut_short);
     sweep.rechecked = if options.recheck { done } else { 0 };

@@ -2,13 +2,14 @@
 
 use super::{
     monitor::{Monitor, StopAt},
+    recording::Recording,
     rules::rule,
 };
 use crate::{Error, Exit, Systems, process::peak_rss_mb};
 use squall_history::{Entry, EntryKind, Event, SimTime, View};
 use squall_judge::{Verdict, check_all, check_history, without_minimization};
 use squall_report::{FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult};
-use squall_run::{Overrides, Pack, Run};
+use squall_run::{Overrides, Pack, Run, RunOptions};
 use squall_scenario::Plan;
 use std::{
     collections::BTreeSet,
@@ -87,14 +88,52 @@ pub(crate) fn run_with_overrides(
     stop_at: Option<StopAt>,
     systems: &Systems,
 ) -> Result<CheckedRun, Error> {
+    let mut options = RunOptions::default();
+    options.overrides = overrides;
+    run_with(plan, options, stop_at, systems)
+}
+
+impl Recording {
+    /// Like [`run_until`], and records the run.
+    pub fn run_until(
+        &self,
+        plan: &Plan,
+        stop_at: Option<StopAt>,
+        systems: &Systems,
+    ) -> Result<CheckedRun, Error> {
+        run_with(plan, self.options(), stop_at, systems)
+    }
+
+    /// Like [`run_traced`], and records the run.
+    pub fn run_traced(
+        &self,
+        plan: &Plan,
+        window: (SimTime, SimTime),
+        systems: &Systems,
+    ) -> Result<CheckedRun, Error> {
+        let mut options = self.options();
+        options.trace = Some(window);
+        run_with(plan, options, None, systems)
+    }
+}
+
+fn run_with(
+    plan: &Plan,
+    mut options: RunOptions,
+    stop_at: Option<StopAt>,
+    systems: &Systems,
+) -> Result<CheckedRun, Error> {
     let run_and_check = || -> Result<CheckedRun, Error> {
         let pack = systems.get(&plan.system)?;
         let (monitor, should_continue) = stop_at
             .map(|stop_at| Monitor::start(stop_at, pack.checkers()))
             .unzip();
-        let run = squall_run::run_with_overrides(plan, pack.clone(), overrides, should_continue)?;
+        options.should_continue = should_continue;
+        let (run, trace) = squall_run::run_with(plan, pack.clone(), options)?;
         let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
-        Ok(check(plan, run, monitor_cpu, pack))
+        let mut checked = check(plan, run, monitor_cpu, pack);
+        checked.report.told = trace;
+        Ok(checked)
     };
     catch_unwind(AssertUnwindSafe(run_and_check))
         .unwrap_or_else(|_| Err(Error::harness("a checker or a report panicked")))
@@ -107,11 +146,7 @@ pub fn run_traced(
     (from, to): (SimTime, SimTime),
     systems: &Systems,
 ) -> Result<CheckedRun, Error> {
-    let pack = systems.get(&plan.system)?;
-    let (run, trace) = squall_run::run_traced(plan, pack.clone(), from, to)?;
-    let mut checked = check(plan, run, Duration::ZERO, pack);
-    checked.report.told = trace;
-    Ok(checked)
+    Recording::default().run_traced(plan, (from, to), systems)
 }
 
 /// Runs the plan, and returns whether `checker` reports a violation of the given `kind`, along with

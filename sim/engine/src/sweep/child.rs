@@ -4,10 +4,10 @@
 use super::fork_server;
 use crate::{
     Error, Exit, Systems,
-    artifacts::{run_dir, save_plan, save_to},
+    artifacts::{run_dir, save_aborted, save_recorded_to},
     history,
     process::write_unlocked,
-    run::run_once,
+    run::Recording,
     scenario,
 };
 use serde::{Deserialize, Serialize};
@@ -39,6 +39,11 @@ pub(super) struct RunRequest {
     pub(super) history: Option<OsString>,
     /// If true, a forked process may execute other runs before and after this one.
     pub(super) may_share_process: bool,
+}
+
+/// Returns the file to which the system calls of binaries are written, next to their history.
+pub(super) fn calls_path(history: &Path) -> PathBuf {
+    history.with_extension("calls.log.gz")
 }
 
 impl RunRequest {
@@ -84,7 +89,8 @@ fn execute(request: &RunRequest, systems: &Systems) -> Result<RunStatus, Error> 
     let plan = loaded.plan(request.seed.unwrap_or(0));
     let dir = run_dir(Path::new(&request.report_dir), &plan);
     let stdout_error = Error::io(Path::new("standard output"));
-    let checked = match run_once(&plan, systems) {
+    let recording = Recording::new(&plan, systems)?;
+    let checked = match recording.run_until(&plan, None, systems) {
         Err(Error::Aborted(aborted)) => {
             let seed = plan.seed.as_deref().unwrap_or_default();
             let mut record = aborted.to_record(&plan.name, seed);
@@ -93,7 +99,7 @@ fn execute(request: &RunRequest, systems: &Systems) -> Result<RunStatus, Error> 
                 caught: false,
             });
             record.cpu_s = started.elapsed().as_secs_f64();
-            let saved = save_plan(&plan, &dir).ok();
+            let saved = save_aborted(&plan, &recording, &dir).ok();
             record.kept = saved.map(|saved| saved.dir().display().to_string());
             let line = format!("\n{}\n", record.to_line());
             write_unlocked(io::stdout(), &line).map_err(stdout_error)?;
@@ -103,12 +109,14 @@ fn execute(request: &RunRequest, systems: &Systems) -> Result<RunStatus, Error> 
     };
     if let Some(path) = &request.history {
         history::write(&checked.run.history, Path::new(path))?;
+        let calls = calls_path(Path::new(path));
+        recording.write_calls(&calls).map_err(Error::io(&calls))?;
     }
     let mut record = Record::of(&checked.report, plan.expect.checker());
     // This saves failures, and also the run that catches a canary.
     if record.test_result() != TestResult::Met {
         // The verdict is reported even if the run cannot be saved.
-        match save_to(&plan, Some(&loaded.source), &checked, &dir) {
+        match save_recorded_to(&plan, Some(&loaded.source), &checked, &recording, &dir) {
             Ok(_) => record.kept = Some(dir.display().to_string()),
             Err(error) => {
                 let reason = format!("not saved: {error}");

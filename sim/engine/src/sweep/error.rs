@@ -43,6 +43,18 @@ pub enum SweepError {
         .0.display()
     )]
     DifferentBuild(PathBuf),
+    /// The sweep cannot be resumed, because the binaries under test have changed.
+    #[error(
+        "cannot resume the sweep in {}: it tested different binaries. Use the same ones, or start \
+         a new sweep (saved -> current):{differences}",
+        dir.display()
+    )]
+    DifferentEnvironment {
+        /// The sweep's directory.
+        dir: PathBuf,
+        /// A line for each difference, each preceded by a newline.
+        differences: String,
+    },
     /// This scenario file has changed since the sweep was started.
     #[error("{} has changed since the sweep began: start a new sweep", .0.display())]
     ScenarioChanged(PathBuf),

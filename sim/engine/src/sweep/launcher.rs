@@ -1,7 +1,7 @@
 //! Executes one run of a sweep in a worker process, and turns the outcome into a record.
 
 use super::{
-    child::{FORK_SERVER_MODE, RunRequest, SINGLE_RUN_MODE},
+    child::{FORK_SERVER_MODE, RunRequest, SINGLE_RUN_MODE, calls_path},
     fork_server::ForkServer,
     schedule::ScheduledRun,
     selection::seed_from_text,
@@ -15,11 +15,13 @@ use crate::{
     history::first_difference,
     isolate::worker_command,
     process::hostname,
+    run::recording::{compare_calls, describe_divergence, open_calls},
     scenario,
     supervise::{self, Output, Termination},
 };
 use squall_history::{Codec, read_jsonl};
 use squall_report::{CanaryResult, Provenance, Record, RunStatus};
+use squall_run::CallDifference;
 use std::{
     fs::{self, File},
     io::BufReader,
@@ -59,7 +61,10 @@ impl Launcher<'_> {
             let pid = std::process::id();
             let histories = ['a', 'b'].map(|c| self.dir.join(format!(".{c}-{pid}-{index}.jsonl")));
             let record = self.run_twice(run, &histories, server);
-            histories.iter().for_each(|file| _ = fs::remove_file(file));
+            for file in &histories {
+                _ = fs::remove_file(file);
+                _ = fs::remove_file(calls_path(file));
+            }
             record?
         } else {
             self.run_in_worker(run, None, Some(server))?
@@ -76,8 +81,8 @@ impl Launcher<'_> {
         }))
     }
 
-    /// Executes a run twice and compares the digests. The two executions write their histories to
-    /// the two files in `histories`.
+    /// Executes a run twice and compares the digests and, for binaries, the system calls. The two
+    /// executions write their histories to the two files in `histories`.
     fn run_twice(
         &self,
         run: &ScheduledRun<'_>,
@@ -90,12 +95,20 @@ impl Launcher<'_> {
         };
         // The second run is not forked, so it does not inherit the first one's hash keys or heap.
         let second = self.run_in_worker(run, Some(&histories[1]), None)?;
-        Ok(second.map(|second| match second.digest.as_str() {
-            digest if digest == first.digest => first,
+        let Some(second) = second else {
+            return Ok(None);
+        };
+        let [a, b] = histories.each_ref().map(|history| calls_path(history));
+        let calls = match second.digest.as_str() {
+            "" => None,
+            _ => compare_calls(open_calls(&a)?, open_calls(&b)?, false).map_err(Error::io(&b))?,
+        };
+        Ok(Some(match second.digest.as_str() {
+            digest if digest == first.digest && calls.is_none() => first,
             // The second run did not finish. That is reported unless the first run also failed.
             "" if first.verdict == RunStatus::Valid => second,
             "" => first,
-            _ => self.nondeterministic_record(run, first, &second, histories),
+            _ => self.nondeterministic_record(run, first, &second, histories, calls.as_ref()),
         }))
     }
 
@@ -107,6 +120,7 @@ impl Launcher<'_> {
         first: Record,
         second: &Record,
         histories: &[PathBuf; 2],
+        calls: Option<&CallDifference>,
     ) -> Record {
         let (scenario, seed) = (run.scenario(), run.seed_text());
         let dir = self.dir.join(scenario).join(format!("{seed}-twice"));
@@ -116,6 +130,9 @@ impl Launcher<'_> {
                 .and_then(|()| fs::rename(&histories[0], &saved[0]))
                 .and_then(|()| fs::rename(&histories[1], &saved[1]))
                 .map_err(Error::io(&dir))?;
+            for (from, to) in histories.iter().zip(&saved).filter(|_| calls.is_some()) {
+                fs::rename(calls_path(from), calls_path(to)).map_err(Error::io(&dir))?;
+            }
             let loaded = scenario::load(&run.entry.path, self.bugs, self.systems)?;
             save_plan(&loaded.plan(run.seed.unwrap_or(0)), &dir)
         };
@@ -123,10 +140,7 @@ impl Launcher<'_> {
             Ok(_) => compare_files(&saved).unwrap_or_else(|error| error.to_string()),
             Err(error) => format!("the histories could not be saved: {error}"),
         };
-        let reason = format!(
-            "the same plan gave two runs that differ (digests {} and {}); {difference}",
-            first.digest, second.digest
-        );
+        let reason = describe_divergence([&first.digest, &second.digest], calls, &difference);
         let mut record =
             Record::without_verdict(scenario, &seed, RunStatus::NonDeterministic, reason);
         record.reasons.extend(first.reasons);

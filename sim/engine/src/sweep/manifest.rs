@@ -7,7 +7,7 @@ use super::{
     settings::Settings,
     shard::Shard,
 };
-use crate::{Error, build_info, process::hostname};
+use crate::{Error, build_info, environment::Environment, process::hostname};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use squall_report::SweepContext;
@@ -32,6 +32,10 @@ pub(crate) struct Manifest {
     /// the executable rather than of the sources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) commit: Option<String>,
+    /// What the runs depend on besides their plans, such as the hashes of binaries. Records from
+    /// different binaries are never mixed.
+    #[serde(default, skip_serializing_if = "Environment::is_empty")]
+    pub(crate) environment: Environment,
     /// The path and SHA-256 hash of each scenario file.
     pub(crate) files: Vec<(PathBuf, String)>,
     /// The range of seeds: the first seed, and the exclusive end.
@@ -73,7 +77,7 @@ fn hash_file(path: &Path) -> Result<String, Error> {
 }
 
 impl Manifest {
-    /// Creates the manifest of a new sweep, without `scenarios` and `options`.
+    /// Creates the manifest of a new sweep, without `environment`, `scenarios` and `options`.
     pub(super) fn new(files: &[PathBuf], selection: &Selection) -> Result<Manifest, Error> {
         if let Some(path) = files.iter().find(|path| path.to_str().is_none()) {
             return Err(SweepError::NonUtf8Path(path.clone()).into());
@@ -86,6 +90,7 @@ impl Manifest {
             format: FORMAT,
             source_sha256: build.fingerprint.clone(),
             commit: build.has_fallback_commit.then(|| build.commit.clone()),
+            environment: Environment::new(),
             files: hashed.collect::<Result<_, Error>>()?,
             seeds: (selection.seeds.start, selection.seeds.end),
             shard: selection.shard,
@@ -128,6 +133,13 @@ impl Manifest {
         Ok(manifest)
     }
 
+    /// Removes the entries of the environment that differ in `other`, because they no longer apply
+    /// to all runs once records from `other` are added.
+    pub(crate) fn retain_common_environment(&mut self, other: &Environment) {
+        self.environment
+            .retain(|key, value| other.get(key) == Some(value));
+    }
+
     /// Atomically writes the manifest into `dir`.
     pub(crate) fn save(&self, dir: &Path) -> Result<(), Error> {
         let path = dir.join(MANIFEST_FILE);
@@ -153,6 +165,7 @@ impl Manifest {
         };
         let mut context = SweepContext::default();
         context.bugs.clone_from(&self.bugs);
+        context.environment.clone_from(&self.environment);
         context.first_seed = self.seeds.0;
         context.timeout = limits.map(|limits| limits.timeout);
         context.memory_limit = limits.map(|limits| limits.memory);

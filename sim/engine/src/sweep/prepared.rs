@@ -16,6 +16,7 @@ use crate::{
     Error, Systems,
     artifacts::create_report_dir,
     clock::unix_ms,
+    environment::software_differences,
     isolate,
     shrink::{ShrinkOptions, shrink},
 };
@@ -52,7 +53,7 @@ impl PreparedSweep {
 
     /// Prepares to continue the sweep in `dir`, such as `reports/latest`.
     ///
-    /// Fails if the build or a scenario file has changed since the sweep was started.
+    /// Fails if the build, a binary or a scenario file has changed since the sweep was started.
     pub fn resume(
         dir: &Path,
         options: &SweepOptions,
@@ -82,7 +83,16 @@ impl PreparedSweep {
         manifest.options = Some(settings.clone());
         (manifest.ended, manifest.ended_after, manifest.merged) = (None, None, vec![]);
         let files = manifest.files.iter().map(|(path, _)| path.as_path());
-        manifest.scenarios = load_entries(files, &manifest.bugs, systems)?;
+        let (scenarios, environment) = load_entries(files, &manifest.bugs, systems)?;
+        manifest.scenarios = scenarios;
+        if let Some(dir) = resumed_dir.clone() {
+            if let Some(differences) = software_differences(&manifest.environment, &environment) {
+                return Err(SweepError::DifferentEnvironment { dir, differences }.into());
+            }
+            manifest.retain_common_environment(&environment);
+        } else {
+            manifest.environment = environment;
+        }
         let seed_count = manifest.seeds.1.saturating_sub(manifest.seeds.0);
         if seed_count > MAX_SEEDS {
             return Err(SweepError::TooManySeeds { max: MAX_SEEDS }.into());

@@ -7,7 +7,9 @@ use super::{
     shard::Shard,
 };
 use crate::{
-    Error, Systems, input,
+    Error, Systems,
+    environment::{self, Environment},
+    input,
     process::hostname,
     scenario::{self, find_files, is_plan},
 };
@@ -124,12 +126,13 @@ fn write_with_sensitivity(
     Ok(Some(path))
 }
 
-/// Loads each file, and returns the manifest entries. Fails if two scenarios have the same name.
+/// Loads each file, and returns the manifest entries and the environment of their systems. Fails if
+/// two scenarios have the same name.
 pub(super) fn load_entries<'a>(
     files: impl Iterator<Item = &'a Path>,
     bugs: &[String],
     systems: &Systems,
-) -> Result<Vec<ScenarioEntry>, Error> {
+) -> Result<(Vec<ScenarioEntry>, Environment), Error> {
     let mut loaded: Vec<(&Path, Scenario)> = Vec::new();
     for path in files {
         let scenario = scenario::load(path, bugs, systems)?.scenario;
@@ -157,7 +160,12 @@ pub(super) fn load_entries<'a>(
             .get(&scenario.system)
             .is_ok_and(|pack| pack.may_share_process()),
     };
-    Ok(loaded.iter().map(entry).collect())
+    let is_used = |name: &str| loaded.iter().any(|(_, scenario)| scenario.system == name);
+    let packs = systems.all().iter().filter(|pack| is_used(pack.name()));
+    Ok((
+        loaded.iter().map(entry).collect(),
+        environment::of_all(packs),
+    ))
 }
 
 /// Returns true if `a` and `b` are allowed to have the same scenario name, in which case they are

@@ -3,6 +3,7 @@
 //! A page embeds its style and script. Its content security policy lists their hashes and allows
 //! nothing else.
 
+mod binaries;
 mod failure;
 mod nightly;
 mod orders;
@@ -11,6 +12,7 @@ mod sweep;
 
 pub use nightly::nightly_page;
 pub use run::run_page;
+pub(super) use run::run_page_detailed;
 
 use super::{Format, RunsWriter, SavedFiles, svg};
 use crate::FailureSummary;

@@ -21,8 +21,11 @@ pub use html::{nightly_page, run_page};
 #[cfg(test)]
 mod tests;
 
-use crate::{CheckReport, FailureSummary, Record, RunReport, Sweep};
-use squall_history::{Entry, NodeId};
+use crate::{
+    BinaryDetails, CheckReport, FailureSummary, Record, RunReport, Sweep, node_log::node_log,
+};
+use squall_history::{Entry, NodeId, Party};
+use squall_wire::TraceEvent;
 use std::{collections::BTreeSet, fmt};
 
 /// All report formats. The first one is the default.
@@ -130,8 +133,8 @@ enum SavedFiles {
     No,
     /// One file, given as (name, description).
     As(&'static str, &'static str),
-    /// One file for each node, given as (writer, description).
-    EachNode(fn(&[Entry], NodeId) -> String, &'static str),
+    /// One file for each node, with this description.
+    EachNode(&'static str),
 }
 
 /// The error returned when a format does not support a kind of report.
@@ -233,6 +236,31 @@ impl Format {
             .ok_or(self.cannot_write(ReportKind::Run))
     }
 
+    /// Like [`Format::run`], but adds `details` to the formats that can show them. An HTML page also
+    /// describes the violated rules, for which it calls `summary`.
+    pub fn run_detailed(
+        &self,
+        report: &RunReport,
+        history: &[Entry],
+        summary: &dyn Fn() -> FailureSummary,
+        details: &BinaryDetails,
+    ) -> Result<String, UnsupportedReport> {
+        if self.name == html::FORMAT.name {
+            Ok(html::run_page_detailed(
+                report,
+                history,
+                &summary(),
+                details,
+            ))
+        } else if self.name == nodes::FORMAT.name {
+            Ok(nodes::write(report, history, &details.output))
+        } else if self.name == text::FORMAT.name {
+            Ok(text::run_detailed(report, history, details))
+        } else {
+            self.run(report, history)
+        }
+    }
+
     /// Returns the function that formats several runs of one scenario, or an error if this format
     /// does not support such reports.
     pub fn runs(&self) -> Result<RunsWriter, UnsupportedReport> {
@@ -273,7 +301,7 @@ impl Format {
         match self.saved_files {
             SavedFiles::No => None,
             SavedFiles::As(file, what) => Some((file, what)),
-            SavedFiles::EachNode(_, what) => Some(("nodes/n1.log", what)),
+            SavedFiles::EachNode(what) => Some(("nodes/n1.log", what)),
         }
     }
 }
@@ -295,26 +323,46 @@ pub fn saved_run_files_with(
     history: &[Entry],
     summary: &FailureSummary,
 ) -> Vec<(String, String)> {
+    saved_run_files_detailed(report, history, summary, &BinaryDetails::default())
+}
+
+/// Like [`saved_run_files_with`], but the reports and the nodes' logs also include `details`.
+pub fn saved_run_files_detailed(
+    report: &RunReport,
+    history: &[Entry],
+    summary: &FailureSummary,
+    details: &BinaryDetails,
+) -> Vec<(String, String)> {
     let mut files = Vec::new();
     for format in REGISTRY {
-        match (format.saved_files, format.run) {
-            (SavedFiles::As(file, _), _) if format.name == Format::HTML.name => {
-                files.push((file.to_string(), run_page(report, history, summary)))
+        match format.saved_files {
+            SavedFiles::As(file, _) => {
+                let text = format.run_detailed(report, history, &|| summary.clone(), details);
+                files.extend(text.map(|text| (file.to_string(), text)));
             }
-            (SavedFiles::As(file, _), Some(write)) => {
-                files.push((file.to_string(), write(report, history)))
+            SavedFiles::EachNode(_) => {
+                let nodes = nodes_of(report, history).into_iter();
+                files.extend(nodes.map(|id| node_log_file(history, &details.output, id)));
             }
-            (SavedFiles::EachNode(write, _), _) => {
-                files.extend(
-                    nodes_of(report, history)
-                        .into_iter()
-                        .map(|id| (format!("nodes/{id}.log"), write(history, id))),
-                );
-            }
-            (SavedFiles::As(..), None) | (SavedFiles::No, _) => {}
+            SavedFiles::No => {}
         }
     }
     files
+}
+
+/// Returns the name and content of each node's log for a run that has `output` but no history,
+/// because it was aborted.
+pub fn node_log_files(output: &[TraceEvent]) -> Vec<(String, String)> {
+    let hosts: BTreeSet<Party> = output.iter().map(|line| line.from).collect();
+    let file = |host| match host {
+        Party::Node(id) => Some(node_log_file(&[], output, id)),
+        Party::Client(_) => None,
+    };
+    hosts.into_iter().filter_map(file).collect()
+}
+
+fn node_log_file(history: &[Entry], output: &[TraceEvent], id: NodeId) -> (String, String) {
+    (format!("nodes/{id}.log"), node_log(history, output, id))
 }
 
 /// Returns the ids of all nodes of a run, including those that joined later.

@@ -40,6 +40,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
                 _ => println!("{finding}"),
             }
         }
+        ExplainEvent::EnvironmentMismatch(mismatch) => eprintln!("warning: {mismatch}"),
         _ => {}
     };
     let explanation = explain(&args.plan, &options, systems, interrupt::flag(), &on_event)?;

@@ -1,7 +1,8 @@
 //! `squall keep`: saves a failing plan as a regression test.
 
+use crate::terminal::warn_about_environment;
 use squall_engine::{
-    Error, Exit, Systems,
+    Error, Exit, Systems, artifacts,
     keep::{KeepOptions, keep},
 };
 use std::path::PathBuf;
@@ -20,6 +21,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+    warn_about_environment(&artifacts::smallest_plan_path(&args.plan)?, systems);
     let options = KeepOptions {
         name: args.name.clone(),
         dir: args.into.clone(),

@@ -5,6 +5,8 @@ pub(crate) mod bench;
 pub(crate) mod bisect;
 pub(crate) mod check;
 #[cfg(feature = "etcd")]
+pub(crate) mod doctor;
+#[cfg(feature = "etcd")]
 pub(crate) mod examples;
 pub(crate) mod explain;
 pub(crate) mod export;

@@ -2,7 +2,7 @@
 
 use super::run::{Mode, Output, run_and_print};
 use crate::terminal::show;
-use squall_engine::{Error, Exit, Systems, artifacts, replay::Replay};
+use squall_engine::{Error, Exit, Systems, artifacts, replay::Replay, run::Recording};
 use squall_history::{ClientId, NodeId, Party, SimTime};
 use squall_input::units;
 use squall_report::{Format, Moment};
@@ -36,6 +36,11 @@ pub(crate) struct Args {
     #[arg(long, alias = "led-to", value_name = "HOST", value_parser = parse_host)]
     #[arg(requires = "trace", conflicts_with = "format")]
     causes_of: Option<Party>,
+    /// Show the system calls that unmodified binaries make in this interval, such as 2s..2.01s
+    #[arg(long, value_name = "FROM..TO", value_parser = parse_window)]
+    #[arg(conflicts_with_all = REPORT_FLAGS)]
+    #[arg(conflicts_with_all = ["until", "step", "trace", "packets", "diff", "format", "json"])]
+    system_calls: Option<(SimTime, SimTime)>,
     /// Write all network traffic to this pcapng file, for Wireshark
     #[arg(long, value_name = "FILE", conflicts_with_all = REPORT_FLAGS)]
     #[arg(conflicts_with_all = ["until", "step", "trace", "diff", "format", "json"])]
@@ -81,6 +86,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     if let Some(mismatch) = &replay.build_mismatch {
         eprintln!("warning: {mismatch}");
     }
+    if let Some(mismatch) = &replay.environment_mismatch {
+        eprintln!("warning: {mismatch}");
+    }
     let format = args.output.format();
     if let Some(until) = args.until {
         print_moment(&replay.snapshot(SimTime(0) + until)?.moment(), format);
@@ -94,7 +102,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             print_moment(&moment, format);
         }
     } else if let Some(window) = args.trace {
-        print_trace(&replay, window, args.causes_of, format)?;
+        print_trace(&replay, window, args.causes_of, format, systems)?;
+    } else if let Some(window) = args.system_calls {
+        replay.system_calls(window, &mut |call| println!("{call}"))?;
     } else if let Some(file) = &args.packets {
         let capture = replay.capture_packets(file)?;
         let (file, bytes, end) = (file.display(), capture.bytes, capture.end);
@@ -124,14 +134,19 @@ fn print_trace(
     window: (SimTime, SimTime),
     causes_of: Option<Party>,
     format: &Format,
+    systems: &Systems,
 ) -> Result<(), Error> {
     if let Some(host) = causes_of {
         show(&squall_report::format_trace(
             &replay.causes_of(host, window)?,
         ));
     } else if format.shows_messages {
-        let checked = replay.trace(window)?;
-        print!("{}", artifacts::render(format, &replay.plan, &checked)?);
+        let recording = Recording::new(&replay.plan, systems)?;
+        let checked = replay.trace_recorded(window, &recording)?;
+        print!(
+            "{}",
+            artifacts::render_recorded(format, &replay.plan, &checked, &recording)?
+        );
     } else if format.name == Format::TEXT.name {
         show(&squall_report::format_trace(
             &replay.trace(window)?.report.told,
@@ -154,16 +169,35 @@ fn print_report(replay: &Replay<'_>, args: &Args, systems: &Systems) -> Result<E
         command: replay.command.clone(),
     };
     let mut mismatch = None;
-    let exit = run_and_print(&replay.plan, mode, &output, systems, |run| {
+    let exit = run_and_print(&replay.plan, mode, &output, systems, |run, recording| {
         mismatch = replay.digest_mismatch(run)?;
-        Ok(mismatch.as_ref().map(|saved| {
-            format!(
-                "DIFFERENT RUN  the run saved in {} had digest {}, but this build ran the same \
-                 plan differently. The report below describes the new run",
-                args.plan.display(),
-                saved.digest
-            )
-        }))
+        let calls = replay
+            .call_mismatch(run, recording)
+            .unwrap_or_else(|error| {
+                eprintln!("warning: {error}");
+                None
+            });
+        let calls = calls.map(|calls| format!("the saved run (-) and this run (+), {calls}"));
+        let Some(saved) = &mismatch else {
+            // Calls are expected to differ in details, such as addresses, in another environment.
+            let is_unchanged =
+                replay.build_mismatch.is_none() && replay.environment_mismatch.is_none();
+            if let Some(calls) = calls.filter(|_| is_unchanged) {
+                eprintln!("warning: the histories are equal, but between {calls}");
+            }
+            return Ok(None);
+        };
+        let subject = match replay.environment_mismatch {
+            Some(_) => "this environment",
+            None => "this build",
+        };
+        Ok(Some(format!(
+            "DIFFERENT RUN  the run saved in {} had digest {}, but {subject} ran the same plan \
+             differently. The report below describes the new run{}",
+            args.plan.display(),
+            saved.digest,
+            calls.map_or(String::new(), |calls| format!("\n\nBetween {calls}"))
+        )))
     })?;
     if let Some(saved) = &mismatch {
         replay.require_other_build(saved)?;

@@ -7,7 +7,7 @@ use crate::{
 };
 use squall_engine::{
     Error, Exit, Systems, artifacts, history, interrupt,
-    run::{self, CheckedRun, SeedsEvent, SeedsOptions, StopAt},
+    run::{self, CheckedRun, Recording, SeedsEvent, SeedsOptions, StopAt},
     scenario::{self, LoadedScenario},
 };
 use squall_history::SimTime;
@@ -85,10 +85,15 @@ impl Output {
     }
 
     /// Runs the plan. Network messages are traced if the output format needs them.
-    fn run(&self, plan: &Plan, systems: &Systems) -> Result<CheckedRun, Error> {
+    fn run(
+        &self,
+        plan: &Plan,
+        recording: &Recording,
+        systems: &Systems,
+    ) -> Result<CheckedRun, Error> {
         if !self.format().needs_messages {
             let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
-            return run::run_until(plan, stop_at, systems);
+            return recording.run_until(plan, stop_at, systems);
         }
         if self.fail_fast {
             return Err(Error::Usage(format!(
@@ -96,7 +101,7 @@ impl Output {
                 self.format().name
             )));
         }
-        run::run_traced(plan, (SimTime(0), SimTime::MAX), systems)
+        recording.run_traced(plan, (SimTime(0), SimTime::MAX), systems)
     }
 }
 
@@ -113,7 +118,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         let mode = Mode::Run {
             source: &loaded.source,
         };
-        return run_and_print(&plan, mode, &args.output, systems, |_| Ok(None));
+        return run_and_print(&plan, mode, &args.output, systems, |_, _| Ok(None));
     };
     if args.output.history.is_some() || args.output.keep {
         let message = "--history and --save apply to a single run: use --seed instead of --seeds";
@@ -141,24 +146,26 @@ pub(crate) fn run_and_print(
     mode: Mode<'_>,
     output: &Output,
     systems: &Systems,
-    preface: impl FnOnce(&Run) -> Result<Option<String>, Error>,
+    preface: impl FnOnce(&Run, &Recording) -> Result<Option<String>, Error>,
 ) -> Result<Exit, Error> {
     let (source, replay) = match mode {
         Mode::Run { source } => (Some(source), None),
         Mode::Replay { command } => (None, Some(command)),
     };
     let is_replay = replay.is_some();
-    let mut checked = match output.run(plan, systems) {
+    let recording = Recording::new(plan, systems)?;
+    let mut checked = match output.run(plan, &recording, systems) {
         Err(error) if !is_replay => {
-            return Err(artifacts::save_plan_if_aborted(
+            return Err(artifacts::save_if_aborted(
                 error,
                 plan,
+                &recording,
                 &output.reports,
             ));
         }
         result => result?,
     };
-    if let Some(line) = preface(&checked.run)? {
+    if let Some(line) = preface(&checked.run, &recording)? {
         output.print_note(&format!("{line}\n"));
     }
     if let Some(path) = &output.history {
@@ -168,7 +175,7 @@ pub(crate) fn run_and_print(
     if is_replay {
         checked.report.canary = None;
     }
-    let text = artifacts::render(output.format(), plan, &checked)?;
+    let text = artifacts::render_recorded(output.format(), plan, &checked, &recording)?;
     if output.format().for_people {
         show(&text)
     } else {
@@ -178,7 +185,7 @@ pub(crate) fn run_and_print(
         // The saved reports must refer to the new directory.
         checked.report.replay = None;
         // The verdict has been printed, so an error while saving does not change the exit code.
-        let saved = artifacts::save(plan, source, &checked, &output.reports);
+        let saved = artifacts::save_recorded(plan, source, &checked, &recording, &output.reports);
         output.print_note(&format!("replay      {}", artifacts::replay_hint(&saved)));
     }
     if let Some(checker) = plan.expect.checker()
@@ -191,7 +198,7 @@ pub(crate) fn run_and_print(
         );
     }
     if output.recheck {
-        run::recheck(plan, &checked, output.fail_fast, systems)?;
+        recording.recheck(plan, &checked, output.fail_fast, systems)?;
     }
     Ok(checked.exit())
 }

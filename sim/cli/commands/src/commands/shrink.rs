@@ -1,8 +1,8 @@
 //! `squall shrink`: finds the smallest plan that fails in the same way.
 
-use crate::terminal::Progress;
+use crate::terminal::{Progress, warn_about_environment};
 use squall_engine::{
-    Error, Exit, Systems, interrupt,
+    Error, Exit, Systems, artifacts, interrupt,
     shrink::{ShrinkOptions, shrink},
 };
 use std::{path::PathBuf, time::Duration};
@@ -24,6 +24,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+    warn_about_environment(&artifacts::plan_path(&args.plan), systems);
     let options = ShrinkOptions {
         budget: args.budget,
         jobs: args.jobs as usize,

@@ -3,9 +3,9 @@
 //! The run is embedded as JSON, and `page/page.js` draws it. Without scripts, the page shows the
 //! static image from [`svg`].
 
-use super::{SCRIPT, failure::story, hash, orders::orders, page, svg};
+use super::{SCRIPT, binaries, failure::story, hash, orders::orders, page, svg};
 use crate::{
-    FailureSummary, RunReport,
+    BinaryDetails, FailureSummary, RunReport,
     chart::{chart, sorted_violations},
     failure::Violation,
     moment::node_table,
@@ -202,6 +202,16 @@ fn tables(has_messages: bool) -> Markup {
 /// Returns the HTML page of a run. Unlike the `html` format, this also describes each violated rule
 /// in plain words, taken from `summary`.
 pub fn run_page(report: &RunReport, history: &[Entry], summary: &FailureSummary) -> String {
+    run_page_detailed(report, history, summary, &BinaryDetails::default())
+}
+
+/// Like [`run_page`], but also shows the output and the identity of unmodified binaries.
+pub(in super::super) fn run_page_detailed(
+    report: &RunReport,
+    history: &[Entry],
+    summary: &FailureSummary,
+    details: &BinaryDetails,
+) -> String {
     let witnesses = sorted_violations(report);
     let locate = |violation: &Violation| {
         witnesses
@@ -221,6 +231,12 @@ pub fn run_page(report: &RunReport, history: &[Entry], summary: &FailureSummary)
         .replace('\u{2029}', "\\u2029");
     let title = flat(&format!("{}{}", report.scenario, report.seed_suffix()));
     let word = report.verdict().as_str();
+    let log_lines = if details.output.is_empty() {
+        &report.told
+    } else {
+        &details.output
+    };
+    let violated_at = violations.first().map(|(first, _)| SimTime(first.at_ns));
     let body = html! {
         header {
             h1 { span class=(word) { (word) } " " (title) }
@@ -255,9 +271,11 @@ pub fn run_page(report: &RunReport, history: &[Entry], summary: &FailureSummary)
                     @if nth == 0 { (story(&violation.story)) }
                     (evidence(history, &violation.checker, witnesses[*position].1))
                 }
-                @if nth == 0 { (logs(&report.told, SimTime(violation.at_ns))) }
+                @if nth == 0 { (logs(log_lines, SimTime(violation.at_ns))) }
             }
+            (binaries::output(&details.output, violated_at))
             (tables(!report.told.is_empty()))
+            (binaries::environment(&details.environment))
         }
         script type="application/json" id="data" { (PreEscaped(json)) }
         script { (PreEscaped(SCRIPT)) }

@@ -1,6 +1,7 @@
 //! The page of a sweep: the result and the failures first, then every run and the coverage.
 
 use super::{
+    binaries,
     failure::{ending, failure, link},
     format_date, page,
 };
@@ -334,6 +335,7 @@ pub(super) fn write(sweep: &Sweep) -> String {
                     } } }
                 }
             }
+            (binaries::environment(&sweep.context.environment))
         }
     };
     page(&format!("{word}: {result}"), "'none'", &body)

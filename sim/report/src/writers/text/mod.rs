@@ -7,7 +7,8 @@ pub(super) use sweep::sweep;
 
 use super::{CheckWriter, Format, RunsWriter, SavedFiles};
 use crate::{
-    RunReport, Sweep,
+    BinaryDetails, RunReport, Sweep,
+    binaries::executable_lines,
     chart::sorted_violations,
     headline::WARNINGS,
     picture::picture,
@@ -37,6 +38,10 @@ pub(super) const FORMAT: Format = Format {
 };
 
 fn run(r: &RunReport, history: &[Entry]) -> String {
+    run_detailed(r, history, &BinaryDetails::default())
+}
+
+pub(super) fn run_detailed(r: &RunReport, history: &[Entry], details: &BinaryDetails) -> String {
     let mut out = String::new();
     let infallible = "writing to a String cannot fail";
     let word = r.verdict().as_str().to_uppercase();
@@ -165,6 +170,7 @@ fn run(r: &RunReport, history: &[Entry]) -> String {
     )
     .expect(infallible);
     writeln!(out, "digest      {}", r.digest).expect(infallible);
+    out += &executable_lines(&details.environment);
     for (_, warning) in WARNINGS
         .iter()
         .filter(|(name, _)| r.facts.events.keys().any(|event| event.name() == *name))

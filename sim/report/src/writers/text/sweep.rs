@@ -3,6 +3,7 @@
 
 use crate::{
     CommandLine, FailureGroup, RunStatus, Sweep,
+    binaries::executable_lines,
     plain::{count, flat, one_line},
     recovery::distributions,
     tally::Tally,
@@ -39,6 +40,7 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
             ));
         }
     }
+    sections.push(executable_lines(&sweep.context.environment));
     sections.push(canaries(sweep));
     let gaps: String = sweep
         .coverage_gaps()
@@ -204,8 +206,9 @@ pub(super) fn runs(sweep: &Sweep) -> String {
         .iter()
         .map(|warning| format!("warning: {warning}\n"))
         .collect();
+    let executables = executable_lines(&sweep.context.environment);
     format!(
-        "{warnings}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds; {}\n",
+        "{warnings}{executables}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds; {}\n",
         flat(&names.join(", ")),
         count(sweep.runs() as u64, "run"),
         sum(&|tally| tally.ok as f64),

@@ -1,0 +1,88 @@
+//! Compares what two runs depend on besides their plans, such as the hashes of binaries.
+
+use squall_run::Pack;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    sync::Arc,
+};
+
+/// The result of [`squall_run::Pack::environment`].
+pub(crate) type Environment = BTreeMap<String, String>;
+
+/// Combines the environments of several systems. If more than one has an environment, each key is
+/// prefixed with the name of its system.
+pub(crate) fn of_all<'a>(packs: impl Iterator<Item = &'a Arc<dyn Pack>>) -> Environment {
+    let mut all: Vec<_> = packs
+        .map(|pack| (pack.name(), pack.environment()))
+        .collect();
+    all.retain(|(_, environment)| !environment.is_empty());
+    let mut combined = Environment::new();
+    for (name, environment) in &all {
+        let prefix = if all.len() > 1 {
+            format!("{name}: ")
+        } else {
+            String::new()
+        };
+        let entries = environment.iter();
+        combined.extend(entries.map(|(key, value)| (format!("{prefix}{key}"), value.clone())));
+    }
+    combined
+}
+
+/// Returns the entries that identify the software under test rather than the computer.
+fn software(environment: &Environment) -> Environment {
+    let is_of_computer = |key: &str| key.split(' ').any(|word| matches!(word, "cpu" | "kernel"));
+    let mut software = environment.clone();
+    software.retain(|key, _| !is_of_computer(key));
+    software
+}
+
+/// Describes the differences that prevent combining the results of two sweeps, if there are any.
+/// A sweep may run on several kinds of computer.
+pub(crate) fn software_differences(old: &Environment, new: &Environment) -> Option<String> {
+    Some(differences(&software(old), &software(new))).filter(|text| !text.is_empty())
+}
+
+/// Returns an indented line for each entry that differs, each preceded by a newline.
+fn differences(old: &Environment, new: &Environment) -> String {
+    let printable = |text: &str| text.replace(char::is_control, "\u{fffd}");
+    let value = |value: Option<&String>| value.map_or("absent".into(), |value| printable(value));
+    let keys: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
+    keys.into_iter()
+        .map(|key| (key, old.get(key), new.get(key)))
+        .filter(|(_, old, new)| old != new)
+        .map(|(key, old, new)| format!("\n  {}: {} -> {}", printable(key), value(old), value(new)))
+        .collect()
+}
+
+/// The differences between the binaries, libraries, CPU and kernel of a saved run and the current
+/// ones. It displays as a warning with one line per difference.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct EnvironmentMismatch {
+    /// The environment in which the run was saved.
+    pub saved: BTreeMap<String, String>,
+    /// The current environment.
+    pub current: BTreeMap<String, String>,
+}
+
+impl fmt::Display for EnvironmentMismatch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (self.saved.is_empty(), self.current.is_empty()) {
+            (_, true) => f.write_str(
+                "this run was saved with unmodified binaries, but none are in use now: pass the \
+                 same --system FILE",
+            ),
+            (true, _) => f.write_str(
+                "this run was saved without unmodified binaries: remove --system to repeat it",
+            ),
+            _ => write!(
+                f,
+                "this run was saved in a different environment, so it may behave differently \
+                 (saved -> current):{}",
+                differences(&self.saved, &self.current)
+            ),
+        }
+    }
+}

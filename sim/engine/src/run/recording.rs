@@ -1,0 +1,116 @@
+//! Holds the output and the system calls of one run of unmodified binaries.
+
+use crate::{Error, Systems};
+use squall_history::SimTime;
+use squall_run::{BinaryRecorder, CallDifference, CallLog, RunOptions, TraceEvent};
+use squall_scenario::Plan;
+use std::{fs::File, io, ops::RangeInclusive, path::Path, sync::Arc};
+
+/// The output and the system calls of the nodes in one run, if they are unmodified binaries. For
+/// other systems, and by default, a recording stays empty and costs nothing.
+///
+/// ```no_run
+/// use squall_engine::{Error, Systems, artifacts, run::Recording};
+/// use squall_scenario::Plan;
+///
+/// fn run_twice_and_save(plan: &Plan, systems: &Systems) -> Result<(), Error> {
+///     let recording = Recording::new(plan, systems)?;
+///     let checked = recording.run_until(plan, None, systems)?;
+///     recording.recheck(plan, &checked, false, systems)?;
+///     artifacts::save_recorded(plan, None, &checked, &recording, "reports".as_ref())?;
+///     Ok(())
+/// }
+/// ```
+#[derive(Default)]
+pub struct Recording(Option<Arc<BinaryRecorder>>);
+
+impl Recording {
+    /// Prepares to record one run of `plan`. Calls are written to a temporary file.
+    pub fn new(plan: &Plan, systems: &Systems) -> Result<Recording, Error> {
+        Recording::within(SimTime(0)..=SimTime::MAX, plan, systems)
+    }
+
+    /// Like [`Recording::new`], but records only the calls within `window`.
+    pub(crate) fn within(
+        window: RangeInclusive<SimTime>,
+        plan: &Plan,
+        systems: &Systems,
+    ) -> Result<Recording, Error> {
+        if !systems.get(&plan.system)?.runs_binaries() {
+            return Ok(Recording(None));
+        }
+        let recorder = tempfile::tempfile().and_then(|file| BinaryRecorder::new(file, window));
+        let recorder = recorder.map_err(Error::io(&std::env::temp_dir()))?;
+        Ok(Recording(Some(Arc::new(recorder))))
+    }
+
+    /// Returns true if the nodes are binaries, so that there is something to record.
+    pub(crate) fn is_active(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// Returns the options for the run that this value records.
+    pub(crate) fn options(&self) -> RunOptions {
+        let mut options = RunOptions::default();
+        options.binaries.clone_from(&self.0);
+        options
+    }
+
+    pub(crate) fn output(&self) -> Vec<TraceEvent> {
+        self.0.as_ref().map_or(vec![], |recorder| recorder.output())
+    }
+
+    pub(crate) fn calls(&self) -> Result<Option<CallLog>, Error> {
+        let file = self.0.as_ref().map(|recorder| recorder.calls());
+        let file = file.transpose().map_err(Error::io(&std::env::temp_dir()))?;
+        Ok(file.map(|file| CallLog::new(Box::new(file))))
+    }
+
+    /// Writes the compressed call log to `path`, if there is one.
+    pub(crate) fn write_calls(&self, path: &Path) -> io::Result<()> {
+        if let Some(recorder) = &self.0 {
+            io::copy(&mut recorder.calls()?, &mut File::create(path)?)?;
+        }
+        Ok(())
+    }
+}
+
+/// Opens the call log at `path`, if that file exists.
+pub(crate) fn open_calls(path: &Path) -> Result<Option<CallLog>, Error> {
+    match File::open(path) {
+        Ok(file) => Ok(Some(CallLog::new(Box::new(file)))),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(Error::io(path)(error)),
+    }
+}
+
+/// Returns the first difference between two call logs, if both exist and they differ. See
+/// [`CallLog::first_difference`].
+pub(crate) fn compare_calls(
+    first: Option<CallLog>,
+    second: Option<CallLog>,
+    allow_prefix: bool,
+) -> io::Result<Option<CallDifference>> {
+    let logs = first.zip(second);
+    logs.map_or(Ok(None), |(a, b)| a.first_difference(b, allow_prefix))
+}
+
+/// Describes how two runs of one plan differ, given their digests, the first difference between
+/// their calls, and a description of the first difference between their histories.
+pub(crate) fn describe_divergence(
+    [first, second]: [&str; 2],
+    calls: Option<&CallDifference>,
+    history: &str,
+) -> String {
+    match calls {
+        Some(calls) if first == second => {
+            format!("the same plan gave two runs that differ despite equal histories; {calls}")
+        }
+        _ => format!(
+            "the same plan gave two runs that differ (digests {first} and {second}); {}{history}",
+            calls.map_or(String::new(), |calls| format!(
+                "{calls}\nin the histories, "
+            ))
+        ),
+    }
+}

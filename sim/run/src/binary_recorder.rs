@@ -1,0 +1,140 @@
+//! Records the output and the system calls of nodes that are unmodified binaries.
+
+use crate::{
+    call_log::{CallLogWriter, LOG_MAX},
+    node_output::NodeOutput,
+};
+use squall_history::{NodeId, Party, SimTime};
+use squall_machine::{DeviceEvent, HostId, Tap, Wire};
+use squall_wire::{Destination, TraceEvent};
+use std::{
+    collections::BTreeMap,
+    fs::File,
+    io::{self, Seek as _},
+    ops::RangeInclusive,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+
+/// A recorder of the output and the system calls in one run of unmodified binaries. Pass it to
+/// [`run_with`](crate::run_with). It does not change the run, and its memory use is bounded.
+pub struct BinaryRecorder {
+    window: RangeInclusive<SimTime>,
+    file: File,
+    state: Mutex<State>,
+}
+
+struct State {
+    /// The writer, until the log is finished or a write fails.
+    calls: Option<CallLogWriter<File>>,
+    error: Option<io::Error>,
+    output: BTreeMap<NodeId, NodeOutput>,
+}
+
+impl BinaryRecorder {
+    /// Creates a recorder that writes the calls within `window` to `file`, which must be empty and
+    /// open for reading and writing.
+    ///
+    /// # Errors
+    /// If the file's descriptor cannot be duplicated.
+    pub fn new(file: File, window: RangeInclusive<SimTime>) -> io::Result<BinaryRecorder> {
+        let state = State {
+            calls: Some(CallLogWriter::new(file.try_clone()?, LOG_MAX)),
+            error: None,
+            output: BTreeMap::new(),
+        };
+        Ok(BinaryRecorder {
+            window,
+            file,
+            state: Mutex::new(state),
+        })
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Stops recording calls, and returns the compressed [`CallLog`](crate::CallLog). The files
+    /// from repeated calls share their position, so read one at a time.
+    ///
+    /// # Errors
+    /// If the log could not be written.
+    pub fn calls(&self) -> io::Result<File> {
+        let mut state = self.state();
+        if let Some(writer) = state.calls.take() {
+            state.error = writer.finish().err();
+        }
+        if let Some(error) = &state.error {
+            return Err(io::Error::new(error.kind(), error.to_string()));
+        }
+        let mut file = self.file.try_clone()?;
+        file.rewind()?;
+        Ok(file)
+    }
+
+    /// Returns the nodes' output in order of time, as log events about `stdout` or `stderr`. If a
+    /// node wrote more than about 2 MiB, one event about `squall` replaces the middle part.
+    pub fn output(&self) -> Vec<TraceEvent> {
+        let mut events = Vec::new();
+        for (node, output) in &self.state().output {
+            events.extend(output.lines().map(|(at, stream, text)| TraceEvent {
+                at,
+                from: Party::Node(*node),
+                to: Destination::Log,
+                arrived: None,
+                held_up: false,
+                about: stream.to_string(),
+                text,
+                because: None,
+            }));
+        }
+        events.sort_by_key(|event| event.at);
+        events
+    }
+}
+
+/// A tap that passes output and system calls to a recorder, and all events to another tap.
+pub(crate) struct BinaryTap {
+    pub(crate) recorder: Arc<BinaryRecorder>,
+    /// The number of node hosts. The other hosts are clients.
+    pub(crate) nodes: u32,
+    pub(crate) next: Option<Arc<dyn Tap>>,
+}
+
+impl Tap for BinaryTap {
+    fn wire(&self, wire: Wire<'_>) {
+        if let Some(next) = &self.next {
+            next.wire(wire);
+        }
+    }
+
+    fn device(&self, at: SimTime, host: HostId, event: DeviceEvent<'_>) {
+        if let Some(next) = &self.next {
+            next.device(at, host, event);
+        }
+    }
+
+    fn log(&self, at: SimTime, host: HostId, level: &'static str, text: String) {
+        if let ("stdout" | "stderr", Ok(node)) = (level, host.node(self.nodes)) {
+            let mut state = self.recorder.state();
+            state.output.entry(node).or_default().push(at, level, &text);
+        }
+        if let Some(next) = &self.next {
+            next.log(at, host, level, text);
+        }
+    }
+
+    fn system_call(&self, at: SimTime, host: HostId, call: &str) {
+        let mut state = self.recorder.state();
+        if self.recorder.window.contains(&at)
+            && let Ok(node) = host.node(self.nodes)
+            && let Some(writer) = &mut state.calls
+            && let Err(error) = writer.write(at, node, call)
+        {
+            (state.calls, state.error) = (None, Some(error));
+        }
+    }
+
+    fn wants_system_calls(&self) -> bool {
+        true
+    }
+}

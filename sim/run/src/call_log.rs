@@ -1,0 +1,236 @@
+//! Writes and compares compressed logs of the system calls that unmodified binaries make.
+//!
+//! A log is gzipped text with one line per call: the simulated time, the node and the call. If the
+//! log reaches its size limit, a last line that starts with `#` has the number and the hash of the
+//! remaining calls. Two runs therefore made the same calls exactly if their logs are equal.
+
+use flate2::{Compression, read::GzDecoder, write::GzEncoder};
+use squall_history::{NodeId, SimTime};
+use std::{
+    collections::VecDeque,
+    fmt,
+    io::{self, BufRead, BufReader, BufWriter, Read, Write},
+};
+
+/// The maximum size of a log before compression, in bytes.
+pub(crate) const LOG_MAX: u64 = 256 << 20;
+
+/// The maximum length of one call's description, in bytes.
+const CALL_MAX: usize = 4096;
+
+/// The number of matching calls that a [`CallDifference`] shows.
+const CONTEXT_CALLS: usize = 8;
+
+/// A writer of a call log, which uses a constant amount of memory.
+pub(crate) struct CallLogWriter<W: Write> {
+    out: BufWriter<GzEncoder<W>>,
+    line: Vec<u8>,
+    /// The number of bytes that may still be written.
+    remaining: u64,
+    omitted: u64,
+    omitted_hash: blake3::Hasher,
+}
+
+impl<W: Write> CallLogWriter<W> {
+    pub(crate) fn new(out: W, max_len: u64) -> CallLogWriter<W> {
+        CallLogWriter {
+            out: BufWriter::with_capacity(1 << 16, GzEncoder::new(out, Compression::new(2))),
+            line: Vec::new(),
+            remaining: max_len,
+            omitted: 0,
+            omitted_hash: blake3::Hasher::new(),
+        }
+    }
+
+    pub(crate) fn write(&mut self, at: SimTime, node: NodeId, call: &str) -> io::Result<()> {
+        let (seconds, nanos) = (at.0 / 1_000_000_000, at.0 % 1_000_000_000);
+        let call = &call[..call.floor_char_boundary(CALL_MAX)];
+        self.line.clear();
+        write!(self.line, "{seconds}.{nanos:09}s {node} ")?;
+        let without_newlines = call.bytes().map(|b| if b == b'\n' { b' ' } else { b });
+        self.line.extend(without_newlines);
+        self.line.push(b'\n');
+        if self.remaining == 0 {
+            self.omitted += 1;
+            self.omitted_hash.update(&self.line);
+            return Ok(());
+        }
+        self.remaining = self.remaining.saturating_sub(self.line.len() as u64);
+        self.out.write_all(&self.line)
+    }
+
+    pub(crate) fn finish(mut self) -> io::Result<W> {
+        if self.omitted > 0 {
+            let (count, hash) = (self.omitted, self.omitted_hash.finalize().to_hex());
+            writeln!(
+                self.out,
+                "# the log is full and omits {count} more calls (hash {:.16})",
+                hash.as_str()
+            )?;
+        }
+        self.out.into_inner()?.finish()
+    }
+}
+
+/// A reader of a call log, which yields one line per system call without control characters.
+pub struct CallLog {
+    input: BufReader<GzDecoder<Box<dyn Read>>>,
+}
+
+impl CallLog {
+    /// Reads a log from its compressed form.
+    pub fn new(compressed: Box<dyn Read>) -> CallLog {
+        CallLog {
+            input: BufReader::with_capacity(1 << 16, GzDecoder::new(compressed)),
+        }
+    }
+
+    /// Replaces `line` with the next line, which is empty at the end of the log.
+    fn read_line(&mut self, line: &mut Vec<u8>) -> io::Result<()> {
+        line.clear();
+        let mut input = self.input.by_ref().take(2 * CALL_MAX as u64);
+        input.read_until(b'\n', line).map(drop)
+    }
+
+    /// Returns the first difference between two logs, or `None` if they are equal.
+    ///
+    /// Set `allow_prefix` if one run may have been stopped earlier than the other. Only the calls
+    /// that both logs list are then compared.
+    ///
+    /// # Errors
+    /// If a log cannot be read or decompressed.
+    pub fn first_difference(
+        mut self,
+        mut other: CallLog,
+        allow_prefix: bool,
+    ) -> io::Result<Option<CallDifference>> {
+        let (mut a, mut b, mut before) = (Vec::new(), Vec::new(), VecDeque::new());
+        let mut number = 0;
+        loop {
+            number += 1;
+            self.read_line(&mut a)?;
+            other.read_line(&mut b)?;
+            let is_end = |line: &[u8]| matches!(line.first(), None | Some(b'#'));
+            if (a.is_empty() && b.is_empty()) || (allow_prefix && (is_end(&a) || is_end(&b))) {
+                return Ok(None);
+            }
+            if a != b {
+                return Ok(Some(CallDifference {
+                    number,
+                    before: before.iter().map(|line: &Vec<u8>| text(line)).collect(),
+                    lines: [text(&a), text(&b)],
+                }));
+            }
+            let spare = (before.len() == CONTEXT_CALLS).then(|| before.pop_front());
+            before.push_back(std::mem::replace(
+                &mut a,
+                spare.flatten().unwrap_or_default(),
+            ));
+        }
+    }
+}
+
+impl Iterator for CallLog {
+    type Item = io::Result<String>;
+
+    fn next(&mut self) -> Option<io::Result<String>> {
+        let mut line = Vec::new();
+        let result = self.read_line(&mut line);
+        result
+            .map(|()| (!line.is_empty()).then(|| text(&line)))
+            .transpose()
+    }
+}
+
+/// Converts a line to text that is safe to print. Logs can come from other computers.
+fn text(line: &[u8]) -> String {
+    String::from_utf8_lossy(line.trim_ascii_end()).replace(char::is_control, "\u{fffd}")
+}
+
+/// The first difference between two call logs. It displays as a short diff, in which `-` marks the
+/// first log and `+` the second.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CallDifference {
+    /// The position of the differing call, counted from 1.
+    number: u64,
+    before: Vec<String>,
+    /// The differing line of each log, which is empty if that log has ended.
+    lines: [String; 2],
+}
+
+impl fmt::Display for CallDifference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut calls = self.lines.iter().filter(|line| !line.starts_with('#'));
+        let origin = calls.find_map(|line| {
+            let mut words = line.split(' ');
+            words.next().zip(words.next())
+        });
+        write!(f, "the system calls first differ at ")?;
+        match origin {
+            Some((at, node)) => write!(f, "call {}, on {node} at {at}:", self.number)?,
+            None => write!(f, "or after call {}:", self.number)?,
+        }
+        for line in &self.before {
+            write!(f, "\n    {line}")?;
+        }
+        for (mark, line) in ['-', '+'].iter().zip(&self.lines) {
+            match line.as_str() {
+                "" => write!(f, "\n  {mark} (no more calls)")?,
+                line => write!(f, "\n  {mark} {line}")?,
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn log(calls: &[&str], max_len: u64) -> CallLog {
+        let mut writer = CallLogWriter::new(Vec::new(), max_len);
+        for (call, at) in calls.iter().zip(1..) {
+            writer.write(SimTime(at), NodeId(2), call).unwrap();
+        }
+        CallLog::new(Box::new(io::Cursor::new(writer.finish().unwrap())))
+    }
+
+    fn difference(a: &[&str], b: &[&str], max_len: u64, allow_prefix: bool) -> Option<String> {
+        let found = log(a, max_len).first_difference(log(b, max_len), allow_prefix);
+        found.unwrap().map(|found| found.to_string())
+    }
+
+    #[test]
+    fn shows_both_versions_after_a_few_preceding_calls() {
+        let calls = |last| [&["a"; 20][..], &[last]].concat();
+        assert_eq!(difference(&calls("b"), &calls("b"), LOG_MAX, false), None);
+        let text = difference(&calls("b"), &calls("c"), LOG_MAX, true).unwrap();
+        let lines: Vec<&str> = text.lines().collect();
+        assert!(lines[0].ends_with("at call 21, on n2 at 0.000000021s:"));
+        assert_eq!(lines[1], "    0.000000013s n2 a");
+        let versions = ["  - 0.000000021s n2 b", "  + 0.000000021s n2 c"];
+        assert_eq!(lines[1 + CONTEXT_CALLS..], versions);
+    }
+
+    #[test]
+    fn a_shorter_log_differs_unless_prefixes_are_allowed() {
+        let text = difference(&["a"], &["a", "b"], LOG_MAX, false).unwrap();
+        assert!(text.ends_with("- (no more calls)\n  + 0.000000002s n2 b"));
+        assert_eq!(difference(&["a"], &["a", "b"], LOG_MAX, true), None);
+    }
+
+    #[test]
+    fn a_full_log_still_detects_later_differences() {
+        let (a, b) = (["a", "b", "c"], ["a", "b", "d"]);
+        assert_eq!(log(&a, 1).count(), 2);
+        assert_eq!(difference(&a, &a, 1, false), None);
+        let text = difference(&a, &b, 1, false).unwrap();
+        assert!(text.contains("at or after call 2") && text.contains("omits 2 more calls"));
+    }
+
+    #[test]
+    fn each_call_is_one_printable_line() {
+        let lines: Vec<String> = log(&["a\nb\x1b[0m"], LOG_MAX).flatten().collect();
+        assert_eq!(lines, ["0.000000001s n2 a b\u{fffd}[0m"]);
+    }
+}
