@@ -32,6 +32,21 @@ pub(crate) fn parse(bytes: &[u8]) -> Option<(String, Vec<u8>)> {
     }
 }
 
+/// Parses a later part of a chunked body, as in a streamed response. Returns the content of each
+/// chunk, or `None` unless `bytes` consists of whole chunks. An empty chunk ends the body.
+pub(crate) fn chunks(mut bytes: &[u8]) -> Option<Vec<&[u8]>> {
+    let mut chunks = Vec::new();
+    while bytes.first().is_some_and(u8::is_ascii_hexdigit) {
+        let Ok(Status::Complete((start, size))) = httparse::parse_chunk_size(bytes) else {
+            return None;
+        };
+        let (chunk, rest) = bytes[start..].split_at_checked(usize::try_from(size).ok()?)?;
+        chunks.push(chunk);
+        bytes = rest.strip_prefix(b"\r\n")?;
+    }
+    (bytes.is_empty() && !chunks.is_empty()).then_some(chunks)
+}
+
 /// Removes the framing of a chunked body.
 fn body(headers: &[Header<'_>], mut rest: &[u8]) -> Vec<u8> {
     let is_chunked = |header: &Header<'_>| {

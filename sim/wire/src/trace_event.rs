@@ -101,8 +101,14 @@ impl TraceEvent {
             MessageKind::GivenUp(code) => (method, format!("reset with HTTP/2 error {code}")),
             MessageKind::Bytes(bytes) => match http1::parse(bytes) {
                 Some((line, body)) if body.is_empty() => ("HTTP/1", format!("{prefix}{line}")),
-                Some((line, body)) => ("HTTP/1", format!("{prefix}{line} {}", printable(&body))),
-                None => ("", printable(bytes)),
+                Some((line, body)) => ("HTTP/1", format!("{prefix}{line} {}", format_body(&body))),
+                None => match http1::chunks(bytes) {
+                    Some(chunks) => {
+                        let parts: Vec<String> = chunks.into_iter().map(format_chunk).collect();
+                        ("HTTP/1", format!("{prefix}{}", parts.join(", ")))
+                    }
+                    None => ("", printable(bytes)),
+                },
             },
             MessageKind::Connects => ("", "connects".to_string()),
             MessageKind::Closed(None) => ("", "closes the connection".to_string()),
@@ -125,6 +131,50 @@ impl TraceEvent {
             because: None,
         }
     }
+}
+
+fn format_chunk(chunk: &[u8]) -> String {
+    match chunk {
+        [] => "end of body".to_string(),
+        _ => format!("chunk {}", format_body(chunk)),
+    }
+}
+
+/// Formats the start of an HTTP/1 body. Binary data is shown by field number if it is a Protocol
+/// Buffers message or a sequence of length-prefixed ones.
+fn format_body(bytes: &[u8]) -> String {
+    let is_binary = bytes
+        .iter()
+        .any(|b| b.is_ascii_control() && !b.is_ascii_whitespace());
+    let decode = || {
+        let prefixed = [8, 4]
+            .into_iter()
+            .find_map(|width| format_prefixed(bytes, width));
+        prefixed.or_else(|| format_protobuf(bytes))
+    };
+    let Some(mut text) = is_binary.then(decode).flatten() else {
+        return printable(bytes);
+    };
+    if let Some((end, _)) = text.char_indices().nth(TEXT_SHOWN) {
+        text.replace_range(end.., &format!(" ... {} bytes", bytes.len()));
+    }
+    text
+}
+
+/// Formats Protocol Buffers messages that each follow a big-endian length of `width` bytes.
+fn format_prefixed(mut bytes: &[u8], width: usize) -> Option<String> {
+    let mut messages = Vec::new();
+    while !bytes.is_empty() {
+        let (prefix, rest) = bytes.split_at_checked(width)?;
+        let length = prefix
+            .iter()
+            .fold(0, |sum, byte| sum << 8 | u64::from(*byte));
+        let length = usize::try_from(length).ok().filter(|length| *length > 0)?;
+        let (message, rest) = rest.split_at_checked(length)?;
+        messages.push(format!("{{{}}}", format_protobuf(message)?));
+        bytes = rest;
+    }
+    Some(messages.join(" "))
 }
 
 /// Formats the start of a payload: as text if it looks like JSON, and otherwise as an escaped
@@ -237,5 +287,15 @@ mod tests {
             (response.about.as_str(), response.text.as_str()),
             ("HTTP/1", r#"= 409 Conflict {"a":1}"#)
         );
+        for (bytes, text) in [
+            (&b"a\r\n\0\0\0\0\0\0\0\x02\x08\x07\r\n"[..], "= chunk {1:7}"),
+            (b"2\r\n\x08\x07\r\n0\r\n\r\n", "= chunk 1:7, end of body"),
+            (b"2\r\nhi\r\n", r#"= chunk "hi""#),
+            (b"1\r\n\0\r\n", r#"= chunk "\x00""#),
+            (b"9\r\ncut", r#""9\r\ncut""#),
+        ] {
+            let kind = MessageKind::Bytes(bytes.into());
+            assert_eq!(event(ConnectionEnd::Server, kind).text, text);
+        }
     }
 }
