@@ -4,7 +4,9 @@
 source "$(dirname "$0")/../lib.sh"
 
 build_debug
-target/debug/squall lint scenarios
+target/debug/squall lint scenarios systems
+target/debug/squall lint scenarios/binaries --system systems/etcd-upgrade.yaml
+target/debug/squall schema --system-file | diff - systems/schema.json
 target/debug/squall schema | diff - scenarios/schema.json
 # This test leaves its invalid scenarios in target/tmp, where the validator reads them.
 expect_exit 0 cargo test --workspace --locked --test etcd diagnostics::

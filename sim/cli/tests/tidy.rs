@@ -19,6 +19,7 @@ const LAYERS: &[(&str, i32)] = &[
     ("squall-harness", 8),
     ("squall-commands", 7),
     ("squall-bench", 6),
+    ("squall-binary", 6),
     ("squall-etcd", 5),
     ("squall-primary-backup", 5),
     ("squall-engine", 4),
@@ -462,6 +463,14 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
         "uses the feature `etcd`",
     ),
     (
+        "sim/cli/commands/src/system_file.rs",
+        "uses the feature `etcd`",
+    ),
+    (
+        "sim/cli/commands/src/commands/schema.rs",
+        "uses the feature `etcd`",
+    ),
+    (
         "sim/cli/commands/src/commands/check.rs",
         "checks the records of etcd's robustness tests",
     ),
@@ -508,8 +517,9 @@ fn generic_crates_name_no_service() {
     unused.extend(COMMENTS_MAY_NAME_A_SERVICE);
     for path in sources() {
         let name = path.strip_prefix(root()).unwrap().display().to_string();
-        let is_of_a_service =
-            name.starts_with("sim/packs/etcd/") || name.starts_with("sim/examples/");
+        let is_of_a_service = ["sim/packs/etcd/", "sim/packs/binary/", "sim/examples/"]
+            .iter()
+            .any(|dir| name.starts_with(dir));
         let is_generic = name.starts_with("sim/") && name.contains("/src/") && !is_of_a_service;
         if !is_generic || name.ends_with("tests.rs") {
             continue;
@@ -547,10 +557,11 @@ fn generic_crates_name_no_service() {
 }
 
 /// The files that may match on the text of messages, because they parse the output of other
-/// programs: libtest, Jepsen or an etcd server.
+/// programs: libtest, Jepsen, supervised binaries or an etcd server.
 const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/harness/src/test/worker.rs",
     "sim/linear/src/formats/text_log.rs",
+    "sim/packs/binary/src/output.rs",
     "sim/packs/etcd/src/client/wait_queue.rs",
 ];
 

@@ -150,6 +150,14 @@ pub enum Error {
         /// The registered names.
         known: Vec<String>,
     },
+    /// A scenario or plan needs a system file that was not given, or does not fit the given one.
+    #[error("{name} {reason}")]
+    WrongSystemFile {
+        /// The path of the scenario or plan.
+        name: String,
+        /// The mismatch and its fix.
+        reason: String,
+    },
     /// The chosen report format cannot render this kind of result.
     #[error("{0}")]
     Format(UnsupportedReport),

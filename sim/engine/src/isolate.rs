@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use squall_run::RunError;
 use squall_scenario::Plan;
 use std::{
+    ffi::OsString,
     fs,
     os::unix::process::CommandExt,
     path::Path,
@@ -17,8 +18,8 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-/// The first command-line argument of every worker process. The second argument selects the
-/// worker's mode.
+/// The first command-line argument of every worker process. The options that select a system file
+/// follow it, if there are any, and then the worker's mode.
 pub(crate) const WORKER_FLAG: &str = "--squall-worker";
 
 /// The mode of a worker that executes one [`Job`].
@@ -94,7 +95,13 @@ pub(crate) fn require_workers() -> Result<(), Error> {
 pub(crate) fn worker_command(mode: &str) -> Result<Command, Error> {
     require_workers()?;
     let mut command = process::this_program();
-    command.args([WORKER_FLAG, mode]);
+    command.arg(WORKER_FLAG);
+    command.args(squall_report::system_options().iter().map(|(name, value)| {
+        let mut option = OsString::from(format!("{name}="));
+        option.push(value);
+        option
+    }));
+    command.arg(mode);
     if FIX_ADDRESSES.load(Ordering::Relaxed) {
         // `with_fixed_addresses` would make the command use `fork` and `exec`, which do not pass on
         // an environment that squall-host has hidden. The worker inherits this thread's flag.

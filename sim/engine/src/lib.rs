@@ -81,4 +81,4 @@ pub use error::{Aborted, BINARY_NONDETERMINISM_CAUSES, Error, NONDETERMINISM_CAU
 pub use exit_code::Exit;
 pub use systems::Systems;
 pub use violation::Violation;
-pub use worker::serve_if_worker;
+pub use worker::{serve_if_worker, worker_options};

@@ -45,9 +45,40 @@ impl LoadedScenario {
 }
 
 /// Parses a scenario or plan from YAML text. `name` identifies the text in error messages.
+///
+/// Fails with [`Error::WrongSystemFile`] if the text needs a system file that `systems` was not
+/// built from, or the other way round.
 pub fn parse(name: &str, source: &str, systems: &Systems) -> Result<LoadedScenario, Error> {
+    let (vocabulary, binary) = (systems.vocabulary(), systems.binary_system());
+    let given = binary.as_ref().map(|binary| binary.name.as_str());
+    let mismatch = |reason: String| {
+        let name = name.to_string();
+        Err(Error::WrongSystemFile { name, reason })
+    };
+    // This comes first, because a plan for another system may not even parse.
+    if let Some(reason) = plan_mismatch(source, given) {
+        return mismatch(reason);
+    }
+    let scenario = match &binary {
+        Some(binary) => squall_scenario::parse_for_binaries(name, source, &vocabulary, binary)?,
+        None => squall_scenario::parse(name, source, &vocabulary)?,
+    };
+    if let Some(given) = given.filter(|_| scenario.system_file().is_none()) {
+        return mismatch(format!(
+            "tests the system `{}`, which the system file `{given}` does not replace: run it \
+             without `--system`",
+            scenario.system
+        ));
+    }
+    if given.is_none() && scenario.upgrades() {
+        return mismatch(
+            "upgrades nodes to another binary: pass `--system FILE` with a system file that has \
+             an `upgrade` section"
+                .to_string(),
+        );
+    }
     Ok(LoadedScenario {
-        scenario: squall_scenario::parse(name, source, &systems.vocabulary())?,
+        scenario,
         source: source.to_string(),
     })
 }
@@ -61,12 +92,51 @@ pub fn load(path: &Path, bugs: &[String], systems: &Systems) -> Result<LoadedSce
     Ok(loaded)
 }
 
+/// Reads the text of a file as [`load`] does, without parsing it.
+pub fn read_source(path: &Path) -> Result<String, Error> {
+    input::read(path)
+}
+
 /// Reads a plan from a file. Fails with [`Error::NotAPlan`] if the file is a scenario.
 pub fn load_plan(path: &Path, systems: &Systems) -> Result<Plan, Error> {
     Plan::try_from(load(path, &[], systems)?.scenario).map_err(|reason| Error::NotAPlan {
         path: path.to_path_buf(),
         reason: reason.to_string(),
     })
+}
+
+/// Returns the `name` of the system file that the plan in `source` records, or `None` if it records
+/// none or is not valid YAML.
+pub(crate) fn recorded_system_file(source: &str) -> Option<String> {
+    // The search saves parsing the text of most files twice.
+    let key = Some("system_file").filter(|key| source.contains(key))?;
+    squall_scenario::top_level_text(source, key)
+}
+
+/// Returns the reason why `source` cannot run, if it is a plan that was not made for the system
+/// file named `given`.
+fn plan_mismatch(source: &str, given: Option<&str>) -> Option<String> {
+    let needed = recorded_system_file(source);
+    let shown = needed.as_deref().map(squall_input::excerpt);
+    match (shown, given) {
+        _ if needed.as_deref() == given => None,
+        (Some(needed), None) => Some(format!(
+            "was made for the binaries of the system file named `{needed}`: pass that file with \
+             `--system FILE`"
+        )),
+        (Some(needed), Some(given)) => Some(format!(
+            "was made for the system file named `{needed}`, but the file after `--system` is \
+             named `{given}`: pass the right file, or change `system_file` in the plan"
+        )),
+        (None, given) => {
+            squall_scenario::top_level_text(source, "world_seed")?;
+            Some(format!(
+                "is a plan for a built-in system: run it without `--system`, or add the line \
+                 `system_file: {}` to it",
+                given?
+            ))
+        }
+    }
 }
 
 /// Returns true if no part of the scenario depends on a seed.

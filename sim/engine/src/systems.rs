@@ -3,7 +3,7 @@
 use crate::{Error, history};
 use squall_history::{History, ReadError};
 use squall_run::{Pack, service};
-use squall_scenario::Vocabulary;
+use squall_scenario::{BinarySystem, Vocabulary};
 use std::{path::Path, sync::Arc};
 
 /// The registry of systems that scenarios can test. Each system is represented by a [`Pack`].
@@ -28,6 +28,11 @@ impl Systems {
             name: name.to_string(),
             known: self.0.iter().map(|pack| pack.name().to_string()).collect(),
         })
+    }
+
+    /// Returns the description of the system file that one of the systems was built from, if any.
+    pub fn binary_system(&self) -> Option<Arc<BinarySystem>> {
+        self.0.iter().find_map(|pack| pack.binary_system())
     }
 
     /// Returns the names of systems, workloads, checkers and so on that a scenario may use.

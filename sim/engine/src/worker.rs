@@ -46,7 +46,7 @@ pub fn serve_if_worker(systems: &Systems) -> Option<ExitCode> {
     if flag != WORKER_FLAG {
         return None;
     }
-    let result = match arguments {
+    let result = match &arguments[leading_options(arguments).len()..] {
         [mode, job, file, ..] if mode == JOB_MODE => {
             serve_job(&job.to_string_lossy(), Path::new(file), systems)
         }
@@ -68,6 +68,22 @@ pub fn serve_if_worker(systems: &Systems) -> Option<ExitCode> {
             error.code().into()
         }
     })
+}
+
+/// If this process is a worker, returns the options that select its system file, such as
+/// `--system=FILE`. Otherwise, returns `None`.
+///
+/// The engine passes [`squall_report::system_options`] to every worker. A program that sets them
+/// must apply them to the systems that it passes to [`serve_if_worker`].
+pub fn worker_options() -> Option<Vec<OsString>> {
+    let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
+    let (flag, arguments) = arguments.split_first()?;
+    (flag == WORKER_FLAG).then(|| leading_options(arguments).to_vec())
+}
+
+fn leading_options(arguments: &[OsString]) -> &[OsString] {
+    let is_option = |argument: &&OsString| argument.as_encoded_bytes().starts_with(b"--");
+    &arguments[..arguments.iter().take_while(is_option).count()]
 }
 
 fn serve_job(name: &str, file: &Path, systems: &Systems) -> Result<(), Error> {

@@ -10,6 +10,8 @@ pub enum AbortKind {
     Unsupported,
     /// Simulated time stopped advancing.
     NoProgress,
+    /// A node's program never became ready, although no fault prevented that.
+    Startup,
 }
 
 /// The reason why the simulator could not continue a run. This is not a verdict on the service.
@@ -27,6 +29,7 @@ impl fmt::Display for Abort {
         let kind = match self.kind {
             AbortKind::Unsupported => "unsupported",
             AbortKind::NoProgress => "no progress",
+            AbortKind::Startup => "failed to start",
         };
         write!(f, "{kind}: {}", self.message)
     }

@@ -77,7 +77,9 @@ pub use nightly::{
 pub use parse_error::ParseError;
 pub use plain::wrap_text;
 pub use problems::Problem;
-pub use program::{CommandLine, command, program, set_program_path};
+pub use program::{
+    CommandLine, command, program, set_program_path, set_system_options, system_options,
+};
 pub use record::{
     CanaryResult, FORMAT as RECORD_FORMAT, Provenance, Record, RunStatus, TestResult, fingerprint,
 };

@@ -3,12 +3,27 @@
 use std::{
     ffi::OsStr,
     fmt::{self, Write as _},
-    path::Path,
+    path::{Path, PathBuf},
     sync::OnceLock,
 };
 
 /// The path that this program was started with (`argv[0]`).
 static STARTED_AS: OnceLock<String> = OnceLock::new();
+
+/// The options with which the user selected a system file.
+static SYSTEM_OPTIONS: OnceLock<Vec<(&str, PathBuf)>> = OnceLock::new();
+
+/// Records the options with which the user selected a system file, such as `--system` and its
+/// path. Every [`CommandLine`] and every worker process then gets them. Only the first call has an
+/// effect.
+pub fn set_system_options(options: Vec<(&'static str, PathBuf)>) {
+    _ = SYSTEM_OPTIONS.set(options);
+}
+
+/// Returns the options that were passed to [`set_system_options`].
+pub fn system_options() -> &'static [(&'static str, PathBuf)] {
+    SYSTEM_OPTIONS.get().map_or(&[], Vec::as_slice)
+}
 
 /// Returns `squall` if this program is Squall itself, wherever it is installed. If this program is
 /// a custom harness, returns the path that the harness was started with.
@@ -85,9 +100,13 @@ enum Argument {
 }
 
 impl CommandLine {
-    /// Starts a command line with a subcommand, such as `replay`.
+    /// Starts a command line with a subcommand, such as `replay`, and the [`system_options`].
     pub fn new(subcommand: &str) -> CommandLine {
-        CommandLine { arguments: vec![] }.arg(subcommand)
+        let command = CommandLine { arguments: vec![] }.arg(subcommand);
+        let options = system_options().iter();
+        options.fold(command, |command, (name, path)| {
+            command.arg(name).path(path)
+        })
     }
 
     /// Returns the command that replays a saved run, a plan or an exported zip.

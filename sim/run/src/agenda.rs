@@ -2,7 +2,7 @@
 
 use crate::overlap::{Firing, started_party};
 use squall_effect::{Effect, Party, Span};
-use squall_history::{Event, FaultRef, SimTime};
+use squall_history::{Event, FaultRef, NodeId, SimTime};
 use squall_scenario::{PlannedFault, PlannedStart, PlannedTrigger};
 use std::{collections::BTreeMap, time::Duration};
 
@@ -13,6 +13,8 @@ pub(crate) enum Action {
     Fire(PlannedFault, Option<Party>),
     /// Applies a later effect of a fault that has already started.
     FollowUp(Firing, FaultRef, Effect),
+    /// Delays the remaining effects of a rolling restart while the node is starting.
+    AwaitReady(Firing, NodeId),
 }
 
 /// A fault that waits for an event.
@@ -75,9 +77,18 @@ impl Agenda {
             Action::FollowUp(by, _, effect) => {
                 *by == firing && started_party(effect) == Some(party)
             }
-            Action::Fire(..) => false,
+            Action::Fire(..) | Action::AwaitReady(..) => false,
         };
         self.actions.values().any(is_start)
+    }
+
+    /// Delays the remaining effects of `firing`, one occurrence of a fault, by `delay`.
+    pub(crate) fn postpone(&mut self, firing: Firing, delay: Duration) {
+        let is_own = |_: &(SimTime, u64), action: &mut Action| matches!(action, Action::FollowUp(by, ..) if *by == firing);
+        let remaining: Vec<_> = self.actions.extract_if(.., is_own).collect();
+        for ((at, _), action) in remaining {
+            self.schedule(at + delay, action);
+        }
     }
 
     /// Returns the time of the next action.

@@ -38,6 +38,7 @@ impl Damage {
     }
 
     fn record_health(&self, node: NodeId, disk: DiskHealth) {
+        self.membership.state(node).set_disk_health(disk);
         self.context.record(EntryKind::Node {
             node,
             saw: Observation::Disk { disk },

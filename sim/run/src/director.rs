@@ -110,6 +110,14 @@ fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
             known,
         });
     }
+    let binary = pack.binary_system();
+    let can_upgrade = binary.as_ref().is_some_and(|binary| binary.can_upgrade);
+    if plan.system_file() != binary.as_ref().map(|binary| &*binary.name)
+        || (plan.upgrades() && !can_upgrade)
+    {
+        let reason = "the plan and the pack are not for the same system file";
+        return Err(RunError::Harness(reason.to_string()));
+    }
     let (network, disk) = (&plan.cluster.network, &plan.cluster.disk);
     Ok(MachineConfig {
         world_seed: plan.world_seed(),
@@ -591,6 +599,9 @@ impl Director {
             }
             deadline = later;
         }
+        if !driver.has_recovered() {
+            self.interpreter.membership.require_readiness().await;
+        }
         if let Some(prompt) = context
             .plan
             .prompt
@@ -623,6 +634,7 @@ impl Director {
                 .max(context.now() + timeouts::settling(&context.plan)),
         )
         .await;
+        self.interpreter.membership.require_readiness().await;
     }
 
     /// Waits until `done` returns true or the deadline passes. `done` is re-evaluated whenever the

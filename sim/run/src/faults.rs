@@ -6,12 +6,17 @@ use crate::{
     overlap::{FaultHolds, Firing, stopped_party},
 };
 use squall_effect::{Effect, FailpointAction, Party};
-use squall_history::{ClientId, EffectChange as Change, EffectResult, Event, FaultRef, SimTime};
+use squall_history::{
+    ClientId, EffectChange as Change, EffectResult, Event, FaultRef, NodeId, SimTime,
+};
 use squall_scenario::{ClusterView, PlannedFault};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
+
+/// The interval at which a rolling restart checks whether a restarted node is ready.
+const READY_POLL: Duration = Duration::from_millis(20);
 
 /// The scheduler of a plan's faults.
 pub(crate) struct Faults<'r> {
@@ -22,6 +27,8 @@ pub(crate) struct Faults<'r> {
     bound: BTreeMap<String, Vec<Party>>,
     holds: FaultHolds,
     firings: u64,
+    /// The occurrences of rolling restarts, each with whether it upgrades the nodes.
+    rolling: BTreeMap<Firing, bool>,
 }
 
 impl<'r> Faults<'r> {
@@ -32,6 +39,7 @@ impl<'r> Faults<'r> {
             bound: BTreeMap::new(),
             holds: FaultHolds::default(),
             firings: 0,
+            rolling: BTreeMap::new(),
         }
     }
 
@@ -62,6 +70,7 @@ impl<'r> Faults<'r> {
                 Some(Action::FollowUp(firing, fault, effect)) => {
                     self.perform(firing, &fault, effect)
                 }
+                Some(Action::AwaitReady(firing, node)) => self.await_ready(firing, node),
                 None => {}
             }
         }
@@ -92,12 +101,28 @@ impl<'r> Faults<'r> {
             (_, Some(party)) => (incarnation_of(party), self.agenda.will_start(firing, party)),
             _ => (None, false),
         };
+        let rolling = self.rolling.get(&firing).copied();
+        if let (Some(true), Some(Party::Node(node))) = (rolling, stopped_party(&effect)) {
+            self.interpreter.membership.state(node).is_upgraded = true;
+        }
         if !self.holds.should_apply(firing, &effect, incarnation) {
             return;
         }
         if let Some(result) = self.interpreter.perform(fault, effect.clone()) {
             self.holds
                 .record(firing, &effect, result, incarnation, boots);
+        }
+        if let (Some(_), Effect::Boot { node }) = (rolling, effect) {
+            self.await_ready(firing, node);
+        }
+    }
+
+    /// Holds back the remaining effects of a rolling restart until `node` is ready or down.
+    fn await_ready(&mut self, firing: Firing, node: NodeId) {
+        if self.interpreter.membership.is_starting(node) {
+            let next = self.interpreter.context.now() + READY_POLL;
+            self.agenda.schedule(next, Action::AwaitReady(firing, node));
+            self.agenda.postpone(firing, READY_POLL);
         }
     }
 
@@ -173,6 +198,10 @@ impl<'r> Faults<'r> {
             context.record_effect(&named, vec![], Change::Nothing, EffectResult::NoTarget);
         }
         let (now, firing) = (context.now(), self.next_firing());
+        if named.kind == "rolling-restart" {
+            self.rolling
+                .insert(firing, fault.fault.written().upgrades());
+        }
         let (at_once, later): (Vec<_>, Vec<_>) =
             effects.into_iter().partition(|(after, _)| after.is_zero());
         for (after, effect) in later {

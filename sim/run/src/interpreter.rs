@@ -253,6 +253,16 @@ impl Interpreter {
         }
     }
 
+    /// Returns whether a node may exit with an error because of this disk fault. Unmodified
+    /// programs commonly treat a full disk like any other failed write.
+    fn justifies_exit(&self, change: &DiskChange) -> bool {
+        match change {
+            DiskChange::Errors { .. } => true,
+            DiskChange::Full { .. } => self.context.plan.system_file().is_some(),
+            DiskChange::Slow(_) | DiskChange::Misdirect { .. } => false,
+        }
+    }
+
     fn on_disk(&self, effect: Effect) -> Outcome {
         use EffectResult::{Applied, NoTarget, Spared, Started, Stopped};
         let (machine, damage) = (&self.context.machine, &self.damage);
@@ -278,16 +288,16 @@ impl Interpreter {
             Effect::DegradeDisk { node, change } => {
                 let how = change.to_string();
                 match change {
-                    DiskChange::Errors { .. } => damage.add_error_fault(node),
                     DiskChange::Misdirect { .. } => damage.mark_possibly_damaged(node),
-                    DiskChange::Slow(_) | DiskChange::Full { .. } => {}
+                    _ if self.justifies_exit(&change) => damage.add_error_fault(node),
+                    _ => {}
                 }
                 machine.add_disk_fault(machine.node(node), change);
                 (on(node), Change::Disk { how }, Started)
             }
             Effect::RestoreDisk { node, change } => {
                 machine.remove_disk_fault(machine.node(node), &change);
-                if matches!(change, DiskChange::Errors { .. }) {
+                if self.justifies_exit(&change) {
                     damage.remove_error_fault(node);
                 }
                 (
@@ -316,6 +326,7 @@ impl Interpreter {
             Effect::Wipe { node } => {
                 machine.end(machine.node(node), Some(PowerLoss::Chance));
                 machine.wipe_disk(machine.node(node));
+                self.membership.state(node).has_joined = false;
                 damage.mark_damaged(node);
                 (on(node), Change::Wipe, Started)
             }

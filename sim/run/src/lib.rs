@@ -103,6 +103,7 @@ mod heal;
 mod history_sink;
 mod interpreter;
 mod io_tracker;
+mod lifecycle;
 mod load_factor;
 mod membership;
 mod node_output;
@@ -131,6 +132,7 @@ pub use director::{
 pub use driver::Driver;
 pub use history_sink::HistorySink;
 pub use io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ};
+pub use lifecycle::Lifecycle;
 pub use load_factor::LoadFactor;
 pub use overrides::Overrides;
 pub use pack::{

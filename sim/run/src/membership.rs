@@ -3,14 +3,15 @@
 
 use crate::{
     context::RunContext,
+    lifecycle::{Lifecycle, NodeState, SharedState},
     pack::{NodeContext, NodeHooks, Pack, Reporter},
 };
 use squall_effect::{Admin, Party, budget::Voters};
 use squall_history::{
     Effect, EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
-    ProbedState,
+    ProbedState, SimTime,
 };
-use squall_machine::{SimDisk, SimNet};
+use squall_machine::{AbortKind, SimDisk, SimNet};
 use squall_scenario::{Plan, PlannedFault, PlannedStart};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,6 +20,7 @@ use std::{
         Arc, Mutex, MutexGuard,
         atomic::{AtomicU32, Ordering},
     },
+    time::Duration,
 };
 
 /// The port on which every node listens.
@@ -27,6 +29,9 @@ const PORT: u16 = 2379;
 /// The maximum number of nodes that may join during a run. Once that many have been started,
 /// further `grow` faults add no node.
 const RESERVE_NODES_MAX: u32 = 12;
+
+/// The time by which a query of a node's final state may outlast the deadline for convergence.
+const QUERY_OVERTIME: Duration = Duration::from_secs(2);
 
 /// Returns the number of hosts to reserve for nodes that join.
 pub(crate) fn reserve_nodes(plan: &Plan) -> u32 {
@@ -56,6 +61,7 @@ pub(crate) struct Membership {
     /// The nodes whose removal has been requested.
     leaving: Mutex<BTreeSet<NodeId>>,
     hooks: BTreeMap<NodeId, Arc<Mutex<NodeHooks>>>,
+    states: BTreeMap<NodeId, SharedState>,
 }
 
 impl Membership {
@@ -71,6 +77,7 @@ impl Membership {
             .filter(|(id, _)| id.0 <= size)
             .map(|(id, addr)| (*id, *addr))
             .collect();
+        let states = ids.clone().map(|id| (id, SharedState::default())).collect();
         let hooks = ids.map(|id| (id, Arc::default())).collect();
         Membership {
             context,
@@ -80,6 +87,36 @@ impl Membership {
             joined: AtomicU32::new(0),
             leaving: Mutex::default(),
             hooks,
+            states,
+        }
+    }
+
+    /// Returns the state of a node that outlives its processes.
+    pub(crate) fn state(&self, node: NodeId) -> MutexGuard<'_, NodeState> {
+        self.states[&node].lock()
+    }
+
+    /// Returns whether the node is running but has declared that it is not ready.
+    pub(crate) fn is_starting(&self, node: NodeId) -> bool {
+        let machine = &self.context.machine;
+        machine.is_running(machine.node(node)) && self.state(node).starting.is_some()
+    }
+
+    /// Aborts the run if an initial node has never been ready, and faults cannot be the reason:
+    /// either the plan has none, or no node at all has been ready although they have ended.
+    pub(crate) async fn require_readiness(&self) {
+        let machine = &self.context.machine;
+        let was_ready = |id: &NodeId| self.state(*id).was_ever_ready;
+        if !self.context.plan.planned_faults().is_empty() && self.founders.keys().any(was_ready) {
+            return;
+        }
+        for id in self.founders.keys().filter(|id| !was_ready(id)) {
+            let diagnosis = self.state(*id).starting.as_ref().map(|describe| describe());
+            if let (Some(text), Some(process)) = (diagnosis, machine.process(machine.node(*id))) {
+                process.abort_run(AbortKind::Startup, &text);
+                // The run ends once this poll returns.
+                return self.context.sleep(Duration::from_millis(1)).await;
+            }
         }
     }
 
@@ -106,6 +143,7 @@ impl Membership {
         }
         let hooks = self.hooks[&id].clone();
         *hooks.lock().expect("this mutex is never poisoned") = NodeHooks::default();
+        self.state(id).begin_boot();
         machine.boot(host, |process| {
             self.pack.boot(NodeContext {
                 id,
@@ -119,6 +157,11 @@ impl Membership {
                     context: self.context.clone(),
                     node: id,
                     incarnation: process.incarnation,
+                },
+                lifecycle: Lifecycle {
+                    context: self.context.clone(),
+                    node: id,
+                    state: self.states[&id].clone(),
                 },
                 hooks,
             })
@@ -192,6 +235,7 @@ impl Membership {
     /// Requests that the cluster remove a node.
     pub(crate) fn shrink(&self, fault: &FaultRef, node: NodeId) {
         self.leaving().insert(node);
+        self.state(node).is_leaving = true;
         self.request_change(fault, node, Admin::RemoveMember { node });
     }
 
@@ -290,6 +334,29 @@ impl Membership {
                 .map(|id| (id, machine.unsynced_files(machine.node(id))))
                 .filter(|(_, files)| !files.is_empty())
                 .collect(),
+        }
+    }
+
+    /// Runs the queries that running members have registered, and makes each result that node's
+    /// probe. Gives up on the remaining queries at `deadline`.
+    pub(crate) async fn query_final_states(&self, deadline: SimTime) {
+        let machine = &self.context.machine;
+        let start = |id: NodeId| {
+            let query = self.hooks(id).query.as_ref().map(|query| query())?;
+            Some((id, machine.process(machine.node(id))?.spawn(query)))
+        };
+        if machine.now() >= deadline {
+            return;
+        }
+        let queries: Vec<_> = self.members().into_iter().filter_map(start).collect();
+        for (id, query) in queries {
+            tokio::select! {
+                biased;
+                result = query => if let Ok(Some(state)) = result {
+                    self.hooks(id).probe = Some(Box::new(move || state.clone()));
+                },
+                () = machine.sleep_until(deadline + QUERY_OVERTIME) => {}
+            }
         }
     }
 

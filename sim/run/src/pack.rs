@@ -4,6 +4,7 @@
 use crate::{
     context::RunContext,
     history_sink::HistorySink,
+    lifecycle::Lifecycle,
     service_events::{FinalReads, NoOp, ServiceEvents},
 };
 use squall_effect::Signal;
@@ -15,8 +16,8 @@ use squall_judge::Checker;
 use squall_linear::{CheckResult, Options, Progress, RawHistory, StreamingVerdict};
 use squall_machine::{SignalListener, SimDisk, SimNet};
 use squall_scenario::{
-    Admin, Capabilities, Cluster, EventInfo, Failpoint, HolderTarget, NamedItem, Service,
-    workloads::WorkloadKind,
+    Admin, BinarySystem, Capabilities, Cluster, EventInfo, Failpoint, HolderTarget, NamedItem,
+    Service, workloads::WorkloadKind,
 };
 use squall_wire::Schema;
 use std::{
@@ -80,6 +81,12 @@ pub trait Pack: Send + Sync {
     /// feature is rejected before it runs. The default claims all of them.
     fn gives(&self) -> Capabilities {
         Capabilities::EVERYTHING
+    }
+
+    /// Returns the name and the limits of the system file that the pack was built from, or `None`
+    /// if its nodes are compiled into the program, which is the default.
+    fn binary_system(&self) -> Option<Arc<BinarySystem>> {
+        None
     }
 
     /// Returns the kinds of workload that scenarios can use with this system.
@@ -294,6 +301,9 @@ pub trait Client: Send {
 /// A function that returns a node's final state. It must only read memory.
 pub(crate) type Probe = Box<dyn Fn() -> Vec<Observation> + Send>;
 
+/// A function that queries a node's final state. Its future returns `None` if the query fails.
+pub(crate) type Query = Box<dyn Fn() -> BoxFuture<'static, Option<Vec<Observation>>> + Send>;
+
 /// A function that returns a node's current state for display. It must only read memory.
 pub(crate) type Inspector = Box<dyn Fn() -> serde_json::Value + Send>;
 
@@ -319,6 +329,8 @@ pub struct NodeContext {
     pub disk: SimDisk,
     /// The handle with which the node records observations in the history.
     pub reporter: Reporter,
+    /// The handle with which the node reports its readiness.
+    pub lifecycle: Lifecycle,
     pub(crate) hooks: Arc<Mutex<NodeHooks>>,
 }
 
@@ -327,6 +339,7 @@ pub struct NodeContext {
 #[derive(Default)]
 pub(crate) struct NodeHooks {
     pub(crate) probe: Option<Probe>,
+    pub(crate) query: Option<Query>,
     pub(crate) inspector: Option<Inspector>,
     pub(crate) administrator: Option<Administrator>,
 }
@@ -347,6 +360,15 @@ impl NodeContext {
     /// memory.
     pub fn on_probe(&self, probe: impl Fn() -> Vec<Observation> + Send + 'static) {
         self.hooks().probe = Some(Box::new(probe));
+    }
+
+    /// Like [`on_probe`](Self::on_probe), for a node whose state can be read only through a
+    /// request. The future runs as a task of the node, and returns `None` if the request fails.
+    pub fn on_query(
+        &self,
+        query: impl Fn() -> BoxFuture<'static, Option<Vec<Observation>>> + Send + 'static,
+    ) {
+        self.hooks().query = Some(Box::new(query));
     }
 
     /// Returns a future that completes when the process receives SIGTERM or SIGINT. The node should

@@ -11,6 +11,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// state of each.
 pub(crate) async fn settle(context: &RunContext, membership: &Membership, deadline: SimTime) {
     loop {
+        membership.query_final_states(deadline).await;
         let finals = membership.final_states();
         let settled = finals
             .iter()

@@ -44,7 +44,8 @@ pub use plan::{NotAPlan, Plan, plan};
 pub use target::{PlannedTarget, TARGET_WORDS, Target};
 pub use values::{Number, Probability, SampledSpan, Span, format_duration, parse_duration};
 pub use vocabulary::{
-    Capabilities, Decoder, EventInfo, Failpoint, HolderTarget, NamedItem, Service, Vocabulary,
+    BinarySystem, Capabilities, Decoder, EventInfo, Failpoint, HolderTarget, NamedItem, Service,
+    Vocabulary,
 };
 pub use yaml::{Diagnostic, Diagnostics, as_written};
 
@@ -57,7 +58,48 @@ pub const FORMAT: u64 = 1;
 /// # Errors
 /// Returns all errors in the file, each with its location.
 pub fn parse(name: &str, source: &str, vocabulary: &Vocabulary) -> Result<Scenario, Diagnostics> {
-    model::parse(name, source, vocabulary)
+    model::parse(name, source, vocabulary, None)
+}
+
+/// Like [`parse`], for a scenario that runs on the binaries of a system file. `vocabulary` must
+/// hold the service that [`BinarySystem::service`] names.
+///
+/// # Errors
+/// Returns all errors in the file, including the faults, workloads and settings that the binaries
+/// do not support.
+pub fn parse_for_binaries(
+    name: &str,
+    source: &str,
+    vocabulary: &Vocabulary,
+    binary: &std::sync::Arc<BinarySystem>,
+) -> Result<Scenario, Diagnostics> {
+    model::parse(name, source, vocabulary, Some(binary))
+}
+
+/// Parses a YAML file that is not a scenario, such as a system file, with the same diagnostics.
+/// Top-level keys that start with `x-` are ignored, so that they can hold anchors.
+///
+/// # Errors
+/// Returns all errors in the file, each with its location.
+pub fn parse_value<V: language::Value>(name: &str, source: &str) -> Result<V, Diagnostics> {
+    let source = &*squall_input::normalize(source);
+    let tree = model::document_tree(name, source)?;
+    let mut decoder = Decoder::default();
+    match V::read(&mut decoder, &tree) {
+        Some(value) if decoder.mistakes.is_empty() => Ok(value),
+        _ => {
+            yaml::name_keys(&mut decoder.mistakes, &tree);
+            Err(Diagnostics::new(name, source, decoder.mistakes))
+        }
+    }
+}
+
+/// Returns the value of a top-level key of a YAML file, without checking the rest of the file.
+/// Returns `None` if the file is not YAML, lacks the key, or has a list or a mapping there.
+pub fn top_level_text(source: &str, key: &str) -> Option<String> {
+    let tree = model::document_tree("", &squall_input::normalize(source)).ok()?;
+    let value = tree.get(key).filter(|value| !value.is_null())?;
+    value.as_text().map(str::to_string)
 }
 
 /// Decodes the contents of a scenario or plan file to text for [`parse`]: UTF-8, UTF-16 or UTF-32,

@@ -15,7 +15,6 @@ use crate::{
         FAULTS_MAX, Growth, Nodes, PlannedFault, PlannedStart, PlannedTrigger, Scenario,
         ScheduledFault, Swarm, When, prune_zones,
     },
-    reachability::{is_sharded, why_inapplicable},
     values::Span,
     workloads::PlannedWorkload,
 };
@@ -479,7 +478,7 @@ fn draw_swarm(
     let (service, duration) = (&scenario.service, scenario.duration);
     let pick = |label: &str, mut kinds: Vec<&'static FaultKind>, (least, most): (u32, u32)| {
         let mut rng = stream(seed, label);
-        kinds.retain(|kind| why_inapplicable(kind.family, service, is_sharded(scenario)).is_none());
+        kinds.retain(|kind| scenario.why_no_effect(kind).is_none());
         rng.shuffle(&mut kinds);
         kinds.truncate(rng.in_range(u64::from(least)..=u64::from(most)) as usize);
         kinds

@@ -4,7 +4,7 @@
 
 use crate::{
     Decoder, Service,
-    faults::{self, Family, REGISTRY},
+    faults::{self, Family, FaultKind, REGISTRY},
     model::{Scenario, Vary, When},
     target::{PlannedTarget, Target},
     yaml::{Diagnostic, SourceLocation},
@@ -21,6 +21,8 @@ struct Reachability {
     bugs: bool,
     /// Whether the data is split across several replica groups.
     sharded: bool,
+    /// The events that the nodes of a system file report in their output.
+    reported: Vec<Event>,
 }
 
 impl Reachability {
@@ -55,6 +57,10 @@ impl Reachability {
             ops,
             bugs,
             sharded: is_sharded(scenario),
+            reported: scenario
+                .binary
+                .as_ref()
+                .map_or(vec![], |binary| binary.reported_events.clone()),
         }
     }
 
@@ -89,7 +95,7 @@ impl Reachability {
             | Event::LogPurged
             | Event::SnapshotInstalled
             | Event::LogTruncated => (
-                self.service.gives.log,
+                self.service.gives.log || self.reported.contains(&event),
                 "this system does not report log or snapshot events",
             ),
             Event::MemberAdded
@@ -168,18 +174,32 @@ impl Scenario {
     pub fn applicable_swarm_kinds(&self) -> Vec<&'static str> {
         let candidates = self.swarm.iter().flat_map(|swarm| swarm.candidates());
         candidates
-            .filter(|kind| why_inapplicable(kind.family, &self.service, is_sharded(self)).is_none())
+            .filter(|kind| self.why_no_effect(kind).is_none())
             .map(|kind| kind.name)
             .collect()
+    }
+
+    /// Returns the fault kinds that the scenario's `swarm` selects but never draws, because they
+    /// cannot affect this system or cluster. Each comes with the reason.
+    pub fn omitted_swarm_kinds(&self) -> Vec<(&'static str, &'static str)> {
+        let swarm = self.swarm.iter();
+        swarm
+            .flat_map(|swarm| [swarm.candidates(), swarm.additions()].concat())
+            .filter_map(|kind| Some((kind.name, self.why_no_effect(kind)?)))
+            .collect()
+    }
+
+    /// Returns the reason why faults of this kind cannot affect the system, or `None` if they can.
+    pub(crate) fn why_no_effect(&self, kind: &FaultKind) -> Option<&'static str> {
+        let binary = self.binary.as_ref();
+        binary
+            .and_then(|binary| binary.why_no_fault(kind.name))
+            .or_else(|| why_inapplicable(kind.family, &self.service, is_sharded(self)))
     }
 }
 
 /// Returns the reason why faults of this family cannot affect the system, or `None` if they can.
-pub(crate) fn why_inapplicable(
-    family: Family,
-    service: &Service,
-    sharded: bool,
-) -> Option<&'static str> {
+fn why_inapplicable(family: Family, service: &Service, sharded: bool) -> Option<&'static str> {
     match family {
         Family::Shards if !service.gives.shards => Some("this system has no shards"),
         Family::Shards if !sharded => {
@@ -268,13 +288,22 @@ pub(crate) fn check_reachability(
                 reason,
             );
         }
-        let family = REGISTRY
-            .iter()
-            .find(|known| known.name == fault.fault.kind())
-            .map(|known| known.family);
-        if let Some(reason) =
-            family.and_then(|family| why_inapplicable(family, &scenario.service, possible.sharded))
+        if fault.fault.upgrades()
+            && scenario
+                .binary
+                .as_ref()
+                .is_some_and(|binary| !binary.can_upgrade)
         {
+            report(
+                place,
+                "`upgrade` has no effect here".to_string(),
+                "the system file has no `upgrade` section",
+            );
+        }
+        let kind = REGISTRY
+            .iter()
+            .find(|known| known.name == fault.fault.kind());
+        if let Some(reason) = kind.and_then(|kind| scenario.why_no_effect(kind)) {
             report(
                 place,
                 format!("`{}` has no effect here", fault.fault.kind()),
@@ -286,7 +315,7 @@ pub(crate) fn check_reachability(
         let reasons: Vec<Option<&str>> = swarm
             .candidates()
             .iter()
-            .map(|kind| why_inapplicable(kind.family, &scenario.service, possible.sharded))
+            .map(|kind| scenario.why_no_effect(kind))
             .collect();
         if let Some(Some(reason)) = reasons
             .first()

@@ -27,6 +27,9 @@ impl Vary {
                     cluster.heartbeat = Duration::from_millis(heartbeat);
                     cluster.election_timeout = SampledSpan(Span::millis(low, 2 * low));
                     cluster.snapshot_every = Number(snapshot_every);
+                    if let Some(binary) = &plan.binary {
+                        binary.raise_election_timeout(cluster);
+                    }
                 }
                 if gives.durable {
                     cluster.disk.sync = SampledSpan(sync);

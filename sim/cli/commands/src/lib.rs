@@ -6,6 +6,7 @@ mod commands;
 mod format;
 mod seed_range;
 mod sweep_report;
+mod system_file;
 mod terminal;
 
 pub use squall_engine::Exit;
@@ -14,6 +15,7 @@ use squall_engine::{Systems, process};
 use clap::{CommandFactory, Parser, Subcommand};
 use squall_run::Pack;
 use std::{process::ExitCode, sync::Arc};
+use system_file::{SystemOptions, WithSystem};
 
 #[derive(Parser)]
 #[command(
@@ -30,16 +32,16 @@ struct Cli {
 #[derive(Subcommand)]
 enum Command {
     /// Run a scenario or plan with one seed or a range of seeds, and check the result
-    Run(commands::run::Args),
+    Run(WithSystem<commands::run::Args>),
     /// Run many seeds of many scenarios, with time and memory limits
-    Sweep(commands::sweep::Args),
+    Sweep(WithSystem<commands::sweep::Args>),
     /// Repeat a saved run or a plan exactly
-    Replay(commands::replay::Args),
+    Replay(WithSystem<commands::replay::Args>),
     /// Find the smallest plan that still fails in the same way
-    Shrink(commands::shrink::Args),
+    Shrink(WithSystem<commands::shrink::Args>),
     /// Find out which faults and fault targets a failure depends on, and when the failure became
     /// inevitable
-    Explain(commands::explain::Args),
+    Explain(WithSystem<commands::explain::Args>),
     /// Combine the results of a sweep that was split with --shard
     Merge(commands::merge::Args),
     /// Generate jobs that run sweeps on a schedule, and track the failures that they find over time
@@ -51,15 +53,15 @@ enum Command {
     /// Write a saved run as one file, to replay on another machine
     Export(commands::export::Args),
     /// Save a failing plan as a regression test, which every sweep runs first
-    Keep(commands::keep::Args),
+    Keep(WithSystem<commands::keep::Args>),
     /// Run a scenario's workloads against a real cluster, and check the recorded history
     Record(commands::record::Args),
     /// Check a recorded history from Squall, Porcupine or Jepsen
     Check(commands::check::Args),
     /// Print the plan that a seed produces for a scenario
-    Plan(commands::plan::Args),
-    /// Report all errors in scenarios without running them
-    Lint(commands::lint::Args),
+    Plan(WithSystem<commands::plan::Args>),
+    /// Report all errors in scenarios and system files without running them
+    Lint(WithSystem<commands::lint::Args>),
     /// Write a starter scenario
     New(commands::new::Args),
     /// Write the bundled scenarios: tutorial, smoke, nightly and more
@@ -68,10 +70,10 @@ enum Command {
     /// Create a project for testing your own service, with an example service and two scenarios
     Init(commands::init::Args),
     /// Print the JSON Schema for scenarios, for use in editors
-    Schema,
+    Schema(commands::schema::Args),
     /// List systems, faults, workloads, checkers, models, bugs, targets, events, failpoints or
     /// formats, or print the scenario reference
-    List(commands::list::Args),
+    List(WithSystem<commands::list::Args>),
     /// Benchmark the simulator or the linearizability checker
     #[cfg(feature = "etcd")]
     Bench(commands::bench::Args),
@@ -85,10 +87,37 @@ enum Command {
     },
 }
 
+impl Command {
+    fn system_options(&self) -> Option<&SystemOptions> {
+        match self {
+            Command::Run(with) => Some(&with.options),
+            Command::Sweep(with) => Some(&with.options),
+            Command::Replay(with) => Some(&with.options),
+            Command::Shrink(with) => Some(&with.options),
+            Command::Explain(with) => Some(&with.options),
+            Command::Night(args) => args.system_options(),
+            Command::Keep(with) => Some(&with.options),
+            Command::Plan(with) => Some(&with.options),
+            Command::Lint(with) => Some(&with.options),
+            Command::List(with) => Some(&with.options),
+            _ => None,
+        }
+    }
+}
+
+/// Prints an error and returns its exit code.
+fn fail(error: &squall_engine::Error) -> ExitCode {
+    terminal::print_error(error);
+    error.code().into()
+}
+
 /// Parses the command line, runs the subcommand with these systems under test, and returns the
 /// exit code.
 pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
-    let systems = Systems::new(systems);
+    let systems = match system_file::of_worker(&Systems::new(systems)) {
+        Ok(systems) => systems,
+        Err(error) => return fail(&error),
+    };
     if let Some(code) = squall_engine::serve_if_worker(&systems) {
         return code;
     }
@@ -117,28 +146,34 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
     if simulates && systems.all().iter().any(|pack| !pack.may_share_process()) {
         process::restart_with_fixed_addresses();
     }
+    let options = cli.command.system_options();
+    let systems = match options.map(|options| options.apply(&systems, simulates)) {
+        Some(Ok(replaced)) => replaced,
+        Some(Err(error)) => return fail(&error),
+        None => systems,
+    };
     let result = match cli.command {
-        Command::Run(args) => commands::run::run(&args, &systems),
-        Command::Sweep(args) => commands::sweep::run(&args, &systems),
-        Command::Replay(args) => commands::replay::run(&args, &systems),
-        Command::Shrink(args) => commands::shrink::run(&args, &systems),
-        Command::Explain(args) => commands::explain::run(&args, &systems),
+        Command::Run(with) => commands::run::run(&with.args, &systems),
+        Command::Sweep(with) => commands::sweep::run(&with.args, &systems),
+        Command::Replay(with) => commands::replay::run(&with.args, &systems),
+        Command::Shrink(with) => commands::shrink::run(&with.args, &systems),
+        Command::Explain(with) => commands::explain::run(&with.args, &systems),
         Command::Merge(args) => commands::merge::run(&args),
         Command::Night(args) => commands::night::run(&args, &systems),
         Command::Bisect(args) => commands::bisect::run(&args, &systems),
         Command::Tune(args) => commands::tune::run(&args, &systems),
         Command::Export(args) => commands::export::run(&args),
-        Command::Keep(args) => commands::keep::run(&args, &systems),
+        Command::Keep(with) => commands::keep::run(&with.args, &systems),
         Command::Record(args) => commands::record::run(&args, &systems),
         Command::Check(args) => commands::check::run(&args, &systems),
-        Command::Plan(args) => commands::plan::run(&args, &systems),
-        Command::Lint(args) => commands::lint::run(&args, &systems),
+        Command::Plan(with) => commands::plan::run(&with.args, &systems),
+        Command::Lint(with) => commands::lint::run(&with.args, &systems),
         Command::New(args) => commands::new::run(&args, &systems),
         #[cfg(feature = "etcd")]
         Command::Examples(args) => commands::examples::run(&args, &systems),
         Command::Init(args) => commands::init::run(&args),
-        Command::Schema => commands::schema::run(&systems),
-        Command::List(args) => commands::list::run(&args, &systems),
+        Command::Schema(args) => commands::schema::run(&args, &systems),
+        Command::List(with) => commands::list::run(&with.args, &systems),
         #[cfg(feature = "etcd")]
         Command::Bench(args) => commands::bench::run(&args, &systems),
         #[cfg(feature = "etcd")]

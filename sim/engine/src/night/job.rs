@@ -254,7 +254,13 @@ impl JobOptions {
             ms if ms > 0 && ms.is_multiple_of(60_000) => format!("{}m", ms / 60_000),
             _ => squall_scenario::format_duration(self.budget()),
         };
-        let paths: Vec<String> = scenarios.iter().map(CommandLine::quote).collect();
+        let mut paths: Vec<String> = scenarios.iter().map(CommandLine::quote).collect();
+        for (name, path) in squall_report::system_options() {
+            paths.extend([
+                name.to_string(),
+                CommandLine::quote(without_leading_dash(path)),
+            ]);
+        }
         format!(
             "{} --count {} --time-budget {budget}{until_quiet} --shrink",
             paths.join(" "),

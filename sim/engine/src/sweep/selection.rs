@@ -72,7 +72,14 @@ impl Selection {
         let paths = input::persist_streams(&self.paths, reports)?;
         if !self.sensitivity {
             let regressions = regressions_dir().filter(|_| self.regressions);
-            return find_files(&regressions.into_iter().chain(paths).collect::<Vec<_>>());
+            let mut regressions = find_files(&Vec::from_iter(regressions))?;
+            // A regression is a plan for one system file, or for the systems that need none.
+            let given = systems.binary_system().map(|binary| binary.name.clone());
+            regressions.retain(|file| {
+                input::read(file)
+                    .map_or(true, |text| scenario::recorded_system_file(&text) == given)
+            });
+            return find_files(&[regressions, paths].concat());
         }
         let (originals, dir) = (find_files(&paths)?, reports.join("bites"));
         let mut changed = Vec::new();

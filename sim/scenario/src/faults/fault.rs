@@ -43,6 +43,10 @@ pub trait Fault: Debug + Send + Sync {
 
     /// Returns whether the fault can target clients as well as nodes.
     fn takes_clients(&self) -> bool;
+    /// Returns whether the nodes that the fault stops restart with a system file's second binary.
+    fn upgrades(&self) -> bool {
+        false
+    }
 
     /// Returns a boxed clone.
     fn boxed(&self) -> Box<dyn Fault>;
@@ -93,6 +97,10 @@ impl<K: Kind> Fault for K {
 
     fn takes_clients(&self) -> bool {
         K::TAKES_CLIENTS
+    }
+
+    fn upgrades(&self) -> bool {
+        Kind::upgrades(self)
     }
 
     fn boxed(&self) -> Box<dyn Fault> {

@@ -95,6 +95,11 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
         1
     }
 
+    /// Returns whether the nodes that the fault stops restart with a system file's second binary.
+    fn upgrades(&self) -> bool {
+        false
+    }
+
     /// Returns simpler variants of the fault for the shrinker to try.
     fn alternatives(&self) -> Vec<Self> {
         vec![]

@@ -3,7 +3,7 @@
 use super::{Family, Kind, PlannedEffects, kill::kill_effect};
 use crate::{
     Decoder, Service, Vocabulary,
-    effect::{ClusterView, Effect},
+    effect::{ClusterView, Effect, Signal},
     language::{Part, PlanRng, Value, Visit, arguments, schema},
     values::Span,
     yaml::{self, Node},
@@ -20,10 +20,16 @@ arguments! {
         order: Order = Order::Ascending,
         /// the time for which each node is down
         down: Span = Span::millis(500, 500),
-        /// the time from one node's restart to the next node's kill
+        /// the time from one node's restart to the next node's kill. With a system file, it counts
+        /// from the moment at which the restarted node is ready
         gap: Span = Span::millis(1_000, 1_000),
         /// whether to cut the host's power instead of sending SIGKILL
         power_loss: bool = false,
+        /// if set, each node first gets SIGTERM, and this much time to shut down
+        grace: Option<Span>,
+        /// whether the nodes restart with the `upgrade` binary of the system file, which they then
+        /// run until the end
+        upgrade: bool = false,
     }
 }
 
@@ -131,7 +137,13 @@ impl Kind for RollingRestart {
             down: Span::millis(0, 800),
             gap,
             power_loss: rng.ratio(1, 2),
+            grace: None,
+            upgrade: false,
         }
+    }
+
+    fn upgrades(&self) -> bool {
+        self.upgrade
     }
 }
 
@@ -156,6 +168,11 @@ impl PlannedEffects for PlannedRollingRestart {
         let mut at = Duration::ZERO;
         let mut effects = Vec::new();
         for node in ids {
+            if let Some(grace) = self.grace {
+                let signal = Signal::Terminate;
+                effects.push((at, Effect::Stop { node, signal }));
+                at += grace;
+            }
             effects.push((at, kill_effect(node, self.power_loss)));
             effects.push((at + self.down, Effect::Boot { node }));
             at += self.down + self.gap;
@@ -168,6 +185,6 @@ impl PlannedEffects for PlannedRollingRestart {
             PlannedOrder::Ascending(nodes) | PlannedOrder::LeaderLast(nodes) => *nodes,
             PlannedOrder::These(ids) => ids.len() as u32,
         };
-        (self.down + self.gap) * count
+        (self.grace.unwrap_or_default() + self.down + self.gap) * count
     }
 }

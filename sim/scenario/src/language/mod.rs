@@ -269,11 +269,13 @@ impl<'c> Check<'c> {
     }
 
     /// Returns the capabilities of the scenario's system, or `None` if the system is unknown.
+    /// Also returns `None` for a system file, whose settings are checked separately.
     pub(crate) fn capabilities(&self) -> Option<Capabilities> {
-        self.decoder
-            .scope
+        let scope = &self.decoder.scope;
+        scope
             .service
             .as_ref()
+            .filter(|_| scope.binary.is_none())
             .map(|service| service.gives)
     }
 

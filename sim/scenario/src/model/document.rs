@@ -73,6 +73,8 @@ arguments! {
         world_seed: PlanOnly<Number<0, { u64::MAX }>>,
         /// the system under test. If omitted, the first system that `squall list systems` prints
         system: Option<SystemName>,
+        /// the `name` of the system file that the plan was made for
+        system_file: PlanOnly<Name>,
         /// the planted bugs to enable (see `squall list bugs`)
         bugs: UniqueList<BugName>,
         /// the cluster's size, consensus settings, network and disks
@@ -298,6 +300,7 @@ impl Scenario {
             seed: PlanOnly(self.seed.as_ref().map(named)),
             world_seed: PlanOnly(self.world_seed.map(Number)),
             system: self.names_system.then(|| SystemName(self.system.clone())),
+            system_file: PlanOnly(self.system_file.as_ref().map(named)),
             bugs: UniqueList(self.bugs.iter().cloned().map(BugName).collect()),
             cluster: self.cluster.clone(),
             workloads: Workloads(self.workloads.clone()),

@@ -1,5 +1,6 @@
 //! The typed model of a scenario, and its decoding from the YAML tree.
 
+mod binary;
 mod clients;
 mod cluster;
 mod document;
@@ -26,7 +27,7 @@ pub(crate) use fault_checks::RunBounds;
 pub(crate) use growth::{Growth, prune_zones};
 pub(crate) use limits::{DURATION_MAX, FAULTS_MAX};
 pub use properties::{Available, Expect, Heal, LatencyBound, Liveness, QuorumWrites, Sensitivity};
-pub(crate) use read::parse;
+pub(crate) use read::{document_tree, parse};
 pub use scenario::Scenario;
 pub use schedule::{PlannedFault, PlannedStart, PlannedTrigger, ScheduledFault};
 pub(crate) use swarm::Condition;

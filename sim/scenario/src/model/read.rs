@@ -1,6 +1,7 @@
 //! Reads a scenario: decodes the YAML tree, builds the typed [`Scenario`] and validates it.
 
 use super::{
+    binary,
     cluster::Cluster,
     document::{Document, with_standard_keys},
     fault_checks::{self, RunBounds},
@@ -14,7 +15,7 @@ use super::{
     workload_list::Workloads,
 };
 use crate::{
-    Decoder, Service, Vocabulary,
+    BinarySystem, Decoder, Service, Vocabulary,
     effect::Party,
     language::Value,
     reachability::check_reachability,
@@ -26,17 +27,30 @@ use crate::{
 };
 use std::{sync::Arc, time::Duration};
 
+/// Parses normalized YAML text, and drops the top-level keys that start with `x-`.
+pub(crate) fn document_tree(name: &str, source: &str) -> Result<Node, Diagnostics> {
+    let mut tree =
+        parse_tree(source).map_err(|error| Diagnostics::new(name, source, vec![error]))?;
+    // These keys exist to hold anchors, which are expanded by now.
+    if let Kind::Map(entries) = &mut tree.kind {
+        entries.retain(|(key, _)| !key.as_text().is_some_and(|key| key.starts_with("x-")));
+    }
+    Ok(tree)
+}
+
 /// Parses a scenario or a plan.
 pub(crate) fn parse(
     name: &str,
     source: &str,
     vocabulary: &Vocabulary,
+    binary: Option<&Arc<BinarySystem>>,
 ) -> Result<Scenario, Diagnostics> {
     let decode = |tree: &Node| {
         let mut decoder = Decoder {
             scope: Scope {
                 vocabulary: vocabulary.clone(),
                 service: None,
+                binary: binary.cloned(),
             },
             ..Decoder::default()
         };
@@ -45,12 +59,7 @@ pub(crate) fn parse(
             .ok_or(decoder.mistakes)
     };
     let source = &*squall_input::normalize(source);
-    let mut tree =
-        parse_tree(source).map_err(|error| Diagnostics::new(name, source, vec![error]))?;
-    // These keys exist to hold anchors, which are expanded by now.
-    if let Kind::Map(entries) = &mut tree.kind {
-        entries.retain(|(key, _)| !key.as_text().is_some_and(|key| key.starts_with("x-")));
-    }
+    let tree = document_tree(name, source)?;
     // A document that is invalid for the system it names may predate that system. If it is invalid
     // either way, the errors refer to the system that has the name today.
     decode(&tree).or_else(|mut errors| {
@@ -76,6 +85,10 @@ fn service_of(tree: &Node, vocabulary: &Vocabulary) -> Option<Arc<Service>> {
 
 fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
     d.scope.service = service_of(tree, &d.scope.vocabulary);
+    let service = d.scope.service.as_ref().map(|service| service.name);
+    d.scope
+        .binary
+        .take_if(|binary| Some(binary.service) != service);
     let Some(document) = Document::read(d, tree) else {
         check_faults(d, tree);
         return None;
@@ -221,7 +234,9 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         .map(|event| event.place)
         .collect();
     let swarm_place = document.swarm.as_ref().map(|swarm| swarm.place);
-    let scenario = Scenario {
+    let binary = d.scope.binary.clone();
+    let recorded_file = document.system_file.0.map(|name| name.0);
+    let mut scenario = Scenario {
         name: document.name.0,
         about: document.about.0,
         system: document
@@ -231,6 +246,8 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
             .to_string(),
         names_system: document.system.is_some(),
         service,
+        system_file: recorded_file.or_else(|| binary.as_ref().map(|binary| binary.name.clone())),
+        binary,
         bugs: document.bugs.0.into_iter().map(|bug| bug.0).collect(),
         cluster: document.cluster,
         workloads,
@@ -258,6 +275,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         seed: document.seed.0.map(|seed| seed.0),
         world_seed: document.world_seed.0.map(|seed| seed.0),
     };
+    binary::fit(d, &mut scenario, tree);
     check_zones(d, &scenario, tree);
     // Reachability depends on the system, so it cannot be checked if the system is unknown.
     if d.scope.service.is_some() {

@@ -7,7 +7,7 @@ use super::{
     schedule::ScheduledFault,
     swarm::{Condition, Swarm},
 };
-use crate::{Service, workloads::Workload};
+use crate::{BinarySystem, Service, workloads::Workload};
 use squall_history::Event;
 use std::{sync::Arc, time::Duration};
 
@@ -25,6 +25,10 @@ pub struct Scenario {
     pub service: Arc<Service>,
     /// Whether the file has a `system` key, rather than relying on the default system.
     pub(crate) names_system: bool,
+    /// The name of the system file that the scenario must run on, if any.
+    pub(crate) system_file: Option<String>,
+    /// The limits of the system file that the scenario was parsed for, if any.
+    pub(crate) binary: Option<Arc<BinarySystem>>,
     /// The names of the enabled planted bugs.
     pub bugs: Vec<String>,
     /// The cluster's configuration.

@@ -85,11 +85,13 @@ pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
             scheduled.bounds_error(bounds).is_none() && growth.missing(scheduled, true).is_none();
         fault.is_sound() && is_possible && faults::targets(fault).iter().all(is_bound)
     });
-    let is_supported = candidate
-        .cluster
-        .unsupported_keys(candidate.service.gives)
-        .next()
-        .is_none();
+    let is_supported = match &candidate.binary {
+        Some(binary) => binary.supports(&candidate.cluster),
+        None => {
+            let mut keys = candidate.cluster.unsupported_keys(candidate.service.gives);
+            keys.next().is_none()
+        }
+    };
     (fits && is_supported && is_consistent(&candidate.cluster)).then_some(candidate)
 }
 

@@ -1,10 +1,12 @@
 //! The names that systems under test add to the scenario language: workloads, events, bugs,
 //! failpoints and checkers.
 
+mod binary;
 mod decode;
 mod named;
 mod system;
 
+pub use binary::BinarySystem;
 pub use named::{Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem};
 pub use system::{
     Argument, Decoder, Probe, Rename, ScriptSyntax, Service, Vocabulary, WorkloadKind,

@@ -3,7 +3,10 @@
 //! These types share a module because they refer to each other: a workload kind is decoded in a
 //! scope that lists all workload kinds.
 
-use super::named::{Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem};
+use super::{
+    binary::BinarySystem,
+    named::{Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem},
+};
 use crate::{
     workloads::Workload,
     yaml::{self, Node},
@@ -100,6 +103,8 @@ pub struct Scope {
     pub(crate) vocabulary: Vocabulary,
     /// The scenario's system, once it is known.
     pub(crate) service: Option<Arc<Service>>,
+    /// The system file whose binaries the scenario runs on, if any.
+    pub(crate) binary: Option<Arc<BinarySystem>>,
 }
 
 /// A decoder for the YAML tree of a scenario.

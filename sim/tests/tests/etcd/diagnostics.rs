@@ -983,6 +983,7 @@ fn corpus() -> String {
         "## a swarm with faults that the system does not support\n{}\n",
         render_diagnostics(&unsupported_swarm)
     ));
+    text.push_str(&binary_corpus());
     write_case_files();
     let deep = format!("format: {}1{}", "[".repeat(60), "]".repeat(60));
     let long = format!("format: 1 # {}", "x".repeat(17 << 20));
@@ -1002,6 +1003,31 @@ fn corpus() -> String {
         text.push_str(&format!("## {name}\n{}\n", text_of(source)));
     }
     text
+}
+
+/// Returns the diagnostics of scenarios that a system file does not support.
+fn binary_corpus() -> String {
+    let mut binary = squall_scenario::BinarySystem::new("server", "etcd");
+    binary.settings = vec!["election_timeout"];
+    binary.min_election_heartbeats = 5;
+    binary.unsupported_workloads = vec![("hello", "it has no greetings")];
+    let binary = std::sync::Arc::new(binary);
+    let cases = [
+        "election_timeout: 400ms, pre_vote: false",
+        "election_timeout: 1s..3s, eager_elections: false, shards: 2",
+    ];
+    let render = |cluster: &str| {
+        let source = format!(
+            "format: 1\nname: x\nduration: 5s\ncluster: {{ {cluster} }}\nworkloads: [hello: {{}}]\n\
+             faults: [{{ at: 1s, rolling-restart: {{ upgrade: true }} }}]\n"
+        );
+        let parsed = squall_scenario::parse_for_binaries("x.yaml", &source, &vocabulary(), &binary);
+        format!(
+            "## a system file, with {cluster}\n{}\n",
+            parsed.unwrap_err()
+        )
+    };
+    cases.map(render).concat()
 }
 
 /// Writes each case to a file, so that `.ci/schema` can test the JSON Schema with an independent

@@ -1,5 +1,6 @@
-//! `squall lint`: reports every error in scenarios and plans, without running them.
+//! `squall lint`: reports every error in scenarios, plans and system files, without running them.
 
+use crate::system_file;
 use serde_json::json;
 use squall_engine::{
     Error, Exit, Systems,
@@ -9,7 +10,7 @@ use std::path::PathBuf;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Scenarios, plans, or directories of them; `-` is standard input
+    /// Scenarios, plans, system files, or directories of them; `-` is standard input
     #[arg(required = true)]
     paths: Vec<PathBuf>,
     /// Print JSON: one object per error
@@ -25,8 +26,17 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     }
     let mut errors = 0;
     for file in &files {
-        let diagnostics = match load(file, &[], systems) {
-            Ok(_) => continue,
+        let result = system_file::lint(file).unwrap_or_else(|| {
+            let loaded = load(file, &[], systems)?;
+            system_file::note_omitted_faults(&loaded.scenario);
+            Ok(())
+        });
+        let diagnostics = match result {
+            Ok(()) => continue,
+            Err(error @ Error::WrongSystemFile { .. }) => {
+                eprintln!("note: not fully checked: {error}");
+                continue;
+            }
             Err(Error::Scenario(diagnostics)) => diagnostics,
             Err(error) => return Err(error),
         };

@@ -3,6 +3,7 @@
 mod history;
 mod init;
 
+use crate::system_file::{SystemOptions, WithSystem};
 use squall_engine::{Error, Exit, Systems, night::NightWarning};
 
 #[derive(clap::Args)]
@@ -14,7 +15,7 @@ pub(crate) struct Args {
 #[derive(clap::Subcommand)]
 enum Command {
     /// Generate a scheduled job for cron, GitHub, GitLab, Kubernetes or Slurm
-    Init(init::Args),
+    Init(WithSystem<init::Args>),
     /// Add a sweep's results to the history of nightly runs, and report which findings (distinct
     /// failures) are new, ongoing, resolved or regressed
     Add(history::AddArgs),
@@ -26,10 +27,20 @@ enum Command {
     Page(history::PageArgs),
 }
 
+impl Args {
+    /// Returns the options that select a system file, if the subcommand has them.
+    pub(crate) fn system_options(&self) -> Option<&SystemOptions> {
+        match &self.command {
+            Command::Init(with) => Some(&with.options),
+            Command::Add(_) | Command::MarkKnown(_) | Command::Page(_) => None,
+        }
+    }
+}
+
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let warn = &|warning: NightWarning| eprintln!("warning: {warning}");
     match &args.command {
-        Command::Init(args) => init::run(args, systems, warn),
+        Command::Init(with) => init::run(&with.args, systems, warn),
         Command::Add(args) => history::add(args, warn),
         Command::MarkKnown(args) => history::mark_known(args, warn),
         Command::Page(args) => history::page(args, warn),

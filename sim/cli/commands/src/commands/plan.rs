@@ -16,7 +16,9 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
-    let plan = load(&args.scenario, &args.bug, systems)?.plan(args.seed);
+    let loaded = load(&args.scenario, &args.bug, systems)?;
+    crate::system_file::note_omitted_faults(&loaded.scenario);
+    let plan = loaded.plan(args.seed);
     print!("{}", plan.to_yaml_text());
     Ok(Exit::Ok)
 }

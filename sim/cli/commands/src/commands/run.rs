@@ -107,6 +107,7 @@ impl Output {
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let loaded = scenario::load(&args.scenario, &args.bug, systems)?;
+    crate::system_file::note_omitted_faults(&loaded.scenario);
     if loaded.is_plan() && (args.seed.is_some() || args.seeds.is_some()) {
         return Err(Error::Usage(format!(
             "{} is a plan, so a seed has no effect: remove --seed or --seeds",

@@ -158,6 +158,12 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             Some(dir) => PreparedSweep::resume(&dir, &args.options(), systems)?,
             None => PreparedSweep::new(&args.selection(), &args.options(), systems, &on_event)?,
         };
+        if systems.binary_system().is_some() {
+            for selected in sweep.scenarios() {
+                let loaded = squall_engine::scenario::load(selected.file.0.as_ref(), &[], systems)?;
+                crate::system_file::note_omitted_faults(&loaded.scenario);
+            }
+        }
         if args.dry_run {
             for selected in sweep.scenarios() {
                 let file = CommandLine::quote(&selected.file.0);

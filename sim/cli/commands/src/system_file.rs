@@ -1,0 +1,145 @@
+//! The `--system FILE` option, which replaces a built-in system by the binaries of a system file.
+//!
+//! This option is the only way to start a binary. No file or environment variable selects one.
+
+use squall_engine::{Error, Systems};
+#[cfg(feature = "etcd")]
+use {
+    squall_binary::{BinaryPack, Overrides, SystemFile},
+    squall_run::Pack,
+    std::{path::PathBuf, sync::Arc},
+};
+
+/// The arguments of a command, followed by the options that select a system file.
+#[derive(clap::Args)]
+pub(crate) struct WithSystem<A: clap::Args> {
+    #[command(flatten)]
+    pub(crate) args: A,
+    #[command(flatten)]
+    pub(crate) options: SystemOptions,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct SystemOptions {
+    /// Use the unmodified binaries that this system file describes as the nodes
+    #[cfg(feature = "etcd")]
+    #[arg(long, value_name = "FILE", help_heading = "Binaries")]
+    system: Option<PathBuf>,
+    /// Run this executable instead of the system file's `binary`
+    #[cfg(feature = "etcd")]
+    #[arg(
+        long,
+        value_name = "PATH",
+        requires = "system",
+        help_heading = "Binaries"
+    )]
+    node_binary: Option<PathBuf>,
+    /// Upgrade to this executable instead of the system file's `upgrade.binary`
+    #[cfg(feature = "etcd")]
+    #[arg(
+        long,
+        value_name = "PATH",
+        requires = "system",
+        help_heading = "Binaries"
+    )]
+    upgrade_binary: Option<PathBuf>,
+}
+
+/// The options that a worker process gets from its parent.
+#[derive(clap::Parser)]
+#[command(no_binary_name = true)]
+struct WorkerOptions {
+    #[command(flatten)]
+    options: SystemOptions,
+}
+
+/// Returns the systems that this process must use if it is a worker, or else `builtin`.
+pub(crate) fn of_worker(builtin: &Systems) -> Result<Systems, Error> {
+    let Some(options) = squall_engine::worker_options().filter(|options| !options.is_empty())
+    else {
+        return Ok(builtin.clone());
+    };
+    let parsed: Result<WorkerOptions, _> = clap::Parser::try_parse_from(options);
+    let parsed = parsed.map_err(|error| Error::Usage(error.to_string()))?;
+    parsed.options.apply(builtin, false)
+}
+
+#[cfg(not(feature = "etcd"))]
+impl SystemOptions {
+    /// Returns `builtin`, because this build cannot run binaries.
+    pub(crate) fn apply(&self, builtin: &Systems, _will_run: bool) -> Result<Systems, Error> {
+        Ok(builtin.clone())
+    }
+}
+
+#[cfg(feature = "etcd")]
+impl SystemOptions {
+    /// Returns `builtin`, with the system file's pack as the default system if one was given. If
+    /// `will_run` is true, fails unless its binaries can run here.
+    pub(crate) fn apply(&self, builtin: &Systems, will_run: bool) -> Result<Systems, Error> {
+        let Some(path) = &self.system else {
+            return Ok(builtin.clone());
+        };
+        // Worker processes read the file again, and reports print its path.
+        if path.metadata().is_ok_and(|meta| !meta.is_file()) {
+            let path = path.display();
+            return Err(Error::Usage(format!(
+                "the system file {path} must be a regular file"
+            )));
+        }
+        let mut overrides = Overrides::default();
+        overrides.binary = self.node_binary.clone();
+        overrides.upgrade_binary = self.upgrade_binary.clone();
+        let pack = BinaryPack::new(SystemFile::load(path).map_err(convert)?, &overrides);
+        if will_run {
+            pack.check_runnable().map_err(convert)?;
+        }
+        let options = [
+            ("--system", &self.system),
+            ("--node-binary", &self.node_binary),
+            ("--upgrade-binary", &self.upgrade_binary),
+        ];
+        let given = options
+            .into_iter()
+            .filter_map(|(name, path)| Some((name, path.clone()?)));
+        squall_report::set_system_options(given.collect());
+        let mut packs = builtin.all().to_vec();
+        packs.retain(|other| other.name() != pack.name());
+        packs.insert(0, Arc::new(pack));
+        Ok(Systems::new(packs))
+    }
+}
+
+/// Prints the fault kinds that the scenario's swarm selects but its system file cannot apply.
+pub(crate) fn note_omitted_faults(scenario: &squall_scenario::Scenario) {
+    if scenario.system_file().is_some() {
+        for (kind, reason) in scenario.omitted_swarm_kinds() {
+            eprintln!(
+                "note: the swarm of {} leaves out `{kind}`: {reason}",
+                scenario.name
+            );
+        }
+    }
+}
+
+/// Checks the file at `path` if it is a system file. Returns `None` if it is not.
+#[cfg(feature = "etcd")]
+pub(crate) fn lint(path: &std::path::Path) -> Option<Result<(), Error>> {
+    let source = squall_engine::scenario::read_source(path).ok()?;
+    let parse = || SystemFile::parse(path, &source).map(drop).map_err(convert);
+    SystemFile::is_system_file(&source).then(parse)
+}
+
+/// Returns `None`, because this build has no system files.
+#[cfg(not(feature = "etcd"))]
+pub(crate) fn lint(_path: &std::path::Path) -> Option<Result<(), Error>> {
+    None
+}
+
+#[cfg(feature = "etcd")]
+fn convert(error: squall_binary::Error) -> Error {
+    match error {
+        squall_binary::Error::Invalid(diagnostics) => Error::Scenario(diagnostics),
+        other => Error::Usage(other.to_string()),
+    }
+}

@@ -1,0 +1,62 @@
+//! Reads and validates system files.
+
+mod document;
+mod values;
+
+pub(crate) use document::{CpuModelName, Document, Extension, ProtocolName};
+
+use crate::error::Error;
+use serde_json::json;
+use squall_scenario::{Vocabulary, language::Value};
+use std::path::{Path, PathBuf};
+
+/// A valid system file: the description of how to run a program as a node.
+#[derive(Clone, Debug)]
+pub struct SystemFile {
+    pub(crate) document: Document,
+    /// The directory to which the file's paths are relative.
+    pub(crate) dir: PathBuf,
+}
+
+impl SystemFile {
+    /// Reads a system file. Its binaries need not exist.
+    ///
+    /// # Errors
+    /// If the file cannot be read or has errors.
+    pub fn load(path: &Path) -> Result<SystemFile, Error> {
+        let bytes = std::fs::read(path).map_err(|error| Error::Read {
+            path: path.to_path_buf(),
+            error,
+        })?;
+        let source = squall_scenario::decode(&path.display().to_string(), bytes);
+        SystemFile::parse(path, &source.map_err(Box::new)?)
+    }
+
+    /// Parses `source` as the contents of the system file at `path`.
+    ///
+    /// # Errors
+    /// Returns all errors in the text, each with its location.
+    pub fn parse(path: &Path, source: &str) -> Result<SystemFile, Error> {
+        let document = squall_scenario::parse_value(&path.display().to_string(), source);
+        Ok(SystemFile {
+            document: document.map_err(Box::new)?,
+            dir: path.parent().unwrap_or(path).to_path_buf(),
+        })
+    }
+
+    /// Returns whether YAML text is meant to be a system file rather than a scenario.
+    pub fn is_system_file(source: &str) -> bool {
+        let has = |key| squall_scenario::top_level_text(source, key).is_some();
+        (has("binary") || has("protocol")) && !has("duration")
+    }
+
+    /// Returns the JSON Schema (draft-07) of system files, for completion in editors.
+    pub fn schema() -> serde_json::Value {
+        let mut schema = Document::schema(&Vocabulary::default());
+        schema["patternProperties"] =
+            json!({ "^x-": { "description": "ignored; use it to define YAML anchors" } });
+        schema["$schema"] = "http://json-schema.org/draft-07/schema#".into();
+        schema["title"] = "a squall system file".into();
+        schema
+    }
+}

@@ -1,0 +1,373 @@
+//! The kinds of value that appear only in system files.
+
+use crate::template::{Placeholder, Template};
+use regex_lite::Regex;
+use serde_json::{Value as Json, json};
+use serde_yaml::Value as Yaml;
+use squall_history::Event;
+use squall_scenario::{
+    Decoder, Vocabulary,
+    language::{Value, as_written, schema},
+    yaml::{Diagnostic, Node},
+};
+use std::{fmt::Debug, marker::PhantomData};
+
+/// A value that is written as one YAML scalar.
+trait Scalar: Sized {
+    /// A description of the accepted values.
+    const FORM: &str;
+
+    /// Parses the scalar. An error consists of the message and the fix.
+    fn parse(text: &str) -> Result<Self, (String, String)>;
+
+    fn text(&self) -> &str;
+}
+
+macro_rules! scalar_values {
+    ($($name:ty: $schema:expr;)*) => {
+        $(impl Value for $name {
+            as_written!();
+
+            fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+                let text = decoder.text(node, Self::FORM)?;
+                if text.contains('\0') {
+                    let message = "a value must not contain a NUL character";
+                    return decoder.error(Diagnostic::new(node.place, message));
+                }
+                match <Self as Scalar>::parse(text) {
+                    Ok(value) => Some(value),
+                    Err((message, help)) => {
+                        decoder.error(Diagnostic::new(node.place, message).help(help))
+                    }
+                }
+            }
+
+            fn write(&self) -> Yaml {
+                self.text().into()
+            }
+
+            fn form() -> String {
+                Self::FORM.to_string()
+            }
+
+            fn schema(_vocabulary: &Vocabulary) -> Json {
+                $schema
+            }
+        })*
+    };
+}
+
+scalar_values! {
+    Name: schema::pattern("^[A-Za-z0-9_-]{1,80}$");
+    Text: json!({ "type": "string" });
+    HostPath: json!({ "type": "string", "minLength": 1 });
+    Template: json!({ "type": ["string", "number", "boolean"] });
+    MemberTemplate: json!({ "type": "string" });
+    Pattern: json!({ "type": "string", "minLength": 1 });
+    RolePattern: json!({ "type": "string", "minLength": 1 });
+}
+
+/// A name of letters, digits, dashes and underscores.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Name(pub(crate) String);
+
+fn is_name(text: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+    (1..=80).contains(&text.len()) && text.bytes().all(is_allowed)
+}
+
+const NAME_HELP: &str = "use 1 to 80 ASCII letters, digits, `-` or `_`";
+
+impl Scalar for Name {
+    const FORM: &str = "a name of letters, digits and dashes";
+
+    fn parse(text: &str) -> Result<Self, (String, String)> {
+        match is_name(text) {
+            true => Ok(Name(text.to_string())),
+            false => Err(("this is not a valid name".into(), NAME_HELP.into())),
+        }
+    }
+
+    fn text(&self) -> &str {
+        &self.0
+    }
+}
+
+/// Free-form text.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Text(pub(crate) String);
+
+impl Scalar for Text {
+    const FORM: &str = "text";
+
+    fn parse(text: &str) -> Result<Self, (String, String)> {
+        Ok(Text(text.to_string()))
+    }
+
+    fn text(&self) -> &str {
+        &self.0
+    }
+}
+
+/// A path on the host, relative to the system file.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct HostPath(pub(crate) String);
+
+impl Scalar for HostPath {
+    const FORM: &str = "a path";
+
+    fn parse(text: &str) -> Result<Self, (String, String)> {
+        if text.is_empty() {
+            let help = "write a path relative to this file, or an absolute one";
+            return Err(("a path must not be empty".into(), help.into()));
+        }
+        Ok(HostPath(text.to_string()))
+    }
+
+    fn text(&self) -> &str {
+        &self.0
+    }
+}
+
+impl Scalar for Template {
+    const FORM: &str = "text with placeholders (quote it if it starts with `{`)";
+
+    fn parse(text: &str) -> Result<Self, (String, String)> {
+        Template::parse(text, Placeholder::ALL)
+    }
+
+    fn text(&self) -> &str {
+        self.source()
+    }
+}
+
+/// A template whose placeholders describe one member of the cluster.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct MemberTemplate(pub(crate) Template);
+
+impl MemberTemplate {
+    /// Returns the form of an item in etcd's `--initial-cluster`.
+    pub(crate) fn standard() -> MemberTemplate {
+        Self::parse("{name}=http://{ip}:{peer_port}").expect("the template is valid")
+    }
+}
+
+impl Scalar for MemberTemplate {
+    const FORM: &str = <Template as Scalar>::FORM;
+
+    fn parse(text: &str) -> Result<Self, (String, String)> {
+        Template::parse(text, Placeholder::OF_MEMBER).map(MemberTemplate)
+    }
+
+    fn text(&self) -> &str {
+        self.0.source()
+    }
+}
+
+/// A regular expression that is searched for in each line of a node's output.
+#[derive(Clone, Debug)]
+pub(crate) struct Pattern(pub(crate) Regex);
+
+impl PartialEq for Pattern {
+    fn eq(&self, other: &Pattern) -> bool {
+        self.text() == other.text()
+    }
+}
+
+impl Scalar for Pattern {
+    const FORM: &str = "a regular expression";
+
+    fn parse(text: &str) -> Result<Self, (String, String)> {
+        let regex = Regex::new(text).map_err(|error| {
+            let help = "put it in single quotes, and escape punctuation with `\\`";
+            (
+                format!("invalid regular expression: {error}"),
+                help.to_string(),
+            )
+        })?;
+        if regex.is_match("") {
+            let message = "this regular expression matches even an empty line";
+            return Err((message.into(), "add text that the line must contain".into()));
+        }
+        Ok(Pattern(regex))
+    }
+
+    fn text(&self) -> &str {
+        self.0.as_str()
+    }
+}
+
+/// A [`Pattern`] with a group named `term`.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct RolePattern(Pattern);
+
+impl RolePattern {
+    /// Returns the term that `line` reports, or `None` if the line does not match.
+    pub(crate) fn term(&self, line: &str) -> Option<u64> {
+        self.0.0.captures(line)?.name("term")?.as_str().parse().ok()
+    }
+}
+
+impl Scalar for RolePattern {
+    const FORM: &str = "a regular expression with a group named `term`";
+
+    fn parse(text: &str) -> Result<Self, (String, String)> {
+        let pattern = Pattern::parse(text)?;
+        if !pattern.0.capture_names().any(|name| name == Some("term")) {
+            let message = "the pattern of a role needs a group named `term`";
+            return Err((message.into(), r"match the term with `(?<term>\d+)`".into()));
+        }
+        Ok(RolePattern(pattern))
+    }
+
+    fn text(&self) -> &str {
+        self.0.text()
+    }
+}
+
+/// A list, which is empty if its key is omitted.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct List<V>(pub(crate) Vec<V>);
+
+impl<V: Value<Planned = V>> Value for List<V> {
+    as_written!();
+
+    fn absent() -> Option<Self> {
+        Some(List(Vec::new()))
+    }
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        let items = decoder.items(node)?.iter();
+        let all: Vec<Option<V>> = items.map(|item| V::read(decoder, item)).collect();
+        all.into_iter().collect::<Option<_>>().map(List)
+    }
+
+    fn write(&self) -> Yaml {
+        self.0.iter().map(Value::write).collect()
+    }
+
+    fn form() -> String {
+        format!("a list, each {}", V::form())
+    }
+
+    fn schema(vocabulary: &Vocabulary) -> Json {
+        schema::list(&V::schema(vocabulary))
+    }
+}
+
+/// The rule for the keys of a [`Map`].
+pub(crate) trait KeyRule: Clone + Debug + PartialEq + Send + Sync + 'static {
+    /// The name of the mapping in error messages.
+    const WHAT: &str;
+
+    /// Returns the reason why `key` is not allowed, or `None` if it is.
+    fn violation(key: &str) -> Option<String>;
+}
+
+/// The keys of `env`.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct VariableName;
+
+impl KeyRule for VariableName {
+    const WHAT: &str = "`env`";
+
+    fn violation(key: &str) -> Option<String> {
+        let message = "the name of a variable must not be empty or contain `=`";
+        (key.is_empty() || key.contains(['=', '\0'])).then(|| message.to_string())
+    }
+}
+
+/// The keys of `mounts`.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct MountPoint;
+
+impl KeyRule for MountPoint {
+    const WHAT: &str = "`mounts`";
+
+    fn violation(key: &str) -> Option<String> {
+        let is_plain = |part: &str| !["", ".", ".."].contains(&part) && !part.contains('\0');
+        if !key
+            .strip_prefix('/')
+            .is_some_and(|rest| rest.split('/').all(is_plain))
+        {
+            let message = "a mount point must be an absolute path without `.`, `..` or a final \
+                           `/`, such as `/etc/service`";
+            return Some(message.to_string());
+        }
+        let data = squall_supervisor::DATA_DIR;
+        let is_on_disk = std::path::Path::new(key).starts_with(data);
+        is_on_disk.then(|| format!("a mount point must be outside `{data}`, the node's disk"))
+    }
+}
+
+/// The built-in events that a pattern can report.
+pub(crate) const REPORTABLE_EVENTS: [Event; 4] = [
+    Event::SnapshotBuilt,
+    Event::SnapshotInstalled,
+    Event::LogTruncated,
+    Event::LogPurged,
+];
+
+/// The keys of `events`.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct EventName;
+
+impl KeyRule for EventName {
+    const WHAT: &str = "`events`";
+
+    fn violation(key: &str) -> Option<String> {
+        if !is_name(key) {
+            return Some(format!(
+                "this is not a valid name for an event: {NAME_HELP}"
+            ));
+        }
+        let is_builtin = Event::from_name(key).is_some_and(|e| !REPORTABLE_EVENTS.contains(&e));
+        let mut others = squall_etcd_model::EVENTS.iter().chain(crate::events::ALL);
+        (is_builtin || others.any(|info| info.event.name() == key))
+            .then(|| format!("Squall detects `{key}` itself: choose another name"))
+    }
+}
+
+/// A mapping with keys of the user's choice, in source order. It is empty if its key is omitted.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Map<K, V>(pub(crate) Vec<(String, V)>, PhantomData<K>);
+
+impl<K: KeyRule, V: Value<Planned = V>> Value for Map<K, V> {
+    as_written!();
+
+    fn absent() -> Option<Self> {
+        Some(Map(Vec::new(), PhantomData))
+    }
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        let mut fields = decoder.fields(node, K::WHAT)?;
+        let mut entries = Vec::new();
+        while let Some((key, place)) = fields.first_remaining() {
+            if let Some(message) = K::violation(key) {
+                decoder.mistakes.push(Diagnostic::new(place, message));
+            }
+            let value = fields.peek(key).and_then(|value| V::read(decoder, value));
+            entries.push(value.map(|value| (key.to_string(), value)));
+            fields.discard(key);
+        }
+        let entries = entries.into_iter().collect::<Option<_>>()?;
+        Some(Map(entries, PhantomData))
+    }
+
+    fn write(&self) -> Yaml {
+        let entries = self.0.iter();
+        Yaml::Mapping(
+            entries
+                .map(|(key, value)| (key.as_str().into(), value.write()))
+                .collect(),
+        )
+    }
+
+    fn form() -> String {
+        format!("a mapping, each value {}", V::form())
+    }
+
+    fn schema(vocabulary: &Vocabulary) -> Json {
+        json!({ "type": "object", "additionalProperties": V::schema(vocabulary) })
+    }
+}

@@ -1,0 +1,30 @@
+//! Makes unmodified Linux binaries, such as etcd, the nodes of a simulation.
+//!
+//! A [`SystemFile`] gives a program's command line, its client protocol and the meaning of its
+//! output. A [`BinaryPack`] boots that program under `squall-supervisor`, and takes its client,
+//! workloads and checkers from the protocol.
+//!
+//! ```no_run
+//! use squall_binary::{BinaryPack, Overrides, SystemFile};
+//!
+//! let file = SystemFile::load("systems/etcd.yaml".as_ref())?;
+//! let pack = BinaryPack::new(file, &Overrides::default());
+//! pack.check_runnable()?;
+//! # Ok::<(), squall_binary::Error>(())
+//! ```
+
+mod error;
+mod events;
+mod executable;
+mod file;
+mod node;
+mod output;
+mod pack;
+mod protocol;
+mod template;
+#[cfg(test)]
+mod tests;
+
+pub use error::Error;
+pub use file::SystemFile;
+pub use pack::{BinaryPack, Overrides};

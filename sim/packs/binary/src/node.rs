@@ -1,0 +1,218 @@
+//! One boot of a node: starts the program, follows its output and classifies its exit.
+
+use crate::{
+    events::{self, NODE_READY, NODE_UPGRADED},
+    file::Document,
+    output::{Cause, OutputSummary, observations},
+    protocol::{Ports, Protocol},
+    template::{Member, Values},
+};
+use squall_env::Env;
+use squall_history::NodeId;
+use squall_machine::{AbortKind, Process};
+use squall_run::{Lifecycle, NodeContext, Reporter, SimEnv};
+use squall_supervisor::{Exit, Program};
+use std::{
+    net::SocketAddr,
+    sync::{Arc, Mutex, MutexGuard},
+};
+use tokio::sync::watch;
+
+/// Everything that is needed to boot the nodes of one system file.
+pub(crate) struct Launcher {
+    pub(crate) document: Document,
+    pub(crate) protocol: &'static dyn Protocol,
+    /// The first program, and the one to upgrade to if there is one, without their arguments and
+    /// environment. An error says why they cannot run.
+    pub(crate) programs: Result<Vec<Program>, String>,
+}
+
+/// The state of one process that its output changes.
+#[derive(Clone)]
+struct Progress {
+    lifecycle: Lifecycle,
+    reporter: Reporter,
+    is_upgraded: bool,
+    ready: watch::Sender<bool>,
+    output: Arc<Mutex<OutputSummary>>,
+}
+
+impl Progress {
+    fn output(&self) -> MutexGuard<'_, OutputSummary> {
+        self.output.lock().expect("this mutex is never poisoned")
+    }
+
+    fn is_ready(&self) -> bool {
+        *self.ready.borrow()
+    }
+
+    fn set_ready(&self) {
+        self.ready.send_replace(true);
+        self.lifecycle.set_ready();
+        self.reporter.report(events::observation(NODE_READY.name()));
+        if self.is_upgraded {
+            self.reporter
+                .report(events::observation(NODE_UPGRADED.name()));
+        }
+    }
+
+    fn on_line(&self, document: &Document, line: &str) {
+        self.output().push(document, line);
+        for observation in observations(document, line) {
+            self.reporter.report(observation);
+        }
+        if !self.is_ready()
+            && document
+                .ready
+                .as_ref()
+                .is_some_and(|ready| ready.0.is_match(line))
+        {
+            self.set_ready();
+        }
+    }
+}
+
+impl Launcher {
+    pub(crate) fn ports(&self) -> Ports {
+        let ports = &self.document.ports;
+        let port = |number: u64| u16::try_from(number).expect("ports are checked when parsed");
+        Ports {
+            client: port(ports.client.0),
+            peer: port(ports.peer.0),
+        }
+    }
+
+    /// Runs the node's program until it exits. An error is a fatal exit.
+    pub(crate) async fn boot(self: Arc<Self>, node: NodeContext) -> Result<(), String> {
+        let (ports, lifecycle) = (self.ports(), node.lifecycle.clone());
+        let progress = Progress {
+            lifecycle: lifecycle.clone(),
+            reporter: node.reporter.clone(),
+            is_upgraded: lifecycle.is_upgraded(),
+            ready: watch::Sender::new(false),
+            output: Arc::default(),
+        };
+        let mut program = match &self.programs {
+            Ok(programs) => programs[usize::from(progress.is_upgraded)].clone(),
+            Err(reason) => return abort(reason).await,
+        };
+        let symptom = match self.document.ready {
+            Some(_) => "no line of its output matched `ready`",
+            None => "it never responded on `ports.client`",
+        };
+        let output = progress.output.clone();
+        lifecycle.set_starting(move || {
+            let excerpt = output
+                .lock()
+                .expect("this mutex is never poisoned")
+                .excerpt();
+            format!("the program never became ready: {symptom}. Check the system file. {excerpt}")
+        });
+        self.protocol
+            .attach(&node, ports, progress.ready.subscribe());
+
+        let members = if node.joins && !lifecycle.has_joined() {
+            match self.protocol.join(&node, ports).await {
+                Some(members) => members,
+                None => return Ok(()),
+            }
+        } else {
+            let hosts = node.hosts.iter();
+            let known = hosts.filter(|(id, _)| node.members.contains_key(id) || **id == node.id);
+            known.map(|(id, host)| self.member(*id, *host)).collect()
+        };
+        self.fill_in(&mut program, &node, &members, progress.is_upgraded);
+        if self.document.ready.is_none() {
+            let (serving, progress) = (self.protocol.until_serving(&node, ports), progress.clone());
+            drop(SimEnv::spawn(async move {
+                serving.await;
+                progress.set_ready();
+            }));
+        }
+        let (launcher, follower) = (self.clone(), progress.clone());
+        let on_output = move |_, line: &str| follower.on_line(&launcher.document, line);
+        let exit = squall_supervisor::run(program, on_output).await;
+        conclude(&progress, node.joins, exit).await
+    }
+
+    fn member(&self, id: NodeId, host: SocketAddr) -> Member {
+        Member {
+            name: id.to_string(),
+            id: id.0.into(),
+            ip: host.ip().to_string(),
+            peer_port: self.ports().peer,
+        }
+    }
+
+    /// Sets the program's arguments and environment for this boot of `node`.
+    fn fill_in(
+        &self,
+        program: &mut Program,
+        node: &NodeContext,
+        members: &[Member],
+        upgraded: bool,
+    ) {
+        let own = Values {
+            member: &self.member(node.id, node.hosts[&node.id]),
+            client_port: self.ports().client,
+            peers: "",
+            joins: node.joins,
+            cluster: &node.cluster,
+        };
+        let form = &self.document.peers;
+        let peers = members
+            .iter()
+            .map(|member| form.each.0.expand(&Values { member, ..own }));
+        let peers = &peers.collect::<Vec<_>>().join(&form.separator.0);
+        let values = Values { peers, ..own };
+        let (args, env) = self.document.command(upgraded);
+        program.args = args.iter().map(|arg| arg.expand(&values)).collect();
+        let env = env
+            .iter()
+            .map(|(name, value)| (name.clone(), value.expand(&values)));
+        program.env = env.collect();
+    }
+}
+
+/// Decides what an exit means for the run. An error is a fatal exit, which the `no-panic` checker
+/// accepts only after a disk fault.
+async fn conclude(progress: &Progress, joins: bool, exit: Exit) -> Result<(), String> {
+    let lifecycle = &progress.lifecycle;
+    let cause = progress.output().cause(exit);
+    if lifecycle.has_disk_failed() || lifecycle.is_disk_damaged() {
+        // Go programs commonly panic on purpose when they cannot trust their disk.
+        let (Cause::Panic(message) | Cause::Error(message)) = cause;
+        if lifecycle.has_disk_failed() || (joins && !lifecycle.has_joined()) {
+            lifecycle.restart_after_exit();
+        }
+        return Err(message);
+    }
+    let is_expected = lifecycle.was_signalled() || lifecycle.is_leaving();
+    match cause {
+        Cause::Error(_) if is_expected => Ok(()),
+        // A node cannot join while its peers are unreachable or the membership changes.
+        Cause::Error(_) if joins && !lifecycle.has_joined() && lifecycle.restart_after_exit() => {
+            Ok(())
+        }
+        _ if !joins && lifecycle.is_first_boot() && !progress.is_ready() && !is_expected => {
+            let excerpt = progress.output().excerpt();
+            abort(&format!(
+                "the program {exit} before it was ready. Check `args` and `env` in the system \
+                 file. {excerpt}"
+            ))
+            .await
+        }
+        Cause::Error(message) => Err(message),
+        Cause::Panic(message) => {
+            Process::crash(message);
+            std::future::pending().await
+        }
+    }
+}
+
+/// Ends the run without a verdict, because the node cannot start.
+async fn abort(reason: &str) -> Result<(), String> {
+    let process = Process::running().expect("a node runs in a simulated process");
+    process.abort_run(AbortKind::Startup, reason);
+    std::future::pending().await
+}

@@ -1,0 +1,276 @@
+//! Interprets a node's output: its role, its events, and the reason for its exit.
+
+use crate::{events, file::Document};
+use regex_lite::Regex;
+use squall_history::{Observation, Role};
+use squall_supervisor::Exit;
+use std::{collections::VecDeque, sync::LazyLock};
+
+/// The number of lines from the start, and from the end, of a node's output that errors show.
+const LINES_SHOWN: usize = 3;
+
+/// The maximum number of characters that errors show of one line.
+const LINE_MAX: usize = 400;
+
+/// The signals with which a program crashes by itself: SIGILL, SIGABRT, SIGBUS, SIGFPE and SIGSEGV.
+const CRASH_SIGNALS: [i32; 5] = [4, 6, 7, 8, 11];
+
+/// The text that differs between occurrences of one error: timestamps, addresses and long ids.
+static VARIABLE_TEXT: LazyLock<Regex> = LazyLock::new(|| {
+    let timestamp = r"\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)?";
+    Regex::new(&format!(
+        r"(?<time>{timestamp}\s*)|0x[0-9a-f]+|\b[0-9a-f]{{14,}}\b"
+    ))
+    .expect("the pattern is valid")
+});
+
+/// The reason why a program exited, as far as its output shows.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// The program panicked or crashed.
+    Panic(String),
+    /// The program exited in an orderly way.
+    Error(String),
+}
+
+/// The parts of one process's output that may explain its exit.
+#[derive(Default)]
+pub(crate) struct OutputSummary {
+    first: Vec<String>,
+    last: VecDeque<String>,
+    has_gap: bool,
+    /// The message of the first panic.
+    panic: Option<String>,
+    /// The location of a Rust panic whose message is on the next line.
+    panic_location: Option<String>,
+    /// The message of the first line that matched a `fatal` pattern.
+    fatal: Option<String>,
+}
+
+impl OutputSummary {
+    pub(crate) fn push(&mut self, document: &Document, line: &str) {
+        if line.trim().is_empty() {
+            return;
+        }
+        if self.panic.is_none() {
+            self.panic = self.panic_message(line);
+        }
+        if self.fatal.is_none() {
+            let mut patterns = document.fatal.0.iter();
+            self.fatal = patterns.find_map(|pattern| fatal_message(&pattern.0, line));
+        }
+        if self.first.len() < LINES_SHOWN {
+            return self.first.push(shorten(line));
+        }
+        self.last.push_back(shorten(line));
+        if self.last.len() > LINES_SHOWN {
+            self.last.pop_front();
+            self.has_gap = true;
+        }
+    }
+
+    /// Returns the message if `line` is that of a Go or Rust panic.
+    fn panic_message(&mut self, line: &str) -> Option<String> {
+        if let Some(location) = self.panic_location.take() {
+            return Some(format!("{line} at {location}"));
+        }
+        if line.starts_with("thread '")
+            && let Some((_, location)) = line.split_once(" panicked at ")
+        {
+            self.panic_location = Some(location.trim_end_matches(':').to_string());
+        }
+        let message = line
+            .strip_prefix("panic: ")
+            .or(line.strip_prefix("fatal error: "));
+        message.map(str::to_string)
+    }
+
+    /// Returns the first and last lines as one line of text.
+    pub(crate) fn excerpt(&self) -> String {
+        if self.first.is_empty() {
+            return "It printed nothing".to_string();
+        }
+        let first = self.first.iter().map(String::as_str);
+        let gap = self.has_gap.then_some("[...]");
+        let lines: Vec<&str> = first
+            .chain(gap)
+            .chain(self.last.iter().map(String::as_str))
+            .collect();
+        format!("Its output: {}", lines.join(" | "))
+    }
+
+    /// Returns the reason for `exit`, without the text that differs between occurrences.
+    pub(crate) fn cause(&self, exit: Exit) -> Cause {
+        if let Some(message) = &self.panic {
+            return Cause::Panic(generalize(message));
+        }
+        let last_line = self.last.back().or(self.first.last());
+        let message = match (&self.fatal, last_line) {
+            (Some(fatal), _) => generalize(fatal),
+            (None, Some(line)) => {
+                format!("the program {exit} after printing: {}", generalize(line))
+            }
+            (None, None) => format!("the program {exit}"),
+        };
+        match exit {
+            Exit::Signal(signal) if CRASH_SIGNALS.contains(&signal) => Cause::Panic(message),
+            _ => Cause::Error(message),
+        }
+    }
+}
+
+/// Returns the observations that a line of output reports.
+pub(crate) fn observations(document: &Document, line: &str) -> Vec<Observation> {
+    let roles = document.roles.iter().flat_map(|roles| {
+        [
+            (Role::Leader, &roles.leader),
+            (Role::Candidate, &roles.candidate),
+            (Role::Follower, &roles.follower),
+        ]
+    });
+    let role = roles.into_iter().find_map(|(role, pattern)| {
+        Some(Observation::Role {
+            term: pattern.term(line)?,
+            role,
+            leader: None,
+        })
+    });
+    let events = document.events.0.iter();
+    let matching = events.filter(|(_, pattern)| pattern.0.is_match(line));
+    let events = matching.map(|(name, _)| events::observation(name));
+    role.into_iter().chain(events).collect()
+}
+
+fn fatal_message(pattern: &Regex, line: &str) -> Option<String> {
+    let captures = pattern.captures(line)?;
+    let groups = captures.iter().skip(1).flatten();
+    let groups: Vec<&str> = groups.map(|group| group.as_str()).collect();
+    Some(if groups.is_empty() {
+        line.to_string()
+    } else {
+        groups.join(": ")
+    })
+}
+
+fn shorten(line: &str) -> String {
+    let line = line.trim();
+    match line.char_indices().nth(LINE_MAX) {
+        Some((end, _)) => format!("{}...", &line[..end]),
+        None => line.to_string(),
+    }
+}
+
+fn generalize(message: &str) -> String {
+    let replacement = |found: &regex_lite::Captures<'_>| match found.name("time") {
+        Some(_) => "",
+        None => "_",
+    };
+    shorten(&VARIABLE_TEXT.replace_all(message, replacement))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::file::SystemFile;
+
+    fn shipped(name: &str) -> Document {
+        let path = format!(
+            "{}/../../../systems/{name}.yaml",
+            env!("CARGO_MANIFEST_DIR")
+        );
+        SystemFile::load(path.as_ref()).unwrap().document
+    }
+
+    fn summary(lines: &str) -> OutputSummary {
+        let (document, mut summary) = (shipped("etcd"), OutputSummary::default());
+        lines.lines().for_each(|line| summary.push(&document, line));
+        summary
+    }
+
+    #[test]
+    fn extracts_the_cause_of_an_exit() {
+        let panic = |text: &str| Cause::Panic(text.to_string());
+        let error = |text: &str| Cause::Error(text.to_string());
+        for (lines, exit, expected) in [
+            (
+                "started\npanic: page 0xc000123 of 8e9e05c52164694d is free\n\ngoroutine 1 [running]:",
+                Exit::Code(2),
+                panic("page _ of _ is free"),
+            ),
+            (
+                "thread 'main' (7) panicked at src/log.rs:3:5:\nlog has a gap\nnote: run with",
+                Exit::Code(101),
+                panic("log has a gap at src/log.rs:3:5"),
+            ),
+            (
+                r#"{"level":"fatal","ts":"2024-01-01T00:00:01.5Z","msg":"cannot save","error":"no space","stacktrace":"a"}"#,
+                Exit::Code(1),
+                error("cannot save: no space"),
+            ),
+            (
+                "2024-01-01 00:00:01.000001 C | etcdmain: cannot open the database",
+                Exit::Code(1),
+                error("etcdmain: cannot open the database"),
+            ),
+            (
+                "2024-01-01 00:00:01.000001 goodbye",
+                Exit::Code(0),
+                error("the program exited with code 0 after printing: goodbye"),
+            ),
+            (
+                "",
+                Exit::Signal(11),
+                panic("the program was terminated by signal 11"),
+            ),
+        ] {
+            assert_eq!(summary(lines).cause(exit), expected);
+        }
+    }
+
+    #[test]
+    fn excerpt_shows_the_first_and_last_lines() {
+        assert_eq!(summary("").excerpt(), "It printed nothing");
+        assert_eq!(
+            summary("a\n\nb\nc\nd").excerpt(),
+            "Its output: a | b | c | d"
+        );
+        assert_eq!(
+            summary("a\nb\nc\nd\ne\nf\ng\nh").excerpt(),
+            "Its output: a | b | c | [...] | f | g | h"
+        );
+    }
+
+    #[test]
+    fn shipped_patterns_find_roles() {
+        for (system, line, term, role) in [
+            (
+                "etcd",
+                "raft2024/01/01 INFO: 8e9e became leader at term 12",
+                12,
+                Role::Leader,
+            ),
+            (
+                "etcd",
+                r#"{"msg":"8e9e became candidate at term 3"}"#,
+                3,
+                Role::Candidate,
+            ),
+            (
+                "squall-node",
+                r#"INFO raft role changed member="1" term=4 role=Follower leader="2""#,
+                4,
+                Role::Follower,
+            ),
+        ] {
+            let leader = None;
+            assert_eq!(
+                observations(&shipped(system), line),
+                [Observation::Role { term, role, leader }]
+            );
+        }
+        assert_eq!(
+            observations(&shipped("etcd"), "8e9e became pre-candidate at term 3"),
+            []
+        );
+    }
+}

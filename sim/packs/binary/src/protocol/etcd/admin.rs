@@ -1,0 +1,96 @@
+//! Performs admin faults, and reads a node's final state.
+
+use super::{
+    api::Api,
+    members::{MemberMonitor, RETRY_INTERVAL},
+};
+use squall_client::describe_status;
+use squall_env::{Env, timeout};
+use squall_history::{NodeId, Observation};
+use squall_run::{Admin, SimEnv};
+use std::time::Duration;
+use tokio::sync::watch;
+use tonic::Status;
+
+/// The time for which a request waits for its node to be ready, and for which a membership change
+/// is retried. etcd rejects such changes until its members have been connected for 5 s.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Performs `request` on this host's node, once that is ready.
+pub(super) async fn perform(
+    api: &Api,
+    monitor: Option<&MemberMonitor>,
+    mut ready: watch::Receiver<bool>,
+    request: Admin,
+) -> Result<(), String> {
+    let became_ready = async { ready.wait_for(|ready| *ready).await.is_ok() };
+    if !timeout::<SimEnv, _>(TIMEOUT, became_ready)
+        .await
+        .unwrap_or(false)
+    {
+        return Err("the node is not ready".to_string());
+    }
+    let result = match request {
+        Admin::TransferLeader { to } => match api.member(to).await {
+            Ok(Some(member)) => api.move_leader(member.id).await,
+            Ok(None) => return Err(format!("{to} is not a member")),
+            Err(status) => Err(status),
+        },
+        Admin::Compact { keep } => match api.status(api.node).await {
+            Ok(status) => {
+                let current = status.header.map_or(0, |header| header.revision);
+                match current.saturating_sub_unsigned(keep) {
+                    ..=0 => return Err(format!("the store has only {current} revisions")),
+                    revision => api.compact(revision).await,
+                }
+            }
+            Err(status) => Err(status),
+        },
+        Admin::Defragment => api.defragment().await,
+        Admin::AddMember { node } => change_members(api, monitor, node, true).await,
+        Admin::RemoveMember { node } => change_members(api, monitor, node, false).await,
+        Admin::Snapshot | Admin::MoveShard { .. } => {
+            return Err("etcd's API has no such request".to_string());
+        }
+    };
+    result.map_err(|status| describe_status(&status))
+}
+
+/// Removes `node`, or waits until it is a member. A new node requests its addition itself, because
+/// it must not start before that.
+async fn change_members(
+    api: &Api,
+    monitor: Option<&MemberMonitor>,
+    node: NodeId,
+    is_wanted: bool,
+) -> Result<(), Status> {
+    let deadline = SimEnv::now() + TIMEOUT;
+    loop {
+        let result = match api.member(node).await {
+            Ok(member) if member.is_some() == is_wanted => Ok(()),
+            Ok(Some(member)) => api.remove(api.node, member.id).await,
+            Ok(None) => Err(Status::deadline_exceeded(format!(
+                "{node} has not joined yet"
+            ))),
+            Err(status) => Err(status),
+        };
+        if result.is_ok() || SimEnv::now() >= deadline {
+            if let Some(monitor) = monitor {
+                monitor.refresh().await;
+            }
+            return result;
+        }
+        SimEnv::sleep(RETRY_INTERVAL).await;
+    }
+}
+
+/// Returns the applied index of this host's node, with the hash of its store at that index. Returns
+/// `None` if a request fails, or the node applies an entry in between.
+pub(super) async fn final_state(api: &Api) -> Option<Observation> {
+    let applied = api.applied(api.node).await.ok()?;
+    let response = api.hash_kv().await.ok()?;
+    let revision = response.header?.revision.unsigned_abs();
+    let hash = revision << 32 | u64::from(response.hash);
+    let is_unchanged = api.applied(api.node).await.ok()? == applied;
+    is_unchanged.then_some(Observation::Final { applied, hash })
+}

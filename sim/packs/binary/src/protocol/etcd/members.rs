@@ -1,0 +1,161 @@
+//! Joins nodes to a running cluster as an operator would, and reports the membership.
+
+use super::api::Api;
+use crate::template::Member;
+use squall_cluster::pb::etcdserverpb as pb;
+use squall_env::Env;
+use squall_history::{NodeId, Observation};
+use squall_run::{Lifecycle, Reporter, SimDisk, SimEnv};
+use std::{
+    sync::{Arc, Mutex, MutexGuard},
+    time::Duration,
+};
+use tokio::sync::watch;
+
+/// The pause before a membership change is tried again.
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The interval at which each node's list of members is read.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Returns the nodes other than this host's, over and over.
+fn other_nodes(api: &Api) -> impl Iterator<Item = NodeId> + use<> {
+    let mut others = api.nodes();
+    others.retain(|id| *id != api.node);
+    others.into_iter().cycle()
+}
+
+/// Adds this host's node as a learner, and returns the members. A member that has lost its data is
+/// removed first, because it has forgotten its votes and log.
+///
+/// Retries until it succeeds. Returns `None` if the node was removed on purpose, or has no cluster
+/// to join.
+pub(super) async fn join(api: Api, lifecycle: Lifecycle, disk: SimDisk) -> Option<Vec<Member>> {
+    let is_empty = disk.read_dir("").is_ok_and(|entries| entries.is_empty());
+    for via in other_nodes(&api) {
+        // Stay with a node as long as its requests succeed.
+        while let Ok(members) = api.members(via).await {
+            let own = members
+                .iter()
+                .find(|member| api.node_of(member) == Some(api.node));
+            let result = match own {
+                // A member gets its name when it first starts.
+                Some(own) if own.is_learner && (own.name.is_empty() || !is_empty) => {
+                    return Some(
+                        members
+                            .iter()
+                            .filter_map(|member| describe(&api, member))
+                            .collect(),
+                    );
+                }
+                Some(own) => api.remove(via, own.id).await,
+                None if lifecycle.is_leaving() => return None,
+                None => api.add_learner(via).await,
+            };
+            if result.is_err() {
+                break;
+            }
+        }
+        SimEnv::sleep(RETRY_INTERVAL).await;
+    }
+    None
+}
+
+/// Converts a member to the form that command lines use.
+fn describe(api: &Api, member: &pb::Member) -> Option<Member> {
+    let (_, address) = member.peer_ur_ls.first()?.split_once("://")?;
+    let (ip, port) = address.rsplit_once(':')?;
+    let node = api.node_of(member);
+    Some(Member {
+        name: node.map_or_else(|| format!("m{:x}", member.id), |node| node.to_string()),
+        id: node.map_or(member.id, |node| node.0.into()),
+        ip: ip.to_string(),
+        peer_port: port.parse().ok()?,
+    })
+}
+
+/// The voters and the learners among the run's nodes.
+type Membership = (Vec<NodeId>, Vec<NodeId>);
+
+/// Reports each change in the list of members of this host's node.
+#[derive(Clone)]
+pub(super) struct MemberMonitor {
+    api: Api,
+    reporter: Reporter,
+    reported: Arc<Mutex<Membership>>,
+}
+
+impl MemberMonitor {
+    pub(super) fn new(api: Api, reporter: Reporter) -> MemberMonitor {
+        MemberMonitor {
+            api,
+            reporter,
+            reported: Arc::default(),
+        }
+    }
+
+    fn reported(&self) -> MutexGuard<'_, Membership> {
+        self.reported.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Waits until the node is ready, has it promoted if it is a learner, and then polls its list of
+    /// members until its process ends.
+    pub(super) async fn run(self, mut ready: watch::Receiver<bool>) {
+        if ready.wait_for(|ready| *ready).await.is_err() {
+            return;
+        }
+        self.promote().await;
+        loop {
+            self.refresh().await;
+            SimEnv::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Requests the node's promotion until it is a voter. A learner cannot serve that request.
+    async fn promote(&self) {
+        let api = &self.api;
+        for via in other_nodes(api) {
+            if let Ok(status) = api.status(api.node).await {
+                let id = status.header.map_or(0, |header| header.member_id);
+                if !status.is_learner || api.promote(via, id).await.is_ok() {
+                    return;
+                }
+            }
+            SimEnv::sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    async fn read(&self) -> Option<Membership> {
+        let members = self.api.members(self.api.node).await.ok()?;
+        let nodes = |is_learner: bool| {
+            let members = members
+                .iter()
+                .filter(|member| member.is_learner == is_learner);
+            let mut nodes: Vec<NodeId> = members
+                .filter_map(|member| self.api.node_of(member))
+                .collect();
+            nodes.sort_unstable();
+            nodes
+        };
+        Some((nodes(false), nodes(true)))
+    }
+
+    /// Reports the membership if it has changed. Does nothing if a request fails.
+    pub(super) async fn refresh(&self) {
+        let Some(current) = self.read().await.filter(|now| *now != *self.reported()) else {
+            return;
+        };
+        // Reports are ordered by log index, so read one at which this membership was in effect.
+        let Ok(index) = self.api.applied(self.api.node).await else {
+            return;
+        };
+        if self.read().await.as_ref() == Some(&current) {
+            self.reporter.report(Observation::Members {
+                index,
+                voters: current.0.as_slice().into(),
+                learners: current.1.as_slice().into(),
+            });
+            *self.reported() = current;
+        }
+    }
+}

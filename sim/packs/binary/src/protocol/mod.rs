@@ -1,0 +1,47 @@
+//! Client protocols. A protocol supplies the parts of a pack that do not depend on how nodes are
+//! started, and the requests with which a node is administered from outside.
+
+mod etcd;
+
+use crate::{
+    file::{Document, ProtocolName},
+    template::Member,
+};
+use squall_run::{BoxFuture, Checker, NodeContext, Pack};
+use squall_scenario::BinarySystem;
+use tokio::sync::watch;
+
+/// The ports on which every node listens.
+#[derive(Clone, Copy)]
+pub(crate) struct Ports {
+    pub(crate) client: u16,
+    pub(crate) peer: u16,
+}
+
+pub(crate) trait Protocol: Send + Sync {
+    /// Returns the pack whose client, workloads, events and final reads apply to this protocol.
+    fn pack(&self) -> &'static dyn Pack;
+
+    /// Returns the checkers that need no observations from inside a node.
+    fn checkers(&self) -> &'static [Checker];
+
+    /// Adds the faults and workloads that the protocol cannot serve to `limits`.
+    fn restrict(&self, document: &Document, limits: &mut BinarySystem);
+
+    /// Prepares the cluster for a node that joins it with an empty disk, and returns the members to
+    /// start the node with. Returns `None` if the node must not start, because it was removed.
+    fn join(&self, node: &NodeContext, ports: Ports) -> BoxFuture<'static, Option<Vec<Member>>>;
+
+    /// Returns a future that completes once the node responds to requests.
+    fn until_serving(&self, node: &NodeContext, ports: Ports) -> BoxFuture<'static, ()>;
+
+    /// Registers the node's handlers for admin requests and for its final state. `ready` becomes
+    /// true when the node is ready.
+    fn attach(&self, node: &NodeContext, ports: Ports, ready: watch::Receiver<bool>);
+}
+
+pub(crate) fn by_name(name: ProtocolName) -> &'static dyn Protocol {
+    match name {
+        ProtocolName::Etcd => &etcd::EtcdProtocol,
+    }
+}

@@ -1,0 +1,231 @@
+//! Tests of system files, and of the scenarios that they accept.
+
+use crate::{BinaryPack, Overrides, SystemFile, file::Document, template::Placeholder};
+use squall_run::{Pack, service};
+use squall_scenario::{Plan, Scenario, Vocabulary, language::arguments_of, plan};
+use std::{fs, path::Path, sync::Arc};
+
+const MINIMAL: &str = "format: 1\nname: minimal\nbinary: server\nprotocol: etcd\n";
+
+fn repository_file(path: &str) -> String {
+    fs::read_to_string(
+        Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("../../..")
+            .join(path),
+    )
+    .unwrap()
+}
+
+fn shipped(name: &str) -> String {
+    repository_file(&format!("systems/{name}.yaml"))
+}
+
+fn pack(system: &str) -> BinaryPack {
+    let file = SystemFile::parse("system.yaml".as_ref(), system).unwrap_or_else(|e| panic!("{e}"));
+    BinaryPack::new(file, &Overrides::default())
+}
+
+fn parse(system: &str, scenario: &str) -> Result<Scenario, String> {
+    let pack = pack(system);
+    let services = vec![Arc::new(service(&pack))];
+    let limits = pack.binary_system().unwrap();
+    squall_scenario::parse_for_binaries("x.yaml", scenario, &Vocabulary { services }, &limits)
+        .map_err(|diagnostics| diagnostics.to_string())
+}
+
+fn scenario(extra: &str) -> String {
+    let workloads = if extra.contains("workloads") {
+        ""
+    } else {
+        "workloads: [kv: {}]\n"
+    };
+    format!("format: 1\nname: x\nduration: 5s\n{workloads}{extra}\n")
+}
+
+#[test]
+fn errors_in_a_system_file_have_a_location() {
+    for (extra, expected) in [
+        ("args: ['--name={nme}']", "no placeholder `{nme}`"),
+        ("args: ['--name={nme}']", "did you mean `name`?"),
+        ("args: [{peers}]", "quote it if it starts with `{`"),
+        ("args: [\"a\\0\"]", "NUL character"),
+        ("env: { 'A=B': c }", "must not be empty or contain `=`"),
+        (
+            "peers: { each: '{data_dir}' }",
+            "no placeholder `{data_dir}`",
+        ),
+        ("ready: '('", "invalid regular expression"),
+        ("ready: 'a*'", "matches even an empty line"),
+        (
+            "roles: { leader: a, candidate: b, follower: c }",
+            "needs a group named `term`",
+        ),
+        (
+            "events: { leader-changed: a }",
+            "Squall detects `leader-changed` itself",
+        ),
+        (
+            "events: { node-ready: a }",
+            "Squall detects `node-ready` itself",
+        ),
+        ("mounts: { etc: a }", "must be an absolute path"),
+        ("mounts: { /etc/../data: a }", "must be an absolute path"),
+        ("mounts: { /data/x: a }", "must be outside `/data`"),
+        ("ports: { client: 70000 }", "`client` must be"),
+        ("cpus: 0", "`cpus` must be"),
+        ("upgrade: { args: [] }", "needs the key `binary`"),
+        ("min_election_heartbeats: 5", "has no effect here"),
+        ("readiness: a", "has no key `readiness`"),
+    ] {
+        let source = format!("{MINIMAL}{extra}\n");
+        let error = SystemFile::parse("s.yaml".as_ref(), &source)
+            .unwrap_err()
+            .to_string();
+        assert!(
+            error.contains(expected) && error.contains("s.yaml:5:"),
+            "{extra}: {error}"
+        );
+    }
+}
+
+#[test]
+fn unsupported_parts_of_a_scenario_are_rejected_by_name() {
+    let etcd = &shipped("etcd")[..];
+    for (system, extra, expected) in [
+        (
+            MINIMAL,
+            "cluster: { heartbeat: 100ms }",
+            "does not pass `heartbeat`",
+        ),
+        (
+            MINIMAL,
+            "faults: [{ at: 1s, kill: { target: leader } }]",
+            "does not report leaders",
+        ),
+        (
+            MINIMAL,
+            "faults: [{ at: 1s, grow: {} }]",
+            "`grow` has no effect here",
+        ),
+        (
+            MINIMAL,
+            "sometimes: [snapshot-built]",
+            "can never happen here",
+        ),
+        (
+            etcd,
+            "cluster: { election_timeout: 300ms }",
+            "at least 5 heartbeats (500ms)",
+        ),
+        (etcd, "cluster: { election_timeout: 1s..3s }", "T..2T"),
+        (
+            etcd,
+            "cluster: { eager_elections: false }",
+            "from the last heartbeat",
+        ),
+        (etcd, "cluster: { shards: 2 }", "has no shards"),
+        (
+            etcd,
+            "workloads: [session: {}]",
+            "`session` workload cannot run",
+        ),
+        (
+            etcd,
+            "workloads: [script: { ops: [{ at: 1s, once: { op: { delete: k } } }] }]",
+            "etcd's API has no sessions",
+        ),
+        (
+            etcd,
+            "faults: [{ at: 1s, snapshot: { target: n1 } }]",
+            "`snapshot` has no effect here",
+        ),
+        (
+            etcd,
+            "faults: [{ at: 1s, rolling-restart: { upgrade: true } }]",
+            "no `upgrade` section",
+        ),
+        (
+            etcd,
+            "swarm: { families: [http2] }",
+            "HTTP/2 library of a binary",
+        ),
+        (etcd, "bugs: [stale-read]", "stale-read"),
+        (etcd, "checkers: [raft]", "raft"),
+    ] {
+        let error = parse(system, &scenario(extra)).unwrap_err();
+        assert!(error.contains(expected), "{extra}: {error}");
+    }
+    let supported = scenario("workloads: [session: {}, hello: {}]\nsometimes: [node-ready]");
+    parse(&shipped("squall-node"), &supported).unwrap();
+    parse(etcd, &scenario("sometimes: [snapshot-built]")).unwrap();
+}
+
+#[test]
+fn plans_record_the_system_file_and_round_trip() {
+    let varied = scenario("swarm: { pick: 9, vary: [timeouts, latency], conditions: [wan] }");
+    let in_repository = |name: &str| repository_file(&format!("scenarios/binaries/{name}.yaml"));
+    for (name, source) in [
+        ("etcd", scenario("")),
+        ("etcd", varied),
+        ("etcd", in_repository("smoke")),
+        ("etcd", in_repository("swarm")),
+        ("squall-node", in_repository("swarm")),
+        ("etcd-upgrade", in_repository("rolling-upgrade")),
+    ] {
+        let system = shipped(name);
+        let scenario = parse(&system, &source).unwrap_or_else(|e| panic!("{e}"));
+        for seed in 0..12 {
+            let text = plan(&scenario, seed).to_yaml_text();
+            let reread = parse(&system, &text).unwrap_or_else(|e| panic!("{e}"));
+            let reread = Plan::try_from(reread).unwrap();
+            assert_eq!(reread.to_yaml_text(), text);
+            assert!(text.contains(&format!("\nsystem_file: {name}\n")), "{text}");
+            assert_eq!(reread.upgrades(), name == "etcd-upgrade");
+            assert!(reread.cluster.election_timeout.0.min >= reread.cluster.heartbeat * 5);
+        }
+    }
+}
+
+#[test]
+fn a_swarm_names_the_faults_that_it_leaves_out() {
+    let scenario = parse(&shipped("etcd"), &scenario("swarm: {}")).unwrap();
+    let omitted: Vec<&str> = scenario
+        .omitted_swarm_kinds()
+        .iter()
+        .map(|(kind, _)| *kind)
+        .collect();
+    assert_eq!(omitted, ["snapshot", "failpoint", "move-shard"]);
+}
+
+#[test]
+fn the_hash_covers_the_command_line_but_not_host_paths() {
+    let hash = |system: &str| pack(system).environment()["system file"].clone();
+    assert_eq!(
+        hash(MINIMAL),
+        hash(&format!(
+            "{}about: a\n",
+            MINIMAL.replace("server", "./other")
+        ))
+    );
+    assert_ne!(hash(MINIMAL), hash(&format!("{MINIMAL}args: [-v]\n")));
+}
+
+#[test]
+fn the_schema_and_the_reference_are_current() {
+    assert_eq!(
+        repository_file("systems/schema.json"),
+        format!("{:#}\n", SystemFile::schema()),
+        "run `squall schema --system-file > systems/schema.json`"
+    );
+    let page = repository_file("docs/reference/system-file.md");
+    for key in arguments_of::<Document>() {
+        assert!(
+            page.contains(&format!("\n| `{}` |", key.name)),
+            "{}",
+            key.name
+        );
+    }
+    for (name, _) in Placeholder::ALL {
+        assert!(page.contains(&format!("`{{{name}}}`")), "{name}");
+    }
+}

@@ -1,0 +1,151 @@
+//! The state that a run tracks for each node across its boots: readiness, upgrades and disk faults.
+
+use crate::context::RunContext;
+use squall_history::{DiskHealth, NodeId};
+use std::sync::{Arc, Mutex, MutexGuard};
+
+/// The number of restarts that a node can request in one run. Each extends the recovery deadline,
+/// so without a limit a run might never end.
+const RESTARTS_MAX: u32 = 32;
+
+/// A function that describes why a node is not ready. It must only read memory.
+type Diagnosis = Box<dyn Fn() -> String + Send>;
+
+/// The state of one node that outlives its processes.
+#[derive(Default)]
+pub(crate) struct NodeState {
+    /// Set while the current process has declared that it is not ready.
+    pub(crate) starting: Option<Diagnosis>,
+    /// True once any process of the node has reported that it is ready.
+    pub(crate) was_ever_ready: bool,
+    /// True if a process has reported that it is ready since the disk was last empty.
+    pub(crate) has_joined: bool,
+    pub(crate) is_upgraded: bool,
+    pub(crate) is_leaving: bool,
+    boots: u32,
+    requested_restarts: u32,
+    is_damaged: bool,
+    /// True while the disk returns errors.
+    is_failing: bool,
+    /// True if the disk has returned errors at any time since the node's last boot.
+    has_failed: bool,
+}
+
+/// A [`NodeState`] that the run and the node's processes share.
+#[derive(Clone, Default)]
+pub(crate) struct SharedState(Arc<Mutex<NodeState>>);
+
+impl SharedState {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, NodeState> {
+        self.0.lock().expect("this mutex is never poisoned")
+    }
+}
+
+impl NodeState {
+    /// Resets the state that belongs to one process.
+    pub(crate) fn begin_boot(&mut self) {
+        self.starting = None;
+        self.boots += 1;
+        self.has_failed = self.is_failing;
+    }
+
+    pub(crate) fn set_disk_health(&mut self, health: DiskHealth) {
+        match health {
+            DiskHealth::Damaged => self.is_damaged = true,
+            DiskHealth::Failing => (self.is_failing, self.has_failed) = (true, true),
+            DiskHealth::Sound => self.is_failing = false,
+        }
+    }
+}
+
+/// A handle with which a node reports its readiness, and learns what faults have done to it.
+///
+/// It is meant for packs that supervise a program from outside, and so must tell an expected exit
+/// from a failure.
+#[derive(Clone)]
+pub struct Lifecycle {
+    pub(crate) context: Arc<RunContext>,
+    pub(crate) node: NodeId,
+    pub(crate) state: SharedState,
+}
+
+impl Lifecycle {
+    /// Declares that the process is not ready until it calls [`set_ready`](Self::set_ready). A node
+    /// that never calls this method is ready as soon as it boots.
+    ///
+    /// A rolling restart waits for a node to be ready before it stops the next one. If an initial
+    /// node never becomes ready although no fault explains that, the run is aborted with the text
+    /// that `diagnosis` returns.
+    pub fn set_starting(&self, diagnosis: impl Fn() -> String + Send + 'static) {
+        self.state.lock().starting = Some(Box::new(diagnosis));
+    }
+
+    /// Reports that the process is ready to serve clients.
+    pub fn set_ready(&self) {
+        let mut state = self.state.lock();
+        state.starting = None;
+        (state.was_ever_ready, state.has_joined) = (true, true);
+    }
+
+    /// Returns whether this is the node's first process.
+    pub fn is_first_boot(&self) -> bool {
+        self.state.lock().boots == 1
+    }
+
+    /// Returns whether the node has been ready since it started with an empty disk.
+    pub fn has_joined(&self) -> bool {
+        self.state.lock().has_joined
+    }
+
+    /// Returns whether a rolling restart with `upgrade: true` has reached the node.
+    pub fn is_upgraded(&self) -> bool {
+        self.state.lock().is_upgraded
+    }
+
+    /// Returns whether a fault has requested the node's removal from the cluster.
+    pub fn is_leaving(&self) -> bool {
+        self.state.lock().is_leaving
+    }
+
+    /// Returns whether the process has been sent SIGTERM or SIGINT.
+    pub fn was_signalled(&self) -> bool {
+        let machine = &self.context.machine;
+        machine.was_signalled(machine.node(self.node))
+    }
+
+    /// Returns whether the node's disk has lost data.
+    pub fn is_disk_damaged(&self) -> bool {
+        self.state.lock().is_damaged
+    }
+
+    /// Returns whether the node's disk has returned errors, or was full, since the node's boot.
+    pub fn has_disk_failed(&self) -> bool {
+        self.state.lock().has_failed
+    }
+
+    /// Returns whether the plan has faults that can change the cluster's membership.
+    pub fn may_change_members(&self) -> bool {
+        let mut faults = self.context.plan.planned_faults().iter();
+        faults.any(|planned| {
+            planned.fault.family() == squall_scenario::faults::Family::Membership
+                || planned.fault.kind() == "wipe"
+        })
+    }
+
+    /// Requests that the node be restarted after the exit that is about to happen. The restart
+    /// happens when all faults end or, if they already have, after a short delay.
+    ///
+    /// Returns false, and does nothing, if the node has requested too many restarts in this run.
+    pub fn restart_after_exit(&self) -> bool {
+        let is_allowed = {
+            let mut state = self.state.lock();
+            state.requested_restarts += 1;
+            state.requested_restarts <= RESTARTS_MAX
+        };
+        if is_allowed {
+            let host = self.context.machine.node(self.node);
+            squall_machine::Watcher::gave_up(&*self.context.recorder, host);
+        }
+        is_allowed
+    }
+}

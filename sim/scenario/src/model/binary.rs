@@ -1,0 +1,172 @@
+//! Fits a scenario to a system file, and reports the parts that its binaries cannot honour.
+
+use super::{cluster::Cluster, scenario::Scenario};
+use crate::{
+    BinarySystem, Decoder,
+    values::{SampledSpan, Span, format_duration},
+    yaml::{Diagnostic, Kind, Node},
+};
+use std::time::Duration;
+
+/// A `cluster` setting that the binaries cannot honour.
+struct Conflict {
+    key: &'static str,
+    message: String,
+    help: String,
+}
+
+impl BinarySystem {
+    /// Returns the shortest election timeout that the binaries accept with the cluster's heartbeat.
+    fn shortest_election(&self, cluster: &Cluster) -> Duration {
+        cluster
+            .heartbeat
+            .saturating_mul(self.min_election_heartbeats)
+    }
+
+    /// Raises the election timeout to the shortest one that the binaries accept, if it is shorter.
+    pub(crate) fn raise_election_timeout(&self, cluster: &mut Cluster) {
+        let min = self.shortest_election(cluster);
+        if self.settings.contains(&"election_timeout") && cluster.election_timeout.0.min < min {
+            let max = min.saturating_mul(2);
+            cluster.election_timeout = SampledSpan(Span { min, max });
+        }
+    }
+
+    /// Returns whether the binaries can honour all settings of `cluster`.
+    pub(crate) fn supports(&self, cluster: &Cluster) -> bool {
+        self.conflicts(cluster, |_| false).is_empty()
+    }
+
+    /// Returns the settings that the binaries cannot honour. A setting with its default value
+    /// counts only if `is_given` returns true for its key.
+    fn conflicts(&self, cluster: &Cluster, is_given: impl Fn(&str) -> bool) -> Vec<Conflict> {
+        let (default, name) = (Cluster::default(), &self.name);
+        let mut all = Vec::new();
+        let mut report = |key, message: String, help: String| {
+            all.push(Conflict { key, message, help });
+        };
+        for (key, placeholder, is_default) in [
+            (
+                "heartbeat",
+                "heartbeat_ms",
+                cluster.heartbeat == default.heartbeat,
+            ),
+            (
+                "election_timeout",
+                "election_timeout_ms",
+                cluster.election_timeout == default.election_timeout,
+            ),
+            ("pre_vote", "pre_vote", cluster.pre_vote == default.pre_vote),
+            (
+                "snapshot_every",
+                "snapshot_every",
+                cluster.snapshot_every == default.snapshot_every,
+            ),
+        ] {
+            if !self.settings.contains(&key) && (is_given(key) || !is_default) {
+                report(
+                    key,
+                    format!("the system file `{name}` does not pass `{key}` to its nodes"),
+                    format!("remove this setting, or use `{{{placeholder}}}` in the system file"),
+                );
+            }
+        }
+        if self.settings.contains(&"election_timeout") {
+            let (timeouts, shortest) =
+                (cluster.election_timeouts(), self.shortest_election(cluster));
+            if timeouts.min < shortest {
+                report(
+                    "election_timeout",
+                    format!(
+                        "the system file `{name}` needs an `election_timeout` of at least {} \
+                         heartbeats ({}), found {}",
+                        self.min_election_heartbeats,
+                        format_duration(shortest),
+                        format_duration(timeouts.min)
+                    ),
+                    "raise `election_timeout`, or lower `heartbeat`".to_string(),
+                );
+            } else if !self.has_election_range && timeouts.max != timeouts.min.saturating_mul(2) {
+                report(
+                    "election_timeout",
+                    format!(
+                        "the nodes of the system file `{name}` draw election timeouts from T..2T"
+                    ),
+                    format!(
+                        "write `election_timeout: {}`",
+                        format_duration(timeouts.min)
+                    ),
+                );
+            }
+        }
+        for key in ["eager_elections", "prompt_elections"] {
+            if is_given(key) && !cluster.prompt_elections {
+                report(
+                    key,
+                    format!(
+                        "the nodes of the system file `{name}` always count the election timeout \
+                         from the last heartbeat"
+                    ),
+                    "remove this setting".to_string(),
+                );
+            }
+        }
+        if cluster.shards != default.shards {
+            report(
+                "shards",
+                format!("the system file `{name}` has no shards"),
+                "remove this setting".to_string(),
+            );
+        }
+        all
+    }
+}
+
+/// Fits the scenario's default election timeout to its system file, if it has one, and reports the
+/// settings and workloads that the binaries do not support. `tree` is the scenario's source.
+pub(super) fn fit(d: &mut Decoder, scenario: &mut Scenario, tree: &Node) {
+    let Some(binary) = scenario.binary.clone() else {
+        return;
+    };
+    let section = tree.get("cluster");
+    let setting = |key: &str| section?.get(key).filter(|node| !node.is_explicit_null());
+    if setting("election_timeout").is_none() {
+        binary.raise_election_timeout(&mut scenario.cluster);
+    }
+    for conflict in binary.conflicts(&scenario.cluster, |key| setting(key).is_some()) {
+        let place = setting(conflict.key).or(section).unwrap_or(tree).place;
+        d.mistakes
+            .push(Diagnostic::new(place, conflict.message).help(conflict.help));
+    }
+    let Some(Kind::List(items)) = tree.get("workloads").map(|node| &node.kind) else {
+        return;
+    };
+    for (item, workload) in items.iter().zip(&scenario.workloads) {
+        let ops = workload.asks();
+        let mut kinds = [workload.kind()]
+            .into_iter()
+            .chain(ops.iter().filter_map(binary.workload_of));
+        if let Some(reason) = kinds.find_map(|kind| binary.why_no_workload(kind)) {
+            let message = format!(
+                "this `{}` workload cannot run on the system file `{}`: {reason}",
+                workload.kind(),
+                binary.name
+            );
+            d.mistakes
+                .push(Diagnostic::new(item.place, message).help("remove this workload"));
+        }
+    }
+}
+
+impl Scenario {
+    /// Returns the `name` of the system file that the scenario was parsed for or, if it is a plan,
+    /// was made for. Returns `None` if it runs on a system that is compiled into the program.
+    pub fn system_file(&self) -> Option<&str> {
+        self.system_file.as_deref()
+    }
+
+    /// Returns whether a fault upgrades nodes to the second binary of a system file.
+    pub fn upgrades(&self) -> bool {
+        self.faults.iter().any(|entry| entry.fault.upgrades())
+    }
+}

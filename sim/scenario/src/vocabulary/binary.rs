@@ -1,0 +1,67 @@
+//! The limits of a system whose nodes are unmodified binaries.
+
+use squall_history::{Event, Op};
+
+/// What the parser and the planner need to know about a system file, in addition to the
+/// [`Service`](super::Service) of its client protocol.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct BinarySystem {
+    /// The `name` in the system file. Plans record it as `system_file`.
+    pub name: String,
+    /// The name of the service that the binaries replace, as in a scenario's `system` key.
+    pub service: &'static str,
+    /// The fault kinds that cannot apply, each with the reason.
+    pub unsupported_faults: Vec<(&'static str, &'static str)>,
+    /// The workload kinds that cannot apply, each with the reason.
+    pub unsupported_workloads: Vec<(&'static str, &'static str)>,
+    /// Returns the kind of workload to which an operation of a script belongs, if only that
+    /// workload sends such operations.
+    pub workload_of: fn(&Op) -> Option<&'static str>,
+    /// The service-independent events that nodes report through patterns in their output.
+    pub reported_events: Vec<Event>,
+    /// The `cluster` settings that reach the binaries, among `heartbeat`, `election_timeout`,
+    /// `pre_vote` and `snapshot_every`.
+    pub settings: Vec<&'static str>,
+    /// Whether the longest election timeout reaches the binaries. Otherwise they draw timeouts from
+    /// T..2T, where T is the shortest.
+    pub has_election_range: bool,
+    /// The shortest election timeout that the binaries accept, in heartbeat intervals.
+    pub min_election_heartbeats: u32,
+    /// Whether the system file names a second binary to upgrade to.
+    pub can_upgrade: bool,
+}
+
+impl BinarySystem {
+    /// Describes a system that supports all faults and workloads of `service`, but no `cluster`
+    /// settings and no upgrade.
+    pub fn new(name: impl Into<String>, service: &'static str) -> BinarySystem {
+        BinarySystem {
+            name: name.into(),
+            service,
+            unsupported_faults: Vec::new(),
+            unsupported_workloads: Vec::new(),
+            workload_of: |_| None,
+            reported_events: Vec::new(),
+            settings: Vec::new(),
+            has_election_range: false,
+            min_election_heartbeats: 1,
+            can_upgrade: false,
+        }
+    }
+
+    /// Returns the reason why faults of this kind cannot apply, or `None` if they can.
+    pub(crate) fn why_no_fault(&self, kind: &str) -> Option<&'static str> {
+        reason(&self.unsupported_faults, kind)
+    }
+
+    /// Returns the reason why workloads of this kind cannot apply, or `None` if they can.
+    pub(crate) fn why_no_workload(&self, kind: &str) -> Option<&'static str> {
+        reason(&self.unsupported_workloads, kind)
+    }
+}
+
+fn reason(all: &[(&'static str, &'static str)], kind: &str) -> Option<&'static str> {
+    let found = all.iter().find(|(name, _)| *name == kind);
+    found.map(|(_, reason)| *reason)
+}

@@ -1,0 +1,34 @@
+# yaml-language-server: $schema=schema.json
+format: 1
+name: etcd
+about: etcd 3.4 or 3.5, unmodified.
+binary: etcd
+protocol: etcd
+args:
+  - --name={name}
+  - --data-dir={data_dir}/etcd
+  - --listen-client-urls=http://{ip}:{client_port}
+  - --advertise-client-urls=http://{ip}:{client_port}
+  - --listen-peer-urls=http://{ip}:{peer_port}
+  - --initial-advertise-peer-urls=http://{ip}:{peer_port}
+  - --initial-cluster={peers}
+  - --initial-cluster-state={cluster_state}
+  - --heartbeat-interval={heartbeat_ms}
+  - --election-timeout={election_timeout_ms}
+  - --snapshot-count={snapshot_every}
+  - --pre-vote={pre_vote}
+  # Squall's clients ping a silent node every second, and etcd's default limit is every 5 s.
+  - --grpc-keepalive-min-time=100ms
+min_election_heartbeats: 5
+ready: ready to serve client requests
+roles:
+  leader: 'became leader at term (?<term>\d+)'
+  candidate: 'became candidate at term (?<term>\d+)'
+  follower: 'became follower at term (?<term>\d+)'
+fatal:
+  - '^\{"level":"fatal".*?"msg":"([^"]*)"(?:.*?"error":"([^"]*)")?'
+  - '^\S+ \S+ C \| (.*)'
+events:
+  snapshot-built: saved snapshot
+  snapshot-installed: applied snapshot|finished applying incoming snapshot
+  log-truncated: found conflict at index
