@@ -25,6 +25,7 @@ mod reports;
 mod scenario_input;
 mod support;
 mod sweep;
+mod system_files;
 mod targets;
 mod tidy;
 mod verdicts;

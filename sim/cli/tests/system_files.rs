@@ -34,7 +34,8 @@ static NODE: LazyLock<PathBuf> = LazyLock::new(|| {
     built
 });
 
-const SAVED: &str = "reports/latest/small/0";
+const USAGE: i32 = 2;
+const SCENARIO: i32 = 65;
 
 /// A directory with the system file `node.yaml`, its binary, and the scenario `small.yaml`.
 struct Project(TempDir);
@@ -158,7 +159,7 @@ fn plans_run_only_on_the_system_that_they_were_made_for() {
 fn a_scheduled_job_passes_the_system_file_on() {
     let project = Project::new("", "");
     project.expect(
-        "night init cron --scenarios small.yaml --system node.yaml",
+        "night init --scheduler cron small.yaml --system node.yaml",
         0,
         &[],
     );
@@ -172,6 +173,9 @@ fn a_scheduled_job_passes_the_system_file_on() {
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod supervised {
     use super::*;
+
+    const UNSUPPORTED: i32 = 6;
+    const SAVED: &str = "reports/latest/small/0";
 
     #[test]
     fn only_the_option_starts_a_binary() {
