@@ -142,6 +142,15 @@ fn plans_run_only_on_the_system_that_they_were_made_for() {
     expect_exit(&output, USAGE);
     assert!(text(&output.stderr).contains("upgrades nodes to another binary"));
 
+    for file in ["builtin.yaml", "node.yaml"] {
+        fs::remove_file(project.0.path().join(file)).unwrap();
+    }
+    project.expect(
+        "sweep . --dry-run",
+        0,
+        &["small.yaml", "skipped: ./other.yaml"],
+    );
+
     // A sweep skips the regressions of other systems.
     fs::create_dir_all(project.0.path().join("scenarios/regressions")).unwrap();
     project.write(
@@ -188,7 +197,11 @@ mod supervised {
             0,
             &[],
         );
-        project.expect(&format!("export {SAVED} --out run.zip"), 0, &[]);
+        project.expect(
+            &format!("export {SAVED} --out run.zip"),
+            0,
+            &["--system FILE"],
+        );
 
         // Even with the system file at hand, nothing that is stored selects it.
         project.write("squall-node.yaml", &project.read("node.yaml"));
@@ -232,7 +245,16 @@ mod supervised {
         let project = Project::new("", "sometimes: [node-ready]\n");
         let line = "sweep small.yaml --count 2 --jobs 1 --recheck 100% --strict --system node.yaml";
         project.expect(line, 0, &["2 passed"]);
-        assert!(!project.run("sweep --resume").status.success());
+        project.expect("sweep --resume", USAGE, &["`--system FILE`"]);
+    }
+
+    #[test]
+    fn a_merged_sweep_prints_commands_with_the_option() {
+        let project = Project::new("", "");
+        project.edit("node.yaml", "--heartbeat-ms", "--pulse");
+        project.expect("sweep small.yaml --count 1 --system node.yaml", 70, &[]);
+        let rerun = "squall sweep --system node.yaml small.yaml";
+        project.expect("merge reports/latest --out merged", 70, &[rerun]);
     }
 
     #[test]

@@ -113,6 +113,19 @@ pub(crate) fn recorded_system_file(source: &str) -> Option<String> {
     squall_scenario::top_level_text(source, key)
 }
 
+/// Returns the [`Error::WrongSystemFile`] with which loading the file at `path` fails, if it does.
+pub(crate) fn system_mismatch(path: &Path, systems: &Systems) -> Option<Error> {
+    let source = input::read(path).ok()?;
+    // The search saves parsing most files twice.
+    let may_differ = systems.binary_system().is_some()
+        || ["system_file", "upgrade"]
+            .iter()
+            .any(|key| source.contains(key));
+    let error =
+        may_differ.then(|| parse(&path.display().to_string(), &source, systems).err())??;
+    matches!(error, Error::WrongSystemFile { .. }).then_some(error)
+}
+
 /// Returns the reason why `source` cannot run, if it is a plan that was not made for the system
 /// file named `given`.
 fn plan_mismatch(source: &str, given: Option<&str>) -> Option<String> {

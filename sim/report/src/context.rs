@@ -28,4 +28,7 @@ pub struct SweepContext {
     pub incomplete: Option<String>,
     /// What the runs depend on besides their plans, such as the hashes of unmodified binaries.
     pub environment: BTreeMap<String, String>,
+    /// The options with which the sweep's system file was selected, such as `--system` and its
+    /// path. They are only for printing commands.
+    pub system_options: Vec<(String, String)>,
 }

@@ -114,6 +114,23 @@ impl CommandLine {
         CommandLine::new("replay").path(path)
     }
 
+    /// Inserts the options with which an earlier process selected its system file, unless this
+    /// process has its own. They come from a file, so any other option among them is dropped.
+    #[must_use]
+    pub fn with_recorded_system(mut self, options: &[(String, String)]) -> CommandLine {
+        if !system_options().is_empty() {
+            return self;
+        }
+        let rest = self.arguments.split_off(self.arguments.len().min(1));
+        for (name, path) in options {
+            if ["--system", "--node-binary", "--upgrade-binary"].contains(&name.as_str()) {
+                self = self.arg(name).path(path);
+            }
+        }
+        self.arguments.extend(rest);
+        self
+    }
+
     /// Appends a flag or a fixed word.
     #[must_use]
     pub fn arg(mut self, word: impl AsRef<OsStr>) -> CommandLine {

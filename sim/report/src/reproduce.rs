@@ -11,7 +11,7 @@ impl Sweep {
             .kept
             .as_ref()
             .filter(|_| record.verdict != RunStatus::NonDeterministic)
-            .map(CommandLine::replay)
+            .map(|kept| self.with_system(CommandLine::replay(kept)))
     }
 
     /// Returns the command that reproduces `record` from its scenario file, or `None` if that file
@@ -52,7 +52,7 @@ impl Sweep {
             RunStatus::NonDeterministic => sweep().option("--recheck", "100%"),
             RunStatus::TimedOut | RunStatus::OutOfMemory => self.with_limits(sweep()),
         };
-        Some(self.with_bugs(command))
+        Some(self.with_selection(command))
     }
 
     /// Returns the commands that reproduce a failed run: first the one that replays the saved run,
@@ -71,7 +71,7 @@ impl Sweep {
         let command = CommandLine::new("sweep").path(file).arg("--no-regressions");
         let seeds = format!("{first}..{}", first.saturating_add(canary.seeds.max(1)));
         (!file.is_empty()).then(|| {
-            self.with_bugs(if *is_plan {
+            self.with_selection(if *is_plan {
                 command
             } else {
                 command.option("--seeds", seeds)
@@ -79,11 +79,19 @@ impl Sweep {
         })
     }
 
-    fn with_bugs(&self, command: CommandLine) -> CommandLine {
+    /// Adds the options that select the sweep's system file, if it has one.
+    pub(crate) fn with_system(&self, command: CommandLine) -> CommandLine {
+        command.with_recorded_system(&self.context.system_options)
+    }
+
+    /// Adds the options that select the sweep's system file and planted bugs.
+    fn with_selection(&self, command: CommandLine) -> CommandLine {
         self.context
             .bugs
             .iter()
-            .fold(command, |command, bug| command.option("--bug", bug))
+            .fold(self.with_system(command), |command, bug| {
+                command.option("--bug", bug)
+            })
     }
 
     fn with_limits(&self, mut command: CommandLine) -> CommandLine {

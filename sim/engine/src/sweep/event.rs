@@ -21,6 +21,9 @@ pub enum SweepEvent<'a> {
         /// The number of scenarios that were found.
         total: usize,
     },
+    /// A file in a selected directory was skipped, because it is not for the system file that the
+    /// sweep uses, or needs one. The error says which.
+    OtherSystemSkipped(&'a Error),
     /// The resumed sweep has no time budget left.
     BudgetAlreadySpent,
     /// A record in this file could not be parsed, so its seed will run again.

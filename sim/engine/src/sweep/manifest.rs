@@ -36,6 +36,9 @@ pub(crate) struct Manifest {
     /// different binaries are never mixed.
     #[serde(default, skip_serializing_if = "Environment::is_empty")]
     pub(crate) environment: Environment,
+    /// The options with which the system file was selected. They are only ever printed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) system_options: Vec<(String, String)>,
     /// The path and SHA-256 hash of each scenario file.
     pub(crate) files: Vec<(PathBuf, String)>,
     /// The range of seeds: the first seed, and the exclusive end.
@@ -91,6 +94,10 @@ impl Manifest {
             source_sha256: build.fingerprint.clone(),
             commit: build.has_fallback_commit.then(|| build.commit.clone()),
             environment: Environment::new(),
+            system_options: squall_report::system_options()
+                .iter()
+                .map(|(name, path)| (name.to_string(), path.display().to_string()))
+                .collect(),
             files: hashed.collect::<Result<_, Error>>()?,
             seeds: (selection.seeds.start, selection.seeds.end),
             shard: selection.shard,
@@ -166,6 +173,7 @@ impl Manifest {
         let mut context = SweepContext::default();
         context.bugs.clone_from(&self.bugs);
         context.environment.clone_from(&self.environment);
+        context.system_options.clone_from(&self.system_options);
         context.first_seed = self.seeds.0;
         context.timeout = limits.map(|limits| limits.timeout);
         context.memory_limit = limits.map(|limits| limits.memory);

@@ -74,6 +74,16 @@ impl PreparedSweep {
         options: &SweepOptions,
         systems: &Systems,
     ) -> Result<PreparedSweep, Error> {
+        if let Some(dir) = &resumed_dir
+            && !manifest.system_options.is_empty()
+            && systems.binary_system().is_none()
+        {
+            return Err(Error::WrongSystemFile {
+                name: dir.display().to_string(),
+                reason: "is a sweep of binaries: resume it with the same `--system FILE`"
+                    .to_string(),
+            });
+        }
         let has_new_budget = options.time_budget.is_some();
         let is_budget_spent = !has_new_budget && manifest.ended.as_deref() == Some(BUDGET_SPENT);
         let mut settings = manifest.options.take().unwrap_or_default().with(options);

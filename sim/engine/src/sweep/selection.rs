@@ -79,7 +79,16 @@ impl Selection {
                 input::read(file)
                     .map_or(true, |text| scenario::recorded_system_file(&text) == given)
             });
-            return find_files(&[regressions, paths].concat());
+            let mut selected = find_files(&paths)?;
+            // A file that was named explicitly causes the error later instead.
+            selected.retain(|file| {
+                let mismatch =
+                    scenario::system_mismatch(file, systems).filter(|_| !paths.contains(file));
+                mismatch
+                    .inspect(|error| on_event(SweepEvent::OtherSystemSkipped(error)))
+                    .is_none()
+            });
+            return find_files(&[regressions, selected].concat());
         }
         let (originals, dir) = (find_files(&paths)?, reports.join("bites"));
         let mut changed = Vec::new();

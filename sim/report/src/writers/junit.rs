@@ -152,7 +152,8 @@ fn sweep(sweep: &Sweep) -> String {
                 None if lists_passes => {
                     let mut listed = case(name, format!("seed {seed}"), TestCaseStatus::success());
                     if let Some(kept) = &run.saved_dir {
-                        listed.set_system_out(CommandLine::replay(kept.to_string()).to_string());
+                        let replay = sweep.with_system(CommandLine::replay(kept.to_string()));
+                        listed.set_system_out(replay.to_string());
                     }
                     listed
                 }

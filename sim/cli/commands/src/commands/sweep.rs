@@ -203,6 +203,7 @@ impl<'a> EventPrinter<'a> {
                 "note: skipped {skipped} of {total} scenarios because they have no `sensitivity` \
                  section"
             ),
+            SweepEvent::OtherSystemSkipped(error) => eprintln!("note: skipped: {error}"),
             SweepEvent::BudgetAlreadySpent => eprintln!(
                 "note: the time budget is spent; to run more seeds, resume with a new --time-budget"
             ),

@@ -92,10 +92,10 @@ pub(super) fn failure(sweep: &Sweep, position: usize, group: &FailureGroup<'_>) 
     let example = format!("{} seed {}", flat(&record.scenario), flat(&record.seed));
     let shrunk = kept
         .filter(|_| diagnosis.plan.is_some())
-        .map(|kept| CommandLine::replay(format!("{kept}/plan.min.yaml")));
+        .map(|kept| sweep.with_system(CommandLine::replay(format!("{kept}/plan.min.yaml"))));
     let shrink = kept
         .filter(|_| diagnosis.plan.is_none() && record.verdict == RunStatus::Invalid)
-        .map(|kept| CommandLine::new("shrink").path(kept));
+        .map(|kept| sweep.with_system(CommandLine::new("shrink").path(kept)));
     let shrunk_page = link(kept, "small/report.html").filter(|_| diagnosis.is_shrunk);
     let others: Vec<String> = sweep
         .other_violations(group)

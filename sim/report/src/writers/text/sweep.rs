@@ -169,7 +169,7 @@ fn failure(sweep: &Sweep, group: &FailureGroup<'_>) -> String {
         .kept
         .as_ref()
         .filter(|_| diagnosis.plan.is_some())
-        .map(|kept| CommandLine::replay(format!("{kept}/plan.min.yaml")));
+        .map(|kept| sweep.with_system(CommandLine::replay(format!("{kept}/plan.min.yaml"))));
     out.extend(
         shrunk
             .into_iter()
