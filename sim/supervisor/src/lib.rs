@@ -1,9 +1,46 @@
 //! Runs an unmodified Linux x86-64 program as a process of Squall's simulated machine.
+//!
+//! [`run`] starts the program under `ptrace` and a seccomp filter. One of its threads runs at a
+//! time, chosen from a labelled random stream. Its clocks, randomness, ids, sockets and files are
+//! simulated, so the machine's faults apply to it and the same seed gives the same run.
+//!
+//! # Example
+//!
+//! A minute's sleep takes no real time:
+//!
+//! ```
+//! # if cfg!(not(all(target_os = "linux", target_arch = "x86_64"))) { return; }
+//! use squall_history::NodeId;
+//! use squall_machine::{Machine, MachineConfig};
+//! use squall_supervisor::{Exit, Program};
+//!
+//! let ended = Machine::run(MachineConfig::minimal(1), |machine| async move {
+//!     let mut program = Program::new("/bin/sleep");
+//!     program.args = vec!["60".to_string()];
+//!     let (sender, exit) = tokio::sync::oneshot::channel();
+//!     machine.boot(machine.node(NodeId(1)), |_| async move {
+//!         _ = sender.send(squall_supervisor::run(program, |_, _| {}).await);
+//!         Ok(())
+//!     });
+//!     (exit.await.unwrap(), machine.now().0 / 1_000_000_000)
+//! });
+//! assert_eq!(ended.unwrap(), (Exit::Code(0), 60));
+//! ```
+//!
+//! **Architecture Invariant:** a program holds no real descriptor while it runs, and only system
+//! calls that affect its own memory and threads reach the kernel. It therefore cannot send a real
+//! packet or change a real file. Any call that is not simulated ends the run.
 
 mod fingerprint;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod linux;
 mod program;
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unavailable;
 
 pub use fingerprint::fingerprint;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub use linux::{check_requirements, cpu_profile, run};
 pub use program::{CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, Program, Requirement};
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unavailable::{check_requirements, cpu_profile, run};

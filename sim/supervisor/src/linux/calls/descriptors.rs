@@ -1,0 +1,172 @@
+//! Creating, duplicating, configuring and closing descriptors.
+
+use super::locks;
+use crate::linux::{
+    kernel::{Args, Kernel, Reply, unsupported},
+    objects::{EventFd, Object, Pipe},
+};
+use nix::errno::Errno;
+
+/// The flags that every call accepts for the descriptors that it creates.
+pub(super) const CREATION_FLAGS: i32 = libc::O_CLOEXEC | libc::O_NONBLOCK;
+
+fn close_descriptor(k: &mut Kernel, fd: i32) -> Result<(), Errno> {
+    let id = k.files.id(fd)?;
+    let status = k.files.get(fd)?.status(id)?;
+    let was_last = k.files.close(fd)?;
+    k.locks
+        .on_close((status.is_on_disk, status.inode), was_last.then_some(id));
+    k.wakeups.note_change();
+    Ok(())
+}
+
+pub(super) fn close(k: &mut Kernel, a: Args) -> Reply {
+    close_descriptor(k, a.int(0))?;
+    Ok(0)
+}
+
+pub(super) fn close_range(k: &mut Kernel, a: Args) -> Reply {
+    let range = a[0] as u32..=a[1] as u32;
+    if range.is_empty() {
+        return Err(Errno::EINVAL.into());
+    }
+    for fd in k
+        .files
+        .all()
+        .into_iter()
+        .filter(|fd| range.contains(&(*fd as u32)))
+    {
+        match a[2] as u32 {
+            0 => close_descriptor(k, fd)?,
+            libc::CLOSE_RANGE_CLOEXEC => *k.files.closes_on_exec(fd)? = true,
+            _ => return Err(unsupported("threads with their own descriptors")),
+        }
+    }
+    Ok(0)
+}
+
+fn duplicate(k: &mut Kernel, fd: i32, first: u64, closes_on_exec: bool) -> Reply {
+    let id = k.files.id(fd)?;
+    if first >= k.files.limit {
+        return Err(Errno::EINVAL.into());
+    }
+    let copy = k.files.lowest_free(first as usize)?;
+    k.files.assign(copy, id, closes_on_exec);
+    Ok(copy.into())
+}
+
+pub(super) fn dup(k: &mut Kernel, a: Args) -> Reply {
+    duplicate(k, a.int(0), 0, false)
+}
+
+pub(super) fn dup2(k: &mut Kernel, a: Args) -> Reply {
+    if a.int(0) != a.int(1) {
+        return dup3(k, a.insert(2, 0));
+    }
+    k.files.id(a.int(0))?;
+    Ok(a.int(0).into())
+}
+
+pub(super) fn dup3(k: &mut Kernel, a: Args) -> Reply {
+    let (from, to, flags) = (a.int(0), a.int(1), a.int(2));
+    if from == to || flags & !libc::O_CLOEXEC != 0 {
+        return Err(Errno::EINVAL.into());
+    }
+    let id = k.files.id(from)?;
+    if to as u64 >= k.files.limit {
+        return Err(Errno::EBADF.into());
+    }
+    _ = close_descriptor(k, to);
+    k.files.assign(to, id, flags != 0);
+    Ok(to.into())
+}
+
+pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
+    const SETTABLE: i32 = libc::O_APPEND | libc::O_NONBLOCK | libc::O_DIRECT | libc::O_NOATIME;
+    let (fd, value) = (a.int(0), a.int(2));
+    let open = k.files.get(fd)?;
+    match a.int(1) {
+        libc::F_DUPFD => return duplicate(k, fd, value as u64, false),
+        libc::F_DUPFD_CLOEXEC => return duplicate(k, fd, value as u64, true),
+        libc::F_GETFD => return Ok((*k.files.closes_on_exec(fd)?).into()),
+        libc::F_SETFD => *k.files.closes_on_exec(fd)? = value & libc::FD_CLOEXEC != 0,
+        libc::F_GETFL => return Ok(open.flags.into()),
+        libc::F_SETFL if value & libc::O_ASYNC != 0 => {
+            return Err(unsupported("signal-driven I/O"));
+        }
+        libc::F_SETFL => open.flags = open.flags & !SETTABLE | value & SETTABLE,
+        libc::F_GETLK | libc::F_SETLK | libc::F_SETLKW => return locks::fcntl(k, a),
+        libc::F_OFD_GETLK | libc::F_OFD_SETLK | libc::F_OFD_SETLKW => return locks::fcntl(k, a),
+        _ => return Err(Errno::EINVAL.into()),
+    }
+    Ok(0)
+}
+
+pub(super) fn ioctl(k: &mut Kernel, a: Args) -> Reply {
+    let (fd, id) = (a.int(0), k.files.id(a.int(0))?);
+    let (open, memory) = (k.files.get(fd)?, &k.tracee.memory);
+    match a[1] as u32 as _ {
+        libc::FIONBIO if memory.read_u32(a[2])? == 0 => open.flags &= !libc::O_NONBLOCK,
+        libc::FIONBIO => open.flags |= libc::O_NONBLOCK,
+        libc::FIOCLEX => *k.files.closes_on_exec(fd)? = true,
+        libc::FIONCLEX => *k.files.closes_on_exec(fd)? = false,
+        libc::FIONREAD => {
+            let available = match &open.object {
+                Object::Socket(socket) => socket.available() as u64,
+                Object::Pipe(pipe) => pipe.available() as u64,
+                Object::DataFile(_) | Object::ReadOnlyFile(_) => {
+                    open.status(id)?.len.saturating_sub(open.offset)
+                }
+                _ => return Err(Errno::ENOTTY.into()),
+            };
+            memory.write_u32(a[2], available as u32)?;
+        }
+        _ => return Err(Errno::ENOTTY.into()),
+    }
+    Ok(0)
+}
+
+/// Opens two connected ends, and writes their descriptors to `address`.
+pub(super) fn open_pair(k: &mut Kernel, address: u64, flags: i32, both_ways: bool) -> Reply {
+    let fds = [k.files.lowest_free(0)?];
+    let fds = [fds[0], k.files.lowest_free(fds[0] as usize + 1)?];
+    k.memory()
+        .write(address, fds.map(i32::to_le_bytes).as_flattened())?;
+    let modes = if both_ways {
+        [libc::O_RDWR; 2]
+    } else {
+        [libc::O_RDONLY, libc::O_WRONLY]
+    };
+    for (end, mode) in Pipe::pair([k.new_edges(), k.new_edges()], both_ways)
+        .into_iter()
+        .zip(modes)
+    {
+        k.files.open(Object::Pipe(end), mode | flags)?;
+    }
+    Ok(0)
+}
+
+pub(super) fn pipe2(k: &mut Kernel, a: Args) -> Reply {
+    match a.int(1) & !CREATION_FLAGS {
+        0 => open_pair(k, a[0], a.int(1), false),
+        _ => Err(Errno::EINVAL.into()),
+    }
+}
+
+pub(super) fn eventfd2(k: &mut Kernel, a: Args) -> Reply {
+    let flags = a.int(1);
+    if flags & !(CREATION_FLAGS | libc::EFD_SEMAPHORE) != 0 {
+        return Err(Errno::EINVAL.into());
+    }
+    let event = EventFd {
+        count: (a[0] as u32).into(),
+        is_semaphore: flags & libc::EFD_SEMAPHORE != 0,
+        edges: k.new_edges(),
+    };
+    Ok(k.files
+        .open(
+            Object::EventFd(event),
+            libc::O_RDWR | flags & CREATION_FLAGS,
+        )?
+        .into())
+}

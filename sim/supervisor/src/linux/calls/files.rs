@@ -1,0 +1,198 @@
+//! The contents of files on the node's disk: writing, resizing and syncing them.
+
+use super::paths::{locate, writable};
+use crate::linux::{
+    end::End,
+    kernel::{Args, Kernel, OnSignal, Reply, Wait, unsupported},
+    objects::{DataFile, Directory, Object, Status},
+    tracee::Buffers,
+};
+use futures_util::FutureExt;
+use nix::errno::Errno;
+use squall_env::{Disk, File, OpenMode};
+use std::{
+    io,
+    sync::Arc,
+    task::{Context, Poll},
+};
+
+/// The offset in bytes up to which a file can hold data. Files are kept in memory.
+const DATA_MAX: u64 = 1 << 30;
+
+/// The greatest length in bytes of a file that ends in zeros.
+const LEN_MAX: u64 = 1 << 40;
+
+/// Returns the result of an operation on the simulated disk. Only syncs take time there.
+pub(super) fn at_once<T>(operation: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    operation
+        .now_or_never()
+        .expect("this disk operation must not wait")
+}
+
+pub(super) fn open_data(k: &Kernel, path: &str, mode: OpenMode) -> io::Result<DataFile> {
+    let file = at_once(k.fs.disk.open(path, mode))?;
+    Ok(DataFile {
+        inode: file.status()?.id,
+        file: Arc::new(file),
+    })
+}
+
+fn mark_modified(k: &Kernel, file: &DataFile) -> Result<(), Errno> {
+    k.fs.store(Status {
+        modified: k.clock.wall() as i64,
+        ..file.status()?
+    })
+}
+
+pub(super) fn read_data(k: &Kernel, file: &DataFile, offset: u64, len: usize) -> Reply<Vec<u8>> {
+    let mut bytes = at_once(file.file.read_at(offset, len))?;
+    k.mappings()
+        .after_read(file.inode, offset, &mut bytes)
+        .map_err(End::lost)?;
+    Ok(bytes)
+}
+
+pub(super) fn write_data(k: &Kernel, file: &DataFile, offset: u64, buffers: &Buffers) -> Reply<()> {
+    if offset.saturating_add(buffers.len() as u64) > DATA_MAX {
+        return Err(unsupported("files with more than 1 GiB of data"));
+    }
+    let bytes = k.memory().gather(buffers, buffers.len())?;
+    at_once(file.file.write_at(offset, bytes.clone()))?;
+    k.mappings()
+        .after_write(file.inode, offset, &bytes)
+        .map_err(End::lost)?;
+    Ok(mark_modified(k, file)?)
+}
+
+pub(super) fn resize(k: &Kernel, file: &DataFile, len: u64, allocate: bool) -> Reply {
+    if len > LEN_MAX {
+        return Err(Errno::EFBIG.into());
+    }
+    file.file.resize_sparse(len, allocate)?;
+    k.mappings()
+        .after_resize(file.inode, len)
+        .map_err(End::lost)?;
+    mark_modified(k, file)?;
+    Ok(0)
+}
+
+/// Makes the current call sync `files`, including stores to their mappings.
+pub(super) fn start_sync(k: &mut Kernel, files: Vec<DataFile>) -> Result<(), End> {
+    for file in &files {
+        k.mappings().write_back(file.inode).map_err(End::lost)?;
+    }
+    let sync = async move {
+        for file in files {
+            file.file.sync_data().await?;
+        }
+        Ok(())
+    };
+    k.call().sync = Some(sync.boxed());
+    Ok(())
+}
+
+/// Waits for the sync of the current call, if it has one.
+pub(super) fn await_sync(k: &mut Kernel) -> Reply {
+    let edges = k.new_edges();
+    let sync = k.call().sync.as_mut();
+    match sync.map(|sync| sync.poll_unpin(&mut Context::from_waker(edges.waker()))) {
+        Some(Poll::Pending) => Err(Wait::io(None, OnSignal::Defer).into()),
+        Some(Poll::Ready(Err(error))) => Err(error.into()),
+        Some(Poll::Ready(Ok(()))) | None => Ok(0),
+    }
+}
+
+pub(super) fn fsync(k: &mut Kernel, a: Args) -> Reply {
+    if !k.call().has_waited {
+        match &k.files.get(a.int(0))?.object {
+            Object::DataFile(file) => {
+                let files = vec![file.clone()];
+                start_sync(k, files)?;
+            }
+            Object::Directory(Directory::Data(dir), _) => {
+                let dir = dir.clone();
+                k.call().sync = Some(async move { dir.sync().await }.boxed());
+            }
+            Object::ReadOnlyFile(_) | Object::Directory(..) => {}
+            _ => return Err(Errno::EINVAL.into()),
+        }
+    }
+    await_sync(k)
+}
+
+pub(super) fn advise(k: &mut Kernel, a: Args) -> Reply {
+    match k.files.get(a.int(0))?.is_seekable() {
+        true => Ok(0),
+        false => Err(Errno::ESPIPE.into()),
+    }
+}
+
+pub(super) fn lseek(k: &mut Kernel, a: Args) -> Reply {
+    let (id, distance) = (k.files.id(a.int(0))?, a[1] as i64);
+    let open = k.files.get(a.int(0))?;
+    match open.object {
+        Object::Device(_) => return Ok(0),
+        _ if !open.is_seekable() => return Err(Errno::ESPIPE.into()),
+        _ => {}
+    }
+    let len = open.status(id)?.len as i64;
+    let offset = match a.int(2) {
+        libc::SEEK_SET => Some(distance),
+        libc::SEEK_CUR => distance.checked_add(open.offset as i64),
+        libc::SEEK_END => distance.checked_add(len),
+        // A file system may report a whole file as data.
+        libc::SEEK_DATA | libc::SEEK_HOLE if !(0..len).contains(&distance) => {
+            return Err(Errno::ENXIO.into());
+        }
+        libc::SEEK_DATA => Some(distance),
+        libc::SEEK_HOLE => Some(len),
+        _ => None,
+    };
+    let offset = offset.filter(|offset| *offset >= 0).ok_or(Errno::EINVAL)?;
+    open.offset = offset as u64;
+    Ok(offset)
+}
+
+fn length_argument(len: u64) -> Result<u64, Errno> {
+    Some(len)
+        .filter(|len| *len as i64 >= 0)
+        .ok_or(Errno::EINVAL)
+}
+
+pub(super) fn ftruncate(k: &mut Kernel, a: Args) -> Reply {
+    let (len, open) = (length_argument(a[1])?, k.files.get(a.int(0))?);
+    let file = match &open.object {
+        Object::DataFile(file) if open.is_writable() => file.clone(),
+        _ => return Err(Errno::EINVAL.into()),
+    };
+    k.wait_for_disk()?;
+    resize(k, &file, len, false)
+}
+
+pub(super) fn truncate(k: &mut Kernel, a: Args) -> Reply {
+    let (len, location) = (length_argument(a[1])?, locate(k, libc::AT_FDCWD, a[0])?);
+    let file = open_data(k, writable(&location)?, OpenMode::Existing)?;
+    k.wait_for_disk()?;
+    resize(k, &file, len, false)
+}
+
+pub(super) fn fallocate(k: &mut Kernel, a: Args) -> Reply {
+    let open = k.files.get(a.int(0))?;
+    let end = length_argument(a[2])? + length_argument(a[3])?;
+    let file = match &open.object {
+        _ if a[3] == 0 => return Err(Errno::EINVAL.into()),
+        _ if !open.is_writable() => return Err(Errno::EBADF.into()),
+        Object::DataFile(file) => file.clone(),
+        Object::Pipe(_) | Object::Output(_) => return Err(Errno::ESPIPE.into()),
+        _ => return Err(Errno::ENODEV.into()),
+    };
+    // The disk cannot punch holes, or reserve space beyond the end of a file.
+    if a.int(1) != 0 {
+        return Err(Errno::EOPNOTSUPP.into());
+    }
+    k.wait_for_disk()?;
+    match end > file.status()?.len {
+        true => resize(k, &file, end, true),
+        false => Ok(0),
+    }
+}

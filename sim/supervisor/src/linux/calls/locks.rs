@@ -1,0 +1,118 @@
+//! `flock`, and the record locks of `fcntl`.
+
+use crate::linux::{
+    fs::{Lock, LockOwner},
+    kernel::{Args, Kernel, OnSignal, Reply, Wait},
+    tracee::PROCESS_ID,
+};
+use nix::errno::Errno;
+
+/// Takes `lock`, waiting for conflicting locks if `may_wait` is true.
+fn take(k: &mut Kernel, lock: Lock, may_wait: bool) -> Reply {
+    match k.locks.conflict(&lock) {
+        Some(_) if may_wait => return Err(Wait::io(None, OnSignal::Restart).into()),
+        Some(_) => return Err(Errno::EAGAIN.into()),
+        None => k.locks.take(lock),
+    }
+    // An exclusive lock may have become a shared one.
+    k.wakeups.note_change();
+    Ok(0)
+}
+
+fn release(k: &mut Kernel, lock: &Lock) -> Reply {
+    k.locks.release(lock);
+    k.wakeups.note_change();
+    Ok(0)
+}
+
+pub(super) fn flock(k: &mut Kernel, a: Args) -> Reply {
+    let (id, operation) = (k.files.id(a.int(0))?, a.int(1) & !libc::LOCK_NB);
+    let status = k.files.get(a.int(0))?.status(id)?;
+    let lock = Lock {
+        file: (status.is_on_disk, status.inode),
+        owner: LockOwner::Flock(id),
+        range: 0..u64::MAX,
+        is_exclusive: operation == libc::LOCK_EX,
+    };
+    match operation {
+        libc::LOCK_SH | libc::LOCK_EX => take(k, lock, operation == a.int(1)),
+        libc::LOCK_UN => release(k, &lock),
+        _ => Err(Errno::EINVAL.into()),
+    }
+}
+
+/// Overwrites the `flock` structure at `address` with the lock that prevents taking `wanted`.
+fn report_conflict(k: &Kernel, address: u64, wanted: &Lock) -> Reply {
+    let Some(held) = k.locks.conflict(wanted) else {
+        k.memory()
+            .write(address, &(libc::F_UNLCK as i16).to_le_bytes())?;
+        return Ok(0);
+    };
+    let kind = if held.is_exclusive {
+        libc::F_WRLCK
+    } else {
+        libc::F_RDLCK
+    };
+    let len = if held.range.end == u64::MAX {
+        0
+    } else {
+        held.range.end - held.range.start
+    };
+    let holder = if held.owner == LockOwner::Process {
+        PROCESS_ID
+    } else {
+        u32::MAX
+    };
+    k.memory().write_words(
+        address,
+        &[kind as u64, held.range.start, len, holder.into()],
+    )?;
+    Ok(0)
+}
+
+pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
+    let (id, command) = (k.files.id(a.int(0))?, a.int(1));
+    let [kind_and_origin, start, len] = k.memory().read_words(a[2])?.map(|word| word as i64);
+    let (kind, origin) = (
+        i32::from(kind_and_origin as i16),
+        i32::from((kind_and_origin >> 16) as i16),
+    );
+    let open = k.files.get(a.int(0))?;
+    let status = open.status(id)?;
+    let start = start.saturating_add_unsigned(match origin {
+        libc::SEEK_SET => 0,
+        libc::SEEK_CUR => open.offset,
+        libc::SEEK_END => status.len,
+        _ => return Err(Errno::EINVAL.into()),
+    });
+    let first = u64::try_from(start.saturating_add(len.min(0))).map_err(|_| Errno::EINVAL)?;
+    let lock = Lock {
+        file: (status.is_on_disk, status.inode),
+        owner: if command >= libc::F_OFD_GETLK {
+            LockOwner::OpenFile(id)
+        } else {
+            LockOwner::Process
+        },
+        range: first..if len == 0 {
+            u64::MAX
+        } else {
+            first.saturating_add(len.unsigned_abs())
+        },
+        is_exclusive: kind == libc::F_WRLCK,
+    };
+    match (command, kind) {
+        (libc::F_GETLK | libc::F_OFD_GETLK, libc::F_RDLCK | libc::F_WRLCK) => {
+            report_conflict(k, a[2], &lock)
+        }
+        (libc::F_GETLK | libc::F_OFD_GETLK, _) => Err(Errno::EINVAL.into()),
+        (_, libc::F_UNLCK) => release(k, &lock),
+        (_, libc::F_RDLCK) if !open.is_readable() => Err(Errno::EBADF.into()),
+        (_, libc::F_WRLCK) if !open.is_writable() => Err(Errno::EBADF.into()),
+        (_, libc::F_RDLCK | libc::F_WRLCK) => take(
+            k,
+            lock,
+            matches!(command, libc::F_SETLKW | libc::F_OFD_SETLKW),
+        ),
+        _ => Err(Errno::EINVAL.into()),
+    }
+}

@@ -1,0 +1,24 @@
+//! The system calls, with one module per family. `table` classifies every call.
+
+mod describe;
+mod descriptors;
+mod epoll;
+mod files;
+mod futex;
+mod identity;
+mod locks;
+mod memory;
+mod metadata;
+mod names;
+mod paths;
+mod poll;
+mod signals;
+mod socket_options;
+mod sockets;
+mod table;
+mod threads;
+mod time;
+mod transfer;
+
+pub(super) use describe::{describe, name};
+pub(super) use table::dispatch;

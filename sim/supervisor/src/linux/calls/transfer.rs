@@ -1,0 +1,286 @@
+//! Reading and writing, for every kind of descriptor.
+
+use super::{
+    files::{await_sync, read_data, start_sync, write_data},
+    sockets::{require_tcp, would_block},
+};
+use crate::linux::{
+    kernel::{Args, Kernel, Reply, Stop, signal_bit, unsupported},
+    objects::{DataFile, Device, Object},
+    tracee::Buffers,
+};
+use nix::errno::Errno;
+
+/// The most bytes that are copied at once to a stream, or from a device.
+const CHUNK_MAX: usize = 1 << 20;
+
+/// The message flags that are honoured, or that only tune packets.
+const KNOWN_FLAGS: i32 = libc::MSG_DONTWAIT
+    | libc::MSG_PEEK
+    | libc::MSG_WAITALL
+    | libc::MSG_NOSIGNAL
+    | libc::MSG_MORE
+    | libc::MSG_CMSG_CLOEXEC;
+
+/// A read or a write.
+struct Request {
+    fd: i32,
+    buffers: Buffers,
+    /// The position in the file, if it is not the descriptor's offset.
+    offset: Option<u64>,
+    /// The message flags of a socket call.
+    flags: i32,
+}
+
+impl Request {
+    fn plain(a: Args) -> Request {
+        Request {
+            fd: a.int(0),
+            buffers: Buffers::single(a[1], a[2]),
+            offset: None,
+            flags: 0,
+        }
+    }
+
+    fn vectored(k: &Kernel, a: Args) -> Result<Request, Errno> {
+        Ok(Request {
+            buffers: k.memory().read_buffers(a[1], a[2])?,
+            ..Request::plain(a)
+        })
+    }
+
+    fn at(self, k: &mut Kernel, offset: u64) -> Result<Request, Errno> {
+        match k.files.get(self.fd)?.is_seekable() {
+            _ if (offset as i64) < 0 => Err(Errno::EINVAL),
+            false => Err(Errno::ESPIPE),
+            true => Ok(Request {
+                offset: Some(offset),
+                ..self
+            }),
+        }
+    }
+
+    fn on_socket(self, k: &mut Kernel, flags: i32) -> Reply<Request> {
+        match k.files.get(self.fd)?.is_socket() {
+            false => Err(Errno::ENOTSOCK.into()),
+            true if flags & !KNOWN_FLAGS != 0 => {
+                Err(unsupported(format!("the message flags {flags:#x}")))
+            }
+            true => Ok(Request { flags, ..self }),
+        }
+    }
+
+    fn has_flag(&self, flag: i32) -> bool {
+        self.flags & flag != 0
+    }
+
+    /// Returns the outcome of a transfer that cannot continue yet. `timeout` is the socket option
+    /// that limits the wait.
+    fn wait(&self, k: &mut Kernel, timeout: i32) -> Reply {
+        let stop = match self.has_flag(libc::MSG_DONTWAIT) {
+            true => Errno::EAGAIN.into(),
+            false => would_block(k, self.fd, timeout, Errno::EAGAIN),
+        };
+        match (stop, k.call().transferred) {
+            (Stop::Failed(_), transferred @ 1..) => Ok(transferred as i64),
+            (stop, _) => Err(stop),
+        }
+    }
+}
+
+/// Reads from an object that has an offset.
+fn read_file(k: &mut Kernel, request: &Request) -> Reply {
+    let (open, len) = (k.files.get(request.fd)?, request.buffers.len());
+    let offset = request.offset.unwrap_or(open.offset);
+    let bytes = match &open.object {
+        Object::DataFile(file) => {
+            let file = file.clone();
+            read_data(k, &file, offset, len)?
+        }
+        Object::ReadOnlyFile(file) => file.read(offset, len)?,
+        Object::Device(Device::Null) => Vec::new(),
+        Object::Device(Device::Zero) => vec![0; len.min(CHUNK_MAX)],
+        Object::Device(Device::Random) => k.random_bytes(len.min(CHUNK_MAX)),
+        _ => return Err(Errno::EISDIR.into()),
+    };
+    k.memory().scatter(&request.buffers, &bytes)?;
+    if request.offset.is_none() {
+        k.files.get(request.fd)?.offset += bytes.len() as u64;
+    }
+    Ok(bytes.len() as i64)
+}
+
+fn receive(k: &mut Kernel, mut request: Request) -> Reply {
+    match k.files.get(request.fd)? {
+        open if !open.is_readable() => return Err(Errno::EBADF.into()),
+        open if open.is_seekable() => return read_file(k, &request),
+        _ => request.buffers.advance(k.call().transferred),
+    }
+    let peek = request.has_flag(libc::MSG_PEEK);
+    loop {
+        let len = request.buffers.len();
+        let received = match &mut k.files.get(request.fd)?.object {
+            Object::Socket(socket) => require_tcp(socket).map(|()| socket.read(len, peek))?,
+            Object::Pipe(pipe) => pipe.read(len, peek),
+            Object::EventFd(event) => event.read(len),
+            _ => Err(Errno::EINVAL),
+        };
+        let bytes = match received {
+            Err(Errno::EAGAIN) => return request.wait(k, libc::SO_RCVTIMEO),
+            Err(_) if k.call().transferred > 0 => Vec::new(),
+            received => received?,
+        };
+        k.memory().scatter(&request.buffers, &bytes)?;
+        k.call().transferred += bytes.len();
+        if bytes.is_empty() || bytes.len() == len || peek || !request.has_flag(libc::MSG_WAITALL) {
+            return Ok(k.call().transferred as i64);
+        }
+        request.buffers.advance(bytes.len());
+    }
+}
+
+/// Writes to a file on the node's disk, after the time that this takes.
+fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
+    let len = request.buffers.len();
+    if len > 0 && k.call().sync.is_none() {
+        k.wait_for_disk()?;
+        let open = k.files.get(request.fd)?;
+        let offset = match open.has_flag(libc::O_APPEND) {
+            true => file.status()?.len,
+            false => request.offset.unwrap_or(open.offset),
+        };
+        write_data(k, &file, offset, &request.buffers)?;
+        let open = k.files.get(request.fd)?;
+        if request.offset.is_none() {
+            open.offset = offset + len as u64;
+        }
+        if open.has_flag(libc::O_DSYNC) {
+            start_sync(k, vec![file])?;
+        }
+    }
+    await_sync(k)?;
+    Ok(len as i64)
+}
+
+fn send(k: &mut Kernel, mut request: Request) -> Reply {
+    let open = k.files.get(request.fd)?;
+    match &open.object {
+        _ if !open.is_writable() => return Err(Errno::EBADF.into()),
+        Object::Device(_) => return Ok(request.buffers.len() as i64),
+        Object::DataFile(file) => {
+            let file = file.clone();
+            return write_file(k, &request, file);
+        }
+        _ => request.buffers.advance(k.call().transferred),
+    }
+    loop {
+        let len = request.buffers.len();
+        let bytes = k.memory().gather(&request.buffers, len.min(CHUNK_MAX))?;
+        let sent = match &mut k.files.get(request.fd)?.object {
+            Object::Socket(socket) => require_tcp(socket).map(|()| socket.write(&bytes))?,
+            Object::Pipe(pipe) => pipe.write(&bytes),
+            Object::EventFd(event) => match event.write(&bytes) {
+                Ok(len) => return Ok(len as i64),
+                failed => failed,
+            },
+            Object::Output(stream) => {
+                k.output.write(*stream, &bytes);
+                Ok(bytes.len())
+            }
+            _ => Err(Errno::EINVAL),
+        };
+        let sent = match sent {
+            Err(Errno::EAGAIN) => return request.wait(k, libc::SO_SNDTIMEO),
+            Err(_) if k.call().transferred > 0 => return Ok(k.call().transferred as i64),
+            Err(Errno::EPIPE) if !request.has_flag(libc::MSG_NOSIGNAL) => {
+                k.thread().pending_signals |= signal_bit(libc::SIGPIPE);
+                return Err(Errno::EPIPE.into());
+            }
+            sent => sent?,
+        };
+        k.call().transferred += sent;
+        if sent == len {
+            return Ok(k.call().transferred as i64);
+        }
+        request.buffers.advance(sent);
+    }
+}
+
+pub(super) fn read(k: &mut Kernel, a: Args) -> Reply {
+    receive(k, Request::plain(a))
+}
+
+pub(super) fn readv(k: &mut Kernel, a: Args) -> Reply {
+    receive(k, Request::vectored(k, a)?)
+}
+
+pub(super) fn pread(k: &mut Kernel, a: Args) -> Reply {
+    let request = Request::plain(a).at(k, a[3])?;
+    receive(k, request)
+}
+
+pub(super) fn preadv(k: &mut Kernel, a: Args) -> Reply {
+    let request = Request::vectored(k, a)?.at(k, a[3])?;
+    receive(k, request)
+}
+
+pub(super) fn write(k: &mut Kernel, a: Args) -> Reply {
+    send(k, Request::plain(a))
+}
+
+pub(super) fn writev(k: &mut Kernel, a: Args) -> Reply {
+    send(k, Request::vectored(k, a)?)
+}
+
+pub(super) fn pwrite(k: &mut Kernel, a: Args) -> Reply {
+    let request = Request::plain(a).at(k, a[3])?;
+    send(k, request)
+}
+
+pub(super) fn pwritev(k: &mut Kernel, a: Args) -> Reply {
+    let request = Request::vectored(k, a)?.at(k, a[3])?;
+    send(k, request)
+}
+
+pub(super) fn recvfrom(k: &mut Kernel, a: Args) -> Reply {
+    let request = Request::plain(a).on_socket(k, a.int(3))?;
+    let received = receive(k, request)?;
+    // A stream has no address of the sender.
+    if a[4] != 0 {
+        k.memory().write_u32(a[5], 0)?;
+    }
+    Ok(received)
+}
+
+pub(super) fn sendto(k: &mut Kernel, a: Args) -> Reply {
+    let request = Request::plain(a).on_socket(k, a.int(3))?;
+    send(k, request)
+}
+
+/// Returns the request in a `msghdr`, and the size of its control data.
+fn message(k: &mut Kernel, a: Args) -> Reply<(Request, u64)> {
+    let [_, _, buffers, count, _, control_len] = k.memory().read_words(a[1])?;
+    let request = Request::vectored(k, Args([a[0], buffers, count, 0, 0, 0]))?;
+    Ok((request.on_socket(k, a.int(2))?, control_len))
+}
+
+pub(super) fn recvmsg(k: &mut Kernel, a: Args) -> Reply {
+    use std::mem::offset_of;
+    let (request, _) = message(k, a)?;
+    let received = receive(k, request)?;
+    let field = |offset: usize| a[1] + offset as u64;
+    k.memory()
+        .write_u32(field(offset_of!(libc::msghdr, msg_namelen)), 0)?;
+    k.memory()
+        .write_words(field(offset_of!(libc::msghdr, msg_controllen)), &[0])?;
+    k.memory()
+        .write_u32(field(offset_of!(libc::msghdr, msg_flags)), 0)?;
+    Ok(received)
+}
+
+pub(super) fn sendmsg(k: &mut Kernel, a: Args) -> Reply {
+    match message(k, a)? {
+        (request, 0) => send(k, request),
+        _ => Err(unsupported("control messages")),
+    }
+}

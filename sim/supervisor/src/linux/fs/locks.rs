@@ -1,0 +1,77 @@
+//! Advisory file locks. A node runs one process, but locks of different open files still conflict.
+
+use crate::linux::objects::FileId;
+use std::ops::Range;
+
+/// The holder of a lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LockOwner {
+    /// The process, for `F_SETLK`.
+    Process,
+    /// An open file, for `F_OFD_SETLK`.
+    OpenFile(FileId),
+    /// An open file, for `flock`. These locks are independent of the other two kinds.
+    Flock(FileId),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Lock {
+    /// The file: whether it is on the node's disk, and its inode number.
+    pub(crate) file: (bool, u64),
+    pub(crate) owner: LockOwner,
+    pub(crate) range: Range<u64>,
+    pub(crate) is_exclusive: bool,
+}
+
+impl Lock {
+    fn overlaps(&self, other: &Lock) -> bool {
+        self.file == other.file
+            && self.range.start < other.range.end
+            && other.range.start < self.range.end
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Locks(Vec<Lock>);
+
+impl Locks {
+    /// Returns a lock that prevents taking `wanted`.
+    pub(crate) fn conflict(&self, wanted: &Lock) -> Option<&Lock> {
+        let is_flock = |lock: &Lock| matches!(lock.owner, LockOwner::Flock(_));
+        self.0.iter().find(|held| {
+            held.overlaps(wanted)
+                && held.owner != wanted.owner
+                && is_flock(held) == is_flock(wanted)
+                && (held.is_exclusive || wanted.is_exclusive)
+        })
+    }
+
+    /// Releases the range of `lock` from the locks of its owner.
+    pub(crate) fn release(&mut self, lock: &Lock) {
+        let affected = |held: &mut Lock| held.owner == lock.owner && held.overlaps(lock);
+        let released: Vec<Lock> = self.0.extract_if(.., affected).collect();
+        for held in released {
+            let rest = [
+                held.range.start..lock.range.start,
+                lock.range.end..held.range.end,
+            ];
+            let rest = rest.into_iter().filter(|range| !range.is_empty());
+            self.0.extend(rest.map(|range| Lock { range, ..held }));
+        }
+    }
+
+    /// Takes a lock that has no conflict. It replaces its owner's locks on the same range.
+    pub(crate) fn take(&mut self, lock: Lock) {
+        self.release(&lock);
+        self.0.push(lock);
+    }
+
+    /// Releases the locks that end when a descriptor of `file` is closed. `closed` is its open file,
+    /// if that was its last descriptor.
+    pub(crate) fn on_close(&mut self, file: (bool, u64), closed: Option<FileId>) {
+        self.0.retain(|held| match held.owner {
+            LockOwner::Process => held.file != file,
+            LockOwner::OpenFile(id) | LockOwner::Flock(id) => Some(id) != closed,
+        });
+    }
+}

@@ -1,0 +1,18 @@
+//! The file system that a program sees: its node's disk at `/data`, and read-only files around it.
+
+mod generated;
+mod locks;
+mod mappings;
+mod namespace;
+mod outside;
+
+pub(crate) use locks::{Lock, LockOwner, Locks};
+pub(crate) use mappings::Mappings;
+pub(crate) use namespace::{FileSystem, Location};
+pub(crate) use outside::Outside;
+
+/// The memory that programs are told the computer has, in bytes.
+pub(crate) const MEMORY_SIZE: u64 = 8 << 30;
+
+/// The kernel version that programs see.
+pub(crate) const KERNEL_RELEASE: &str = "6.1.0-squall";

@@ -1,0 +1,206 @@
+//! The read-only part of the file system: the host's programs and libraries, the program's own
+//! installation and mounts, generated files and devices.
+//!
+//! Symbolic links on the host appear as their targets. Times, owners and inode numbers are
+//! replaced, so that two copies of an installation give the same run.
+
+use super::generated::{self, MAPS_PATH};
+use crate::{
+    linux::{
+        objects::{Device, Directory, Object, ReadOnlyFile, Status, errno_of},
+        tracee::Memory,
+    },
+    program::{DATA_DIR, INSTALL_DIR, Program},
+};
+use nix::{
+    errno::Errno,
+    sys::memfd::{MFdFlags, memfd_create},
+};
+use squall_machine::Process;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::{self, File},
+    io::{self, Write},
+    os::unix::fs::MetadataExt,
+    path::{Path, PathBuf},
+};
+
+/// The host's directories that every program can read.
+const SYSTEM_DIRS: [&str; 5] = ["/bin", "/lib", "/lib64", "/sbin", "/usr"];
+
+/// The host's directories that no link or mount can reach.
+const HIDDEN_DIRS: [&str; 3] = ["/dev", "/proc", "/sys"];
+
+/// Directories that always exist.
+const OTHER_DIRS: [&str; 3] = [DATA_DIR, "/tmp", "/var/tmp"];
+
+const DEVICES: [(&str, Device); 4] = [
+    ("/dev/null", Device::Null),
+    ("/dev/random", Device::Random),
+    ("/dev/urandom", Device::Random),
+    ("/dev/zero", Device::Zero),
+];
+
+/// What a path refers to.
+enum Entry {
+    Device(Device),
+    Generated(String),
+    Host(PathBuf, fs::Metadata),
+    /// A directory that exists only as the ancestor of other entries.
+    Ancestor,
+}
+
+pub(crate) struct Outside {
+    /// The host's path for each mount point.
+    mounts: BTreeMap<String, PathBuf>,
+    generated: BTreeMap<&'static str, String>,
+    /// The inode numbers given out so far, by canonical path.
+    inodes: BTreeMap<PathBuf, u64>,
+    /// The path at which the program sees its executable.
+    pub(crate) executable: String,
+}
+
+/// Returns the part of `path` below `dir`, which is empty if they are the same.
+pub(super) fn below<'p>(path: &'p str, dir: &str) -> Option<&'p str> {
+    match path.strip_prefix(dir.trim_end_matches('/'))? {
+        "" => Some(""),
+        rest => rest.strip_prefix('/'),
+    }
+}
+
+impl Outside {
+    pub(crate) fn new(program: &Program, process: &Process) -> io::Result<Outside> {
+        let real = program.executable.canonicalize()?;
+        let dir = real.parent().unwrap_or(Path::new("/"));
+        let (mount, bin) = match (dir.file_name().and_then(|name| name.to_str()), dir.parent()) {
+            (Some(bin @ ("bin" | "sbin")), Some(prefix)) => {
+                ((INSTALL_DIR.to_string(), prefix), bin)
+            }
+            _ => ((format!("{INSTALL_DIR}/bin"), dir), "bin"),
+        };
+        let system = SYSTEM_DIRS.map(|dir| (dir.to_string(), Path::new(dir)));
+        let own = program
+            .mounts
+            .iter()
+            .map(|(at, path)| (at.trim_end_matches('/').to_string(), path.as_path()));
+        let mounts = system.into_iter().chain([mount]).chain(own);
+        let name = real.file_name().unwrap_or_default().to_string_lossy();
+        Ok(Outside {
+            mounts: mounts.map(|(at, path)| (at, path.to_path_buf())).collect(),
+            generated: generated::files(process, program.cpus),
+            inodes: BTreeMap::new(),
+            executable: format!("{INSTALL_DIR}/{bin}/{name}"),
+        })
+    }
+
+    /// Returns the paths that exist whatever the host contains.
+    fn fixed_paths(&self) -> impl Iterator<Item = &str> {
+        let paths = self
+            .mounts
+            .keys()
+            .map(String::as_str)
+            .chain(self.generated.keys().copied());
+        paths.chain(DEVICES.map(|(path, _)| path)).chain(OTHER_DIRS)
+    }
+
+    fn find_on_host(&self, path: &str) -> Result<Entry, Errno> {
+        // The longest mount point that contains the path is the last one in this order.
+        let mut mounts = self.mounts.iter().rev();
+        let found = mounts.find_map(|(at, root)| Some((root, below(path, at)?)));
+        let real = match found.ok_or(Errno::ENOENT)? {
+            (root, "") => root.canonicalize(),
+            (root, rest) => root.join(rest).canonicalize(),
+        };
+        let real = real.map_err(errno_of)?;
+        let metadata = real.metadata().map_err(errno_of)?;
+        let is_hidden =
+            HIDDEN_DIRS.iter().any(|dir| real.starts_with(dir)) && !real.starts_with("/dev/shm");
+        if is_hidden || !(metadata.is_file() || metadata.is_dir()) {
+            return Err(Errno::ENOENT);
+        }
+        Ok(Entry::Host(real, metadata))
+    }
+
+    fn find(&self, path: &str) -> Result<Entry, Errno> {
+        if let Some((_, device)) = DEVICES.iter().find(|(at, _)| *at == path) {
+            return Ok(Entry::Device(*device));
+        }
+        self.find_on_host(path)
+            .or_else(|errno| match self.generated.get(path) {
+                Some(text) => Ok(Entry::Generated(text.clone())),
+                None if self.fixed_paths().any(|other| below(other, path).is_some()) => {
+                    Ok(Entry::Ancestor)
+                }
+                None => Err(errno),
+            })
+    }
+
+    fn status_of(&mut self, path: &str, entry: &Entry) -> Status {
+        let (key, mode, len) = match entry {
+            Entry::Device(device) => return device.status(),
+            Entry::Generated(text) => (Path::new(path), libc::S_IFREG | 0o444, text.len() as u64),
+            Entry::Host(real, metadata) if metadata.is_file() => {
+                let permissions = if metadata.mode() & 0o100 == 0 {
+                    0o444
+                } else {
+                    0o555
+                };
+                (real.as_path(), libc::S_IFREG | permissions, metadata.len())
+            }
+            Entry::Host(..) | Entry::Ancestor => (Path::new(path), libc::S_IFDIR | 0o555, 0),
+        };
+        let next = 16 + self.inodes.len() as u64;
+        Status::fixed(
+            *self.inodes.entry(key.to_path_buf()).or_insert(next),
+            mode,
+            len,
+        )
+    }
+
+    /// Returns the metadata of the entry at the normalized, absolute `path`.
+    pub(crate) fn status(&mut self, path: &str) -> Result<Status, Errno> {
+        let entry = self.find(path)?;
+        Ok(self.status_of(path, &entry))
+    }
+
+    /// Opens the entry at `path` for reading.
+    pub(crate) fn open(&mut self, path: &str, memory: &Memory) -> Result<Object, Errno> {
+        let entry = match path {
+            MAPS_PATH => Entry::Generated(generated::maps(memory).map_err(errno_of)?),
+            _ => self.find(path)?,
+        };
+        let status = self.status_of(path, &entry);
+        let file = match entry {
+            Entry::Device(device) => return Ok(Object::Device(device)),
+            Entry::Host(real, metadata) if metadata.is_file() => {
+                File::open(real).map_err(errno_of)?
+            }
+            Entry::Generated(text) => {
+                let mut file = File::from(memfd_create("squall-file", MFdFlags::MFD_CLOEXEC)?);
+                file.write_all(text.as_bytes()).map_err(errno_of)?;
+                file
+            }
+            Entry::Host(..) | Entry::Ancestor => {
+                let directory = Directory::Outside(path.to_string(), status);
+                return Ok(Object::Directory(directory, Vec::new()));
+            }
+        };
+        Ok(Object::ReadOnlyFile(ReadOnlyFile { file, status }))
+    }
+
+    /// Returns the names in the directory at `path`, sorted.
+    pub(crate) fn list(&self, path: &str) -> Result<Vec<String>, Errno> {
+        let children = self
+            .fixed_paths()
+            .filter_map(|other| below(other, path)?.split('/').next());
+        let mut names: BTreeSet<String> = children
+            .filter(|name| !name.is_empty())
+            .map(String::from)
+            .collect();
+        if let Entry::Host(real, _) = self.find(path)? {
+            let entries = fs::read_dir(real).map_err(errno_of)?.flatten();
+            names.extend(entries.filter_map(|entry| entry.file_name().into_string().ok()));
+        }
+        Ok(names.into_iter().collect())
+    }
+}

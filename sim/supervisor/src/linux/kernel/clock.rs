@@ -1,0 +1,107 @@
+//! A program's view of its host's clocks.
+//!
+//! Nodes compute in parallel, so a program's work must not advance the machine's time. Its clock
+//! runs ahead of its host's instead, and the program sleeps whenever the lead grows too large.
+
+use crate::linux::sys::{
+    pages::{SharedPages, Word},
+    vdso_code::READING_NANOS,
+};
+use squall_env::Env;
+use squall_machine::SimEnv;
+use std::sync::atomic::Ordering::Relaxed;
+
+pub(crate) const NANOS_PER_SECOND: u64 = 1_000_000_000;
+
+/// The lead over the host's clock, in nanoseconds, at which the program sleeps.
+const LEAD_MAX: u64 = 50_000;
+
+/// The number of times that a thread may read the clock before it must make a system call.
+const READINGS_MAX: u64 = 1_000;
+
+/// A point in time, in nanoseconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Deadline {
+    Monotonic(u64),
+    /// A time since the Unix epoch. It moves when the wall clock jumps.
+    Wall(u64),
+}
+
+/// The clocks of a program. All times are in nanoseconds.
+#[derive(Default)]
+pub(crate) struct Clock {
+    now: u64,
+    /// The host's monotonic time during this poll.
+    host_now: u64,
+    /// The wall time minus the monotonic time.
+    wall_offset: i64,
+    /// The virtual time that the program has spent computing.
+    busy: u64,
+}
+
+impl Clock {
+    /// Catches up with the host's clocks.
+    pub(crate) fn synchronize(&mut self) {
+        self.host_now = SimEnv::now().0;
+        self.wall_offset = SimEnv::wall_now().0 - self.host_now as i64;
+        self.now = self.now.max(self.host_now);
+    }
+
+    pub(crate) fn now(&self) -> u64 {
+        self.now
+    }
+
+    pub(crate) fn wall(&self) -> u64 {
+        self.now.saturating_add_signed(self.wall_offset)
+    }
+
+    pub(crate) fn busy(&self) -> u64 {
+        self.busy
+    }
+
+    /// Returns whether the program must wait for its host's clock.
+    pub(crate) fn is_too_far_ahead(&self) -> bool {
+        self.now > self.host_now + LEAD_MAX
+    }
+
+    /// Accounts for `nanos` of computing.
+    pub(crate) fn spend(&mut self, nanos: u64) {
+        self.now += nanos;
+        self.busy += nanos;
+    }
+
+    pub(crate) fn after(&self, nanos: u64) -> Deadline {
+        Deadline::Monotonic(self.now.saturating_add(nanos))
+    }
+
+    /// Returns the monotonic time of `deadline`.
+    pub(crate) fn monotonic(&self, deadline: Deadline) -> u64 {
+        match deadline {
+            Deadline::Monotonic(time) => time,
+            Deadline::Wall(time) => time.saturating_add_signed(-self.wall_offset),
+        }
+    }
+
+    /// Returns the time left until `deadline`.
+    pub(crate) fn until(&self, deadline: Deadline) -> u64 {
+        self.monotonic(deadline).saturating_sub(self.now)
+    }
+
+    /// Sets the clock that the vDSO reads, before a thread runs.
+    pub(crate) fn publish(&self, pages: &SharedPages) {
+        pages.word(Word::Time).store(self.now, Relaxed);
+        pages
+            .word(Word::WallOffset)
+            .store(self.wall_offset as u64, Relaxed);
+        pages.word(Word::Budget).store(READINGS_MAX, Relaxed);
+    }
+
+    /// Accounts for the readings that a thread has made since [`Clock::publish`].
+    pub(crate) fn collect(&mut self, pages: &SharedPages) {
+        let spent = pages
+            .word(Word::Time)
+            .load(Relaxed)
+            .saturating_sub(self.now);
+        self.spend(spent.min(READINGS_MAX * READING_NANOS));
+    }
+}

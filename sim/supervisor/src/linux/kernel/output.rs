@@ -1,0 +1,60 @@
+//! Splits a program's output into lines.
+
+use crate::program::OutputStream;
+use squall_machine::Process;
+use std::sync::Arc;
+
+/// The length in bytes at which a line is split.
+const LINE_MAX: usize = 64 << 10;
+
+/// A function that receives each line of output.
+pub(crate) type OutputFn = Box<dyn FnMut(OutputStream, &str) + Send>;
+
+pub(crate) struct Output {
+    process: Arc<Process>,
+    on_line: OutputFn,
+    /// The unfinished line of each stream.
+    partial: [Vec<u8>; 2],
+}
+
+impl Output {
+    pub(super) fn new(process: Arc<Process>, on_line: OutputFn) -> Output {
+        Output {
+            process,
+            on_line,
+            partial: Default::default(),
+        }
+    }
+
+    pub(crate) fn write(&mut self, stream: OutputStream, bytes: &[u8]) {
+        for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
+            for piece in piece.chunks(LINE_MAX) {
+                let line = &mut self.partial[stream as usize];
+                line.extend_from_slice(piece);
+                if line.ends_with(b"\n") || line.len() >= LINE_MAX {
+                    self.emit(stream);
+                }
+            }
+        }
+    }
+
+    /// Emits any unfinished lines.
+    pub(crate) fn flush(&mut self) {
+        for stream in [OutputStream::Stdout, OutputStream::Stderr] {
+            if !self.partial[stream as usize].is_empty() {
+                self.emit(stream);
+            }
+        }
+    }
+
+    fn emit(&mut self, stream: OutputStream) {
+        let bytes = std::mem::take(&mut self.partial[stream as usize]);
+        let line = String::from_utf8_lossy(bytes.strip_suffix(b"\n").unwrap_or(&bytes));
+        let level = match stream {
+            OutputStream::Stdout => "stdout",
+            OutputStream::Stderr => "stderr",
+        };
+        self.process.log(level, &line);
+        (self.on_line)(stream, &line);
+    }
+}

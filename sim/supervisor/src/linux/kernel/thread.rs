@@ -1,0 +1,118 @@
+//! A thread of the program, its system call in progress, and what it waits for.
+
+use super::clock::Deadline;
+use crate::linux::tracee::TracedThread;
+use futures_util::future::BoxFuture;
+use std::io;
+
+/// The effect of a signal handler on a waiting call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OnSignal {
+    /// The handler runs only after the wait.
+    Defer,
+    /// The call fails with `EINTR`.
+    Fail,
+    /// The call is repeated if the handler has `SA_RESTART`, and otherwise fails with `EINTR`.
+    Restart,
+}
+
+/// The conditions under which a blocked thread tries again.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Wait {
+    /// True if any change to a descriptor, a lock or a sync ends the wait.
+    pub(crate) for_io: bool,
+    pub(crate) deadline: Option<Deadline>,
+    pub(crate) on_signal: OnSignal,
+}
+
+impl Wait {
+    /// Returns a wait that only `deadline` ends.
+    pub(crate) fn delay(deadline: Deadline) -> Wait {
+        Wait {
+            for_io: false,
+            deadline: Some(deadline),
+            on_signal: OnSignal::Defer,
+        }
+    }
+
+    /// Returns a wait for a signal or a futex, with an optional timeout.
+    pub(crate) fn sleep(deadline: Option<Deadline>, on_signal: OnSignal) -> Wait {
+        Wait {
+            for_io: false,
+            deadline,
+            on_signal,
+        }
+    }
+
+    pub(crate) fn io(deadline: Option<Deadline>, on_signal: OnSignal) -> Wait {
+        Wait {
+            for_io: true,
+            deadline,
+            on_signal,
+        }
+    }
+}
+
+/// A thread's position in the queue of a futex.
+#[derive(Clone, Copy)]
+pub(crate) struct FutexWait {
+    pub(crate) address: u64,
+    pub(crate) bits: u32,
+    /// The time at which the wait began. Earlier waiters are woken first.
+    pub(crate) since: u64,
+    pub(crate) is_woken: bool,
+}
+
+/// The progress of a system call. Its handler runs again after each wait.
+#[derive(Default)]
+pub(crate) struct Call {
+    /// True if the call has waited at least once.
+    pub(crate) has_waited: bool,
+    pub(crate) deadline: Option<Deadline>,
+    /// The number of bytes transferred so far.
+    pub(crate) transferred: usize,
+    pub(crate) futex: Option<FutexWait>,
+    pub(crate) sync: Option<BoxFuture<'static, io::Result<()>>>,
+    /// The signal mask that applies while the call waits, if it is not the thread's own.
+    pub(crate) signal_mask: Option<u64>,
+    /// The address at which an interrupted sleep reports the time left, or 0.
+    pub(crate) remaining_address: u64,
+}
+
+pub(crate) struct Thread {
+    /// The thread id that the program sees.
+    pub(crate) id: u32,
+    pub(crate) traced: TracedThread,
+    /// The system call at which the thread is stopped, if any.
+    pub(crate) call: Option<Call>,
+    /// What the thread waits for, or `None` if it can run.
+    pub(crate) wait: Option<Wait>,
+    /// The signals that were sent to this thread and not yet delivered.
+    pub(crate) pending_signals: u64,
+    /// The futex to clear and wake when the thread exits, or 0.
+    pub(crate) exit_futex: u64,
+    /// The head of the thread's list of robust futexes, or 0.
+    pub(crate) robust_list: u64,
+    /// The number of times in a row that the thread has yielded or been found spinning.
+    pub(crate) yields: u32,
+}
+
+impl Thread {
+    pub(crate) fn new(id: u32, traced: TracedThread) -> Thread {
+        Thread {
+            id,
+            traced,
+            call: None,
+            wait: None,
+            pending_signals: 0,
+            exit_futex: 0,
+            robust_list: 0,
+            yields: 0,
+        }
+    }
+
+    /// Ends the thread's wait if a signal can interrupt it.
+    pub(crate) fn wake_for_signal(&mut self) {
+        self.wait.take_if(|wait| wait.on_signal != OnSignal::Defer);
+    }
+}

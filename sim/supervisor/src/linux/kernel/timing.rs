@@ -1,0 +1,96 @@
+//! The random choices that decide how a program's threads interleave. Times are in nanoseconds.
+
+use squall_history::SeededStream;
+
+const MICROSECOND: u64 = 1_000;
+const MILLISECOND: u64 = 1_000_000;
+
+/// The time by which Linux may delay any timer.
+const TIMER_SLACK: u64 = 50 * MICROSECOND;
+
+/// The number of system calls without a pause after which a program counts as busy-polling.
+const BUSY_CALLS: u64 = 20_000;
+
+pub(crate) struct Timing {
+    rng: SeededStream,
+    /// The mean number of system calls between two choices of the thread to run.
+    slice: u64,
+    /// The most by which a very short sleep is extended.
+    short_sleep_slack: u64,
+    /// The number of system calls since all threads last waited.
+    calls_since_idle: u64,
+}
+
+impl Timing {
+    /// Draws the behaviour of one boot, so that a sweep covers both busy and quiet computers.
+    pub(crate) fn new(mut rng: SeededStream) -> Timing {
+        Timing {
+            slice: *rng.pick(&[2, 8, 64]),
+            short_sleep_slack: *rng.pick(&[MILLISECOND / 2, 3 * MILLISECOND, 10 * MILLISECOND]),
+            calls_since_idle: 0,
+            rng,
+        }
+    }
+
+    /// Returns the time that loading the program takes.
+    pub(crate) fn start_delay(&mut self) -> u64 {
+        self.rng.in_range(MILLISECOND..=10 * MILLISECOND)
+    }
+
+    /// Decides whether the running thread is preempted.
+    pub(crate) fn preempts(&mut self) -> bool {
+        self.rng.below(self.slice) == 0
+    }
+
+    /// Chooses one of `count` threads.
+    pub(crate) fn choose(&mut self, count: usize) -> usize {
+        self.rng.below(count as u64) as usize
+    }
+
+    /// Returns the time that a system call and the work before it take. Calls become slower in a
+    /// program that never waits, because simulating each one costs real time.
+    pub(crate) fn call_cost(&mut self) -> u64 {
+        self.calls_since_idle += 1;
+        if self.calls_since_idle > BUSY_CALLS {
+            100 * MICROSECOND
+        } else {
+            2 * MICROSECOND
+        }
+    }
+
+    /// Notes that all threads wait.
+    pub(crate) fn note_idle(&mut self) {
+        self.calls_since_idle = 0;
+    }
+
+    /// Decides whether a thread loses its CPU before a system call, and for how long.
+    pub(crate) fn stall(&mut self) -> Option<u64> {
+        (self.rng.below(512) == 0).then(|| self.rng.in_range(10 * MICROSECOND..=2 * MILLISECOND))
+    }
+
+    /// Returns how long a sleep of `requested` really takes. Very short sleeps are polling loops,
+    /// such as Go's monitor thread, which would otherwise make half of all system calls.
+    pub(crate) fn sleep(&mut self, requested: u64) -> u64 {
+        let most = if requested < 100 * MICROSECOND {
+            self.short_sleep_slack
+        } else {
+            TIMER_SLACK
+        };
+        requested.saturating_add(self.rng.in_range(TIMER_SLACK..=most))
+    }
+
+    /// Returns the time that a write to the page cache or a change of a name takes. A few are slow,
+    /// as when the kernel waits for memory or for its journal.
+    pub(crate) fn write_latency(&mut self) -> u64 {
+        match self.rng.below(16) {
+            0 => self.rng.in_range(100 * MICROSECOND..=5 * MILLISECOND),
+            _ => self.rng.in_range(5 * MICROSECOND..=40 * MICROSECOND),
+        }
+    }
+
+    /// Returns how long a thread pauses after it has yielded or spun `count` times in a row.
+    pub(crate) fn backoff(&mut self, count: u32) -> u64 {
+        let most = (4 * MICROSECOND) << count.min(18);
+        self.rng.in_range(most / 2..=most)
+    }
+}

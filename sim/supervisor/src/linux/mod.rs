@@ -1,0 +1,68 @@
+//! The supervisor for Linux on x86-64. Each module uses only those listed before it.
+//!
+//! | Module | Responsibility |
+//! | --- | --- |
+//! | `sys` | All `unsafe` code |
+//! | `tracee` | The real process: start, traps, memory and death |
+//! | `objects` | Descriptors, sockets, pipes and `epoll` |
+//! | `fs` | Paths, read-only files, locks and mappings |
+//! | `kernel` | Threads, clocks, signals and the rest of a program's state |
+//! | `calls` | The table of system calls, and one module per family |
+//! | `scheduler` | The choice of the thread to run |
+
+mod calls;
+mod end;
+mod fs;
+mod kernel;
+mod objects;
+mod requirements;
+mod scheduler;
+mod sys;
+mod tracee;
+
+pub use requirements::check_requirements;
+pub use tracee::cpu_profile;
+
+use crate::program::{Exit, OutputStream, Program};
+use end::End;
+use kernel::{Kernel, OutputFn};
+use scheduler::Scheduler;
+use squall_machine::{AbortKind, Process};
+use std::{future::poll_fn, sync::Arc};
+
+/// Runs `program` as the current simulated process, and returns how it ended.
+///
+/// `on_output` receives each line that the program prints. When a fault ends the process, the
+/// future is dropped and the real process is killed with SIGKILL.
+///
+/// If the program cannot be started, makes an unsupported system call or spins, the whole run is
+/// aborted (see [`take_abort`](squall_machine::take_abort)) and the future never completes.
+///
+/// # Panics
+/// If called outside a simulated process, or twice in the same one.
+pub async fn run(
+    program: Program,
+    on_output: impl FnMut(OutputStream, &str) + Send + 'static,
+) -> Exit {
+    let process = Process::running().expect("a program must run inside a simulated process");
+    let (kind, reason) = match supervise(&program, process.clone(), Box::new(on_output)).await {
+        End::Exited(exit) => return exit,
+        End::Unsupported(reason) => (AbortKind::Unsupported, reason),
+        End::Stuck(reason) => (AbortKind::NoProgress, reason),
+    };
+    process.abort_run(kind, &reason);
+    std::future::pending().await
+}
+
+async fn supervise(program: &Program, process: Arc<Process>, on_output: OutputFn) -> End {
+    let started =
+        tracee::prepare_thread().and_then(|()| Kernel::start(program, process, on_output));
+    let mut scheduler = match started {
+        Ok(kernel) => Scheduler::new(kernel),
+        Err(end) => return end,
+    };
+    let end = poll_fn(|cx| scheduler.poll(cx)).await;
+    scheduler.kernel.output.flush();
+    let written = scheduler.kernel.mappings().write_back_all();
+    written.map_or_else(End::lost, |()| end)
+}

@@ -1,0 +1,97 @@
+//! Tells the scheduler that a waiting thread may be able to continue.
+
+use futures_util::task::AtomicWaker;
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
+    },
+    task::{Wake, Waker},
+};
+
+/// The readiness bits, which `poll` and `epoll` share.
+pub(crate) mod flags {
+    pub(crate) const IN: u32 = (libc::EPOLLIN | libc::EPOLLRDNORM) as u32;
+    pub(crate) const OUT: u32 = (libc::EPOLLOUT | libc::EPOLLWRNORM) as u32;
+    pub(crate) const ERR: u32 = libc::EPOLLERR as u32;
+    pub(crate) const HUP: u32 = libc::EPOLLHUP as u32;
+    pub(crate) const RDHUP: u32 = libc::EPOLLRDHUP as u32;
+
+    /// Returns `bits` if `condition` holds, and otherwise no bits.
+    pub(crate) fn when(condition: bool, bits: u32) -> u32 {
+        if condition { bits } else { 0 }
+    }
+}
+
+/// The link between a program's objects and the task that runs it.
+#[derive(Default)]
+pub(crate) struct Wakeups {
+    has_changes: AtomicBool,
+    pub(crate) task: AtomicWaker,
+}
+
+impl Wakeups {
+    /// Makes the threads that wait for I/O try again.
+    pub(crate) fn note_change(&self) {
+        self.has_changes.store(true, Relaxed);
+    }
+
+    /// Returns whether anything has changed since the last call.
+    pub(crate) fn take_changes(&self) -> bool {
+        self.has_changes.swap(false, Relaxed)
+    }
+}
+
+struct Counter {
+    count: AtomicU64,
+    wakeups: Arc<Wakeups>,
+}
+
+impl Counter {
+    fn add(&self) {
+        self.count.fetch_add(1, Relaxed);
+        self.wakeups.note_change();
+    }
+}
+
+impl Wake for Counter {
+    fn wake(self: Arc<Self>) {
+        self.add();
+        self.wakeups.task.wake();
+    }
+}
+
+/// Counts the events of one object. An edge-triggered `epoll` reports the object again only after
+/// the count has changed.
+#[derive(Clone)]
+pub(crate) struct Edges {
+    counter: Arc<Counter>,
+    waker: Waker,
+}
+
+impl Edges {
+    pub(crate) fn new(wakeups: &Arc<Wakeups>) -> Edges {
+        let counter = Arc::new(Counter {
+            count: AtomicU64::new(0),
+            wakeups: wakeups.clone(),
+        });
+        Edges {
+            waker: counter.clone().into(),
+            counter,
+        }
+    }
+
+    pub(crate) fn count(&self) -> u64 {
+        self.counter.count.load(Relaxed)
+    }
+
+    /// Records an event that the program itself caused.
+    pub(crate) fn add(&self) {
+        self.counter.add();
+    }
+
+    /// Returns a waker with which the machine records an event and wakes the program's task.
+    pub(crate) fn waker(&self) -> &Waker {
+        &self.waker
+    }
+}

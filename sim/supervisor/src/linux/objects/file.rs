@@ -1,0 +1,144 @@
+//! Open files, directories and devices.
+
+use super::errors::errno_of;
+use crate::program::DATA_DIR;
+use nix::errno::Errno;
+use squall_machine::{FileStatus, SimDir, SimFile};
+use std::{fs::File, os::unix::fs::FileExt, sync::Arc};
+
+/// The metadata that `stat` reports.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Status {
+    /// True for a file or directory on the node's disk.
+    pub(crate) is_on_disk: bool,
+    pub(crate) inode: u64,
+    /// The file type and permission bits.
+    pub(crate) mode: u32,
+    pub(crate) links: u64,
+    pub(crate) len: u64,
+    /// The modification time in nanoseconds since the Unix epoch.
+    pub(crate) modified: i64,
+}
+
+impl Status {
+    /// The modification time of everything that the program has not modified: 2025-01-01.
+    const INSTALLED_AT: i64 = 1_735_689_600_000_000_000;
+
+    /// The size that directories report.
+    const DIR_LEN: u64 = 4096;
+
+    /// Returns the metadata of something that is not on the node's disk.
+    pub(crate) fn fixed(inode: u64, mode: u32, len: u64) -> Status {
+        let is_dir = mode & libc::S_IFMT == libc::S_IFDIR;
+        Status {
+            is_on_disk: false,
+            inode,
+            mode,
+            links: if is_dir { 2 } else { 1 },
+            len: if is_dir { Status::DIR_LEN } else { len },
+            modified: Status::INSTALLED_AT,
+        }
+    }
+
+    pub(crate) fn is_dir(&self) -> bool {
+        self.mode & libc::S_IFMT == libc::S_IFDIR
+    }
+}
+
+impl From<FileStatus> for Status {
+    fn from(status: FileStatus) -> Status {
+        let (kind, len) = match status.is_dir {
+            true => (libc::S_IFDIR, Status::DIR_LEN),
+            false => (libc::S_IFREG, status.len),
+        };
+        Status {
+            is_on_disk: true,
+            inode: status.id,
+            mode: kind | status.attributes.map_or(0o700, |set| set.mode),
+            links: status.links,
+            len,
+            modified: status
+                .attributes
+                .map_or(Status::INSTALLED_AT, |set| set.modified.0),
+        }
+    }
+}
+
+/// A regular file on the node's disk.
+#[derive(Clone)]
+pub(crate) struct DataFile {
+    pub(crate) file: Arc<SimFile>,
+    pub(crate) inode: u64,
+}
+
+impl DataFile {
+    pub(crate) fn status(&self) -> Result<Status, Errno> {
+        self.file.status().map(Status::from).map_err(errno_of)
+    }
+}
+
+/// A file outside the node's disk: one of the host's, or a generated one.
+pub(crate) struct ReadOnlyFile {
+    pub(crate) file: File,
+    pub(crate) status: Status,
+}
+
+impl ReadOnlyFile {
+    pub(crate) fn read(&self, offset: u64, len: usize) -> Result<Vec<u8>, Errno> {
+        let mut bytes = vec![0; len.min(self.status.len.saturating_sub(offset) as usize)];
+        self.file
+            .read_exact_at(&mut bytes, offset)
+            .map_err(errno_of)?;
+        Ok(bytes)
+    }
+}
+
+/// An entry of a directory.
+#[derive(Clone)]
+pub(crate) struct DirEntry {
+    pub(crate) name: String,
+    pub(crate) status: Status,
+}
+
+/// An open directory, or the working directory.
+#[derive(Clone)]
+pub(crate) enum Directory {
+    /// A directory on the node's disk.
+    Data(Arc<SimDir>),
+    /// The read-only directory at this absolute path.
+    Outside(String, Status),
+}
+
+impl Directory {
+    /// Returns the directory's current absolute path.
+    pub(crate) fn path(&self) -> Result<String, Errno> {
+        match self {
+            Directory::Data(dir) => {
+                let path = format!("{DATA_DIR}/{}", dir.current_path().map_err(errno_of)?);
+                Ok(path.trim_end_matches('/').to_string())
+            }
+            Directory::Outside(path, _) => Ok(path.clone()),
+        }
+    }
+
+    pub(crate) fn status(&self) -> Result<Status, Errno> {
+        match self {
+            Directory::Data(dir) => dir.status().map(Status::from).map_err(errno_of),
+            Directory::Outside(_, status) => Ok(*status),
+        }
+    }
+}
+
+/// A device in `/dev`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Device {
+    Null,
+    Zero,
+    Random,
+}
+
+impl Device {
+    pub(crate) fn status(self) -> Status {
+        Status::fixed(1 + self as u64, libc::S_IFCHR | 0o666, 0)
+    }
+}

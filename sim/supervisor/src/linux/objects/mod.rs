@@ -1,0 +1,21 @@
+//! The things that a descriptor can refer to, and the table of descriptors.
+//!
+//! No operation here blocks. One that would have to wait fails with `EAGAIN`.
+
+mod epoll;
+mod errors;
+mod events;
+mod file;
+mod open_file;
+mod pipe;
+mod socket;
+mod table;
+
+pub(crate) use epoll::{Epoll, Interest};
+pub(crate) use errors::errno_of;
+pub(crate) use events::{Edges, Wakeups, flags};
+pub(crate) use file::{DataFile, Device, DirEntry, Directory, ReadOnlyFile, Status};
+pub(crate) use open_file::{EventFd, Object};
+pub(crate) use pipe::Pipe;
+pub(crate) use socket::{Protocol, Socket};
+pub(crate) use table::{FileId, FileTable};

@@ -1,0 +1,142 @@
+//! An open file description: an object, with the offset and flags that its descriptors share.
+
+use super::{
+    epoll::Epoll,
+    events::{
+        Edges,
+        flags::{IN, OUT, when},
+    },
+    file::{DataFile, Device, DirEntry, Directory, ReadOnlyFile, Status},
+    pipe::Pipe,
+    socket::Socket,
+};
+use crate::program::OutputStream;
+use nix::errno::Errno;
+
+/// The counter of `eventfd`.
+pub(crate) struct EventFd {
+    pub(crate) count: u64,
+    pub(crate) is_semaphore: bool,
+    pub(crate) edges: Edges,
+}
+
+impl EventFd {
+    pub(crate) fn read(&mut self, len: usize) -> Result<Vec<u8>, Errno> {
+        let taken = match self.count {
+            _ if len < 8 => return Err(Errno::EINVAL),
+            0 => return Err(Errno::EAGAIN),
+            _ if self.is_semaphore => 1,
+            all => all,
+        };
+        if self.count == u64::MAX - 1 {
+            self.edges.add();
+        }
+        self.count -= taken;
+        Ok(taken.to_le_bytes().to_vec())
+    }
+
+    pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<usize, Errno> {
+        let added = bytes.first_chunk().map(|bytes| u64::from_le_bytes(*bytes));
+        let added = added
+            .filter(|added| *added != u64::MAX)
+            .ok_or(Errno::EINVAL)?;
+        let count = self
+            .count
+            .checked_add(added)
+            .filter(|count| *count != u64::MAX);
+        self.count = count.ok_or(Errno::EAGAIN)?;
+        self.edges.add();
+        Ok(8)
+    }
+}
+
+pub(crate) enum Object {
+    DataFile(DataFile),
+    ReadOnlyFile(ReadOnlyFile),
+    /// A directory, with its entries at the time when reading began.
+    Directory(Directory, Vec<DirEntry>),
+    Device(Device),
+    Output(OutputStream),
+    Pipe(Pipe),
+    EventFd(EventFd),
+    Epoll(Epoll),
+    Socket(Box<Socket>),
+}
+
+pub(crate) struct OpenFile {
+    pub(crate) object: Object,
+    /// The access mode and status flags, as `F_GETFL` returns them.
+    pub(crate) flags: i32,
+    pub(crate) offset: u64,
+}
+
+impl OpenFile {
+    pub(crate) fn has_flag(&self, flag: i32) -> bool {
+        self.flags & flag != 0
+    }
+
+    pub(crate) fn is_readable(&self) -> bool {
+        self.flags & libc::O_ACCMODE != libc::O_WRONLY && !self.has_flag(libc::O_PATH)
+    }
+
+    pub(crate) fn is_writable(&self) -> bool {
+        self.flags & libc::O_ACCMODE != libc::O_RDONLY && !self.has_flag(libc::O_PATH)
+    }
+
+    /// Returns whether the object has an offset. Such an object is always ready, and `epoll`
+    /// rejects it.
+    pub(crate) fn is_seekable(&self) -> bool {
+        matches!(
+            self.object,
+            Object::DataFile(_)
+                | Object::ReadOnlyFile(_)
+                | Object::Directory(..)
+                | Object::Device(_)
+        )
+    }
+
+    pub(crate) fn is_socket(&self) -> bool {
+        match &self.object {
+            Object::Socket(_) => true,
+            Object::Pipe(pipe) => pipe.is_socket(),
+            _ => false,
+        }
+    }
+
+    /// Returns the object's metadata. An object without an inode number reports `id`.
+    pub(crate) fn status(&self, id: u64) -> Result<Status, Errno> {
+        let anonymous = |mode| Ok(Status::fixed((1 << 32) + id, mode, 0));
+        match &self.object {
+            Object::DataFile(file) => file.status(),
+            Object::ReadOnlyFile(file) => Ok(file.status),
+            Object::Directory(dir, _) => dir.status(),
+            Object::Device(device) => Ok(device.status()),
+            _ if self.is_socket() => anonymous(libc::S_IFSOCK | 0o777),
+            Object::Pipe(_) | Object::Output(_) => anonymous(libc::S_IFIFO | 0o600),
+            _ => anonymous(0o600),
+        }
+    }
+
+    /// Returns the readiness of any object but an `epoll` instance.
+    pub(super) fn readiness(&mut self) -> u32 {
+        match &mut self.object {
+            Object::Socket(socket) => socket.readiness(),
+            Object::Pipe(pipe) => pipe.readiness(),
+            Object::EventFd(event) => {
+                when(event.count > 0, IN) | when(event.count < u64::MAX - 1, OUT)
+            }
+            Object::Output(_) => OUT,
+            _ => IN | OUT,
+        }
+    }
+
+    /// Returns the number of events so far of any object but an `epoll` instance.
+    pub(super) fn edges(&self) -> u64 {
+        match &self.object {
+            Object::Socket(socket) => socket.edges.count(),
+            Object::Pipe(pipe) => pipe.edges.count(),
+            Object::EventFd(event) => event.edges.count(),
+            _ => 0,
+        }
+    }
+}

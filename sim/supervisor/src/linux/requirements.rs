@@ -1,0 +1,57 @@
+//! Checks whether this computer can supervise programs.
+
+use super::{
+    end::End,
+    sys::{faulting::can_intercept_cpuid, pages::PAGE},
+    tracee::{Launch, fixed_addresses_problem},
+};
+use crate::program::Requirement;
+use std::path::Path;
+
+/// Starts this program as a traced child, maps a file in it and kills it. None of its code runs.
+fn try_supervision() -> Result<(), End> {
+    let launch = Launch {
+        executable: Path::new("/proc/self/exe"),
+        args: vec!["squall".to_string()],
+        env: Vec::new(),
+        random: [0; 16],
+        fixed_addresses: false,
+    };
+    let (tracee, mut main) = launch.start()?;
+    main.enter_vdso_call();
+    let args = [
+        0,
+        PAGE,
+        libc::PROT_READ as u64,
+        libc::MAP_PRIVATE as u64,
+        0,
+        0,
+    ];
+    tracee
+        .map_file(&mut main, tracee.pages.file(), false, args)
+        .map(drop)
+}
+
+/// Checks everything that [`run`](crate::run) needs from this computer. No privileges are required.
+pub fn check_requirements() -> Vec<Requirement> {
+    let supervision = try_supervision().err().map(|end| match end {
+        End::Unsupported(reason) | End::Stuck(reason) => reason,
+        End::Exited(exit) => format!("a child process {exit}"),
+    });
+    let cpuid = (!can_intercept_cpuid()).then(|| {
+        "this CPU, hypervisor or kernel cannot intercept `cpuid`, so programs see the real CPU. \
+         Runs repeat only on the same CPU model, and not at all if a program uses RDRAND. Use an \
+         Intel CPU, or a recent AMD CPU with Linux 6.17 or later"
+            .to_string()
+    });
+    let requirement = |name, is_essential, problem| Requirement {
+        name,
+        is_essential,
+        problem,
+    };
+    vec![
+        requirement("ptrace and seccomp", true, supervision),
+        requirement("fixed addresses", true, fixed_addresses_problem()),
+        requirement("cpuid interception", false, cpuid),
+    ]
+}

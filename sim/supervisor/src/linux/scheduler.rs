@@ -1,0 +1,303 @@
+//! Runs a program's threads one at a time, as a task of the simulated machine.
+//!
+//! A thread runs until its next system call. The scheduler then chooses a thread, completes the
+//! call at which that thread is stopped, and lets it run. When all threads wait, the task sleeps.
+
+use super::{
+    calls,
+    end::End,
+    kernel::{Args, Call, Kernel, NANOS_PER_SECOND, OnSignal, Stop, Wait},
+    objects::Edges,
+    tracee::{Instruction, Trap, cpuid, prepare_thread},
+};
+use futures_util::FutureExt;
+use nix::errno::Errno;
+use squall_env::{Env, LocalInstant};
+use squall_machine::{SignalListener, SimEnv, SimSleep};
+use std::{
+    task::{Context, Poll},
+    time::Duration,
+};
+
+/// The number of times in a row that a thread may be found spinning. With the growing pauses in
+/// between, this takes about 20 simulated seconds.
+const SPINS_MAX: u32 = 40;
+
+/// The virtual time that an intercepted instruction takes, in nanoseconds.
+const INSTRUCTION_NANOS: u64 = 500;
+
+/// The signals that faults can send.
+const HOST_SIGNALS: [i32; 2] = [libc::SIGINT, libc::SIGTERM];
+
+pub(super) struct Scheduler {
+    pub(super) kernel: Kernel,
+    /// The timer that wakes the task, and its monotonic deadline.
+    timer: Option<(u64, SimSleep)>,
+    listeners: [SignalListener; HOST_SIGNALS.len()],
+    /// The events of `listeners`, and their count at the last check.
+    signal_edges: (Edges, Option<u64>),
+    cpu_limit: Option<Duration>,
+    logs_calls: bool,
+}
+
+impl Scheduler {
+    pub(super) fn new(kernel: Kernel) -> Scheduler {
+        Scheduler {
+            timer: None,
+            listeners: HOST_SIGNALS.map(SignalListener::new),
+            signal_edges: (kernel.new_edges(), None),
+            cpu_limit: kernel.process.watchdog_limit(),
+            logs_calls: kernel.process.logs_system_calls(),
+            kernel,
+        }
+    }
+
+    /// Runs threads until all must wait. Completes when the program cannot continue.
+    pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
+        match self.run_threads(cx) {
+            Ok(()) => Poll::Pending,
+            Err(end) => Poll::Ready(end),
+        }
+    }
+
+    fn run_threads(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
+        prepare_thread()?;
+        self.kernel.wakeups.task.register(cx.waker());
+        self.kernel.clock.synchronize();
+        self.receive_signals()?;
+        loop {
+            let next_deadline = self.end_waits();
+            if self.kernel.clock.is_too_far_ahead() {
+                self.sleep_until(Some(self.kernel.clock.now()), cx);
+                return Ok(());
+            }
+            if !self.choose_thread() {
+                self.kernel.timing.note_idle();
+                self.sleep_until(next_deadline, cx);
+                return Ok(());
+            }
+            if self.complete_call()? {
+                self.run_thread()?;
+            }
+        }
+    }
+
+    /// Passes the signals that faults have sent to the program.
+    fn receive_signals(&mut self) -> Result<(), End> {
+        let (edges, seen) = &mut self.signal_edges;
+        if seen.replace(edges.count()) == Some(edges.count()) {
+            return Ok(());
+        }
+        let (kernel, cx) = (&mut self.kernel, &mut Context::from_waker(edges.waker()));
+        for (signal, listener) in HOST_SIGNALS.into_iter().zip(&mut self.listeners) {
+            while listener.poll_recv(cx).is_ready() {
+                kernel.signals.send(&mut kernel.threads, signal)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Ends the waits that are over, and returns the earliest deadline of the others.
+    fn end_waits(&mut self) -> Option<u64> {
+        let Kernel {
+            threads,
+            clock,
+            wakeups,
+            ..
+        } = &mut self.kernel;
+        let has_changes = wakeups.take_changes();
+        let deadlines = threads.iter_mut().filter_map(|thread| {
+            let wait = thread.wait?;
+            let deadline = wait.deadline.map(|deadline| clock.monotonic(deadline));
+            if (wait.for_io && has_changes) || deadline.is_some_and(|at| at <= clock.now()) {
+                thread.wait = None;
+            }
+            deadline.filter(|_| thread.wait.is_some())
+        });
+        deadlines.min()
+    }
+
+    fn sleep_until(&mut self, deadline: Option<u64>, cx: &mut Context<'_>) {
+        // The machine's time must not overflow, and no run lasts a year.
+        let horizon = self.kernel.clock.now() + 365 * 86_400 * NANOS_PER_SECOND;
+        let deadline = deadline.filter(|at| *at < horizon);
+        if self.timer.as_ref().map(|(at, _)| *at) != deadline {
+            self.timer = deadline.map(|at| (at, SimEnv::sleep_until(LocalInstant(at))));
+        }
+        if self
+            .timer
+            .as_mut()
+            .is_some_and(|(_, timer)| timer.poll_unpin(cx).is_ready())
+        {
+            cx.waker().wake_by_ref();
+        }
+    }
+
+    /// Chooses the thread to run. Returns false if all threads wait.
+    fn choose_thread(&mut self) -> bool {
+        let Kernel {
+            threads,
+            current,
+            timing,
+            ..
+        } = &mut self.kernel;
+        let mut runnable = (0..threads.len()).filter(|index| threads[*index].wait.is_none());
+        let can_continue = threads
+            .get(*current)
+            .is_some_and(|thread| thread.wait.is_none());
+        let chosen = match runnable.clone().count() {
+            0 | 1 => runnable.next(),
+            _ if can_continue && !timing.preempts() => Some(*current),
+            count => runnable.nth(timing.choose(count)),
+        };
+        *current = chosen.unwrap_or(*current);
+        chosen.is_some()
+    }
+
+    /// Handles the system call at which the current thread is stopped, if any. Returns whether the
+    /// thread can run now.
+    fn complete_call(&mut self) -> Result<bool, End> {
+        let kernel = &mut self.kernel;
+        if kernel.thread().call.is_none() {
+            return Ok(true);
+        }
+        let (number, args) = kernel.thread().traced.call();
+        if self.logs_calls {
+            kernel.memory().start_checksum();
+        }
+        // `None` means that the call is repeated after a signal handler.
+        let result = match calls::dispatch(kernel, number, Args(args)) {
+            Ok(value) => Some(value),
+            Err(Stop::Failed(errno)) => Some(-(errno as i64)),
+            Err(Stop::Blocked(wait)) => match self.block(wait)? {
+                Poll::Ready(result) => result,
+                Poll::Pending => return Ok(false),
+            },
+            Err(Stop::ThreadExited) => return Ok(false),
+            Err(Stop::Unsupported(feature)) => {
+                return Err(End::Unsupported(format!(
+                    "the program called `{}`, but Squall does not simulate {feature}. Turn off \
+                     the program's feature that needs it",
+                    calls::name(number)
+                )));
+            }
+            Err(Stop::End(end)) => return Err(end),
+        };
+        let kernel = &mut self.kernel;
+        if self.logs_calls {
+            let (thread, data) = (kernel.thread().id, kernel.memory().take_checksum());
+            kernel
+                .process
+                .log_system_call(&calls::describe(thread, number, args, result, data));
+        }
+        let thread = kernel.thread();
+        thread.call = None;
+        if number != libc::SYS_sched_yield as u64 {
+            thread.yields = 0;
+        }
+        match result {
+            Some(value) => thread.traced.finish_call(value)?,
+            None => thread.traced.restart_call()?,
+        }
+        Ok(true)
+    }
+
+    /// Makes the current thread wait, unless a signal interrupts its call. In that case this
+    /// returns the call's result, or `None` if the call must be repeated.
+    fn block(&mut self, wait: Wait) -> Result<Poll<Option<i64>>, End> {
+        let Kernel {
+            threads,
+            current,
+            signals,
+            tracee,
+            clock,
+            ..
+        } = &mut self.kernel;
+        let thread = &mut threads[*current];
+        let handled = match wait.on_signal {
+            OnSignal::Defer => None,
+            OnSignal::Fail | OnSignal::Restart => signals.take_handled(thread)?,
+        };
+        let call = thread
+            .call
+            .as_mut()
+            .expect("the thread must be in a system call");
+        let Some((signal, action)) = handled else {
+            (call.has_waited, thread.wait) = (true, Some(wait));
+            return Ok(Poll::Pending);
+        };
+        if let Some(mask) = call.signal_mask {
+            thread.traced.set_mask_for_handler(mask)?;
+        }
+        if let Some(deadline) = wait.deadline.filter(|_| call.remaining_address != 0) {
+            let left = clock.until(deadline);
+            let left = [left / NANOS_PER_SECOND, left % NANOS_PER_SECOND];
+            _ = tracee.memory.write_words(call.remaining_address, &left);
+        }
+        let restarts = wait.on_signal == OnSignal::Restart && action.has_flag(libc::SA_RESTART);
+        let result = match call.transferred {
+            0 => (!restarts).then_some(-(Errno::EINTR as i64)),
+            transferred => Some(transferred as i64),
+        };
+        tracee.send_signal(&thread.traced, signal)?;
+        Ok(Poll::Ready(result))
+    }
+
+    /// Lets the current thread run until its next trap.
+    fn run_thread(&mut self) -> Result<(), End> {
+        let Kernel {
+            threads,
+            current,
+            signals,
+            tracee,
+            clock,
+            timing,
+            cpu,
+            ..
+        } = &mut self.kernel;
+        let thread = &mut threads[*current];
+        while let Some((signal, _)) = signals.take_handled(thread)? {
+            tracee.send_signal(&thread.traced, signal)?;
+        }
+        clock.publish(&tracee.pages);
+        let trap = tracee
+            .run(&mut thread.traced, self.cpu_limit)
+            .map_err(|end| match end {
+                End::Stuck(reason) => End::Stuck(format!("thread {} {reason}", thread.id)),
+                other => other,
+            })?;
+        clock.collect(&tracee.pages);
+        match trap {
+            Trap::Call => {
+                clock.spend(timing.call_cost());
+                thread.call = Some(Call::default());
+                thread.wait = timing.stall().map(|nanos| Wait::delay(clock.after(nanos)));
+            }
+            Trap::Instruction(instruction) => {
+                clock.spend(INSTRUCTION_NANOS);
+                let values = match instruction {
+                    Instruction::Cpuid { leaf, subleaf } => cpuid(*cpu, leaf, subleaf),
+                    // The timestamp counter runs at 1 GHz.
+                    Instruction::Rdtsc | Instruction::Rdtscp => {
+                        [clock.now() as u32, 0, 0, (clock.now() >> 32) as u32]
+                    }
+                };
+                thread.traced.finish_instruction(instruction, values)?;
+            }
+            Trap::Spinning if thread.yields >= SPINS_MAX => {
+                return Err(End::Stuck(format!(
+                    "thread {} spins at address {:#x} without system calls, and no other thread \
+                     has released it. This is usually a deadlock on a spin lock, or an empty loop",
+                    thread.id,
+                    thread.traced.instruction_pointer()
+                )));
+            }
+            Trap::Spinning => {
+                // Finding a spinning thread costs real time, so its pauses start long.
+                thread.yields = thread.yields.max(8) + 1;
+                thread.wait = Some(Wait::delay(clock.after(timing.backoff(thread.yields))));
+            }
+        }
+        Ok(())
+    }
+}

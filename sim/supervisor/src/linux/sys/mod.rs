@@ -1,0 +1,10 @@
+//! Safe wrappers for the operating system's interfaces that `nix` does not cover. This is the only
+//! module of the crate that contains `unsafe` code.
+
+#![allow(unsafe_code)]
+
+pub(crate) mod faulting;
+pub(crate) mod pages;
+pub(crate) mod spawn;
+pub(crate) mod trace;
+pub(crate) mod vdso_code;

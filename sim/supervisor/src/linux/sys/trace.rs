@@ -1,0 +1,179 @@
+//! Waits for traced threads and resumes them. Unlike `nix`, these functions accept real-time
+//! signals.
+
+use nix::{
+    errno::Errno,
+    sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, sigaction},
+    unistd::Pid,
+};
+use std::{mem::MaybeUninit, ptr::null_mut, time::Duration};
+
+/// The reason why [`wait`] returned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Event {
+    /// The seccomp filter stopped the thread before a system call.
+    Seccomp,
+    /// The thread is entering or leaving a system call, after [`Resume::ToSyscall`].
+    SyscallBoundary,
+    /// The thread is about to receive this signal.
+    Signal(i32),
+    /// The thread has created another thread.
+    Clone,
+    /// The thread has loaded a new program.
+    Exec,
+    /// The thread is about to exit.
+    Exiting,
+    /// The thread is new, or has stopped for `PTRACE_INTERRUPT`.
+    Interrupted,
+    /// The thread has exited with this wait status, and has been reaped.
+    Gone(i32),
+    /// A signal to the calling thread ended the wait. The traced thread is still running.
+    Tick,
+}
+
+/// How far a resumed thread runs.
+#[derive(Clone, Copy)]
+pub(crate) enum Resume {
+    /// To its next trapped system call or signal.
+    Continue,
+    /// To its next entry to or exit from a system call.
+    ToSyscall,
+    /// For one instruction.
+    Step,
+}
+
+fn wait_with(tid: Pid, usage: *mut libc::rusage) -> Result<Event, Errno> {
+    let mut status = 0;
+    // SAFETY: `status` is writable, and both callers pass a null or writable `usage`.
+    match Errno::result(unsafe { libc::wait4(tid.as_raw(), &mut status, libc::__WALL, usage) }) {
+        Err(Errno::EINTR) => return Ok(Event::Tick),
+        other => other?,
+    };
+    if !libc::WIFSTOPPED(status) {
+        return Ok(Event::Gone(status));
+    }
+    Ok(match (status >> 16, libc::WSTOPSIG(status)) {
+        (libc::PTRACE_EVENT_SECCOMP, _) => Event::Seccomp,
+        (libc::PTRACE_EVENT_CLONE, _) => Event::Clone,
+        (libc::PTRACE_EVENT_EXEC, _) => Event::Exec,
+        (libc::PTRACE_EVENT_EXIT, _) => Event::Exiting,
+        (libc::PTRACE_EVENT_STOP, _) => Event::Interrupted,
+        (_, signal) if signal == libc::SIGTRAP | 0x80 => Event::SyscallBoundary,
+        (_, signal) => Event::Signal(signal),
+    })
+}
+
+/// Waits until the thread stops or exits, or until a signal interrupts the wait.
+pub(crate) fn wait(tid: Pid) -> Result<Event, Errno> {
+    wait_with(tid, null_mut())
+}
+
+/// Waits until a dying thread is gone, and returns the CPU time that its process has used.
+pub(crate) fn reap(tid: Pid) -> Duration {
+    let mut usage = MaybeUninit::<libc::rusage>::zeroed();
+    while let Ok(event) = wait_with(tid, usage.as_mut_ptr()) {
+        match event {
+            Event::Gone(_) => break,
+            Event::Tick => {}
+            _ => _ = resume(tid, Resume::Continue, 0),
+        }
+    }
+    // SAFETY: `rusage` holds only integers, so zeros are a valid value.
+    let usage = unsafe { usage.assume_init() };
+    let duration =
+        |time: libc::timeval| Duration::new(time.tv_sec as u64, time.tv_usec as u32 * 1_000);
+    duration(usage.ru_utime) + duration(usage.ru_stime)
+}
+
+/// Makes a `ptrace` request.
+///
+/// # Safety
+/// If the request uses `data` as a pointer, it must be valid for that access.
+unsafe fn request(request: u32, tid: Pid, address: usize, data: usize) -> Result<(), Errno> {
+    // SAFETY: guaranteed by the caller.
+    let result = unsafe { libc::syscall(libc::SYS_ptrace, request, tid.as_raw(), address, data) };
+    Errno::result(result).map(drop)
+}
+
+/// Resumes a stopped thread. It receives `signal`, unless that is 0.
+pub(crate) fn resume(tid: Pid, how: Resume, signal: i32) -> Result<(), Errno> {
+    let code = match how {
+        Resume::Continue => libc::PTRACE_CONT,
+        Resume::ToSyscall => libc::PTRACE_SYSCALL,
+        Resume::Step => libc::PTRACE_SINGLESTEP,
+    };
+    // SAFETY: these requests take a number as their data.
+    unsafe { request(code as _, tid, 0, signal as usize) }
+}
+
+/// Sends `signal` to one thread of the process `pid`.
+pub(crate) fn send_signal(pid: Pid, tid: Pid, signal: i32) -> Result<(), Errno> {
+    // SAFETY: `tgkill` takes no pointers.
+    let result = unsafe { libc::syscall(libc::SYS_tgkill, pid.as_raw(), tid.as_raw(), signal) };
+    Errno::result(result).map(drop)
+}
+
+/// Returns the signals that a stopped thread blocks. Bit 0 is signal 1.
+pub(crate) fn signal_mask(tid: Pid) -> Result<u64, Errno> {
+    let mut mask = 0u64;
+    // SAFETY: the request writes 8 bytes to `mask`.
+    unsafe { request(libc::PTRACE_GETSIGMASK as _, tid, 8, &raw mut mask as usize) }?;
+    Ok(mask)
+}
+
+/// Sets the signals that a stopped thread blocks.
+pub(crate) fn set_signal_mask(tid: Pid, mask: u64) -> Result<(), Errno> {
+    // SAFETY: the request reads 8 bytes from `mask`.
+    unsafe {
+        request(
+            libc::PTRACE_SETSIGMASK as _,
+            tid,
+            8,
+            &raw const mask as usize,
+        )
+    }
+}
+
+/// A `siginfo_t` as 32-bit words.
+pub(crate) type SignalInfo = [i32; 32];
+
+/// Returns the details of the signal that a thread is about to receive.
+pub(crate) fn signal_info(tid: Pid) -> Result<SignalInfo, Errno> {
+    let mut info: SignalInfo = [0; 32];
+    // SAFETY: the request writes 128 bytes to `info`.
+    unsafe { request(libc::PTRACE_GETSIGINFO as _, tid, 0, &raw mut info as usize) }?;
+    Ok(info)
+}
+
+/// Replaces the details of the signal that a thread is about to receive.
+pub(crate) fn set_signal_info(tid: Pid, info: &SignalInfo) -> Result<(), Errno> {
+    // SAFETY: the request reads 128 bytes from `info`.
+    unsafe { request(libc::PTRACE_SETSIGINFO as _, tid, 0, info.as_ptr() as usize) }
+}
+
+/// Returns a stopped thread's floating-point and vector registers, in `xsave` format.
+pub(crate) fn vector_registers(tid: Pid) -> Result<Vec<u8>, Errno> {
+    const NT_X86_XSTATE: usize = 0x202;
+    let mut state = vec![0u8; 16 << 10];
+    let mut buffer = libc::iovec {
+        iov_base: state.as_mut_ptr().cast(),
+        iov_len: state.len(),
+    };
+    let code = libc::PTRACE_GETREGSET as _;
+    // SAFETY: the request updates `buffer`, and writes at most `iov_len` bytes to `state`.
+    unsafe { request(code, tid, NT_X86_XSTATE, &raw mut buffer as usize) }?;
+    state.truncate(buffer.iov_len);
+    Ok(state)
+}
+
+/// Installs a handler that does nothing, so that `signal` makes [`wait`] return [`Event::Tick`].
+pub(crate) fn interrupt_waits_on(signal: Signal) -> Result<(), Errno> {
+    extern "C" fn do_nothing(_: i32) {}
+    let action = SigAction::new(
+        SigHandler::Handler(do_nothing),
+        SaFlags::SA_ONSTACK,
+        SigSet::empty(),
+    );
+    // SAFETY: an empty handler is async-signal-safe.
+    unsafe { sigaction(signal, &action) }.map(drop)
+}

@@ -1,0 +1,28 @@
+//! A real process under `ptrace`. This module starts, stops and inspects it, and knows nothing of
+//! the simulation.
+
+mod cpuid;
+mod filter;
+mod memory;
+mod process;
+mod running;
+mod spin;
+mod startup;
+mod thread;
+mod tracer;
+mod vdso;
+
+pub use cpuid::cpu_profile;
+pub(crate) use cpuid::cpuid;
+pub(crate) use memory::{Buffers, Memory, Region};
+pub(crate) use process::Tracee;
+pub(crate) use running::{Instruction, Trap};
+pub(crate) use startup::{Launch, fixed_addresses_problem};
+pub(crate) use thread::TracedThread;
+pub(crate) use tracer::prepare_thread;
+
+/// The process id that every program sees. Its threads have the following numbers.
+pub(crate) const PROCESS_ID: u32 = 100;
+
+/// The user id and group id that every program sees.
+pub(crate) const USER_ID: u32 = 1000;

@@ -1,0 +1,238 @@
+//! Lets one thread run until it needs the supervisor.
+
+use super::{
+    PROCESS_ID, USER_ID,
+    process::Tracee,
+    spin::{Probe, probe},
+    thread::{TracedThread, next_event},
+};
+use crate::{
+    linux::{
+        end::End,
+        sys::trace::{self, Event, Resume, SignalInfo},
+    },
+    program::Exit,
+};
+use nix::{sys::ptrace, unistd::Pid};
+use std::time::Duration;
+
+/// The CPU time without a system call after which a thread is first checked for spinning. The
+/// interval doubles after each check.
+const FIRST_PROBE: Duration = Duration::from_millis(40);
+
+/// The offset of the saved signal mask in a `ucontext_t`.
+const CONTEXT_MASK_OFFSET: u64 = 296;
+
+/// An instruction whose result the supervisor provides.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Instruction {
+    Cpuid { leaf: u32, subleaf: u32 },
+    Rdtsc,
+    Rdtscp,
+}
+
+/// The reason why a thread has stopped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Trap {
+    /// The thread is about to make a system call.
+    Call,
+    /// The thread is about to execute an intercepted instruction.
+    Instruction(Instruction),
+    /// The thread is in a loop that only another thread can end.
+    Spinning,
+}
+
+impl TracedThread {
+    /// Completes an intercepted instruction with these values of `eax`, `ebx`, `ecx` and `edx`.
+    /// The values of registers that the instruction does not write are ignored.
+    pub(crate) fn finish_instruction(
+        &mut self,
+        instruction: Instruction,
+        values: [u32; 4],
+    ) -> Result<(), End> {
+        let ([a, b, c, d], regs) = (values.map(u64::from), &mut self.regs);
+        (regs.rax, regs.rdx, regs.rip) = (a, d, regs.rip + 2);
+        match instruction {
+            Instruction::Cpuid { .. } => (regs.rbx, regs.rcx) = (b, c),
+            Instruction::Rdtscp => (regs.rcx, regs.rip) = (c, regs.rip + 1),
+            Instruction::Rdtsc => {}
+        }
+        self.store_registers()
+    }
+}
+
+/// Measures the CPU time that a thread uses without stopping.
+struct Stopwatch {
+    start: Option<Duration>,
+    next_probe: Duration,
+}
+
+impl Tracee {
+    /// Resumes `thread` and waits for its next trap. Fails if it uses `limit` of CPU time first.
+    pub(crate) fn run(
+        &self,
+        thread: &mut TracedThread,
+        limit: Option<Duration>,
+    ) -> Result<Trap, End> {
+        let mut stopwatch = Stopwatch {
+            start: None,
+            next_probe: FIRST_PROBE,
+        };
+        let mut signal = 0;
+        thread.is_before_call = false;
+        loop {
+            thread.resume(Resume::Continue, std::mem::take(&mut signal))?;
+            let mut event = self.wait(thread.tid, &mut stopwatch, limit)?;
+            if event == Event::Interrupted {
+                match probe(self, thread)? {
+                    Probe::Parked => return Ok(Trap::Spinning),
+                    Probe::Working => continue,
+                    Probe::Stopped(other) => event = other,
+                }
+            }
+            match event {
+                Event::Seccomp => {
+                    thread.load_registers()?;
+                    thread.is_before_call = true;
+                    return Ok(Trap::Call);
+                }
+                Event::Signal(number) => {
+                    thread.load_registers()?;
+                    let info = trace::signal_info(thread.tid).map_err(End::lost)?;
+                    match self.intercepted_instruction(thread, &info) {
+                        Some(instruction) => return Ok(Trap::Instruction(instruction)),
+                        None => signal = self.signal_to_deliver(thread, number, &info)?,
+                    }
+                }
+                Event::Exiting => return Err(describe_death(thread.tid)),
+                other => return Err(End::lost(format_args!("unexpected event {other:?}"))),
+            }
+        }
+    }
+
+    /// Waits for a running thread to stop, and interrupts it whenever a check for spinning is due.
+    fn wait(
+        &self,
+        tid: Pid,
+        stopwatch: &mut Stopwatch,
+        limit: Option<Duration>,
+    ) -> Result<Event, End> {
+        loop {
+            match trace::wait(tid).map_err(End::lost)? {
+                Event::Tick => {}
+                event => return Ok(event),
+            }
+            let cpu = self
+                .cpu_time(tid)
+                .ok_or_else(|| End::lost("it has no CPU time"))?;
+            let used = cpu - *stopwatch.start.get_or_insert(cpu);
+            if let Some(limit) = limit.filter(|limit| used >= *limit) {
+                return Err(End::Stuck(format!(
+                    "ran for {limit:?} of CPU time without a system call. This is usually an \
+                     endless loop, or a busy wait that changes memory or registers and so cannot \
+                     be suspended at a repeatable point. Make the loop sleep or yield; if the \
+                     computation really takes this long, raise SQUALL_WATCHDOG (seconds)"
+                )));
+            }
+            if used >= stopwatch.next_probe {
+                stopwatch.next_probe = 2 * used;
+                ptrace::interrupt(tid).map_err(End::lost)?;
+            }
+        }
+    }
+
+    fn cpu_time(&self, tid: Pid) -> Option<Duration> {
+        let stat = std::fs::read(format!("/proc/{}/task/{tid}/stat", self.pid)).ok()?;
+        let stat = String::from_utf8_lossy(&stat);
+        // After the thread's name, fields 11 and 12 are the user and system time in units of 10 ms.
+        let times = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2);
+        let ticks: Option<u64> = times.map(|field| field.parse::<u64>().ok()).sum();
+        Some(Duration::from_millis(10 * ticks?))
+    }
+
+    fn intercepted_instruction(
+        &self,
+        thread: &TracedThread,
+        info: &SignalInfo,
+    ) -> Option<Instruction> {
+        if (info[0], info[2]) != (libc::SIGSEGV, libc::SI_KERNEL) {
+            return None;
+        }
+        let regs = &thread.regs;
+        match self.memory.read(regs.rip, 2).ok()?[..] {
+            [0x0f, 0xa2] => Some(Instruction::Cpuid {
+                leaf: regs.rax as u32,
+                subleaf: regs.rcx as u32,
+            }),
+            [0x0f, 0x31] => Some(Instruction::Rdtsc),
+            [0x0f, 0x01] if self.memory.read(regs.rip + 2, 1).ok()? == [0xf9] => {
+                Some(Instruction::Rdtscp)
+            }
+            _ => None,
+        }
+    }
+
+    /// Handles a signal that `thread` is about to receive. Returns the signal with which to resume
+    /// the thread, or 0 for none.
+    fn signal_to_deliver(
+        &self,
+        thread: &mut TracedThread,
+        signal: i32,
+        info: &SignalInfo,
+    ) -> Result<i32, End> {
+        const FAULTS: [i32; 5] = [
+            libc::SIGSEGV,
+            libc::SIGBUS,
+            libc::SIGFPE,
+            libc::SIGILL,
+            libc::SIGTRAP,
+        ];
+        let (code, sender) = (info[2], info[4]);
+        let is_fault = code > 0 && FAULTS.contains(&signal);
+        let is_simulated = code == libc::SI_TKILL && sender as u32 == std::process::id();
+        if !is_fault && !is_simulated {
+            // A signal from outside the simulation would make the run unrepeatable.
+            return Ok(0);
+        }
+        if is_fault {
+            return match self.has_handler(signal) {
+                true => Ok(signal),
+                false => Err(End::Exited(Exit::Signal(signal))),
+            };
+        }
+        let mut info = *info;
+        (info[4], info[5]) = (PROCESS_ID as i32, USER_ID as i32);
+        trace::set_signal_info(thread.tid, &info).map_err(End::lost)?;
+        let Some(mask) = thread.mask_after_handler.take() else {
+            return Ok(signal);
+        };
+        // A single step stops at the start of the handler, whose third argument is its context.
+        thread.resume(Resume::Step, signal)?;
+        next_event(thread.tid)?;
+        thread.load_registers()?;
+        let saved_mask = thread.regs.rdx + CONTEXT_MASK_OFFSET;
+        self.memory
+            .write_words(saved_mask, &[mask])
+            .map_err(End::lost)?;
+        Ok(0)
+    }
+
+    /// Returns whether the kernel would run a handler for `signal`. It removes the handler of a
+    /// fault that cannot be handled.
+    fn has_handler(&self, signal: i32) -> bool {
+        let status = std::fs::read(format!("/proc/{}/status", self.pid)).unwrap_or_default();
+        let status = String::from_utf8_lossy(&status);
+        let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:"));
+        let caught = caught.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
+        caught.is_some_and(|mask| mask >> (signal - 1) & 1 == 1)
+    }
+}
+
+/// Returns the reason why a thread exits without having called `exit`.
+fn describe_death(tid: Pid) -> End {
+    match ptrace::getevent(tid).map(|status| libc::WTERMSIG(status as i32)) {
+        Ok(libc::SIGSYS) => End::Unsupported("made a 32-bit system call".to_string()),
+        Ok(libc::SIGKILL) | Err(_) => End::lost("it was killed"),
+        Ok(signal) => End::Exited(Exit::Signal(signal)),
+    }
+}

@@ -1,0 +1,235 @@
+//! Starts a program under `ptrace`, and prepares it before its first instruction runs.
+
+use super::{
+    USER_ID,
+    cpuid::PORTABLE_FEATURES,
+    filter::FILTER,
+    process::Tracee,
+    thread::{SYSCALL_LEN, TracedThread, next_event},
+    vdso,
+};
+use crate::linux::{
+    end::End,
+    sys::{
+        faulting::ARCH_SET_CPUID,
+        pages::{CODE_ADDRESS, DATA_ADDRESS, PAGE, SharedPages, Word},
+        spawn::{Child, PAGES_FD, Step},
+        trace::{self, Event, Resume},
+    },
+};
+use nix::{
+    errno::Errno,
+    sys::{
+        personality::{self, Persona},
+        ptrace::{self, Options},
+    },
+};
+use std::{
+    ffi::CString, fmt::Display, fs::File, io::Write, os::unix::fs::FileExt, path::Path,
+    sync::atomic::Ordering,
+};
+
+const CONTAINER_ADVICE: &str = "In a container, use `--security-opt seccomp=unconfined` with \
+    Docker or Podman, or `seccompProfile: {type: Unconfined}` with Kubernetes";
+
+/// A program to start.
+pub(crate) struct Launch<'a> {
+    pub(crate) executable: &'a Path,
+    /// The command line, starting with the program's name.
+    pub(crate) args: Vec<String>,
+    /// The environment, as `NAME=value`.
+    pub(crate) env: Vec<String>,
+    /// The bytes from which the C library and language runtimes seed themselves.
+    pub(crate) random: [u8; 16],
+    pub(crate) fixed_addresses: bool,
+}
+
+/// Returns the message for a failed step of the child's set-up.
+fn describe(step: Step, errno: Errno) -> String {
+    let reason = errno.desc();
+    match step {
+        Step::Descriptors => format!(
+            "cannot prepare a child process ({reason}): Linux 5.11 or later is required. \
+             {CONTAINER_ADVICE}"
+        ),
+        Step::StackLimit => format!(
+            "cannot set the stack limit to 8 MiB ({reason}): raise the hard limit, `ulimit -H -s`"
+        ),
+        Step::FixedAddresses => format!(
+            "cannot disable address randomization ({reason}): allow the `personality` system \
+             call. {CONTAINER_ADVICE}"
+        ),
+        Step::TimestampCounter => format!(
+            "cannot intercept the `rdtsc` instruction ({reason}): use a Linux kernel on an x86-64 \
+             CPU, without an emulator or a sandbox such as gVisor"
+        ),
+        Step::Seccomp => format!(
+            "cannot install a seccomp filter ({reason}): use a kernel with CONFIG_SECCOMP_FILTER. \
+             {CONTAINER_ADVICE}"
+        ),
+        Step::Execute => format!(
+            "cannot execute it ({reason}): check that it is executable, and that its dynamic \
+             loader is installed"
+        ),
+    }
+}
+
+fn describe_ptrace(errno: Errno) -> String {
+    let scope = std::fs::read_to_string("/proc/sys/kernel/yama/ptrace_scope").unwrap_or_default();
+    let advice = match scope.trim() {
+        "2" => "set `sysctl kernel.yama.ptrace_scope=1`, or grant CAP_SYS_PTRACE".to_string(),
+        "3" => "set kernel.yama.ptrace_scope to 1 in /etc/sysctl.d, and reboot".to_string(),
+        _ => format!(
+            "allow the `ptrace` system call, and do not run Squall under `strace -f`. \
+             {CONTAINER_ADVICE}, and add the capability SYS_PTRACE"
+        ),
+    };
+    format!("cannot trace a child process ({}): {advice}", errno.desc())
+}
+
+/// Returns why address randomization cannot be disabled and how to fix that, or `None` if it can.
+pub(crate) fn fixed_addresses_problem() -> Option<String> {
+    let result = personality::set(Persona::ADDR_NO_RANDOMIZE).and_then(personality::set);
+    result
+        .err()
+        .map(|errno| describe(Step::FixedAddresses, errno))
+}
+
+fn c_strings(strings: &[String]) -> Result<Vec<CString>, String> {
+    let convert = |text: &String| {
+        CString::new(text.as_str()).map_err(|_| format!("{text:?} contains a zero byte"))
+    };
+    strings.iter().map(convert).collect()
+}
+
+impl Launch<'_> {
+    /// Starts the program, and returns it with its main thread stopped at the entry point.
+    pub(crate) fn start(&self) -> Result<(Tracee, TracedThread), End> {
+        let tracee = self.spawn().map_err(|reason| self.error(reason))?;
+        loop {
+            match next_event(tracee.pid)? {
+                Event::Exec => break,
+                Event::Gone(status) => {
+                    let errno = tracee.pages.word(Word::StartError).load(Ordering::Relaxed);
+                    return Err(match Step::from_exit_code(libc::WEXITSTATUS(status)) {
+                        Some(step) => self.error(describe(step, Errno::from_raw(errno as i32))),
+                        None => End::lost("it died before it started"),
+                    });
+                }
+                Event::Signal(libc::SIGSEGV) => return Err(self.error("it is not a valid program")),
+                _ => trace::resume(tracee.pid, Resume::Continue, 0).map_err(End::lost)?,
+            }
+        }
+        trace::resume(tracee.pid, Resume::ToSyscall, 0).map_err(End::lost)?;
+        next_event(tracee.pid)?;
+        let mut main = TracedThread::new(tracee.pid)?;
+        self.rewrite_auxiliary_vector(&tracee, main.regs.rsp)
+            .map_err(|errno| {
+                self.error(format_args!(
+                    "cannot access its memory ({}): allow the `process_vm_readv` and \
+                     `process_vm_writev` system calls. {CONTAINER_ADVICE}",
+                    errno.desc()
+                ))
+            })?;
+        self.prepare(&mut main)?;
+        Ok((tracee, main))
+    }
+
+    fn error(&self, reason: impl Display) -> End {
+        End::Unsupported(format!(
+            "cannot start {}: {reason}",
+            self.executable.display()
+        ))
+    }
+
+    fn open_executable(&self) -> Result<File, String> {
+        let file = File::open(self.executable).map_err(|error| error.to_string())?;
+        let mut header = [0; 20];
+        _ = file.read_exact_at(&mut header, 0);
+        if header.starts_with(b"#!") {
+            return Err("it is a script: name the program that the script starts".to_string());
+        }
+        if !header.starts_with(b"\x7fELF\x02") || header[18..] != libc::EM_X86_64.to_le_bytes() {
+            return Err("it is not a Linux program for x86-64".to_string());
+        }
+        Ok(file)
+    }
+
+    /// Forks the child and traces it. The kernel kills the child when the tracing thread exits.
+    fn spawn(&self) -> Result<Tracee, String> {
+        let failed = |error: std::io::Error| format!("cannot create a child process ({error})");
+        let pages = SharedPages::new(&vdso::image()).map_err(failed)?;
+        let (gate, mut opener) = std::io::pipe().map_err(failed)?;
+        let child = Child {
+            executable: &self.open_executable()?,
+            args: &c_strings(&self.args)?,
+            env: &c_strings(&self.env)?,
+            filter: &FILTER,
+            pages: &pages,
+            fixed_addresses: self.fixed_addresses,
+            gate: &gate,
+        };
+        let pid = child.spawn().map_err(|errno| failed(errno.into()))?;
+        let tracee = Tracee::new(pid, pages);
+        let options = Options::PTRACE_O_EXITKILL
+            | Options::PTRACE_O_TRACECLONE
+            | Options::PTRACE_O_TRACEEXEC
+            | Options::PTRACE_O_TRACEEXIT
+            | Options::PTRACE_O_TRACESECCOMP
+            | Options::PTRACE_O_TRACESYSGOOD;
+        ptrace::seize(pid, options).map_err(describe_ptrace)?;
+        opener.write_all(&[1]).map_err(failed)?;
+        Ok(tracee)
+    }
+
+    /// Replaces the values on the initial stack that depend on the host.
+    fn rewrite_auxiliary_vector(&self, tracee: &Tracee, stack: u64) -> Result<(), Errno> {
+        /// Enough for a signal frame with the largest register state, that of AMX.
+        const SIGNAL_STACK_MIN: u64 = 12 << 10;
+        // The argument count, and two lists of pointers that end in a null pointer, come first.
+        let mut address = stack + 8 * (self.args.len() + self.env.len() + 3) as u64;
+        loop {
+            let [key, value] = tracee.memory.read_words(address)?;
+            let replacement = match key {
+                libc::AT_NULL => return Ok(()),
+                libc::AT_RANDOM => tracee.memory.write(value, &self.random).map(|()| value)?,
+                libc::AT_SYSINFO_EHDR => CODE_ADDRESS,
+                libc::AT_UID | libc::AT_EUID | libc::AT_GID | libc::AT_EGID => USER_ID.into(),
+                libc::AT_HWCAP => PORTABLE_FEATURES[1].into(),
+                libc::AT_HWCAP2 => 0,
+                libc::AT_MINSIGSTKSZ => SIGNAL_STACK_MIN,
+                _ => value,
+            };
+            tracee.memory.write_words(address + 8, &[replacement])?;
+            address += 16;
+        }
+    }
+
+    /// Maps the shared pages, and makes `cpuid` fault where the CPU allows it.
+    fn prepare(&self, main: &mut TracedThread) -> Result<(), End> {
+        // A `syscall` instruction replaces the program's first one for now.
+        let (entry, initial) = (main.regs.rip as ptrace::AddressType, main.regs);
+        let code = ptrace::read(main.tid, entry).map_err(End::lost)?;
+        ptrace::write(main.tid, entry, 0x050f).map_err(End::lost)?;
+        main.regs.rip += SYSCALL_LEN;
+        let flags = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
+        for (address, access) in [
+            (CODE_ADDRESS, libc::PROT_EXEC),
+            (DATA_ADDRESS, libc::PROT_WRITE),
+        ] {
+            let (access, offset) = ((libc::PROT_READ | access) as u64, address - CODE_ADDRESS);
+            let args = [address, PAGE, access, flags, PAGES_FD as u64, offset];
+            if main.execute(libc::SYS_mmap, args)? != address as i64 {
+                return Err(self.error(
+                    "cannot map the virtual clock: allow executable mappings of memfd files in \
+                     the SELinux or AppArmor policy",
+                ));
+            }
+        }
+        main.execute(libc::SYS_close, [PAGES_FD as u64, 0, 0, 0, 0, 0])?;
+        main.execute(libc::SYS_arch_prctl, [ARCH_SET_CPUID, 0, 0, 0, 0, 0])?;
+        ptrace::write(main.tid, entry, code).map_err(End::lost)?;
+        main.regs = initial;
+        main.finish_call(0)
+    }
+}

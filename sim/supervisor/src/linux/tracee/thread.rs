@@ -1,0 +1,143 @@
+//! A stopped thread: its registers, and the system calls that the supervisor makes in it.
+
+use super::vdso;
+use crate::linux::{
+    end::End,
+    sys::trace::{self, Event, Resume},
+};
+use libc::user_regs_struct;
+use nix::{sys::ptrace, unistd::Pid};
+
+/// The value of `orig_rax` that makes the kernel skip a system call.
+const NO_CALL: u64 = u64::MAX;
+
+/// The length of the `syscall` instruction in bytes.
+pub(super) const SYSCALL_LEN: u64 = 2;
+
+/// The results with which the kernel reports that a call was interrupted and must be repeated.
+const RESTART_RESULTS: std::ops::RangeInclusive<i64> = -516..=-512;
+
+/// A thread of the real process. It is stopped, except during [`Tracee::run`](super::Tracee::run).
+pub(crate) struct TracedThread {
+    pub(super) tid: Pid,
+    /// The registers at the last stop.
+    pub(super) regs: user_regs_struct,
+    /// True if the thread is stopped before a system call that the kernel has not yet executed.
+    pub(super) is_before_call: bool,
+    /// The thread that the last executed call created.
+    pub(super) child: Option<Pid>,
+    /// The signal mask to restore when the next signal handler returns.
+    pub(super) mask_after_handler: Option<u64>,
+}
+
+/// Waits for the next event of a thread that will stop soon.
+pub(super) fn next_event(tid: Pid) -> Result<Event, End> {
+    loop {
+        match trace::wait(tid).map_err(End::lost)? {
+            Event::Tick => {}
+            event => return Ok(event),
+        }
+    }
+}
+
+impl TracedThread {
+    /// Takes control of a thread that has stopped.
+    pub(super) fn new(tid: Pid) -> Result<TracedThread, End> {
+        Ok(TracedThread {
+            tid,
+            regs: ptrace::getregs(tid).map_err(End::lost)?,
+            is_before_call: false,
+            child: None,
+            mask_after_handler: None,
+        })
+    }
+
+    pub(super) fn load_registers(&mut self) -> Result<(), End> {
+        self.regs = ptrace::getregs(self.tid).map_err(End::lost)?;
+        Ok(())
+    }
+
+    pub(super) fn store_registers(&self) -> Result<(), End> {
+        ptrace::setregs(self.tid, self.regs).map_err(End::lost)
+    }
+
+    pub(super) fn resume(&self, how: Resume, signal: i32) -> Result<(), End> {
+        trace::resume(self.tid, how, signal).map_err(End::lost)
+    }
+
+    /// Returns the address of the thread's next instruction.
+    pub(crate) fn instruction_pointer(&self) -> u64 {
+        self.regs.rip
+    }
+
+    /// Returns the number and arguments of the trapped system call.
+    pub(crate) fn call(&self) -> (u64, [u64; 6]) {
+        let r = &self.regs;
+        (r.orig_rax, [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9])
+    }
+
+    /// Makes the trapped system call return `result`.
+    pub(crate) fn finish_call(&mut self, result: i64) -> Result<(), End> {
+        (self.regs.rax, self.regs.orig_rax) = (result as u64, NO_CALL);
+        self.store_registers()
+    }
+
+    /// Makes the thread repeat the trapped system call when it is resumed, after any signal handler.
+    pub(crate) fn restart_call(&mut self) -> Result<(), End> {
+        self.regs.rip -= SYSCALL_LEN;
+        self.finish_call(self.regs.orig_rax as i64)
+    }
+
+    /// Executes a real system call in a thread that is stopped in a trapped call, and returns the
+    /// raw result. The trapped call must still be finished.
+    pub(crate) fn execute(&mut self, number: i64, args: [u64; 6]) -> Result<i64, End> {
+        let mut regs = self.regs;
+        [regs.rdi, regs.rsi, regs.rdx, regs.r10, regs.r8, regs.r9] = args;
+        let mut is_inside = std::mem::take(&mut self.is_before_call);
+        if is_inside {
+            regs.orig_rax = number as u64;
+        } else {
+            (regs.rax, regs.orig_rax) = (number as u64, NO_CALL);
+            regs.rip -= SYSCALL_LEN;
+        }
+        ptrace::setregs(self.tid, regs).map_err(End::lost)?;
+        loop {
+            self.resume(Resume::ToSyscall, 0)?;
+            match next_event(self.tid)? {
+                Event::SyscallBoundary if is_inside => break,
+                Event::SyscallBoundary => is_inside = true,
+                Event::Clone => {
+                    let child = ptrace::getevent(self.tid).map_err(End::lost)?;
+                    self.child = Some(Pid::from_raw(child as i32));
+                }
+                Event::Seccomp | Event::Interrupted | Event::Signal(_) => {}
+                other => return Err(End::lost(format_args!("{other:?} in a system call"))),
+            }
+        }
+        let after = ptrace::getregs(self.tid).map_err(End::lost)?;
+        // `arch_prctl` changes these, and finishing the call must not undo that.
+        (self.regs.fs_base, self.regs.gs_base) = (after.fs_base, after.gs_base);
+        match after.rax as i64 {
+            result if RESTART_RESULTS.contains(&result) => self.execute(number, args),
+            result => Ok(result),
+        }
+    }
+
+    /// Lets [`TracedThread::execute`] be used on a thread that is not in a system call. The thread
+    /// cannot continue its program afterwards.
+    pub(crate) fn enter_vdso_call(&mut self) {
+        self.regs.rip = vdso::address_after_syscall();
+    }
+
+    /// Returns the signals that the thread blocks. Bit 0 is signal 1.
+    pub(crate) fn signal_mask(&self) -> Result<u64, End> {
+        trace::signal_mask(self.tid).map_err(End::lost)
+    }
+
+    /// Replaces the thread's signal mask until the next signal handler returns, as `sigsuspend`
+    /// does. A signal must be sent to the thread before it is resumed.
+    pub(crate) fn set_mask_for_handler(&mut self, mask: u64) -> Result<(), End> {
+        self.mask_after_handler = Some(self.signal_mask()?);
+        trace::set_signal_mask(self.tid, mask).map_err(End::lost)
+    }
+}

@@ -1,0 +1,106 @@
+//! Prepares the simulation's thread for tracing programs.
+
+use crate::linux::{
+    end::End,
+    sys::{faulting::Faulting, trace},
+};
+use nix::{
+    errno::Errno,
+    sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity},
+    sys::{
+        signal::{SigEvent, SigSet, SigevNotify, Signal},
+        timer::{Expiration, Timer, TimerSetTimeFlags},
+    },
+    time::ClockId,
+    unistd::{Pid, gettid},
+};
+use std::{
+    cell::RefCell,
+    os::{
+        linux::net::SocketAddrExt,
+        unix::net::{SocketAddr, UnixDatagram},
+    },
+    time::Duration,
+};
+
+/// The real time between two interruptions of a wait for a running thread.
+const TICK: Duration = Duration::from_millis(50);
+
+/// The signal of those interruptions. Programs ignore it by default.
+const TICK_SIGNAL: Signal = Signal::SIGURG;
+
+/// The most runs that may claim one core.
+const CLAIMS_PER_CORE: usize = 8;
+
+/// The settings of a tracing thread. They last until the thread exits, at the end of its run.
+struct Tracer {
+    faulting: Faulting,
+    _ticks: Timer,
+    _core: Option<UnixDatagram>,
+}
+
+thread_local! {
+    static TRACER: RefCell<Option<Tracer>> = const { RefCell::new(None) };
+}
+
+/// Pins this thread, and thereby the programs that it starts, to one core. They never run at the
+/// same time, and waking a thread on another core is slow.
+///
+/// Concurrent runs spread over the cores by claiming names in the abstract socket namespace, which
+/// the kernel releases even if a run is killed. Returns the claim.
+fn pin_to_core() -> Option<UnixDatagram> {
+    let this_thread = Pid::from_raw(0);
+    let (allowed, current) = (sched_getaffinity(this_thread).ok()?, sched_getcpu().ok()?);
+    let cores = (current..CpuSet::count()).chain(0..current);
+    let cores: Vec<usize> = cores
+        .filter(|core| allowed.is_set(*core) == Ok(true))
+        .collect();
+    let claim = |round: usize, core: usize| {
+        let name = SocketAddr::from_abstract_name(format!("squall-core-{core}-{round}")).ok()?;
+        Some((core, UnixDatagram::bind_addr(&name).ok()?))
+    };
+    let claimed =
+        (0..CLAIMS_PER_CORE).find_map(|round| cores.iter().find_map(|core| claim(round, *core)));
+    let (core, claim) = claimed.unzip();
+    let mut only = CpuSet::new();
+    only.set(core.unwrap_or(current)).ok()?;
+    sched_setaffinity(this_thread, &only).ok()?;
+    claim
+}
+
+fn start_ticks() -> Result<Timer, Errno> {
+    trace::interrupt_waits_on(TICK_SIGNAL)?;
+    SigSet::from(TICK_SIGNAL).thread_unblock()?;
+    let event = SigEvent::new(SigevNotify::SigevThreadId {
+        signal: TICK_SIGNAL,
+        thread_id: gettid().as_raw(),
+        si_value: 0,
+    });
+    let mut timer = Timer::new(ClockId::CLOCK_MONOTONIC, event)?;
+    timer.set(
+        Expiration::Interval(TICK.into()),
+        TimerSetTimeFlags::empty(),
+    )?;
+    Ok(timer)
+}
+
+/// Prepares the calling thread to start and run programs. Later calls are cheap, and restore any
+/// setting that has lapsed.
+pub(crate) fn prepare_thread() -> Result<(), End> {
+    TRACER.with_borrow_mut(|tracer| {
+        match tracer {
+            Some(tracer) => tracer.faulting.renew(),
+            None => {
+                let failed = |errno: Errno| {
+                    End::Unsupported(format!("cannot set up a timer or signal: {}", errno.desc()))
+                };
+                *tracer = Some(Tracer {
+                    _core: pin_to_core(),
+                    _ticks: start_ticks().map_err(failed)?,
+                    faulting: Faulting::enable().map_err(failed)?,
+                });
+            }
+        }
+        Ok(())
+    })
+}
