@@ -20,6 +20,8 @@ args:
   # Squall's clients ping a silent node every second, and etcd's default limit is every 5 s.
   - --grpc-keepalive-min-time=100ms
 min_election_heartbeats: 5
+# A new member waits 1 s for each peer that listens but is still starting.
+stagger: 150ms
 ready: ready to serve client requests
 roles:
   leader: 'became leader at term (?<term>\d+)'

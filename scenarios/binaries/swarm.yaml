@@ -6,12 +6,12 @@ cluster: { nodes: [3, 5], election_timeout: 500ms, snapshot_every: 50, disk: { s
 workloads:
   - kv: { clients: 2, keys: 4, think: 50ms..200ms }
   - txn: { clients: 1, keys: 4, think: 100ms..300ms }
-  - watch: { clients: 1 }
-  - lease: { clients: 1 }
-  - lock: { clients: 2, names: 1 }
-  - election: { clients: 1 }
+  - watch: { clients: 1, duration: 300ms..1500ms }
+  - lease: { clients: 1, ttl: 1 }
+  - lock: { clients: 2, names: 1, ttl: 1, think: 50ms..200ms }
+  - election: { clients: 1, ttl: 1, think: 50ms..200ms }
   - membership: { clients: 1 }
 duration: 10s
 swarm: { pick: 2..5 }
-liveness: { within: 30s }
+liveness: { within: 20s }
 sometimes: [leader-changed, node-restarted, outcome-unknown, watch-event, lock-acquired]

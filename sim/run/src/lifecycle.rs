@@ -24,7 +24,6 @@ pub(crate) struct NodeState {
     pub(crate) is_leaving: bool,
     boots: u32,
     requested_restarts: u32,
-    is_damaged: bool,
     /// True while the disk returns errors.
     is_failing: bool,
     /// True if the disk has returned errors at any time since the node's last boot.
@@ -51,7 +50,7 @@ impl NodeState {
 
     pub(crate) fn set_disk_health(&mut self, health: DiskHealth) {
         match health {
-            DiskHealth::Damaged => self.is_damaged = true,
+            DiskHealth::Damaged => {}
             DiskHealth::Failing => (self.is_failing, self.has_failed) = (true, true),
             DiskHealth::Sound => self.is_failing = false,
         }
@@ -115,7 +114,7 @@ impl Lifecycle {
 
     /// Returns whether the node's disk has lost data.
     pub fn is_disk_damaged(&self) -> bool {
-        self.state.lock().is_damaged
+        self.context.recorder.is_damaged(self.node)
     }
 
     /// Returns whether the node's disk has returned errors, or was full, since the node's boot.

@@ -92,6 +92,8 @@ struct RecorderState {
     /// The hosts whose process exited because of an injected error.
     fault_exits: VecDeque<HostId>,
     fault_exit_waker: Option<Waker>,
+    /// The nodes whose disks have lost data.
+    damaged: BTreeSet<NodeId>,
     /// The message of a panic in the harness itself, if there was one.
     harness_failure: Option<String>,
     overflowed: bool,
@@ -177,6 +179,7 @@ impl Recorder {
             event_waker: None,
             fault_exits: VecDeque::new(),
             fault_exit_waker: None,
+            damaged: BTreeSet::new(),
             harness_failure: None,
             overflowed: false,
             monitor: None,
@@ -262,6 +265,11 @@ impl Recorder {
         self.lock().events.members()
     }
 
+    /// Returns whether the node's disk has lost data.
+    pub(crate) fn is_damaged(&self, node: NodeId) -> bool {
+        self.lock().damaged.contains(&node)
+    }
+
     /// Returns the last reported voters.
     pub(crate) fn voters(&self) -> BTreeSet<NodeId> {
         self.lock().events.voters().clone()
@@ -335,6 +343,9 @@ impl RecorderState {
                 subject,
                 recorded,
             } = derived;
+            if let (Event::DiskDamaged, Some(Party::Node(node))) = (event, subject) {
+                self.damaged.insert(node);
+            }
             if self.awaited.contains(&event) {
                 self.unseen.push_back(AwaitedEvent {
                     at: t,

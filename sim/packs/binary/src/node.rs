@@ -111,6 +111,9 @@ impl Launcher {
         self.protocol
             .attach(&node, ports, progress.ready.subscribe());
 
+        if !node.joins && lifecycle.is_first_boot() {
+            SimEnv::sleep(self.document.stagger.saturating_mul(node.id.0 - 1)).await;
+        }
         let members = if node.joins && !lifecycle.has_joined() {
             match self.protocol.join(&node, ports).await {
                 Some(members) => members,
@@ -187,8 +190,10 @@ async fn conclude(progress: &Progress, joins: bool, exit: Exit) -> Result<(), St
         }
         return Err(message);
     }
-    let is_expected = lifecycle.was_signalled() || lifecycle.is_leaving();
+    let is_expected = lifecycle.was_signalled();
     match cause {
+        // etcd panics if a request arrives between its removal and its shutdown.
+        _ if lifecycle.is_leaving() => Ok(()),
         Cause::Error(_) if is_expected => Ok(()),
         // A node cannot join while its peers are unreachable or the membership changes.
         Cause::Error(_) if joins && !lifecycle.has_joined() && lifecycle.restart_after_exit() => {

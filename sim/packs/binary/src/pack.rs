@@ -329,11 +329,11 @@ impl Pack for BinaryPack {
     }
 
     fn client(&self, mut client: ClientContext) -> Box<dyn Client> {
-        let port = self.launcher.ports().client;
+        let ports = self.launcher.ports();
         client
             .members
             .values_mut()
-            .for_each(|address| address.set_port(port));
-        self.base().client(client)
+            .for_each(|address| address.set_port(ports.client));
+        self.launcher.protocol.client(&client, ports)
     }
 }

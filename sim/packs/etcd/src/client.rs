@@ -45,6 +45,8 @@ pub struct EtcdClient {
     session: Option<session::OpenSession>,
     /// The last known epoch of each shard. An epoch increases each time the shard moves.
     epochs: BTreeMap<u64, u64>,
+    /// The peer URLs of the members that lists of members omit.
+    pub(crate) hidden_peers: Vec<String>,
 }
 
 /// Returns the channel options for a client whose operations time out after `op_timeout`.
@@ -84,6 +86,7 @@ impl EtcdClient {
             keep_alives: BTreeMap::new(),
             session: None,
             epochs: BTreeMap::new(),
+            hidden_peers: Vec::new(),
         }
     }
 
@@ -179,7 +182,9 @@ impl<E: Env> Stub<E> for EtcdClient {
             }
             Op::Lease(request) => self.lease(nodes, request, time_left).await,
             Op::Line(request) => self.wait_queue(nodes.current(), request, time_left).await,
-            Op::Member(request) => member::attempt(nodes.current(), request, time_left).await,
+            Op::Member(request) => {
+                member::attempt(nodes.current(), request, &self.hidden_peers, time_left).await
+            }
             Op::Hello { name } => {
                 let mut greeter =
                     myservice::my_service_client::MyServiceClient::new(nodes.current());

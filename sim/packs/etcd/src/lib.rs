@@ -339,11 +339,7 @@ impl Pack for Etcd {
     }
 
     fn client(&self, client: ClientContext) -> Box<dyn Client> {
-        Retrying::simulated(
-            &client,
-            &channel_options(client.op_timeout, PING_AFTER),
-            EtcdClient::new(client.op_timeout, client.sink.clone()),
-        )
+        simulated_client(&client, Vec::new())
     }
 
     // `connect` and `is_new` mostly wait for a real network, so they need no optimization.
@@ -398,6 +394,21 @@ impl Pack for Etcd {
             }
         })
     }
+}
+
+/// Creates a client of a simulated cluster.
+///
+/// Its lists of members omit those with one of `hidden_peers` as a peer URL. Pass the URLs of the
+/// run's nodes if their member ids are not their node ids, because the `membership` checker could
+/// not tell otherwise that faults add and remove them.
+pub fn simulated_client(client: &ClientContext, hidden_peers: Vec<String>) -> Box<dyn Client> {
+    let mut stub = EtcdClient::new(client.op_timeout, client.sink.clone());
+    stub.hidden_peers = hidden_peers;
+    Retrying::simulated(
+        client,
+        &channel_options(client.op_timeout, PING_AFTER),
+        stub,
+    )
 }
 
 /// Adds `node` as a member with the address `add_at`, or removes it if `add_at` is `None`.

@@ -10,6 +10,7 @@ use squall_scenario::{
     Number,
     language::{Check, Value, arguments, canonical, default_arguments, words},
 };
+use std::time::Duration;
 
 arguments! {
     /// The top-level mapping of a system file.
@@ -38,6 +39,8 @@ arguments! {
         peers: Peers = default_arguments(),
         /// the shortest election timeout that the program accepts, in heartbeat intervals
         min_election_heartbeats: Number<1, 1_000> = Number(1),
+        /// the time between the first start of one initial node and that of the next
+        stagger: Duration = Duration::ZERO,
         /// the output line that shows that a node is ready. If omitted, a node is ready once it
         /// responds to a status request
         ready: Option<Pattern>,

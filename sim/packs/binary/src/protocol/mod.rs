@@ -7,7 +7,7 @@ use crate::{
     file::{Document, ProtocolName},
     template::Member,
 };
-use squall_run::{BoxFuture, Checker, NodeContext, Pack};
+use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack};
 use squall_scenario::BinarySystem;
 use tokio::sync::watch;
 
@@ -19,7 +19,7 @@ pub(crate) struct Ports {
 }
 
 pub(crate) trait Protocol: Send + Sync {
-    /// Returns the pack whose client, workloads, events and final reads apply to this protocol.
+    /// Returns the pack whose workloads, events and final reads apply to this protocol.
     fn pack(&self) -> &'static dyn Pack;
 
     /// Returns the checkers that need no observations from inside a node.
@@ -27,6 +27,9 @@ pub(crate) trait Protocol: Send + Sync {
 
     /// Adds the faults and workloads that the protocol cannot serve to `limits`.
     fn restrict(&self, document: &Document, limits: &mut BinarySystem);
+
+    /// Creates a client. The addresses in `client` have the nodes' client port.
+    fn client(&self, client: &ClientContext, ports: Ports) -> Box<dyn Client>;
 
     /// Prepares the cluster for a node that joins it with an empty disk, and returns the members to
     /// start the node with. Returns `None` if the node must not start, because it was removed.

@@ -12,10 +12,12 @@ use squall_rpc::Channel;
 use std::time::Duration;
 use tonic::Status;
 
-/// Sends a membership operation to one node, once.
+/// Sends a membership operation to one node, once. A list omits the members that have one of
+/// `hidden_peers` as a peer URL.
 pub(super) async fn attempt<E: Env>(
     node: Channel<E>,
     op: &MemberOp,
+    hidden_peers: &[String],
     time_left: Duration,
 ) -> Result<Answer, Status> {
     let mut cluster = ClusterClient::new(node);
@@ -31,6 +33,7 @@ pub(super) async fn attempt<E: Env>(
             let members = reply
                 .members
                 .iter()
+                .filter(|m| !m.peer_ur_ls.iter().any(|url| hidden_peers.contains(url)))
                 .map(|m| MemberInfo {
                     member: MemberId(m.id),
                     learner: m.is_learner,

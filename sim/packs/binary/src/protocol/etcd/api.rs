@@ -9,7 +9,12 @@ use squall_cluster::pb::etcdserverpb::{
 use squall_history::NodeId;
 use squall_rpc::{Channel, ChannelOptions};
 use squall_run::{NodeContext, SimEnv};
-use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+    time::Duration,
+};
 use tonic::{Request, Status};
 
 /// The timeout of a request that a node serves from memory.
@@ -35,6 +40,11 @@ pub(super) struct Api {
     endpoints: Arc<BTreeMap<NodeId, Endpoint>>,
 }
 
+/// Returns the URL at which the node on this host serves its peers.
+pub(super) fn peer_url(ip: IpAddr, ports: Ports) -> String {
+    format!("http://{}", SocketAddr::new(ip, ports.peer))
+}
+
 fn read<T>(message: T) -> Request<T> {
     request_with_timeout(READ_TIMEOUT, message)
 }
@@ -50,10 +60,10 @@ impl Api {
             ..ChannelOptions::default()
         };
         let endpoints = node.hosts.iter().map(|(id, host)| {
-            let address = |port| SocketAddr::new(host.ip(), port);
+            let address = SocketAddr::new(host.ip(), ports.client);
             let endpoint = Endpoint {
-                channel: Channel::new(node.net.clone(), address(ports.client), options.clone()),
-                peer_url: format!("http://{}", address(ports.peer)),
+                channel: Channel::new(node.net.clone(), address, options.clone()),
+                peer_url: peer_url(host.ip(), ports),
             };
             (*id, endpoint)
         });

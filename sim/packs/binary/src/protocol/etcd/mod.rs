@@ -13,7 +13,8 @@ use api::Api;
 use members::MemberMonitor;
 use squall_env::Env;
 use squall_etcd_model::ops::Op;
-use squall_run::{BoxFuture, Checker, NodeContext, Pack, SimEnv};
+use squall_machine::Process;
+use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack, SimEnv};
 use squall_scenario::BinarySystem;
 use std::{sync::LazyLock, time::Duration};
 use tokio::sync::watch;
@@ -65,6 +66,15 @@ impl Protocol for EtcdProtocol {
             Op::Hello { .. } => Some(Extension::Hello.name()),
             _ => None,
         };
+    }
+
+    fn client(&self, client: &ClientContext, ports: Ports) -> Box<dyn Client> {
+        let process = Process::running().expect("a client runs in a simulated process");
+        let hosts = process.hosts().into_iter();
+        squall_etcd::simulated_client(
+            client,
+            hosts.map(|(_, ip)| api::peer_url(ip, ports)).collect(),
+        )
     }
 
     fn join(&self, node: &NodeContext, ports: Ports) -> BoxFuture<'static, Option<Vec<Member>>> {
