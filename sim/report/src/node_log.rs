@@ -9,7 +9,12 @@ use squall_wire::TraceEvent;
 /// Returns a node's log: its observations, the fault effects that hit it and its lines from
 /// `output`, one per line, each with its virtual time.
 pub(crate) fn node_log(history: &[Entry], output: &[TraceEvent], node: NodeId) -> String {
-    let mut lines = Vec::new();
+    // At equal times, output comes first, because observations are derived from it.
+    let mut lines: Vec<_> = output
+        .iter()
+        .filter(|line| line.from == Party::Node(node))
+        .map(|line| (line.at, log_line(&format!("{}| {}", line.about, line.text))))
+        .collect();
     for entry in history {
         let line = match &entry.what {
             EntryKind::Node {
@@ -23,8 +28,6 @@ pub(crate) fn node_log(history: &[Entry], output: &[TraceEvent], node: NodeId) -
         };
         lines.push((entry.t, printable(&line).replace('\n', " ")));
     }
-    let output = output.iter().filter(|line| line.from == Party::Node(node));
-    lines.extend(output.map(|line| (line.at, log_line(&format!("{}| {}", line.about, line.text)))));
     lines.sort_by_key(|(at, _)| *at);
     lines
         .iter()

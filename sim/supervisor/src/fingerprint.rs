@@ -25,6 +25,9 @@ const DEFAULT_LIBRARY_DIRS: [&str; 7] = [
     "/usr/local/lib",
 ];
 
+/// The host's directories that every program can read.
+const SYSTEM_DIRS: [&str; 5] = ["/bin", "/lib", "/lib64", "/sbin", "/usr"];
+
 /// Returns what the behavior of `program` depends on, apart from its arguments, its environment
 /// variables and its data. The program is not executed.
 ///
@@ -137,12 +140,17 @@ impl<'a> Loader<'a> {
                 (install_dir.join("bin"), dir.into()),
             ),
         };
+        let system = SYSTEM_DIRS.map(|dir| (dir.into(), dir.into()));
         let mounts = program.mounts.iter();
         let mounts = mounts.map(|(path, on_host)| (path.into(), on_host.clone()));
         Loader {
             program,
             executable: origin.join(on_host.file_name().unwrap_or_default()),
-            mounts: [installation].into_iter().chain(mounts).collect(),
+            mounts: system
+                .into_iter()
+                .chain([installation])
+                .chain(mounts)
+                .collect(),
         }
     }
 
@@ -152,7 +160,8 @@ impl<'a> Loader<'a> {
         found.map_or("", |(_, value)| value)
     }
 
-    /// Converts a path that the program sees to a path on the host.
+    /// Converts a path that the program sees to a path on the host. The result is empty if the
+    /// program cannot see a file of the host there.
     fn host_path(&self, path: &Path) -> PathBuf {
         let mut normal = PathBuf::new();
         for component in path.components() {
@@ -166,7 +175,7 @@ impl<'a> Loader<'a> {
             Some((mount, on_host.iter().chain(rest).collect()))
         });
         let innermost = below_mounts.max_by_key(|(mount, _)| mount.as_os_str().len());
-        innermost.map_or(normal, |(_, path)| path)
+        innermost.map(|(_, path)| path).unwrap_or_default()
     }
 
     /// Finds the library `name` that `parent` needs, in the order that ld.so(8) describes.
@@ -306,6 +315,9 @@ mod tests {
 
         let other = dir.path().join("other/liba.so");
         write_elf(&other, &[]);
+        let hidden = dir.path().join("other").display().to_string();
+        program.env = vec![("LD_LIBRARY_PATH".into(), hidden)];
+        assert_eq!(fingerprint(&program)["library liba.so"], installed);
         program.mounts = vec![("/extra".into(), dir.path().join("other"))];
         program.env = vec![("LD_LIBRARY_PATH".into(), "/extra".into())];
         assert_eq!(fingerprint(&program)["library liba.so"], hash(&other));
