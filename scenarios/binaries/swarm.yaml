@@ -6,7 +6,8 @@ cluster: { nodes: [3, 5], election_timeout: 500ms, snapshot_every: 50, disk: { s
 workloads:
   - kv: { clients: 2, keys: 4, think: 50ms..200ms }
   - txn: { clients: 1, keys: 4, think: 100ms..300ms }
-  - watch: { clients: 1, duration: 300ms..1500ms }
+  # With progress requests, etcd 3.4.23 would fail most seeds with one known bug. watches.yaml has them.
+  - watch: { clients: 1, duration: 300ms..1500ms, progress: false }
   - lease: { clients: 1, ttl: 1 }
   - lock: { clients: 2, names: 1, ttl: 1, think: 50ms..200ms }
   - election: { clients: 1, ttl: 1, think: 50ms..200ms }

@@ -34,7 +34,7 @@ pub(crate) struct CallLogWriter<W: Write> {
 impl<W: Write> CallLogWriter<W> {
     pub(crate) fn new(out: W, max_len: u64) -> CallLogWriter<W> {
         CallLogWriter {
-            out: BufWriter::with_capacity(1 << 16, GzEncoder::new(out, Compression::new(2))),
+            out: BufWriter::with_capacity(1 << 16, GzEncoder::new(out, Compression::fast())),
             line: Vec::new(),
             remaining: max_len,
             omitted: 0,
