@@ -37,7 +37,8 @@ pub(super) struct Scheduler {
     /// The events of `listeners`, and their count at the last check.
     signal_edges: (Edges, Option<u64>),
     cpu_limit: Option<Duration>,
-    logs_calls: bool,
+    /// The buffer for one line of the call log, if calls are logged.
+    call_line: Option<String>,
 }
 
 impl Scheduler {
@@ -47,7 +48,7 @@ impl Scheduler {
             listeners: HOST_SIGNALS.map(SignalListener::new),
             signal_edges: (kernel.new_edges(), None),
             cpu_limit: kernel.process.watchdog_limit(),
-            logs_calls: kernel.process.logs_system_calls(),
+            call_line: kernel.process.logs_system_calls().then(String::new),
             kernel,
         }
     }
@@ -162,8 +163,8 @@ impl Scheduler {
             return Ok(true);
         }
         let (number, args) = kernel.thread().traced.call();
-        if self.logs_calls {
-            kernel.memory().start_checksum();
+        if self.call_line.is_some() {
+            kernel.memory().start_recording();
         }
         // `None` means that the call is repeated after a signal handler.
         let result = match calls::dispatch(kernel, number, Args(args)) {
@@ -184,11 +185,18 @@ impl Scheduler {
             Err(Stop::End(end)) => return Err(end),
         };
         let kernel = &mut self.kernel;
-        if self.logs_calls {
-            let (thread, data) = (kernel.thread().id, kernel.memory().take_checksum());
-            kernel
-                .process
-                .log_system_call(&calls::describe(thread, number, args, result, data));
+        if let Some(line) = &mut self.call_line {
+            let (thread, accesses) = (kernel.thread().id, kernel.memory().finish_recording());
+            let call = calls::CompletedCall {
+                thread,
+                number,
+                args,
+                result,
+                accesses,
+            };
+            call.describe(line)
+                .expect("writing to a string cannot fail");
+            kernel.process.log_system_call(line);
         }
         let thread = kernel.thread();
         thread.call = None;
@@ -259,9 +267,12 @@ impl Scheduler {
         while let Some((signal, _)) = signals.take_handled(thread)? {
             tracee.send_signal(&thread.traced, signal)?;
         }
+        thread.blocked_by_handlers = 0;
+        // The return of a handler may unblock these signals.
+        let has_pending = thread.pending_signals | signals.pending != 0;
         clock.publish(&tracee.pages);
         let trap = tracee
-            .run(&mut thread.traced, self.cpu_limit)
+            .run(&mut thread.traced, self.cpu_limit, has_pending)
             .map_err(|end| match end {
                 End::Stuck(reason) => End::Stuck(format!("thread {} {reason}", thread.id)),
                 other => other,
@@ -284,6 +295,7 @@ impl Scheduler {
                 };
                 thread.traced.finish_instruction(instruction, values)?;
             }
+            Trap::HandlerReturned => {}
             Trap::Spinning if thread.yields >= SPINS_MAX => {
                 return Err(End::Stuck(format!(
                     "thread {} spins at address {:#x} without system calls, and no other thread \

@@ -1,38 +1,49 @@
 //! Describes system calls for error messages and for the call log.
 
+use crate::linux::tracee::Accesses;
 use nix::errno::Errno;
+use std::{
+    borrow::Cow,
+    fmt::{self, Write},
+};
 use syscalls::Sysno;
 
 /// Returns the name of the system call `number`.
-pub(crate) fn name(number: u64) -> String {
+pub(crate) fn name(number: u64) -> Cow<'static, str> {
     Sysno::new(number as usize).map_or_else(
-        || format!("syscall_{number}"),
-        |call| call.name().to_string(),
+        || format!("syscall_{number}").into(),
+        |call| call.name().into(),
     )
 }
 
-/// Returns one line of the call log. `result` is `None` for a call that is repeated after a signal
-/// handler, and `data` is the checksum of the memory that the call read or wrote.
-pub(crate) fn describe(
-    thread: u32,
-    number: u64,
-    args: [u64; 6],
-    result: Option<i64>,
-    data: u32,
-) -> String {
-    let result = match result {
-        None => "restarted".to_string(),
-        Some(error @ -4095..0) => format!("{:?}", Errno::from_raw(-error as i32)),
-        Some(address @ 0x1_0000_0000..) => format!("{address:#x}"),
-        Some(value) => value.to_string(),
-    };
-    let data = match data {
-        0 => String::new(),
-        checksum => format!(" data {checksum:08x}"),
-    };
-    let [a, b, c, ..] = args;
-    format!(
-        "thread {thread} {}({a:#x}, {b:#x}, {c:#x}) = {result}{data}",
-        name(number)
-    )
+/// A completed system call. Its description is one line of the call log.
+pub(crate) struct CompletedCall {
+    pub(crate) thread: u32,
+    pub(crate) number: u64,
+    pub(crate) args: [u64; 6],
+    /// The result, or `None` for a call that is repeated after a signal handler.
+    pub(crate) result: Option<i64>,
+    pub(crate) accesses: Accesses,
+}
+
+impl CompletedCall {
+    /// Replaces the contents of `line` with the description, so that one buffer serves all calls.
+    pub(crate) fn describe(&self, line: &mut String) -> fmt::Result {
+        let (thread, name, [a, b, c, ..]) = (self.thread, name(self.number), self.args);
+        line.clear();
+        write!(line, "thread {thread} {name}({a:#x}, {b:#x}, {c:#x}) = ")?;
+        match self.result {
+            None => write!(line, "restarted"),
+            Some(error @ -4095..0) => write!(line, "{:?}", Errno::from_raw(-error as i32)),
+            Some(address @ 0x1_0000_0000..) => write!(line, "{address:#x}"),
+            Some(value) => write!(line, "{value}"),
+        }?;
+        if self.accesses.checksum != 0 {
+            write!(line, " data {:08x}", self.accesses.checksum)?;
+        }
+        for path in &self.accesses.strings {
+            write!(line, " \"{}\"", path.escape_ascii())?;
+        }
+        Ok(())
+    }
 }

@@ -112,6 +112,7 @@ pub(super) fn ioctl(k: &mut Kernel, a: Args) -> Reply {
         libc::FIONCLEX => *k.files.closes_on_exec(fd)? = false,
         libc::FIONREAD => {
             let available = match &open.object {
+                Object::Socket(socket) if socket.is_listening() => return Err(Errno::EINVAL.into()),
                 Object::Socket(socket) => socket.available() as u64,
                 Object::Pipe(pipe) => pipe.available() as u64,
                 Object::DataFile(_) | Object::ReadOnlyFile(_) => {

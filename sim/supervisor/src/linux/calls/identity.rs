@@ -16,6 +16,17 @@ pub(super) fn getresuid(k: &mut Kernel, a: Args) -> Reply {
     Ok(0)
 }
 
+/// Accepts only the user or group that the program already has. -1 leaves an id unchanged.
+pub(super) fn set_ids(ids: &[u64]) -> Reply {
+    match ids
+        .iter()
+        .all(|id| [USER_ID, u32::MAX].contains(&(*id as u32)))
+    {
+        true => Ok(0),
+        false => Err(Errno::EPERM.into()),
+    }
+}
+
 pub(super) fn uname(k: &mut Kernel, a: Args) -> Reply {
     const FIELD_LEN: usize = 65;
     let fields = [
@@ -48,6 +59,9 @@ pub(super) fn sysinfo(k: &mut Kernel, a: Args) -> Reply {
 
 pub(super) fn getrandom(k: &mut Kernel, a: Args) -> Reply {
     const LEN_MAX: u64 = (32 << 20) - 1;
+    if a[2] as u32 & !(libc::GRND_NONBLOCK | libc::GRND_RANDOM | libc::GRND_INSECURE) != 0 {
+        return Err(Errno::EINVAL.into());
+    }
     let bytes = k.random_bytes(a[1].min(LEN_MAX) as usize);
     k.memory().write(a[0], &bytes)?;
     Ok(bytes.len() as i64)

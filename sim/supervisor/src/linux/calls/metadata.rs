@@ -2,7 +2,7 @@
 
 use super::paths::{locate, status_at, status_of_descriptor};
 use crate::linux::{
-    fs::Location,
+    fs::{EXECUTABLE_LINK, Location},
     kernel::{Args, Kernel, NANOS_PER_SECOND, Reply},
     objects::Status,
     tracee::USER_ID,
@@ -106,7 +106,7 @@ pub(super) fn faccessat(k: &mut Kernel, a: Args) -> Reply {
 /// Reads the only symbolic link, which names the program's executable.
 pub(super) fn readlinkat(k: &mut Kernel, a: Args) -> Reply {
     let location = locate(k, a.int(0), a[1])?;
-    if location != Location::Outside("/proc/self/exe".to_string()) || a.int(3) <= 0 {
+    if location != Location::Outside(EXECUTABLE_LINK.to_string()) || a.int(3) <= 0 {
         k.fs.status(&location)?;
         return Err(Errno::EINVAL.into());
     }

@@ -20,5 +20,5 @@ mod threads;
 mod time;
 mod transfer;
 
-pub(super) use describe::{describe, name};
+pub(super) use describe::{CompletedCall, name};
 pub(super) use table::dispatch;

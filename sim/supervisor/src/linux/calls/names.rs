@@ -117,10 +117,20 @@ pub(super) fn mkdirat(k: &mut Kernel, a: Args) -> Reply {
     Ok(0)
 }
 
+fn last_component(path: &str) -> &str {
+    path.rsplit('/').find(|name| !name.is_empty()).unwrap_or("")
+}
+
 pub(super) fn unlinkat(k: &mut Kernel, a: Args) -> Reply {
-    let location = locate(k, a.int(0), a[1])?;
+    let name = read_path(k, a[1])?;
+    let location = resolve(k, a.int(0), &name)?;
     let path = writable(&location)?;
     k.fs.status(&location)?;
+    match (a.int(2), last_component(&name)) {
+        (libc::AT_REMOVEDIR, ".") => return Err(Errno::EINVAL.into()),
+        (libc::AT_REMOVEDIR, "..") => return Err(Errno::ENOTEMPTY.into()),
+        _ => {}
+    }
     k.wait_for_disk()?;
     match a.int(2) {
         0 => at_once(k.fs.disk.remove(path))?,
@@ -130,17 +140,36 @@ pub(super) fn unlinkat(k: &mut Kernel, a: Args) -> Reply {
     Ok(0)
 }
 
-/// Returns the paths on the node's disk for the two names of `renameat2` or `linkat`.
-fn two_paths(k: &mut Kernel, a: Args) -> Reply<(String, String)> {
-    match (locate(k, a.int(0), a[1])?, locate(k, a.int(2), a[3])?) {
-        (Location::Data(from), Location::Data(to)) => Ok((from, to)),
+/// Returns the paths on the node's disk for the two names of `renameat2` or `linkat`. `check`
+/// receives the names as the program wrote them, and the metadata of the first.
+fn two_paths(
+    k: &mut Kernel,
+    a: Args,
+    check: fn(&str, &str, Status) -> Option<Errno>,
+) -> Reply<(String, String)> {
+    let (old, new) = (read_path(k, a[1])?, read_path(k, a[3])?);
+    match (resolve(k, a.int(0), &old)?, resolve(k, a.int(2), &new)?) {
+        (Location::Data(from), Location::Data(to)) => {
+            match check(&old, &new, k.fs.disk.status(&from)?.into()) {
+                Some(errno) => Err(errno.into()),
+                None => Ok((from, to)),
+            }
+        }
         (Location::Outside(_), Location::Outside(_)) => Err(Errno::EROFS.into()),
         _ => Err(Errno::EXDEV.into()),
     }
 }
 
 pub(super) fn renameat2(k: &mut Kernel, a: Args) -> Reply {
-    let (from, to) = two_paths(k, a)?;
+    let (from, to) = two_paths(k, a, |old, new, source| {
+        match [old, new]
+            .iter()
+            .any(|path| matches!(last_component(path), "." | ".."))
+        {
+            true => Some(Errno::EBUSY),
+            false => (new.ends_with('/') && !source.is_dir()).then_some(Errno::ENOTDIR),
+        }
+    })?;
     k.wait_for_disk()?;
     let source = k.fs.disk.status(&from)?;
     match (a[4] as u32, k.fs.disk.status(&to)) {
@@ -154,7 +183,9 @@ pub(super) fn renameat2(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn linkat(k: &mut Kernel, a: Args) -> Reply {
-    let (from, to) = two_paths(k, a)?;
+    let (from, to) = two_paths(k, a, |_, new, _| {
+        new.ends_with('/').then_some(Errno::ENOENT)
+    })?;
     k.wait_for_disk()?;
     k.fs.disk.hard_link(&from, &to)?;
     Ok(0)

@@ -15,7 +15,8 @@ fn readiness(k: &mut Kernel, fd: i32) -> Result<u32, Errno> {
     Ok(k.files.readiness(id))
 }
 
-/// Overwrites the timeout at `address` with the time that is left of it.
+/// Overwrites the timeout at `address` with the time that is left of it. Each attempt of a
+/// call does this, because a signal may make it the last one.
 fn report_time_left(k: &Kernel, address: u64, unit: u64, deadline: Option<Deadline>) {
     if let Some(deadline) = deadline {
         // Linux also ignores a timeout in read-only memory.
@@ -55,16 +56,16 @@ pub(super) fn poll(k: &mut Kernel, a: Args) -> Reply {
 pub(super) fn ppoll(k: &mut Kernel, a: Args) -> Reply {
     let deadline = timeout_at(k, a[2], TIMESPEC)?;
     use_mask_while_waiting(k, a[3])?;
-    let ready = poll_until(k, a, deadline)?;
     report_time_left(k, a[2], TIMESPEC, deadline);
-    Ok(ready)
+    poll_until(k, a, deadline)
 }
 
 fn select_with(k: &mut Kernel, a: Args, unit: u64) -> Reply {
     let deadline = timeout_at(k, a[4], unit)?;
+    report_time_left(k, a[4], unit, deadline);
     let count = usize::try_from(a.int(0))
         .map_err(|_| Errno::EINVAL)?
-        .min(k.files.limit as usize);
+        .min(k.files.capacity());
     let (mut sets, mut ready) = (Vec::new(), 0);
     // Nothing sends urgent data, so the third set is never ready.
     for (address, wanted) in [(a[1], IN | HUP | ERR), (a[2], OUT | ERR), (a[3], 0)] {
@@ -87,7 +88,7 @@ fn select_with(k: &mut Kernel, a: Args, unit: u64) -> Reply {
     for (address, set) in sets {
         k.memory().write(address, &set)?;
     }
-    report_time_left(k, a[4], unit, deadline);
+
     Ok(ready)
 }
 

@@ -31,10 +31,19 @@ pub(super) fn rt_sigaction(k: &mut Kernel, a: Args) -> Reply {
         .then(|| k.memory().read_words(a[1]))
         .transpose()?;
     let result = k.execute(libc::SYS_rt_sigaction, a.0)?;
-    if let (0, Some([handler, flags])) = (result, new) {
-        k.signals.actions[a.int(0) as usize] = Action { handler, flags };
+    if let (0, Some([handler, flags, _restorer, mask])) = (result, new) {
+        let action = Action {
+            handler,
+            flags,
+            mask,
+        };
+        k.signals.set_action(&mut k.threads, a.int(0), action);
     }
     Ok(result)
+}
+
+pub(super) fn rt_sigprocmask(k: &mut Kernel, a: Args) -> Reply {
+    Ok(k.thread().traced.change_signal_mask(a.0)?)
 }
 
 pub(super) fn rt_sigpending(k: &mut Kernel, a: Args) -> Reply {

@@ -52,6 +52,7 @@ fn classify(call: Sysno) -> Class {
         S::prctl => Simulated(threads::prctl),
         S::sched_yield => Simulated(threads::sched_yield),
         S::sched_getaffinity => Simulated(threads::sched_getaffinity),
+        S::sched_getparam => Simulated(threads::sched_getparam),
         S::getcpu => Simulated(threads::getcpu),
         S::futex => Simulated(futex::futex),
         // The scheduler may choose any order, so it also satisfies these requests.
@@ -61,7 +62,7 @@ fn classify(call: Sysno) -> Class {
 
         // Signals.
         S::rt_sigaction => Simulated(signals::rt_sigaction),
-        S::rt_sigprocmask => Simulated(|k, a| k.execute(libc::SYS_rt_sigprocmask, a.0)),
+        S::rt_sigprocmask => Simulated(signals::rt_sigprocmask),
         S::rt_sigpending => Simulated(signals::rt_sigpending),
         S::rt_sigsuspend => Simulated(signals::rt_sigsuspend),
         S::rt_sigtimedwait => Simulated(signals::rt_sigtimedwait),
@@ -88,6 +89,9 @@ fn classify(call: Sysno) -> Class {
         S::getuid | S::geteuid | S::getgid | S::getegid => Constant(USER_ID),
         S::getgroups => Constant(0),
         S::getresuid | S::getresgid => Simulated(identity::getresuid),
+        S::setuid | S::setgid => Simulated(|_, a| identity::set_ids(&a.0[..1])),
+        S::setreuid | S::setregid => Simulated(|_, a| identity::set_ids(&a.0[..2])),
+        S::setresuid | S::setresgid => Simulated(|_, a| identity::set_ids(&a.0[..3])),
         S::uname => Simulated(identity::uname),
         S::sysinfo => Simulated(identity::sysinfo),
         S::getrandom => Simulated(identity::getrandom),

@@ -131,6 +131,11 @@ pub(super) fn sched_getaffinity(k: &mut Kernel, a: Args) -> Reply {
     Ok(8)
 }
 
+pub(super) fn sched_getparam(k: &mut Kernel, a: Args) -> Reply {
+    k.memory().write_u32(a[1], 0)?;
+    Ok(0)
+}
+
 pub(super) fn getcpu(k: &mut Kernel, a: Args) -> Reply {
     for address in [a[0], a[1]].into_iter().filter(|address| *address != 0) {
         k.memory().write_u32(address, 0)?;

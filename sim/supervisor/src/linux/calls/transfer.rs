@@ -6,7 +6,7 @@ use super::{
 };
 use crate::linux::{
     kernel::{Args, Kernel, Reply, Stop, signal_bit, unsupported},
-    objects::{DataFile, Device, Object},
+    objects::{DataFile, Device, Object, flags::RDHUP},
     tracee::Buffers,
 };
 use nix::errno::Errno;
@@ -130,6 +130,14 @@ fn receive(k: &mut Kernel, mut request: Request) -> Reply {
             Err(_) if k.call().transferred > 0 => Vec::new(),
             received => received?,
         };
+        if peek && request.has_flag(libc::MSG_WAITALL) && bytes.len() < len {
+            let id = k.files.id(request.fd)?;
+            if k.files.readiness(id) & RDHUP == 0
+                && let blocked @ Err(Stop::Blocked(_)) = request.wait(k, libc::SO_RCVTIMEO)
+            {
+                return blocked;
+            }
+        }
         k.memory().scatter(&request.buffers, &bytes)?;
         k.call().transferred += bytes.len();
         if bytes.is_empty() || bytes.len() == len || peek || !request.has_flag(libc::MSG_WAITALL) {
@@ -175,7 +183,14 @@ fn send(k: &mut Kernel, mut request: Request) -> Reply {
     }
     loop {
         let len = request.buffers.len();
-        let bytes = k.memory().gather(&request.buffers, len.min(CHUNK_MAX))?;
+        // Copy little more than fits. A pipe must still see whether the write may be split.
+        let space = if len > libc::PIPE_BUF {
+            k.files.get(request.fd)?.space()
+        } else {
+            None
+        };
+        let chunk = space.map_or(CHUNK_MAX, |space| space + libc::PIPE_BUF + 1);
+        let bytes = k.memory().gather(&request.buffers, len.min(chunk))?;
         let sent = match &mut k.files.get(request.fd)?.object {
             Object::Socket(socket) => require_tcp(socket).map(|()| socket.write(&bytes))?,
             Object::Pipe(pipe) => pipe.write(&bytes),

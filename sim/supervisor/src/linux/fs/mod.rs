@@ -9,7 +9,7 @@ mod outside;
 pub(crate) use locks::{Lock, LockOwner, Locks};
 pub(crate) use mappings::Mappings;
 pub(crate) use namespace::{FileSystem, Location};
-pub(crate) use outside::Outside;
+pub(crate) use outside::{EXECUTABLE_LINK, Outside};
 
 /// The memory that programs are told the computer has, in bytes.
 pub(crate) const MEMORY_SIZE: u64 = 8 << 30;

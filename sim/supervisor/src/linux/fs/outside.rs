@@ -31,6 +31,9 @@ const SYSTEM_DIRS: [&str; 5] = ["/bin", "/lib", "/lib64", "/sbin", "/usr"];
 /// The host's directories that no link or mount can reach.
 const HIDDEN_DIRS: [&str; 3] = ["/dev", "/proc", "/sys"];
 
+/// The only symbolic link. Its target is the program's executable.
+pub(crate) const EXECUTABLE_LINK: &str = "/proc/self/exe";
+
 /// Directories that always exist.
 const OTHER_DIRS: [&str; 3] = [DATA_DIR, "/tmp", "/var/tmp"];
 
@@ -122,6 +125,9 @@ impl Outside {
     }
 
     fn find(&self, path: &str) -> Result<Entry, Errno> {
+        if path == EXECUTABLE_LINK {
+            return self.find_on_host(&self.executable);
+        }
         if let Some((_, device)) = DEVICES.iter().find(|(at, _)| *at == path) {
             return Ok(Entry::Device(*device));
         }

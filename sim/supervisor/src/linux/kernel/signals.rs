@@ -16,17 +16,28 @@ pub(crate) fn signal_bit(signal: i32) -> u64 {
 pub(crate) struct Action {
     pub(crate) handler: u64,
     pub(crate) flags: u64,
+    /// The signals that are blocked while the handler runs.
+    pub(crate) mask: u64,
 }
 
 impl Action {
     pub(crate) fn has_flag(self, flag: i32) -> bool {
         self.flags & u64::from(flag as u32) != 0
     }
+
+    fn ignores(self, signal: i32) -> bool {
+        const IGNORED_BY_DEFAULT: [i32; 4] =
+            [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH];
+        match self.handler as usize {
+            libc::SIG_DFL => IGNORED_BY_DEFAULT.contains(&signal),
+            handler => handler == libc::SIG_IGN,
+        }
+    }
 }
 
 pub(crate) struct Signals {
     /// The dispositions, indexed by signal number.
-    pub(crate) actions: [Action; 65],
+    actions: [Action; 65],
     /// The signals that were sent to the process while its first thread blocked them.
     pub(crate) pending: u64,
 }
@@ -36,6 +47,17 @@ impl Signals {
         Signals {
             actions: [Action::default(); 65],
             pending: 0,
+        }
+    }
+
+    /// Sets the disposition of `signal`. Ignoring a signal discards it wherever it is pending.
+    pub(crate) fn set_action(&mut self, threads: &mut [Thread], signal: i32, action: Action) {
+        self.actions[signal as usize] = action;
+        if action.ignores(signal) {
+            self.pending &= !signal_bit(signal);
+            for thread in threads {
+                thread.pending_signals &= !signal_bit(signal);
+            }
         }
     }
 
@@ -73,11 +95,10 @@ impl Signals {
             Some(mask) => mask,
             None => thread.traced.signal_mask()?,
         };
-        while let Some(signal) = self.take(thread, !mask) {
+        while let Some(signal) = self.take(thread, !(mask | thread.blocked_by_handlers)) {
             let action = self.actions[signal as usize];
             match (action.handler as usize, signal) {
-                (libc::SIG_IGN, _) => {}
-                (libc::SIG_DFL, libc::SIGCHLD | libc::SIGCONT | libc::SIGURG | libc::SIGWINCH) => {}
+                _ if action.ignores(signal) => {}
                 (libc::SIG_DFL, libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU) => {
                     let reason = format!("the program stopped itself with signal {signal}");
                     return Err(End::Unsupported(reason));
@@ -86,6 +107,10 @@ impl Signals {
                 _ => {
                     if action.has_flag(libc::SA_RESETHAND) {
                         self.actions[signal as usize] = Action::default();
+                    }
+                    thread.blocked_by_handlers |= action.mask & !signal_bit(libc::SIGKILL);
+                    if !action.has_flag(libc::SA_NODEFER) {
+                        thread.blocked_by_handlers |= signal_bit(signal);
                     }
                     return Ok(Some((signal, action)));
                 }

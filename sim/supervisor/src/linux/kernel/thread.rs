@@ -89,6 +89,8 @@ pub(crate) struct Thread {
     pub(crate) wait: Option<Wait>,
     /// The signals that were sent to this thread and not yet delivered.
     pub(crate) pending_signals: u64,
+    /// The signals that will be blocked by the handlers that start when the thread is resumed.
+    pub(crate) blocked_by_handlers: u64,
     /// The futex to clear and wake when the thread exits, or 0.
     pub(crate) exit_futex: u64,
     /// The head of the thread's list of robust futexes, or 0.
@@ -105,6 +107,7 @@ impl Thread {
             call: None,
             wait: None,
             pending_signals: 0,
+            blocked_by_handlers: 0,
             exit_futex: 0,
             robust_list: 0,
             yields: 0,

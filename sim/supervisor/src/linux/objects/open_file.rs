@@ -117,6 +117,15 @@ impl OpenFile {
         }
     }
 
+    /// Returns the number of bytes that a write can take now, if that is limited.
+    pub(crate) fn space(&self) -> Option<usize> {
+        match &self.object {
+            Object::Socket(socket) => Some(socket.space()),
+            Object::Pipe(pipe) => Some(pipe.space()),
+            _ => None,
+        }
+    }
+
     /// Returns the readiness of any object but an `epoll` instance.
     pub(super) fn readiness(&mut self) -> u32 {
         match &mut self.object {

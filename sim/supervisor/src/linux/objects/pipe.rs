@@ -89,11 +89,19 @@ impl Pipe {
         self.incoming.is_some() && self.outgoing.is_some()
     }
 
-    /// Returns the number of bytes that can be read.
+    /// Returns the number of bytes that can be read. Both ends of a pipe report them.
     pub(crate) fn available(&self) -> usize {
         self.incoming
             .as_ref()
+            .or(self.outgoing.as_ref())
             .map_or(0, |channel| channel.lock().bytes.len())
+    }
+
+    /// Returns the number of bytes that can be written.
+    pub(super) fn space(&self) -> usize {
+        self.outgoing
+            .as_ref()
+            .map_or(0, |channel| channel.lock().space())
     }
 
     pub(super) fn readiness(&self) -> u32 {
@@ -124,7 +132,9 @@ impl Pipe {
         if channel.bytes.is_empty() && len > 0 && !channel.is_closed() {
             return Err(Errno::EAGAIN);
         }
-        let bytes: Vec<u8> = channel.bytes.iter().take(len).copied().collect();
+        let (front, back) = channel.bytes.as_slices();
+        let front = &front[..len.min(front.len())];
+        let bytes = [front, &back[..back.len().min(len - front.len())]].concat();
         if !peek {
             let was_full = channel.space() < libc::PIPE_BUF;
             channel.bytes.drain(..bytes.len());
@@ -139,6 +149,9 @@ impl Pipe {
 
     pub(crate) fn write(&self, bytes: &[u8]) -> Result<usize, Errno> {
         let mut channel = self.outgoing.as_ref().ok_or(Errno::EBADF)?.lock();
+        if bytes.is_empty() && !self.is_socket() {
+            return Ok(0);
+        }
         if channel.is_closed() {
             return Err(Errno::EPIPE);
         }

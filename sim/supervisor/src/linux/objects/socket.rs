@@ -213,6 +213,14 @@ impl Socket {
         }
     }
 
+    /// Returns the number of bytes that can be written.
+    pub(super) fn space(&self) -> usize {
+        match &self.state {
+            State::Connected(stream) => stream.status(self.edges.waker()).writable,
+            _ => 0,
+        }
+    }
+
     pub(crate) fn read(&mut self, len: usize, peek: bool) -> Result<Vec<u8>, Errno> {
         self.advance();
         let available = self.available();

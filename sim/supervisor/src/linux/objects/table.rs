@@ -101,6 +101,11 @@ impl FileTable {
         self.files.get_mut(&id).ok_or(Errno::EBADF)
     }
 
+    /// Returns the size to which Linux would have grown the table.
+    pub(crate) fn capacity(&self) -> usize {
+        self.descriptors.len().next_power_of_two().max(64)
+    }
+
     /// Returns the open descriptors in ascending order.
     pub(crate) fn all(&self) -> Vec<i32> {
         let numbered = (0..).zip(&self.descriptors);

@@ -70,6 +70,8 @@ pub(crate) fn wait(tid: Pid) -> Result<Event, Errno> {
 
 /// Waits until a dying thread is gone, and returns the CPU time that its process has used.
 pub(crate) fn reap(tid: Pid) -> Duration {
+    // SIGKILL does not wake a thread that has stopped while it was already exiting.
+    _ = resume(tid, Resume::Continue, 0);
     let mut usage = MaybeUninit::<libc::rusage>::zeroed();
     while let Ok(event) = wait_with(tid, usage.as_mut_ptr()) {
         match event {

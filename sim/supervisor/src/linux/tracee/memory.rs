@@ -7,7 +7,7 @@ use nix::{
     unistd::Pid,
 };
 use std::{
-    cell::Cell,
+    cell::RefCell,
     io::{self, IoSlice, IoSliceMut},
 };
 
@@ -68,32 +68,41 @@ impl Region {
     }
 }
 
+/// The memory that a system call has read or written.
+#[derive(Default)]
+pub(crate) struct Accesses {
+    /// The checksum of all bytes, which is 0 if there were none.
+    pub(crate) checksum: u32,
+    /// The strings that were read, which are paths.
+    pub(crate) strings: Vec<Vec<u8>>,
+}
+
 pub(crate) struct Memory {
     pid: Pid,
-    /// The checksum of the bytes transferred since [`Memory::start_checksum`], if it was called.
-    checksum: Cell<Option<u32>>,
+    /// The accesses since [`Memory::start_recording`], if it was called.
+    accesses: RefCell<Option<Accesses>>,
 }
 
 impl Memory {
     pub(super) fn new(pid: Pid) -> Memory {
         Memory {
             pid,
-            checksum: Cell::new(None),
+            accesses: RefCell::new(None),
         }
     }
 
-    pub(crate) fn start_checksum(&self) {
-        self.checksum.set(Some(0));
+    pub(crate) fn start_recording(&self) {
+        self.accesses.replace(Some(Accesses::default()));
     }
 
-    /// Returns the checksum of the bytes that were transferred, which is 0 if there were none.
-    pub(crate) fn take_checksum(&self) -> u32 {
-        self.checksum.take().unwrap_or(0)
+    pub(crate) fn finish_recording(&self) -> Accesses {
+        self.accesses.take().unwrap_or_default()
     }
 
     fn add_to_checksum(&self, bytes: &[u8]) {
-        self.checksum
-            .update(|sum| sum.map(|sum| crc32c::crc32c_append(sum, bytes)));
+        if let Some(accesses) = &mut *self.accesses.borrow_mut() {
+            accesses.checksum = crc32c::crc32c_append(accesses.checksum, bytes);
+        }
     }
 
     fn fill(&self, from: &[RemoteIoVec], bytes: &mut [u8]) -> Result<(), Errno> {
@@ -165,7 +174,9 @@ impl Memory {
             let end = chunk.iter().position(|byte| *byte == 0);
             text.extend_from_slice(&chunk[..end.unwrap_or(len)]);
             if end.is_some() {
-                self.add_to_checksum(&text);
+                if let Some(accesses) = &mut *self.accesses.borrow_mut() {
+                    accesses.strings.push(text.clone());
+                }
                 return Ok(text);
             }
         }

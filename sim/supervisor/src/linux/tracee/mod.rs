@@ -14,7 +14,7 @@ mod vdso;
 
 pub use cpuid::cpu_profile;
 pub(crate) use cpuid::cpuid;
-pub(crate) use memory::{Buffers, Memory, Region};
+pub(crate) use memory::{Accesses, Buffers, Memory, Region};
 pub(crate) use process::Tracee;
 pub(crate) use running::{Instruction, Trap};
 pub(crate) use startup::{Launch, fixed_addresses_problem};

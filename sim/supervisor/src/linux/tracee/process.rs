@@ -62,6 +62,7 @@ impl Tracee {
         // The child inherits the arguments that the program passed, not those that were executed.
         child.regs.rdi = parent.regs.rdi;
         child.store_registers()?;
+        child.hidden_mask = parent.hidden_mask;
         Ok(child)
     }
 

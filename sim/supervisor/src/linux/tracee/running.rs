@@ -4,7 +4,7 @@ use super::{
     PROCESS_ID, USER_ID,
     process::Tracee,
     spin::{Probe, probe},
-    thread::{TracedThread, next_event},
+    thread::{TracedThread, next_event, next_event_or_tick},
 };
 use crate::{
     linux::{
@@ -38,6 +38,8 @@ pub(crate) enum Trap {
     Call,
     /// The thread is about to execute an intercepted instruction.
     Instruction(Instruction),
+    /// The thread has returned from a signal handler.
+    HandlerReturned,
     /// The thread is in a loop that only another thread can end.
     Spinning,
 }
@@ -69,19 +71,26 @@ struct Stopwatch {
 
 impl Tracee {
     /// Resumes `thread` and waits for its next trap. Fails if it uses `limit` of CPU time first.
+    /// The return from a signal handler is a trap only if `traps_returns` is true.
     pub(crate) fn run(
         &self,
         thread: &mut TracedThread,
         limit: Option<Duration>,
+        traps_returns: bool,
     ) -> Result<Trap, End> {
         let mut stopwatch = Stopwatch {
             start: None,
             next_probe: FIRST_PROBE,
         };
-        let mut signal = 0;
+        let how = if traps_returns {
+            Resume::ToSyscall
+        } else {
+            Resume::Continue
+        };
+        let (mut signal, mut is_returning) = (0, false);
         thread.is_before_call = false;
         loop {
-            thread.resume(Resume::Continue, std::mem::take(&mut signal))?;
+            thread.resume(how, std::mem::take(&mut signal))?;
             let mut event = self.wait(thread.tid, &mut stopwatch, limit)?;
             if event == Event::Interrupted {
                 match probe(self, thread)? {
@@ -95,6 +104,13 @@ impl Tracee {
                     thread.load_registers()?;
                     thread.is_before_call = true;
                     return Ok(Trap::Call);
+                }
+                Event::SyscallBoundary => {
+                    thread.load_registers()?;
+                    if is_returning {
+                        return Ok(Trap::HandlerReturned);
+                    }
+                    is_returning = thread.regs.orig_rax == libc::SYS_rt_sigreturn as u64;
                 }
                 Event::Signal(number) => {
                     thread.load_registers()?;
@@ -118,7 +134,7 @@ impl Tracee {
         limit: Option<Duration>,
     ) -> Result<Event, End> {
         loop {
-            match trace::wait(tid).map_err(End::lost)? {
+            match next_event_or_tick(tid)? {
                 Event::Tick => {}
                 event => return Ok(event),
             }

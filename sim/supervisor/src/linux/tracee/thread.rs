@@ -17,6 +17,10 @@ pub(super) const SYSCALL_LEN: u64 = 2;
 /// The results with which the kernel reports that a call was interrupted and must be repeated.
 const RESTART_RESULTS: std::ops::RangeInclusive<i64> = -516..=-512;
 
+/// The signals of intercepted instructions and of single steps. If a thread blocks one when it
+/// occurs, the kernel unblocks it and removes the program's handler.
+const TRAP_SIGNALS: u64 = 1 << (libc::SIGSEGV - 1) | 1 << (libc::SIGTRAP - 1);
+
 /// A thread of the real process. It is stopped, except during [`Tracee::run`](super::Tracee::run).
 pub(crate) struct TracedThread {
     pub(super) tid: Pid,
@@ -28,12 +32,31 @@ pub(crate) struct TracedThread {
     pub(super) child: Option<Pid>,
     /// The signal mask to restore when the next signal handler returns.
     pub(super) mask_after_handler: Option<u64>,
+    /// The [`TRAP_SIGNALS`] that the program has blocked, but that the real mask leaves out.
+    pub(super) hidden_mask: u64,
+}
+
+/// Waits for the next event of a thread, which may be [`Event::Tick`].
+pub(super) fn next_event_or_tick(tid: Pid) -> Result<Event, End> {
+    let is_zombie = || {
+        let stat = std::fs::read(format!("/proc/{tid}/stat")).unwrap_or_default();
+        let after_name = stat.rsplit(|byte| *byte == b')').next();
+        after_name.is_some_and(|fields| fields.starts_with(b" Z"))
+    };
+    match trace::wait(tid).map_err(End::lost)? {
+        // The death of the main thread is not reported until all other threads have been reaped.
+        Event::Tick if is_zombie() => match trace::wait(tid).map_err(End::lost)? {
+            Event::Tick => Err(End::lost("it was killed")),
+            event => Ok(event),
+        },
+        event => Ok(event),
+    }
 }
 
 /// Waits for the next event of a thread that will stop soon.
 pub(super) fn next_event(tid: Pid) -> Result<Event, End> {
     loop {
-        match trace::wait(tid).map_err(End::lost)? {
+        match next_event_or_tick(tid)? {
             Event::Tick => {}
             event => return Ok(event),
         }
@@ -49,6 +72,7 @@ impl TracedThread {
             is_before_call: false,
             child: None,
             mask_after_handler: None,
+            hidden_mask: 0,
         })
     }
 
@@ -131,13 +155,33 @@ impl TracedThread {
 
     /// Returns the signals that the thread blocks. Bit 0 is signal 1.
     pub(crate) fn signal_mask(&self) -> Result<u64, End> {
+        Ok(self.real_signal_mask()? | self.hidden_mask)
+    }
+
+    fn real_signal_mask(&self) -> Result<u64, End> {
         trace::signal_mask(self.tid).map_err(End::lost)
+    }
+
+    /// Executes `rt_sigprocmask`, but only pretends to block the [`TRAP_SIGNALS`].
+    pub(crate) fn change_signal_mask(&mut self, args: [u64; 6]) -> Result<i64, End> {
+        let before = self.real_signal_mask()?;
+        if self.hidden_mask != 0 {
+            trace::set_signal_mask(self.tid, before | self.hidden_mask).map_err(End::lost)?;
+        }
+        let result = self.execute(libc::SYS_rt_sigprocmask, args)?;
+        let after = self.real_signal_mask()?;
+        // A signal that a running handler blocks stays in the real mask, which its return restores.
+        self.hidden_mask = after & !before & TRAP_SIGNALS;
+        if self.hidden_mask != 0 {
+            trace::set_signal_mask(self.tid, after & !self.hidden_mask).map_err(End::lost)?;
+        }
+        Ok(result)
     }
 
     /// Replaces the thread's signal mask until the next signal handler returns, as `sigsuspend`
     /// does. A signal must be sent to the thread before it is resumed.
     pub(crate) fn set_mask_for_handler(&mut self, mask: u64) -> Result<(), End> {
-        self.mask_after_handler = Some(self.signal_mask()?);
+        self.mask_after_handler = Some(self.real_signal_mask()?);
         trace::set_signal_mask(self.tid, mask).map_err(End::lost)
     }
 }

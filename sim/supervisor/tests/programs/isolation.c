@@ -1,0 +1,150 @@
+// Programs for the tests of determinism and safety. They never run natively.
+
+#include "common.h"
+#include <cpuid.h>
+#include <sys/auxv.h>
+#include <sys/random.h>
+#include <x86intrin.h>
+
+static volatile long counter, flag;
+
+static void *append_letter(void *letter) {
+    for (int i = 0; i < 20; i++) {
+        long index = counter;
+        getppid();
+        buffer[index] = (long)letter;
+        counter = index + 1;
+    }
+    return NULL;
+}
+
+CASE(race) {
+    pthread_t threads[4];
+    for (int i = 0; i < 4; i++) threads[i] = spawn(append_letter, 'a' + i);
+    for (int i = 0; i < 4; i++) join(threads[i]);
+    puts(buffer);
+}
+
+CASE(randomness) {
+    unsigned long value;
+    unsigned core;
+    MUST(getrandom(&value, sizeof value, 0));
+    printf("getrandom %lx\n", value);
+    MUST(read(open("/dev/urandom", O_RDONLY), &value, sizeof value));
+    printf("urandom %lx\n", value);
+    printf("AT_RANDOM %lx\n", *(unsigned long *)getauxval(AT_RANDOM));
+    printf("rdtsc %llu\n", __rdtsc());
+    printf("rdtscp %llu\n", __rdtscp(&core));
+    printf("clock %ld\n", nanos(CLOCK_MONOTONIC));
+}
+
+static void *show_thread_id(void *unused) { return (void *)SHOW(gettid()); }
+
+CASE(identity) {
+    int local;
+    struct stat status;
+    printf("%p %p %p %p %p\n", &local, malloc(1), malloc(1 << 20), main, printf);
+    SHOW(getpid());
+    SHOW(getuid());
+    join(spawn(show_thread_id, 0));
+    SHOW(sysconf(_SC_NPROCESSORS_ONLN));
+    SHOW_READ(readlink("/proc/self/exe", buffer, 100));
+    MUST(stat("/opt/service/bin/isolation", &status));
+    printf("inode %ld, modified %ld\n", status.st_ino, status.st_mtime);
+    MUST(gethostname(buffer, 100));
+    puts(buffer);
+    for (char **variable = environ; *variable; variable++) puts(*variable);
+}
+
+static void *show_cpu(void *unused) {
+    unsigned *brand = (unsigned *)buffer, a, b, c, d;
+    for (int i = 0; i < 3; i++, brand += 4) __cpuid(0x80000002 + i, brand[0], brand[1], brand[2], brand[3]);
+    __cpuid(1, a, b, c, d);
+    printf("%s, SSE 4.2 %d, RDRAND %d\n", buffer, !!(c & bit_SSE4_2), !!(c & bit_RDRND));
+    return NULL;
+}
+
+CASE(cpu) { join(spawn(show_cpu, 0)); }
+
+CASE(connect_to_port) { show("connect", connect(tcp(0), address("127.0.0.1", atoi(args[0])), 16)); }
+
+// Tries to change the directory `/mounted`, which contains `file` and the directory `empty`.
+CASE(change_mount) {
+    int fd = MUST(open("/mounted/file", O_RDONLY));
+    MUST(chdir("/mounted"));
+    create("/data/own", "new");
+    SHOW(open("file", O_WRONLY));
+    SHOW(open("file", O_RDONLY | O_TRUNC));
+    SHOW(open("/data/../mounted/new", O_WRONLY | O_CREAT, 0644));
+    SHOW(write(fd, "x", 1));
+    SHOW(ftruncate(fd, 0));
+    SHOW(truncate("file", 0));
+    SHOW(fchmod(fd, 0));
+    SHOW(futimens(fd, NULL));
+    SHOW(mkdir("new", 0755));
+    SHOW(rmdir("empty"));
+    SHOW(unlink("file"));
+    SHOW(rename("file", "new"));
+    SHOW(rename("/data/own", "file"));
+    SHOW(rename("file", "/data/new"));
+    SHOW(link("file", "/data/new"));
+    SHOW(rmdir("/data"));
+    SHOW(rename("/data", "/data/new"));
+    SHOW(mmap(NULL, PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0));
+    SHOW(mprotect(map(fd, PAGE, PROT_READ, MAP_SHARED), PAGE, PROT_READ | PROT_WRITE));
+    *map(fd, PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE) = 'x';
+}
+
+CASE(look_up) {
+    for (char **path = args; *path; path++) show("access", access(*path, F_OK));
+}
+
+static void *pause_forever(void *unused) {
+    for (;;) pause();
+    return NULL;
+}
+
+// Waits with two threads. The test finds the real process by its arguments.
+CASE(idle) {
+    spawn(pause_forever, 0);
+    puts("ready");
+    for (;;) sleep(1);
+}
+
+CASE(forking) { SHOW(fork()); }
+
+CASE(unknown_call) { SHOW(syscall(9999)); }
+
+static void *release(void *unused) {
+    usleep(1000);
+    flag = 1;
+    return NULL;
+}
+
+CASE(spin_on_flag) {
+    spawn(release, 0);
+    while (!flag) _mm_pause();
+    printf("released at %ld\n", nanos(CLOCK_MONOTONIC));
+}
+
+CASE(count_forever) {
+    puts("ready");
+    for (;;) counter++;
+}
+
+CASE(loop_forever) {
+    for (;;) {}
+}
+
+// Computes for long enough to be checked for spinning, with all signals blocked.
+CASE(compute) {
+    sigset_t set;
+    sigfillset(&set);
+    sigprocmask(SIG_SETMASK, &set, NULL);
+    spawn(release, 0);
+    unsigned long value = 1;
+    for (long i = 0; i < 200000000; i++) value = value * 6364136223846793005 + (value >> 33);
+    sigprocmask(SIG_SETMASK, NULL, &set);
+    printf("%lx at %ld\n", value, nanos(CLOCK_MONOTONIC));
+    show("SIGTRAP is blocked", sigismember(&set, SIGTRAP));
+}

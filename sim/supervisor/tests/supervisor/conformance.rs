@@ -1,0 +1,103 @@
+//! Runs each case natively and supervised, and compares the results and error codes.
+
+use crate::{
+    programs::program,
+    simulation::{Output, run, run_twice},
+};
+use squall_supervisor::{Exit, Program};
+use std::{os::unix::process::ExitStatusExt, process::Command};
+
+fn run_natively(program: &Program) -> Output {
+    let dir = tempfile::tempdir().unwrap();
+    let mut command = Command::new(&program.executable);
+    let output = command
+        .args(&program.args)
+        .env_clear()
+        .current_dir(&dir)
+        .output()
+        .unwrap();
+    Output {
+        lines: String::from_utf8_lossy(&output.stdout)
+            .lines()
+            .map(String::from)
+            .collect(),
+        exit: match output.status.signal() {
+            Some(signal) => Exit::Signal(signal),
+            None => Exit::Code(output.status.code().unwrap()),
+        },
+    }
+}
+
+fn assert_conforms(program: &Program, exit: Exit) {
+    let native = run_natively(program);
+    assert!(
+        !native.lines.is_empty() && native.exit == exit,
+        "{native:#?}"
+    );
+    for supervised in [run_twice(1, program), run(2, program).0, run(3, program).0] {
+        let differences: String = (native.lines.iter().zip(&supervised.lines))
+            .filter(|(native, supervised)| native != supervised)
+            .map(|(native, supervised)| format!("    native: {native}\nsupervised: {supervised}\n"))
+            .collect();
+        assert!(differences.is_empty(), "\n{differences}");
+        assert_eq!(native, supervised);
+    }
+}
+
+/// Defines a test for each case of a program. A case exits with code 0 unless its end is given.
+macro_rules! cases {
+    ($program:literal: $($case:ident $(=> $exit:expr)?,)*) => {$(
+        #[test]
+        fn $case() {
+            let exit = [$($exit,)? Exit::Code(0)][0];
+            assert_conforms(&program($program, stringify!($case)), exit);
+        }
+    )*};
+}
+
+cases! { "files":
+    reading_and_writing,
+    opening,
+    resizing,
+    metadata,
+    directories,
+    links_and_renames,
+    locks,
+    descriptors,
+    shared_mappings,
+    private_mappings,
+    access_beyond_mapped_file => Exit::Signal(libc::SIGBUS),
+}
+
+cases! { "streams":
+    pipes,
+    eventfds,
+    socket_pairs,
+    tcp_transfer,
+    tcp_states,
+    tcp_nonblocking_connect,
+    tcp_refusal,
+    tcp_half_close,
+    tcp_reset,
+    tcp_options,
+    epoll_modes,
+    epoll_errors_and_nesting,
+    epoll_edges_of_sockets,
+    poll_and_select,
+}
+
+cases! { "threads":
+    futexes,
+    mutexes_and_conditions,
+    thread_exits => Exit::Code(7),
+    signal_masks => Exit::Signal(libc::SIGUSR2),
+    nested_signals,
+    interrupted_calls,
+    waiting_for_signals,
+    broken_pipe => Exit::Signal(libc::SIGPIPE),
+    aborting => Exit::Signal(libc::SIGABRT),
+    fault_handlers => Exit::Signal(libc::SIGSEGV),
+    rdtsc_with_blocked_signals,
+    clocks,
+    identity,
+}

@@ -1,0 +1,13 @@
+//! Runs the C programs in `tests/programs` under the supervisor. The tests need `cc`.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+mod conformance;
+mod determinism;
+mod faults;
+mod permissions;
+mod programs;
+mod reexecute;
+mod safety;
+mod simulation;
+mod spinning;
