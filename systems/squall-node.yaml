@@ -15,6 +15,7 @@ args:
   - --heartbeat-ms={heartbeat_ms}
   - --election-ms={election_timeout_ms}
   - --snapshot-count={snapshot_every}
+min_election_heartbeats: 5
 ready: ': serving name='
 roles:
   leader: 'term=(?<term>\d+) role=Leader'

@@ -252,9 +252,13 @@ mod supervised {
     fn a_merged_sweep_prints_commands_with_the_option() {
         let project = Project::new("", "");
         project.edit("node.yaml", "--heartbeat-ms", "--pulse");
-        project.expect("sweep small.yaml --count 1 --system node.yaml", 70, &[]);
+        project.expect(
+            "sweep small.yaml --count 1 --system node.yaml",
+            UNSUPPORTED,
+            &[],
+        );
         let rerun = "squall sweep --system node.yaml small.yaml";
-        project.expect("merge reports/latest --out merged", 70, &[rerun]);
+        project.expect("merge reports/latest --out merged", UNSUPPORTED, &[rerun]);
     }
 
     #[test]
