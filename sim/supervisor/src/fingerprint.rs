@@ -1,9 +1,6 @@
 //! Identifies the files, the CPU and the kernel on which a program's behavior depends.
 
-use crate::{
-    cpu_profile,
-    program::{INSTALL_DIR, Program},
-};
+use crate::{cpu_profile, layout::Layout, program::Program};
 use elf::{ElfStream, abi, endian::AnyEndian, string_table::StringTable};
 use sha2::{Digest, Sha256};
 use std::{
@@ -24,9 +21,6 @@ const DEFAULT_LIBRARY_DIRS: [&str; 7] = [
     "/usr/lib",
     "/usr/local/lib",
 ];
-
-/// The host's directories that every program can read.
-const SYSTEM_DIRS: [&str; 5] = ["/bin", "/lib", "/lib64", "/sbin", "/usr"];
 
 /// Returns what the behavior of `program` depends on, apart from its arguments, its environment
 /// variables and its data. The program is not executed.
@@ -58,7 +52,7 @@ pub fn fingerprint(program: &Program) -> BTreeMap<String, String> {
         ("kernel".to_string(), kernel.to_string()),
     ]);
     let loader = Loader::new(program);
-    let Some(mut executable) = loader.open(&loader.executable) else {
+    let Some(mut executable) = loader.open(loader.executable()) else {
         return parts;
     };
     let mut interpreter_name = None;
@@ -119,39 +113,20 @@ struct Object {
 /// A model of the dynamic loader's search for libraries.
 struct Loader<'a> {
     program: &'a Program,
-    /// The executable's path as the program sees it.
-    executable: PathBuf,
-    /// Pairs of a path that the program sees and the corresponding path on the host.
-    mounts: Vec<(PathBuf, PathBuf)>,
+    layout: Layout,
 }
 
 impl<'a> Loader<'a> {
     fn new(program: &'a Program) -> Loader<'a> {
-        let on_host = fs::canonicalize(&program.executable);
-        let on_host = on_host.as_deref().unwrap_or(&program.executable);
-        let dir = on_host.parent().unwrap_or(Path::new("/"));
-        let install_dir = Path::new(INSTALL_DIR);
-        let (origin, installation) = match (file_name(dir).as_str(), dir.parent()) {
-            (name @ ("bin" | "sbin"), Some(prefix)) => {
-                (install_dir.join(name), (install_dir.into(), prefix.into()))
-            }
-            _ => (
-                install_dir.join("bin"),
-                (install_dir.join("bin"), dir.into()),
-            ),
-        };
-        let system = SYSTEM_DIRS.map(|dir| (dir.into(), dir.into()));
-        let mounts = program.mounts.iter();
-        let mounts = mounts.map(|(path, on_host)| (path.into(), on_host.clone()));
         Loader {
             program,
-            executable: origin.join(on_host.file_name().unwrap_or_default()),
-            mounts: system
-                .into_iter()
-                .chain([installation])
-                .chain(mounts)
-                .collect(),
+            layout: Layout::new(program),
         }
+    }
+
+    /// Returns the executable's path as the program sees it.
+    fn executable(&self) -> &Path {
+        Path::new(&self.layout.executable)
     }
 
     /// Returns the value of one of the program's environment variables, or an empty string.
@@ -170,12 +145,9 @@ impl<'a> Loader<'a> {
                 _ => normal.push(component),
             }
         }
-        let below_mounts = self.mounts.iter().filter_map(|(mount, on_host)| {
-            let rest = normal.strip_prefix(mount).ok()?;
-            Some((mount, on_host.iter().chain(rest).collect()))
-        });
-        let innermost = below_mounts.max_by_key(|(mount, _)| mount.as_os_str().len());
-        innermost.map(|(_, path)| path).unwrap_or_default()
+        self.layout
+            .host_path(&normal.to_string_lossy())
+            .unwrap_or_default()
     }
 
     /// Finds the library `name` that `parent` needs, in the order that ld.so(8) describes.
@@ -184,7 +156,7 @@ impl<'a> Loader<'a> {
             return self.open(search_path(name, &parent.path).first()?);
         }
         let rpath = parent.rpath.iter().filter(|_| parent.runpath.is_none());
-        let from_variable = search_path(self.variable("LD_LIBRARY_PATH"), &self.executable);
+        let from_variable = search_path(self.variable("LD_LIBRARY_PATH"), self.executable());
         rpath
             .chain(&from_variable)
             .chain(parent.runpath.iter().flatten())

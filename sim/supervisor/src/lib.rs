@@ -32,6 +32,7 @@
 //! packet or change a real file. Any call that is not simulated ends the run.
 
 mod fingerprint;
+mod layout;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
 mod program;

@@ -1,6 +1,7 @@
 // Conformance cases for pipes, eventfd, sockets and the calls that wait for them.
 
 #include "common.h"
+#include <sys/sendfile.h>
 
 static int listener, client, server, ends[2];
 
@@ -162,6 +163,25 @@ CASE(tcp_transfer) {
     SHOW_READ(recv(client, buffer, 8, MSG_WAITALL));
     join(writer);
     write_more_than_fits(client, server);
+}
+
+CASE(sending_files) {
+    connect_pair();
+    int fd = create("a", "0123456789");
+    off_t offset = 2;
+    SHOW(sendfile(client, fd, &offset, 3));
+    SHOW(offset);
+    SHOW(lseek(fd, -2, SEEK_CUR));
+    SHOW(sendfile(client, fd, NULL, 100));
+    SHOW(sendfile(client, fd, NULL, 100));
+    SHOW_READ(recv(server, buffer, 5, MSG_WAITALL));
+    SHOW(sendfile(client, open("a", O_WRONLY), NULL, 1));
+    SHOW(sendfile(client, fd, &(off_t){-1}, 1));
+    MUST(ftruncate(fd, 2 << 20));
+    pthread_t reader = spawn(drain, server);
+    while (MUST(sendfile(client, fd, NULL, 1 << 30)) > 0) {}
+    close(client);
+    SHOW(join(reader));
 }
 
 CASE(tcp_states) {

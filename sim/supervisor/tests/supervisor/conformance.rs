@@ -74,6 +74,7 @@ cases! { "streams":
     eventfds,
     socket_pairs,
     tcp_transfer,
+    sending_files,
     tcp_states,
     tcp_nonblocking_connect,
     tcp_refusal,

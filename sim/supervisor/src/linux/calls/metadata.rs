@@ -110,7 +110,7 @@ pub(super) fn readlinkat(k: &mut Kernel, a: Args) -> Reply {
         k.fs.status(&location)?;
         return Err(Errno::EINVAL.into());
     }
-    let target = k.fs.outside.executable.as_bytes();
+    let target = k.fs.outside.layout.executable.as_bytes();
     let len = target.len().min(a.int(3) as usize);
     k.memory().write(a[2], &target[..len])?;
     Ok(len as i64)

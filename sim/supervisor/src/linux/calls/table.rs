@@ -124,6 +124,7 @@ fn classify(call: Sysno) -> Class {
         S::pwritev => Simulated(transfer::pwritev),
         S::recvfrom => Simulated(transfer::recvfrom),
         S::recvmsg => Simulated(transfer::recvmsg),
+        S::sendfile => Simulated(transfer::sendfile),
         S::sendto => Simulated(transfer::sendto),
         S::sendmsg => Simulated(transfer::sendmsg),
 
@@ -225,7 +226,7 @@ fn classify(call: Sysno) -> Class {
         S::timerfd_create | S::timer_create => Unsupported("kernel timers"),
         S::signalfd | S::signalfd4 => Unsupported("signal descriptors"),
         S::inotify_init | S::inotify_init1 | S::fanotify_init => Unsupported("file notifications"),
-        S::sendfile | S::splice | S::tee | S::vmsplice => Unsupported("copies inside the kernel"),
+        S::splice | S::tee | S::vmsplice => Unsupported("copies inside the kernel"),
         S::sync | S::syncfs => Unsupported("syncs of a whole file system"),
         S::shmget | S::semget | S::msgget | S::mq_open | S::memfd_create => {
             Unsupported("shared memory and message queues")

@@ -88,11 +88,9 @@ impl Request {
     }
 }
 
-/// Reads from an object that has an offset.
-fn read_file(k: &mut Kernel, request: &Request) -> Reply {
-    let (open, len) = (k.files.get(request.fd)?, request.buffers.len());
-    let offset = request.offset.unwrap_or(open.offset);
-    let bytes = match &open.object {
+/// Returns up to `len` bytes at `offset` of an object that has an offset.
+fn read_at(k: &mut Kernel, fd: i32, offset: u64, len: usize) -> Reply<Vec<u8>> {
+    Ok(match &k.files.get(fd)?.object {
         Object::DataFile(file) => {
             let file = file.clone();
             read_data(k, &file, offset, len)?
@@ -102,7 +100,12 @@ fn read_file(k: &mut Kernel, request: &Request) -> Reply {
         Object::Device(Device::Zero) => vec![0; len.min(CHUNK_MAX)],
         Object::Device(Device::Random) => k.random_bytes(len.min(CHUNK_MAX)),
         _ => return Err(Errno::EISDIR.into()),
-    };
+    })
+}
+
+fn read_file(k: &mut Kernel, request: &Request) -> Reply {
+    let offset = request.offset.unwrap_or(k.files.get(request.fd)?.offset);
+    let bytes = read_at(k, request.fd, offset, request.buffers.len())?;
     k.memory().scatter(&request.buffers, &bytes)?;
     if request.offset.is_none() {
         k.files.get(request.fd)?.offset += bytes.len() as u64;
@@ -183,33 +186,18 @@ fn send(k: &mut Kernel, mut request: Request) -> Reply {
     }
     loop {
         let len = request.buffers.len();
-        // Copy little more than fits. A pipe must still see whether the write may be split.
-        let space = if len > libc::PIPE_BUF {
-            k.files.get(request.fd)?.space()
-        } else {
-            None
-        };
-        let chunk = space.map_or(CHUNK_MAX, |space| space + libc::PIPE_BUF + 1);
-        let bytes = k.memory().gather(&request.buffers, len.min(chunk))?;
-        let sent = match &mut k.files.get(request.fd)?.object {
-            Object::Socket(socket) => require_tcp(socket).map(|()| socket.write(&bytes))?,
-            Object::Pipe(pipe) => pipe.write(&bytes),
-            Object::EventFd(event) => match event.write(&bytes) {
-                Ok(len) => return Ok(len as i64),
-                failed => failed,
-            },
-            Object::Output(stream) => {
-                k.output.write(*stream, &bytes);
-                Ok(bytes.len())
-            }
-            _ => Err(Errno::EINVAL),
-        };
-        let sent = match sent {
-            Err(Errno::EAGAIN) => return request.wait(k, libc::SO_SNDTIMEO),
-            Err(_) if k.call().transferred > 0 => return Ok(k.call().transferred as i64),
-            Err(Errno::EPIPE) if !request.has_flag(libc::MSG_NOSIGNAL) => {
-                k.thread().pending_signals |= signal_bit(libc::SIGPIPE);
-                return Err(Errno::EPIPE.into());
+        let chunk = chunk_len(k, request.fd, len)?;
+        let bytes = k.memory().gather(&request.buffers, chunk)?;
+        if let Object::EventFd(event) = &mut k.files.get(request.fd)?.object {
+            return match event.write(&bytes) {
+                Err(Errno::EAGAIN) => request.wait(k, libc::SO_SNDTIMEO),
+                written => Ok(written? as i64),
+            };
+        }
+        let sent = match write_stream(k, &request, &bytes) {
+            Err(Stop::Failed(Errno::EAGAIN)) => return request.wait(k, libc::SO_SNDTIMEO),
+            Err(Stop::Failed(_)) if k.call().transferred > 0 => {
+                return Ok(k.call().transferred as i64);
             }
             sent => sent?,
         };
@@ -219,6 +207,63 @@ fn send(k: &mut Kernel, mut request: Request) -> Reply {
         }
         request.buffers.advance(sent);
     }
+}
+
+/// Returns how many of `len` bytes to offer to the stream `fd`. That is little more than fits, but
+/// enough for a pipe to see whether the write may be split.
+fn chunk_len(k: &mut Kernel, fd: i32, len: usize) -> Result<usize, Errno> {
+    if len <= libc::PIPE_BUF {
+        return Ok(len);
+    }
+    let space = k.files.get(fd)?.space();
+    Ok(len.min(space.map_or(CHUNK_MAX, |space| space + libc::PIPE_BUF + 1)))
+}
+
+/// Writes as many of `bytes` as fit to a stream, and returns their number.
+fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize> {
+    let sent = match &mut k.files.get(request.fd)?.object {
+        Object::Socket(socket) => require_tcp(socket).map(|()| socket.write(bytes))?,
+        Object::Pipe(pipe) => pipe.write(bytes),
+        Object::Output(stream) => {
+            k.output.write(*stream, bytes);
+            Ok(bytes.len())
+        }
+        _ => Err(Errno::EINVAL),
+    };
+    if sent == Err(Errno::EPIPE)
+        && k.call().transferred == 0
+        && !request.has_flag(libc::MSG_NOSIGNAL)
+    {
+        k.thread().pending_signals |= signal_bit(libc::SIGPIPE);
+    }
+    Ok(sent?)
+}
+
+/// Copies as much of a file as fits to a stream. A copy to another file fails with `EINVAL`, after
+/// which libraries read and write instead.
+pub(super) fn sendfile(k: &mut Kernel, a: Args) -> Reply {
+    let (request, source) = (Request::plain(a), a.int(1));
+    let is_writable = k.files.get(request.fd)?.is_writable();
+    let offset = match k.files.get(source)? {
+        open if !open.is_readable() || !is_writable => return Err(Errno::EBADF.into()),
+        open if !open.is_seekable() => return Err(Errno::EINVAL.into()),
+        open if a[2] == 0 => open.offset,
+        _ => k.memory().read_words::<1>(a[2])?[0],
+    };
+    if (offset as i64) < 0 {
+        return Err(Errno::EINVAL.into());
+    }
+    let len = chunk_len(k, request.fd, a[3] as usize)?;
+    let bytes = read_at(k, source, offset, len)?;
+    let sent = match write_stream(k, &request, &bytes) {
+        Err(Stop::Failed(Errno::EAGAIN)) => return request.wait(k, libc::SO_SNDTIMEO),
+        sent => sent? as u64,
+    };
+    match a[2] {
+        0 => k.files.get(source)?.offset = offset + sent,
+        address => k.memory().write_words(address, &[offset + sent])?,
+    }
+    Ok(sent as i64)
 }
 
 pub(super) fn read(k: &mut Kernel, a: Args) -> Reply {

@@ -47,8 +47,11 @@ impl Mirror {
 
     /// Copies the sectors that the program has stored to from the mirror to the file.
     fn write_back(&self) -> io::Result<()> {
+        if !self.is_writable {
+            return Ok(());
+        }
         let mut end = 0;
-        while self.is_writable {
+        loop {
             let start = match lseek(&self.memfd, end, Whence::SeekData) {
                 Err(Errno::ENXIO) => break,
                 start => start?,

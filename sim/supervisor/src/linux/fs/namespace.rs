@@ -1,7 +1,8 @@
 //! Resolves paths, and reads metadata and directories on either side of `/data`.
 
-use super::outside::{Outside, below};
+use super::outside::Outside;
 use crate::{
+    layout::below,
     linux::objects::{DirEntry, Directory, Status, errno_of},
     program::DATA_DIR,
 };

@@ -6,11 +6,12 @@
 
 use super::generated::{self, MAPS_PATH};
 use crate::{
+    layout::{Layout, below},
     linux::{
         objects::{Device, Directory, Object, ReadOnlyFile, Status, errno_of},
         tracee::Memory,
     },
-    program::{DATA_DIR, INSTALL_DIR, Program},
+    program::{DATA_DIR, Program},
 };
 use nix::{
     errno::Errno,
@@ -20,13 +21,10 @@ use squall_machine::Process;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File},
-    io::{self, Write},
+    io::Write,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
-
-/// The host's directories that every program can read.
-const SYSTEM_DIRS: [&str; 5] = ["/bin", "/lib", "/lib64", "/sbin", "/usr"];
 
 /// The host's directories that no link or mount can reach.
 const HIDDEN_DIRS: [&str; 3] = ["/dev", "/proc", "/sys"];
@@ -54,51 +52,25 @@ enum Entry {
 }
 
 pub(crate) struct Outside {
-    /// The host's path for each mount point.
-    mounts: BTreeMap<String, PathBuf>,
+    pub(crate) layout: Layout,
     generated: BTreeMap<&'static str, String>,
     /// The inode numbers given out so far, by canonical path.
     inodes: BTreeMap<PathBuf, u64>,
-    /// The path at which the program sees its executable.
-    pub(crate) executable: String,
-}
-
-/// Returns the part of `path` below `dir`, which is empty if they are the same.
-pub(super) fn below<'p>(path: &'p str, dir: &str) -> Option<&'p str> {
-    match path.strip_prefix(dir.trim_end_matches('/'))? {
-        "" => Some(""),
-        rest => rest.strip_prefix('/'),
-    }
 }
 
 impl Outside {
-    pub(crate) fn new(program: &Program, process: &Process) -> io::Result<Outside> {
-        let real = program.executable.canonicalize()?;
-        let dir = real.parent().unwrap_or(Path::new("/"));
-        let (mount, bin) = match (dir.file_name().and_then(|name| name.to_str()), dir.parent()) {
-            (Some(bin @ ("bin" | "sbin")), Some(prefix)) => {
-                ((INSTALL_DIR.to_string(), prefix), bin)
-            }
-            _ => ((format!("{INSTALL_DIR}/bin"), dir), "bin"),
-        };
-        let system = SYSTEM_DIRS.map(|dir| (dir.to_string(), Path::new(dir)));
-        let own = program
-            .mounts
-            .iter()
-            .map(|(at, path)| (at.trim_end_matches('/').to_string(), path.as_path()));
-        let mounts = system.into_iter().chain([mount]).chain(own);
-        let name = real.file_name().unwrap_or_default().to_string_lossy();
-        Ok(Outside {
-            mounts: mounts.map(|(at, path)| (at, path.to_path_buf())).collect(),
+    pub(crate) fn new(program: &Program, process: &Process) -> Outside {
+        Outside {
+            layout: Layout::new(program),
             generated: generated::files(process, program.cpus),
             inodes: BTreeMap::new(),
-            executable: format!("{INSTALL_DIR}/{bin}/{name}"),
-        })
+        }
     }
 
     /// Returns the paths that exist whatever the host contains.
     fn fixed_paths(&self) -> impl Iterator<Item = &str> {
         let paths = self
+            .layout
             .mounts
             .keys()
             .map(String::as_str)
@@ -107,14 +79,8 @@ impl Outside {
     }
 
     fn find_on_host(&self, path: &str) -> Result<Entry, Errno> {
-        // The longest mount point that contains the path is the last one in this order.
-        let mut mounts = self.mounts.iter().rev();
-        let found = mounts.find_map(|(at, root)| Some((root, below(path, at)?)));
-        let real = match found.ok_or(Errno::ENOENT)? {
-            (root, "") => root.canonicalize(),
-            (root, rest) => root.join(rest).canonicalize(),
-        };
-        let real = real.map_err(errno_of)?;
+        let real = self.layout.host_path(path).ok_or(Errno::ENOENT)?;
+        let real = real.canonicalize().map_err(errno_of)?;
         let metadata = real.metadata().map_err(errno_of)?;
         let is_hidden =
             HIDDEN_DIRS.iter().any(|dir| real.starts_with(dir)) && !real.starts_with("/dev/shm");
@@ -126,7 +92,7 @@ impl Outside {
 
     fn find(&self, path: &str) -> Result<Entry, Errno> {
         if path == EXECUTABLE_LINK {
-            return self.find_on_host(&self.executable);
+            return self.find_on_host(&self.layout.executable);
         }
         if let Some((_, device)) = DEVICES.iter().find(|(at, _)| *at == path) {
             return Ok(Entry::Device(*device));

@@ -87,7 +87,7 @@ impl Kernel {
         }
         let disk = SimDisk::current();
         disk.set_guarantees(program.disk).map_err(failed)?;
-        let outside = Outside::new(program, &process).map_err(failed)?;
+        let outside = Outside::new(program, &process);
         let mut entropy = process.stream("entropy");
         let mut env = BTreeMap::from(DEFAULT_ENV);
         env.extend(
@@ -98,7 +98,7 @@ impl Kernel {
         );
         let launch = Launch {
             executable: &program.executable,
-            args: [&outside.executable]
+            args: [&outside.layout.executable]
                 .into_iter()
                 .chain(&program.args)
                 .cloned()
