@@ -97,6 +97,6 @@ pub struct Requirement {
     pub name: &'static str,
     /// False if programs can run without it, though with weaker guarantees.
     pub is_essential: bool,
-    /// What is missing and how to fix it, or `None` if the requirement is met.
+    /// The problem and its fix, or `None` if the requirement is met.
     pub problem: Option<String>,
 }

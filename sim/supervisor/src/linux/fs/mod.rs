@@ -11,7 +11,7 @@ pub(crate) use mappings::Mappings;
 pub(crate) use namespace::{FileSystem, Location};
 pub(crate) use outside::{EXECUTABLE_LINK, Outside};
 
-/// The memory that programs are told the computer has, in bytes.
+/// The size in bytes of the memory that programs see.
 pub(crate) const MEMORY_SIZE: u64 = 8 << 30;
 
 /// The kernel version that programs see.

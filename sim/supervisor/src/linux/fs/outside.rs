@@ -42,7 +42,7 @@ const DEVICES: [(&str, Device); 4] = [
     ("/dev/zero", Device::Zero),
 ];
 
-/// What a path refers to.
+/// The object that a path refers to.
 enum Entry {
     Device(Device),
     Generated(String),

@@ -85,7 +85,7 @@ pub(crate) struct Thread {
     pub(crate) traced: TracedThread,
     /// The system call at which the thread is stopped, if any.
     pub(crate) call: Option<Call>,
-    /// What the thread waits for, or `None` if it can run.
+    /// The condition that the thread waits for, or `None` if it can run.
     pub(crate) wait: Option<Wait>,
     /// The signals that were sent to this thread and not yet delivered.
     pub(crate) pending_signals: u64,

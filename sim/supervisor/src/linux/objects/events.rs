@@ -1,4 +1,4 @@
-//! Tells the scheduler that a waiting thread may be able to continue.
+//! Notifies the scheduler that a waiting thread may be able to continue.
 
 use futures_util::task::AtomicWaker;
 use std::{

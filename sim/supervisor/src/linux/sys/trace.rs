@@ -31,7 +31,7 @@ pub(crate) enum Event {
     Tick,
 }
 
-/// How far a resumed thread runs.
+/// The point up to which a resumed thread runs.
 #[derive(Clone, Copy)]
 pub(crate) enum Resume {
     /// To its next trapped system call or signal.
