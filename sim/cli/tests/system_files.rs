@@ -258,7 +258,7 @@ mod supervised {
             &[],
         );
         let rerun = "squall sweep --system node.yaml small.yaml";
-        project.expect("merge reports/latest --out merged", UNSUPPORTED, &[rerun]);
+        project.expect("merge reports/latest", UNSUPPORTED, &[rerun]);
     }
 
     #[test]
@@ -279,8 +279,10 @@ mod supervised {
     #[test]
     fn admin_and_membership_faults_use_the_api() {
         let faults = "faults:\n  - { at: 1s, compact: { keep: 0 } }\n  \
-            - { at: 1200ms, transfer-leader: {} }\n  - { at: 1500ms, defragment: { target: n1 } }\n  \
-            - { at: 1600ms, wipe: { target: n2, restart_after: 100ms } }\n  - { at: 2s, grow: {} }\n";
+            - { at: 1200ms, transfer-leader: {} }\n  \
+            - { at: 1500ms, defragment: { target: n1 } }\n  \
+            - { at: 1600ms, wipe: { target: n2, restart_after: 100ms } }\n  \
+            - { at: 2s, grow: {} }\n";
         let project = Project::new("", faults);
         project.edit(
             "node.yaml",
@@ -295,7 +297,7 @@ mod supervised {
     #[test]
     fn an_upgrade_survives_saving_shrinking_and_replaying() {
         let faults = "faults:\n  - { at: 500ms, pause: { target: n1, for: 100ms } }\n  \
-            - { at: 1s, rolling-restart: { upgrade: true, grace: 100ms, down: 100ms, gap: 100ms } }\n";
+            - { at: 1s, rolling-restart: { upgrade: true, grace: 0.1s, down: 0.1s, gap: 0.1s } }\n";
         let project = Project::new("upgrade: { binary: ./server }\n", faults);
         project.expect("run small.yaml --system node.yaml", 0, &["node-upgraded 3"]);
 
@@ -303,7 +305,7 @@ mod supervised {
         project.edit(
             "node.yaml",
             "{ binary: ./server }",
-            "{ binary: ./server, args: [--gone] }",
+            "{ binary: ./server, args: ['--gone={election_timeout_ms}'] }",
         );
         project.edit("small.yaml", "faults:", "checkers: [no-panic]\nfaults:");
         let replay = "squall replay --system node.yaml reports/";

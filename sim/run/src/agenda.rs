@@ -84,8 +84,11 @@ impl Agenda {
 
     /// Delays the remaining effects of `firing`, one occurrence of a fault, by `delay`.
     pub(crate) fn postpone(&mut self, firing: Firing, delay: Duration) {
-        let is_own = |_: &(SimTime, u64), action: &mut Action| matches!(action, Action::FollowUp(by, ..) if *by == firing);
-        let remaining: Vec<_> = self.actions.extract_if(.., is_own).collect();
+        let is_own = |action: &Action| matches!(action, Action::FollowUp(by, ..) if *by == firing);
+        let remaining: Vec<_> = self
+            .actions
+            .extract_if(.., |_, action| is_own(action))
+            .collect();
         for ((at, _), action) in remaining {
             self.schedule(at + delay, action);
         }

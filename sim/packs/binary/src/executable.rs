@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Returns the absolute path of the executable `name`. A name without a `/` is searched for in
-/// `search_path`, and any other is relative to `dir`. An error says what is wrong with it.
+/// `search_path`, and any other is relative to `dir`. An error describes the problem.
 pub(crate) fn find(name: &Path, dir: &Path, search_path: &OsStr) -> Result<PathBuf, String> {
     let path = if name.as_os_str().as_encoded_bytes().contains(&b'/') {
         dir.join(name)

@@ -23,7 +23,7 @@ pub(crate) struct Launcher {
     pub(crate) document: Document,
     pub(crate) protocol: &'static dyn Protocol,
     /// The first program, and the one to upgrade to if there is one, without their arguments and
-    /// environment. An error says why they cannot run.
+    /// environment. An error is the reason why they cannot run.
     pub(crate) programs: Result<Vec<Program>, String>,
 }
 

@@ -193,7 +193,7 @@ mod tests {
         let error = |text: &str| Cause::Error(text.to_string());
         for (lines, exit, expected) in [
             (
-                "started\npanic: page 0xc000123 of 8e9e05c52164694d is free\n\ngoroutine 1 [running]:",
+                "started\npanic: page 0xc000123 of 8e9e05c52164694d is free\n\ngoroutine 1:",
                 Exit::Code(2),
                 panic("page _ of _ is free"),
             ),
@@ -203,7 +203,7 @@ mod tests {
                 panic("log has a gap at src/log.rs:3:5"),
             ),
             (
-                r#"{"level":"fatal","ts":"2024-01-01T00:00:01.5Z","msg":"cannot save","error":"no space","stacktrace":"a"}"#,
+                r#"{"level":"fatal","msg":"cannot save","error":"no space"}"#,
                 Exit::Code(1),
                 error("cannot save: no space"),
             ),

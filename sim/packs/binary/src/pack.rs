@@ -152,15 +152,16 @@ fn programs(file: &SystemFile, overrides: &Overrides) -> Result<Vec<Program>, St
         None => {}
     }
     let programs = binaries.into_iter().map(|(written, replacement, flag)| {
+        let missing = |problem| {
+            format!(
+                "the system file `{name}` needs a binary, but {problem}: install it, or pass its \
+                 path with `{flag} PATH`"
+            )
+        };
         let found = match replacement {
             Some(path) => executable::find(path, Path::new(""), &search_path)
                 .map_err(|problem| format!("`{flag}`: {problem}")),
-            None => executable::find(written.0.as_ref(), &file.dir, &search_path).map_err(|problem| {
-                format!(
-                    "the system file `{name}` needs a binary, but {problem}: install it, or pass \
-                     its path with `{flag} PATH`"
-                )
-            }),
+            None => executable::find(written.0.as_ref(), &file.dir, &search_path).map_err(missing),
         };
         let mut program = Program::new(found?);
         program.mounts = mounts.clone();

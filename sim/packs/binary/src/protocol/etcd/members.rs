@@ -98,8 +98,8 @@ impl MemberMonitor {
         self.reported.lock().expect("this mutex is never poisoned")
     }
 
-    /// Waits until the node is ready, has it promoted if it is a learner, and then polls its list of
-    /// members until its process ends.
+    /// Waits until the node is ready, has it promoted if it is a learner, and then polls its list
+    /// of members until its process ends.
     pub(super) async fn run(self, mut ready: watch::Receiver<bool>) {
         if ready.wait_for(|ready| *ready).await.is_err() {
             return;
