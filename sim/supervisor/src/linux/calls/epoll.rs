@@ -35,7 +35,7 @@ pub(super) fn epoll_ctl(k: &mut Kernel, a: Args) -> Reply {
     if instance == target {
         return Err(Errno::EINVAL.into());
     }
-    let is_cycle = k.files.watches(target, instance);
+    let is_cycle = k.files.contains(target, instance);
     let interests = &mut k.files.epoll(instance).ok_or(Errno::EINVAL)?.interests;
     match (operation, interests.contains_key(&(target, fd))) {
         (libc::EPOLL_CTL_ADD, true) => return Err(Errno::EEXIST.into()),

@@ -140,14 +140,14 @@ impl FileTable {
         }
     }
 
-    /// Returns whether `outer` is `inner`, or is an `epoll` instance that watches it at any depth.
-    pub(crate) fn watches(&self, outer: FileId, inner: FileId) -> bool {
+    /// Returns whether `outer` is `inner`, or is an `epoll` instance that holds it at any depth.
+    pub(crate) fn contains(&self, outer: FileId, inner: FileId) -> bool {
         match &self.files[&outer].object {
             _ if outer == inner => true,
             Object::Epoll(epoll) => epoll
                 .interests
                 .keys()
-                .any(|(id, _)| self.watches(*id, inner)),
+                .any(|(id, _)| self.contains(*id, inner)),
             _ => false,
         }
     }
@@ -184,7 +184,7 @@ impl FileTable {
         limit: usize,
         consume: bool,
     ) -> Vec<(u32, u64)> {
-        // No instance watches itself, so it can leave the table while its files are examined.
+        // No instance holds itself, so it can leave the table while its files are examined.
         let Some(mut epoll) = self.epoll(id).map(std::mem::take) else {
             return Vec::new();
         };
