@@ -144,7 +144,7 @@ impl squall_scenario::workloads::Source for Source {
             prefix,
             from: self.next_revision,
             lasts_ms: 50,
-            progress: true,
+            progress: self.workload.progress,
             single: false,
             without: None,
         }
