@@ -1,4 +1,4 @@
-//! Bundles the example scenarios.
+//! Bundles the example scenarios and system files.
 
 use std::{
     env,
@@ -10,31 +10,31 @@ use walkdir::WalkDir;
 
 /// The folders of `scenarios/` that `squall examples` writes.
 const EXAMPLES: &[&str] = &[
-    "tutorial", "smoke", "nightly", "classics", "canary", "record",
+    "tutorial", "smoke", "nightly", "classics", "canary", "record", "binaries",
 ];
 
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-changed=build.rs");
     if env::var_os("CARGO_FEATURE_ETCD").is_some() {
-        bundle_examples(&squall_build::manifest_dir().join("scenarios"))?;
+        let package = squall_build::manifest_dir();
+        bundle(&package.join("scenarios"), EXAMPLES, "examples.rs")?;
+        bundle(&package.join("systems"), &[""], "systems.rs")?;
     }
     Ok(())
 }
 
-/// Writes `examples.rs`, a table of the path and contents of each example scenario.
+/// Writes the file `table_name`, a table of the path and contents of each file in some `folders` of
+/// `root`.
 ///
-/// In a checkout `scenarios` is a symbolic link, which `cargo package` replaces with the files.
-fn bundle_examples(scenarios: &Path) -> io::Result<()> {
+/// In a checkout `root` is a symbolic link, which `cargo package` replaces with the files.
+fn bundle(root: &Path, folders: &[&str], table_name: &str) -> io::Result<()> {
     let mut files = Vec::new();
-    for folder in EXAMPLES {
-        println!(
-            "cargo::rerun-if-changed={}",
-            scenarios.join(folder).display()
-        );
-        for entry in WalkDir::new(scenarios.join(folder)) {
+    for folder in folders {
+        println!("cargo::rerun-if-changed={}", root.join(folder).display());
+        for entry in WalkDir::new(root.join(folder)) {
             let path = entry?.into_path();
             let extension = path.extension().unwrap_or_default();
-            if extension == "yaml" || extension == "edn" {
+            if extension == "yaml" || extension == "edn" || path == root.join("schema.json") {
                 files.push(path);
             }
         }
@@ -42,9 +42,9 @@ fn bundle_examples(scenarios: &Path) -> io::Result<()> {
     files.sort();
     let mut table = String::new();
     for file in &files {
-        let name = file.strip_prefix(scenarios).unwrap_or(file);
+        let name = file.strip_prefix(root).unwrap_or(file);
         _ = writeln!(table, "({name:?}, include_str!({file:?})),");
     }
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
-    fs::write(out.join("examples.rs"), format!("&[\n{table}]"))
+    fs::write(out.join(table_name), format!("&[\n{table}]"))
 }

@@ -1,27 +1,43 @@
-//! `squall examples`: writes the bundled scenarios, so that an installed binary needs no checkout.
+//! `squall examples`: writes the bundled scenarios and system files, so that an installed binary
+//! needs no checkout.
 
 use squall_engine::{Error, Exit, Systems, reference};
-use std::{fs, io, path::PathBuf};
+use std::{fs, io, path::{Path, PathBuf}};
 
 /// The path and contents of each bundled scenario. The build script generates this table.
 const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/examples.rs"));
 
+/// The path and contents of each bundled system file, and of their schema.
+const SYSTEM_FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/systems.rs"));
+
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// The directory to write to. Existing files are never overwritten
-    #[arg(default_value = "scenarios")]
-    dir: PathBuf,
+    /// The directory for the scenarios. Existing files are never overwritten [default: scenarios]
+    dir: Option<PathBuf>,
+    /// The directory for the system files [default: systems, unless the scenarios' directory is
+    /// given]
+    #[arg(long, value_name = "DIR")]
+    systems: Option<PathBuf>,
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let schema = reference::json_schema(systems);
+    let dir = args.dir.as_deref().unwrap_or(Path::new("scenarios"));
+    write_missing(dir, &[SCENARIOS, &[("schema.json", &schema)]].concat())?;
+    let default = args.dir.is_none().then_some(Path::new("systems"));
+    if let Some(dir) = args.systems.as_deref().or(default) {
+        write_missing(dir, SYSTEM_FILES)?;
+    }
+    let first = dir.join("tutorial/01-no-faults.yaml");
+    println!("next: {}", squall_report::CommandLine::new("run").path(&first));
+    Ok(Exit::Ok)
+}
+
+/// Writes those of `files` that `dir` does not have yet, and prints a summary.
+fn write_missing(dir: &Path, files: &[(&str, &str)]) -> Result<(), Error> {
     let (mut written, mut unchanged, mut edited) = (0, 0, 0);
-    for (name, contents) in SCENARIOS
-        .iter()
-        .copied()
-        .chain([("schema.json", schema.as_str())])
-    {
-        let path = args.dir.join(name);
+    for (name, contents) in files {
+        let path = dir.join(name);
         match fs::read(&path) {
             Ok(existing) if existing == contents.as_bytes() => unchanged += 1,
             Ok(_) => {
@@ -32,7 +48,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
                 edited += 1;
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                let parent = path.parent().unwrap_or(&args.dir);
+                let parent = path.parent().unwrap_or(dir);
                 fs::create_dir_all(parent).map_err(Error::io(parent))?;
                 fs::write(&path, contents).map_err(Error::io(&path))?;
                 written += 1;
@@ -42,12 +58,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     }
     println!(
         "{}: {written} files written, {unchanged} up to date, {edited} edited and left unchanged",
-        args.dir.display()
+        dir.display()
     );
-    let first = args.dir.join("tutorial/01-no-faults.yaml");
-    println!(
-        "next: {}",
-        squall_report::CommandLine::new("run").path(&first)
-    );
-    Ok(Exit::Ok)
+    Ok(())
 }
