@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# Unmodified etcd runs under faults, repeats exactly, upgrades, and shows known bugs only in the affected version.
+# shellcheck source=.ci/lib.sh
+source "$(dirname "$0")/../lib.sh"
+
+fetch_etcd
+build_release
+mkdir "$work/user" && cd "$work/user"
+PATH=$(dirname "$squall"):$SQUALL_ETCD_35:$PATH
+etcd=(--system systems/etcd.yaml)
+
+echo "The commands of the README and the manual"
+squall doctor
+squall examples
+squall run scenarios/binaries/smoke.yaml --system systems/etcd.yaml --save
+squall replay reports/latest/binaries-smoke/0 --system systems/etcd.yaml
+
+echo "A run repeats on one core, in another directory, with another copy of the binary"
+cp -r reports/latest/binaries-smoke/0 "$work/saved"
+install -D "$SQUALL_ETCD_35/etcd" "$work/elsewhere/bin/etcd"
+last_core=$(taskset -cp $$ | grep -o '[0-9]*$')
+(cd "$work/elsewhere" && taskset -c "$last_core" squall replay ../saved --system ../user/systems/etcd.yaml --node-binary bin/etcd >replay.txt)
+digest=$(grep -o '"digest": *"[0-9a-f]\{64\}"' "$work/saved/run.json" | grep -o '[0-9a-f]\{64\}')
+grep -qF "$digest" "$work/elsewhere/replay.txt" || fail "the replay does not have the digest $digest"
+
+echo "A saved run starts nothing by itself"
+expect_exit 2 squall replay "$work/saved"
+
+squall sweep scenarios/binaries/smoke.yaml --system systems/etcd.yaml --count 4
+
+echo "A rolling upgrade from 3.4 to 3.5"
+squall run scenarios/binaries/rolling-upgrade.yaml --system systems/etcd-upgrade.yaml --recheck \
+  --node-binary "$SQUALL_ETCD_34/etcd" --upgrade-binary "$SQUALL_ETCD_35/etcd"
+
+echo "etcd 3.4.23 lets a progress notification overtake events, and 3.5.16 does not"
+watches=(squall sweep scenarios/binaries/watches.yaml "${etcd[@]}" --count 4 --recheck 0%)
+expect_exit 1 "${watches[@]}" --node-binary "$SQUALL_ETCD_34/etcd"
+expect_output 'FAIL  watch/'
+expect_exit 0 "${watches[@]}"
