@@ -39,7 +39,7 @@ fn software(environment: &Environment) -> Environment {
 }
 
 /// Describes the differences that prevent combining the results of two sweeps, if there are any.
-/// A sweep may run on several kinds of computer.
+/// The CPU and the kernel are ignored, because a sweep may run on several kinds of computer.
 pub(crate) fn software_differences(old: &Environment, new: &Environment) -> Option<String> {
     Some(differences(&software(old), &software(new))).filter(|text| !text.is_empty())
 }

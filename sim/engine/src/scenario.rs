@@ -47,7 +47,7 @@ impl LoadedScenario {
 /// Parses a scenario or plan from YAML text. `name` identifies the text in error messages.
 ///
 /// Fails with [`Error::WrongSystemFile`] if the text needs a system file that `systems` was not
-/// built from, or the other way round.
+/// built from, or if `systems` was built from a system file that the text cannot run on.
 pub fn parse(name: &str, source: &str, systems: &Systems) -> Result<LoadedScenario, Error> {
     let (vocabulary, binary) = (systems.vocabulary(), systems.binary_system());
     let given = binary.as_ref().map(|binary| binary.name.as_str());
@@ -108,7 +108,7 @@ pub fn load_plan(path: &Path, systems: &Systems) -> Result<Plan, Error> {
 /// Returns the `name` of the system file that the plan in `source` records, or `None` if it records
 /// none or is not valid YAML.
 pub(crate) fn recorded_system_file(source: &str) -> Option<String> {
-    // The search saves parsing the text of most files twice.
+    // This substring check avoids parsing most files twice.
     let key = Some("system_file").filter(|key| source.contains(key))?;
     squall_scenario::top_level_text(source, key)
 }
@@ -116,7 +116,7 @@ pub(crate) fn recorded_system_file(source: &str) -> Option<String> {
 /// Returns the [`Error::WrongSystemFile`] with which loading the file at `path` fails, if it does.
 pub(crate) fn system_mismatch(path: &Path, systems: &Systems) -> Option<Error> {
     let source = input::read(path).ok()?;
-    // The search saves parsing most files twice.
+    // These substring checks avoid parsing most files twice.
     let may_differ = systems.binary_system().is_some()
         || ["system_file", "upgrade"]
             .iter()

@@ -147,7 +147,7 @@ fn status(thread: &Path) -> Option<(bool, Duration)> {
 /// Returns whether all other threads of this OS process are asleep. A running thread may be a
 /// checker that the run is waiting for. A thread that is blocked in a write does not count as
 /// asleep, because it may be waiting for a pager such as `less`. Neither does a thread that waits
-/// for a supervised binary, which has its own limit.
+/// for a supervised binary, because the supervisor enforces its own time limit.
 fn all_threads_sleep() -> Option<bool> {
     // `write`, `writev` and `wait4`.
     const WAITS_FOR_OTHERS: [&str; 3] = ["1", "20", "61"];

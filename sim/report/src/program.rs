@@ -115,7 +115,8 @@ impl CommandLine {
     }
 
     /// Inserts the options with which an earlier process selected its system file, unless this
-    /// process has its own. They come from a file, so any other option among them is dropped.
+    /// process has its own. `options` comes from an untrusted file, so options other than
+    /// `--system`, `--node-binary` and `--upgrade-binary` are dropped.
     #[must_use]
     pub fn with_recorded_system(mut self, options: &[(String, String)]) -> CommandLine {
         if !system_options().is_empty() {

@@ -71,8 +71,9 @@ impl BinaryRecorder {
         Ok(file)
     }
 
-    /// Returns the nodes' output in order of time, as log events about `stdout` or `stderr`. If a
-    /// node wrote more than about 2 MiB, one event about `squall` replaces the middle part.
+    /// Returns the nodes' output in order of time, as log events whose `about` field is `stdout` or
+    /// `stderr`. If a node wrote more than about 2 MiB, the middle part is replaced by one note,
+    /// whose `about` field is `squall`.
     pub fn output(&self) -> Vec<TraceEvent> {
         let mut events = Vec::new();
         for (node, output) in &self.state().output {

@@ -2,7 +2,7 @@
 //!
 //! A log is gzipped text with one line per call: the simulated time, the node and the call. If the
 //! log reaches its size limit, a last line that starts with `#` has the number and the hash of the
-//! remaining calls. Two runs therefore made the same calls exactly if their logs are equal.
+//! remaining calls. Comparing two logs therefore compares all calls of their runs.
 
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
 use squall_history::{NodeId, SimTime};

@@ -186,7 +186,7 @@ pub struct RunOptions {
     pub until: Option<SimTime>,
     /// The times between which to trace, as in [`run_traced`].
     pub trace: Option<(SimTime, SimTime)>,
-    /// The recorder of the nodes' output and system calls. It retains them if the run is aborted.
+    /// The recorder of the nodes' output and system calls. It can be read even after an abort.
     pub binaries: Option<Arc<BinaryRecorder>>,
 }
 

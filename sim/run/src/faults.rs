@@ -27,7 +27,7 @@ pub(crate) struct Faults<'r> {
     bound: BTreeMap<String, Vec<Party>>,
     holds: FaultHolds,
     firings: u64,
-    /// The occurrences of rolling restarts, each with whether it upgrades the nodes.
+    /// The rolling restarts that have started. The value is true if one upgrades the nodes.
     rolling: BTreeMap<Firing, bool>,
 }
 

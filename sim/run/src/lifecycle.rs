@@ -24,9 +24,9 @@ pub(crate) struct NodeState {
     pub(crate) is_leaving: bool,
     boots: u32,
     requested_restarts: u32,
-    /// True while the disk returns errors.
+    /// True while a fault makes the disk return errors or, for a binary, makes it full.
     is_failing: bool,
-    /// True if the disk has returned errors at any time since the node's last boot.
+    /// True if `is_failing` has been true at any time since the node's last boot.
     has_failed: bool,
 }
 
@@ -59,8 +59,8 @@ impl NodeState {
 
 /// A handle with which a node reports its readiness, and learns what faults have done to it.
 ///
-/// It is meant for packs that supervise a program from outside, and so must tell an expected exit
-/// from a failure.
+/// It is meant for packs that supervise a program from outside, which need this information to
+/// distinguish an expected exit from a failure.
 #[derive(Clone)]
 pub struct Lifecycle {
     pub(crate) context: Arc<RunContext>,
@@ -112,12 +112,13 @@ impl Lifecycle {
         machine.was_signalled(machine.node(self.node))
     }
 
-    /// Returns whether the node's disk has lost data.
+    /// Returns whether the node's disk has lost data, or was wiped, at any time in this run.
     pub fn is_disk_damaged(&self) -> bool {
         self.context.recorder.is_damaged(self.node)
     }
 
-    /// Returns whether the node's disk has returned errors, or was full, since the node's boot.
+    /// Returns whether a fault that makes the disk return errors, or makes a binary's disk full,
+    /// has been active since the node's last boot. It need not have made any operation fail.
     pub fn has_disk_failed(&self) -> bool {
         self.state.lock().has_failed
     }

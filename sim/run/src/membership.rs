@@ -30,7 +30,7 @@ const PORT: u16 = 2379;
 /// further `grow` faults add no node.
 const RESERVE_NODES_MAX: u32 = 12;
 
-/// The time by which a query of a node's final state may outlast the deadline for convergence.
+/// How long a query of a node's final state may continue after the deadline for convergence.
 const QUERY_OVERTIME: Duration = Duration::from_secs(2);
 
 /// Returns the number of hosts to reserve for nodes that join.
@@ -91,7 +91,7 @@ impl Membership {
         }
     }
 
-    /// Returns the state of a node that outlives its processes.
+    /// Returns the part of a node's state that persists across restarts.
     pub(crate) fn state(&self, node: NodeId) -> MutexGuard<'_, NodeState> {
         self.states[&node].lock()
     }
@@ -337,8 +337,10 @@ impl Membership {
         }
     }
 
-    /// Runs the queries that running members have registered, and makes each result that node's
-    /// probe. Gives up on the remaining queries at `deadline`.
+    /// Queries the final state of each running member that has registered a query, and stores the
+    /// results for [`Self::final_states`]. A member whose query fails keeps its previous result.
+    ///
+    /// Starts no query after `deadline`, and waits at most [`QUERY_OVERTIME`] beyond it.
     pub(crate) async fn query_final_states(&self, deadline: SimTime) {
         let machine = &self.context.machine;
         let start = |id: NodeId| {

@@ -203,10 +203,10 @@ pub trait Pack: Send + Sync {
     /// Returns what a run depends on besides its plan and this build, such as the hashes of the
     /// nodes' binaries. Saved runs and sweeps record it, so that they can report what has changed.
     ///
-    /// Keys and values must not depend on where files are installed. Reports show the entries whose
-    /// key has the word `executable`. Those with the word `cpu` or `kernel` describe the computer,
-    /// and are the only ones that may differ within a sweep. This method is not called during a
-    /// run, but may be called several times per process.
+    /// Keys and values must not depend on where files are installed. Text reports show the entries
+    /// whose key contains the word `executable`. Entries whose key contains the word `cpu` or
+    /// `kernel` describe the computer, and are the only ones that may differ within a sweep. This
+    /// method is not called during a run, but may be called several times per process.
     fn environment(&self) -> BTreeMap<String, String> {
         BTreeMap::new()
     }

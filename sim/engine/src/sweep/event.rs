@@ -21,8 +21,8 @@ pub enum SweepEvent<'a> {
         /// The number of scenarios that were found.
         total: usize,
     },
-    /// A file in a selected directory was skipped, because it is not for the system file that the
-    /// sweep uses, or needs one. The error says which.
+    /// A file in a selected directory was skipped, because it does not match the sweep's system
+    /// file, or needs a system file and the sweep has none. The error gives the reason.
     OtherSystemSkipped(&'a Error),
     /// The resumed sweep has no time budget left.
     BudgetAlreadySpent,

@@ -36,7 +36,8 @@ pub(crate) struct Manifest {
     /// different binaries are never mixed.
     #[serde(default, skip_serializing_if = "Environment::is_empty")]
     pub(crate) environment: Environment,
-    /// The options with which the system file was selected. They are only ever printed.
+    /// The options with which the system file was selected. They appear in printed commands,
+    /// and are never used to start a binary.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) system_options: Vec<(String, String)>,
     /// The path and SHA-256 hash of each scenario file.

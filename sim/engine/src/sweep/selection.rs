@@ -73,14 +73,16 @@ impl Selection {
         if !self.sensitivity {
             let regressions = regressions_dir().filter(|_| self.regressions);
             let mut regressions = find_files(&Vec::from_iter(regressions))?;
-            // A regression is a plan for one system file, or for the systems that need none.
+            // Keep only the regressions that were saved with the same system file, or, without
+            // `--system`, with none.
             let given = systems.binary_system().map(|binary| binary.name.clone());
             regressions.retain(|file| {
                 input::read(file)
                     .map_or(true, |text| scenario::recorded_system_file(&text) == given)
             });
             let mut selected = find_files(&paths)?;
-            // A file that was named explicitly causes the error later instead.
+            // Skip mismatches found in directories. A file that was named explicitly is kept, so
+            // that loading it reports the error.
             selected.retain(|file| {
                 let mismatch =
                     scenario::system_mismatch(file, systems).filter(|_| !paths.contains(file));

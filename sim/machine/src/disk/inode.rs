@@ -47,8 +47,8 @@ pub(super) enum Undo {
 #[derive(Default)]
 pub(crate) struct Inode {
     data: Vec<u8>,
-    /// The length up to which zeros follow `data`. They take no memory, so that preallocating a
-    /// large file is cheap.
+    /// The file's length, if that is greater than the length of `data`. The remaining bytes are
+    /// zeros that take no memory, so that preallocating a large file is cheap.
     padded_len: usize,
     /// True if a power loss never leaves a sector partly written.
     pub(super) atomic_sectors: bool,

@@ -182,7 +182,8 @@ impl SimFile {
     /// Changes the file's length. The zeros that extend the file take no memory. If `allocate` is
     /// true they take disk space, as with `fallocate`. Otherwise they are a hole.
     ///
-    /// Do not use this on a file that has blocking syncs, which cannot revert it.
+    /// Do not use this on a file with a [`BlockingSync`](super::BlockingSync) in progress. A crash
+    /// during such a sync reverts later operations, but cannot revert this one.
     ///
     /// # Errors
     /// If a fault makes the write fail, or the disk is full.
@@ -200,8 +201,8 @@ impl SimFile {
         })
     }
 
-    /// Calls `read` with the file's cached contents and its length. Any bytes between the two are
-    /// zeros. Faults do not affect this. `read` must not call into the machine.
+    /// Calls `read` with the file's cached contents and its length. If the file is longer than the
+    /// slice, the rest is zeros. Faults do not affect this. `read` must not call into the machine.
     ///
     /// # Errors
     /// If the process is dead.

@@ -26,7 +26,7 @@ pub(crate) const fn always_possible(event: Event) -> EventInfo {
     }
 }
 
-/// Returns the built-in event with this name, or else declares one. A declaration is never freed.
+/// Returns the built-in event with this name, or else creates a custom event, which is leaked.
 pub(crate) fn declare(name: &str) -> Event {
     Event::from_name(name).unwrap_or_else(|| {
         Event::custom(Box::leak(Box::new(EventKind {

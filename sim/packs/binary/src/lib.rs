@@ -1,4 +1,4 @@
-//! Makes unmodified Linux binaries, such as etcd, the nodes of a simulation.
+//! Runs unmodified Linux binaries, such as etcd, as the nodes of a simulation.
 //!
 //! A [`SystemFile`] gives a program's command line, its client protocol and the meaning of its
 //! output. A [`BinaryPack`] boots that program under `squall-supervisor`, and takes its client,

@@ -22,12 +22,12 @@ use tokio::sync::watch;
 pub(crate) struct Launcher {
     pub(crate) document: Document,
     pub(crate) protocol: &'static dyn Protocol,
-    /// The first program, and the one to upgrade to if there is one, without their arguments and
-    /// environment. An error is the reason why they cannot run.
+    /// The initial program, followed by the one to upgrade to if there is one, or else the reason
+    /// why they cannot run. Their arguments and environment are filled in at each boot.
     pub(crate) programs: Result<Vec<Program>, String>,
 }
 
-/// The state of one process that its output changes.
+/// The readiness and the output summary of one process, updated for each line that it prints.
 #[derive(Clone)]
 struct Progress {
     lifecycle: Lifecycle,

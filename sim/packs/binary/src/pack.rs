@@ -57,7 +57,8 @@ impl BinaryPack {
     /// Creates the pack, and looks for its binaries. It can parse and plan scenarios even if they
     /// are missing: call [`check_runnable`](Self::check_runnable) before running one.
     ///
-    /// The pack's description and event names are never freed.
+    /// This leaks the pack's description and event names, because [`Pack`] needs them to be
+    /// `'static`.
     pub fn new(file: SystemFile, overrides: &Overrides) -> BinaryPack {
         let programs = programs(&file, overrides);
         let document = file.document;
@@ -227,7 +228,7 @@ impl Pack for BinaryPack {
     }
 
     fn gives(&self) -> Capabilities {
-        // Swarms vary these settings together.
+        // A swarm varies these settings together, so the binaries must receive all of them.
         let varied = ["heartbeat", "election_timeout", "snapshot_every"];
         Capabilities {
             leaders: self.launcher.document.roles.is_some(),

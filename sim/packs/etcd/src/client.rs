@@ -45,7 +45,7 @@ pub struct EtcdClient {
     session: Option<session::OpenSession>,
     /// The last known epoch of each shard. An epoch increases each time the shard moves.
     epochs: BTreeMap<u64, u64>,
-    /// The peer URLs of the members that lists of members omit.
+    /// The peer URLs of the members to leave out of member lists.
     pub(crate) hidden_peers: Vec<String>,
 }
 

@@ -398,9 +398,9 @@ impl Pack for Etcd {
 
 /// Creates a client of a simulated cluster.
 ///
-/// Its lists of members omit those with one of `hidden_peers` as a peer URL. Pass the URLs of the
-/// run's nodes if their member ids are not their node ids, because the `membership` checker could
-/// not tell otherwise that faults add and remove them.
+/// The member lists that it returns omit any member whose peer URL is in `hidden_peers`. Pass the
+/// URLs of the run's nodes if their member ids differ from their node ids. Otherwise the
+/// `membership` checker cannot recognize the members that faults add and remove.
 pub fn simulated_client(client: &ClientContext, hidden_peers: Vec<String>) -> Box<dyn Client> {
     let mut stub = EtcdClient::new(client.op_timeout, client.sink.clone());
     stub.hidden_peers = hidden_peers;

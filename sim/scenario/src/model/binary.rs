@@ -122,8 +122,9 @@ impl BinarySystem {
     }
 }
 
-/// Fits the scenario's default election timeout to its system file, if it has one, and reports the
-/// settings and workloads that the binaries do not support. `tree` is the scenario's source.
+/// If the scenario has a system file, raises a default election timeout that is too short for it,
+/// and reports the settings and workloads that the binaries do not support. `tree` is the
+/// scenario's source.
 pub(super) fn fit(d: &mut Decoder, scenario: &mut Scenario, tree: &Node) {
     let Some(binary) = scenario.binary.clone() else {
         return;

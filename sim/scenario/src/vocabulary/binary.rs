@@ -15,16 +15,16 @@ pub struct BinarySystem {
     pub unsupported_faults: Vec<(&'static str, &'static str)>,
     /// The workload kinds that cannot apply, each with the reason.
     pub unsupported_workloads: Vec<(&'static str, &'static str)>,
-    /// Returns the kind of workload to which an operation of a script belongs, if only that
-    /// workload sends such operations.
+    /// Maps an operation to the only kind of workload that sends it, if there is one. A script
+    /// with such an operation is rejected if that workload is unsupported.
     pub workload_of: fn(&Op) -> Option<&'static str>,
     /// The service-independent events that nodes report through patterns in their output.
     pub reported_events: Vec<Event>,
-    /// The `cluster` settings that reach the binaries, among `heartbeat`, `election_timeout`,
-    /// `pre_vote` and `snapshot_every`.
+    /// The `cluster` settings that are passed to the binaries, among `heartbeat`,
+    /// `election_timeout`, `pre_vote` and `snapshot_every`.
     pub settings: Vec<&'static str>,
-    /// Whether the longest election timeout reaches the binaries. Otherwise they draw timeouts from
-    /// T..2T, where T is the shortest.
+    /// Whether the upper bound of the election timeout is passed to the binaries. Otherwise they
+    /// draw timeouts from T..2T, where T is the lower bound.
     pub has_election_range: bool,
     /// The shortest election timeout that the binaries accept, in heartbeat intervals.
     pub min_election_heartbeats: u32,

@@ -28,7 +28,7 @@ pub(crate) trait Protocol: Send + Sync {
     /// Adds the faults and workloads that the protocol cannot serve to `limits`.
     fn restrict(&self, document: &Document, limits: &mut BinarySystem);
 
-    /// Creates a client. The addresses in `client` have the nodes' client port.
+    /// Creates a client. The addresses in `client` must already use the nodes' client port.
     fn client(&self, client: &ClientContext, ports: Ports) -> Box<dyn Client>;
 
     /// Prepares the cluster for a node that joins it with an empty disk, and returns the members to

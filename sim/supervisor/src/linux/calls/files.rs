@@ -19,7 +19,7 @@ use std::{
 /// The offset in bytes up to which a file can hold data. Files are kept in memory.
 const DATA_MAX: u64 = 1 << 30;
 
-/// The greatest length in bytes of a file that ends in zeros.
+/// The maximum length of a file in bytes, including trailing zeros, which take no memory.
 const LEN_MAX: u64 = 1 << 40;
 
 /// Returns the result of an operation on the simulated disk. Only syncs take time there.

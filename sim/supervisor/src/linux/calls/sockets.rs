@@ -11,7 +11,7 @@ use std::net::{IpAddr, SocketAddr};
 /// The size of a `sockaddr_in` in bytes.
 const ADDRESS_LEN: usize = 16;
 
-/// Returns the socket of `fd`. An end of a socket pair fails with `for_pair`.
+/// Returns the socket of `fd`. Fails with `for_pair` if `fd` is an end of a socket pair.
 pub(super) fn socket_of(
     files: &mut FileTable,
     fd: i32,

@@ -13,7 +13,7 @@ use nix::errno::Errno;
 /// The most threads that a program may have at once.
 const THREADS_MAX: usize = 4_096;
 
-/// The most yields in a row that still lengthen the pause, which is then about a millisecond.
+/// The number of consecutive yields after which the pause stops growing, at about a millisecond.
 const YIELD_BACKOFF_MAX: u32 = 8;
 
 pub(super) fn clone(k: &mut Kernel, a: Args) -> Reply {

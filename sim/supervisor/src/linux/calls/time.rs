@@ -147,7 +147,7 @@ pub(super) fn clock_nanosleep(k: &mut Kernel, a: Args) -> Reply {
     }
 }
 
-/// Accepts only the cancellation of the timer, which is never set.
+/// Supports only cancelling the timer, which does nothing because it can never be set.
 pub(super) fn alarm(_: &mut Kernel, a: Args) -> Reply {
     match a.int(0) {
         0 => Ok(0),
@@ -155,7 +155,7 @@ pub(super) fn alarm(_: &mut Kernel, a: Args) -> Reply {
     }
 }
 
-/// Accepts only the cancellation of a timer, which is never set.
+/// Supports only cancelling a timer, which does nothing because none can be set.
 pub(super) fn setitimer(k: &mut Kernel, a: Args) -> Reply {
     if a[1] != 0 && k.memory().read_words::<4>(a[1])?[2..] != [0, 0] {
         return Err(unsupported("kernel timers"));

@@ -209,8 +209,8 @@ fn send(k: &mut Kernel, mut request: Request) -> Reply {
     }
 }
 
-/// Returns how many of `len` bytes to offer to the stream `fd`. That is little more than fits, but
-/// enough for a pipe to see whether the write may be split.
+/// Returns how many of `len` bytes to offer to the stream `fd`. This is slightly more than fits,
+/// so that a pipe can distinguish a large write, which it may split, from an atomic one.
 fn chunk_len(k: &mut Kernel, fd: i32, len: usize) -> Result<usize, Errno> {
     if len <= libc::PIPE_BUF {
         return Ok(len);
@@ -305,7 +305,7 @@ pub(super) fn pwritev(k: &mut Kernel, a: Args) -> Reply {
 pub(super) fn recvfrom(k: &mut Kernel, a: Args) -> Reply {
     let request = Request::plain(a).on_socket(k, a.int(3))?;
     let received = receive(k, request)?;
-    // A stream has no address of the sender.
+    // A stream socket does not report the sender's address.
     if a[4] != 0 {
         k.memory().write_u32(a[5], 0)?;
     }

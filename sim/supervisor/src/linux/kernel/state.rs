@@ -50,7 +50,7 @@ pub(crate) struct Kernel {
     pub(crate) files: FileTable,
     pub(crate) fs: FileSystem,
     pub(crate) locks: Locks,
-    /// The machine also uses the mappings, just before it ends the process.
+    /// Shared with the host event listener, which flushes them before the process ends.
     mappings: Arc<Mutex<Mappings>>,
     /// The soft and hard resource limits that the program has set.
     pub(crate) limits: BTreeMap<u32, [u64; 2]>,
@@ -140,7 +140,8 @@ impl Kernel {
     }
 
     fn listen_to_host(&self) {
-        // The mappings hold files, which hold the process, which holds this listener.
+        // Avoid a reference cycle: the mappings hold files, which hold the process, which holds
+        // this listener.
         let (mappings, wakeups) = (Arc::downgrade(&self.mappings), self.wakeups.clone());
         self.process.on_host_event(move |event| {
             let Some(mappings) = mappings.upgrade() else {
@@ -188,7 +189,7 @@ impl Kernel {
         Ok(self.thread().traced.execute(number, args)?)
     }
 
-    /// Returns the deadline of the current call. `timeout` gives it when the call begins.
+    /// Returns the deadline of the current call. `timeout` computes it when the call begins.
     pub(crate) fn deadline(
         &mut self,
         timeout: impl FnOnce(&mut Kernel) -> Reply<Option<Deadline>>,

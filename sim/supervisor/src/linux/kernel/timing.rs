@@ -15,7 +15,7 @@ pub(crate) struct Timing {
     rng: SeededStream,
     /// The mean number of system calls between two choices of the thread to run.
     slice: u64,
-    /// The most by which a very short sleep is extended.
+    /// The maximum time by which a very short sleep is extended.
     short_sleep_slack: u64,
     /// The number of system calls since all threads last waited.
     calls_since_idle: u64,

@@ -156,7 +156,7 @@ impl Pipe {
             return Err(Errno::EPIPE);
         }
         let len = bytes.len().min(channel.space());
-        // A short write is never split.
+        // As on Linux, a small write is atomic: it is never split.
         if len < bytes.len() && (len == 0 || bytes.len() <= libc::PIPE_BUF) {
             return Err(Errno::EAGAIN);
         }

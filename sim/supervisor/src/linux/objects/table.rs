@@ -184,7 +184,7 @@ impl FileTable {
         limit: usize,
         consume: bool,
     ) -> Vec<(u32, u64)> {
-        // No instance holds itself, so it can leave the table while its files are examined.
+        // An instance never contains itself, so it can be taken out of the table temporarily.
         let Some(mut epoll) = self.epoll(id).map(std::mem::take) else {
             return Vec::new();
         };

@@ -64,8 +64,8 @@ impl SharedPages {
         }
     }
 
-    /// Calls `call` with the address at which the program sees `bytes`. They are erased afterwards,
-    /// because they may differ between runs.
+    /// Copies `bytes` to the data page, and calls `call` with the address at which the program sees
+    /// them. They are erased afterwards, because they may differ between runs.
     pub(crate) fn lend<T>(&self, bytes: &[u8], call: impl FnOnce(u64) -> T) -> io::Result<T> {
         assert!(
             bytes.len() as u64 <= PAGE - SCRATCH,

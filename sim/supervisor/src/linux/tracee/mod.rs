@@ -21,7 +21,7 @@ pub(crate) use startup::{Launch, fixed_addresses_problem};
 pub(crate) use thread::TracedThread;
 pub(crate) use tracer::prepare_thread;
 
-/// The process id that every program sees. Its threads have the following numbers.
+/// The process id that every program sees. Thread ids count up from it.
 pub(crate) const PROCESS_ID: u32 = 100;
 
 /// The user id and group id that every program sees.

@@ -29,7 +29,7 @@ const TICK: Duration = Duration::from_millis(50);
 /// The signal of those interruptions. Programs ignore it by default.
 const TICK_SIGNAL: Signal = Signal::SIGURG;
 
-/// The most runs that may claim one core.
+/// The maximum number of runs that may claim one core.
 const CLAIMS_PER_CORE: usize = 8;
 
 /// The settings of a tracing thread. They last until the thread exits, at the end of its run.

@@ -56,8 +56,8 @@ pub(super) async fn perform(
     result.map_err(|status| describe_status(&status))
 }
 
-/// Removes `node`, or waits until it is a member. A new node requests its addition itself, because
-/// it must not start before that.
+/// If `is_wanted` is false, removes `node`. Otherwise only waits until it is a member: a new node
+/// sends the request to add it itself, because its program must not start before that succeeds.
 async fn change_members(
     api: &Api,
     monitor: Option<&MemberMonitor>,

@@ -24,7 +24,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(1);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The time without data after which a connection is pinged. etcd closes idle connections that ping
-/// often.
+/// too often.
 const PING_AFTER: Duration = Duration::from_secs(30);
 
 struct Endpoint {

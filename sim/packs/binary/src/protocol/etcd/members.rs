@@ -18,7 +18,7 @@ pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 /// The interval at which each node's list of members is read.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Returns the nodes other than this host's, over and over.
+/// Returns an iterator that cycles through all nodes except this host's.
 fn other_nodes(api: &Api) -> impl Iterator<Item = NodeId> + use<> {
     let mut others = api.nodes();
     others.retain(|id| *id != api.node);
@@ -33,13 +33,14 @@ fn other_nodes(api: &Api) -> impl Iterator<Item = NodeId> + use<> {
 pub(super) async fn join(api: Api, lifecycle: Lifecycle, disk: SimDisk) -> Option<Vec<Member>> {
     let is_empty = disk.read_dir("").is_ok_and(|entries| entries.is_empty());
     for via in other_nodes(&api) {
-        // Stay with a node as long as its requests succeed.
+        // Keep sending requests to `via` until one fails.
         while let Ok(members) = api.members(via).await {
             let own = members
                 .iter()
                 .find(|member| api.node_of(member) == Some(api.node));
             let result = match own {
-                // A member gets its name when it first starts.
+                // Reuse the learner unless it has run before and lost its data. A member's name is
+                // empty until it first starts.
                 Some(own) if own.is_learner && (own.name.is_empty() || !is_empty) => {
                     return Some(
                         members
@@ -111,7 +112,8 @@ impl MemberMonitor {
         }
     }
 
-    /// Requests the node's promotion until it is a voter. A learner cannot serve that request.
+    /// Requests the node's promotion until it is a voter. The request goes to the other nodes,
+    /// because a learner cannot serve it.
     async fn promote(&self) {
         let api = &self.api;
         for via in other_nodes(api) {
