@@ -190,16 +190,14 @@ async fn conclude(progress: &Progress, joins: bool, exit: Exit) -> Result<(), St
         }
         return Err(message);
     }
-    let is_expected = lifecycle.was_signalled();
+    let is_expected = lifecycle.was_signalled() || lifecycle.is_leaving();
     match cause {
-        // etcd panics if a request arrives between its removal and its shutdown.
-        _ if lifecycle.is_leaving() => Ok(()),
         Cause::Error(_) if is_expected => Ok(()),
         // A node cannot join while its peers are unreachable or the membership changes.
         Cause::Error(_) if joins && !lifecycle.has_joined() && lifecycle.restart_after_exit() => {
             Ok(())
         }
-        _ if !joins && lifecycle.is_first_boot() && !progress.is_ready() && !is_expected => {
+        Cause::Error(_) if !joins && lifecycle.is_first_boot() && !progress.is_ready() => {
             let excerpt = progress.output().excerpt();
             abort(&format!(
                 "the program {exit} before it was ready. Check `args` and `env` in the system \

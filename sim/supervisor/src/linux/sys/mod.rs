@@ -3,6 +3,7 @@
 
 #![allow(unsafe_code)]
 
+pub(crate) mod cores;
 pub(crate) mod faulting;
 pub(crate) mod pages;
 pub(crate) mod spawn;

@@ -2,11 +2,11 @@
 
 use crate::linux::{
     end::End,
-    sys::{faulting::Faulting, trace},
+    sys::{cores, faulting::Faulting, trace},
 };
 use nix::{
     errno::Errno,
-    sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity},
+    sched::{CpuSet, sched_getcpu, sched_setaffinity},
     sys::{
         signal::{SigEvent, SigSet, SigevNotify, Signal},
         timer::{Expiration, Timer, TimerSetTimeFlags},
@@ -50,11 +50,8 @@ thread_local! {
 /// the kernel releases even if a run is killed. Returns the claim.
 fn pin_to_core() -> Option<UnixDatagram> {
     let this_thread = Pid::from_raw(0);
-    let (allowed, current) = (sched_getaffinity(this_thread).ok()?, sched_getcpu().ok()?);
-    let cores = (current..CpuSet::count()).chain(0..current);
-    let cores: Vec<usize> = cores
-        .filter(|core| allowed.is_set(*core) == Ok(true))
-        .collect();
+    let (mut cores, current) = (cores::allowed().ok()?, sched_getcpu().ok()?);
+    cores.sort_by_key(|core| *core != current);
     let claim = |round: usize, core: usize| {
         let name = SocketAddr::from_abstract_name(format!("squall-core-{core}-{round}")).ok()?;
         Some((core, UnixDatagram::bind_addr(&name).ok()?))
