@@ -1,5 +1,5 @@
 # For `squall record` against a real etcd. Clients delete keys, compact, and watch from exactly the
-# compaction revision. Up to 3.5.14, etcd drops a deletion at that revision, so such a watch misses
+# compaction revision. Up to 3.5.15, etcd drops a deletion at that revision, so such a watch misses
 # it (etcd #18089). The `watch` checker detects this.
 format: 1
 name: compaction
