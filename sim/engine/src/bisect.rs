@@ -117,7 +117,13 @@ pub fn bisect(
     let input = RunInput::open(path)?;
     let path = smallest_plan_path(&input.path)?;
     // An invalid plan would otherwise be noticed only after a build.
-    load_plan(&path, systems)?;
+    load_plan(&path, systems).map_err(|error| match error {
+        Error::WrongSystemFile { name, .. } => Error::Usage(format!(
+            "{name} is a plan for unmodified binaries, which `bisect` does not support: replay it \
+             with `--system FILE --node-binary PATH` for each version instead"
+        )),
+        other => other,
+    })?;
     if options.build.is_none() {
         project::require_sources("bisect")?;
     }

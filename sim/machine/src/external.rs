@@ -45,6 +45,14 @@ impl Process {
         assert!(is_first, "a process can have only one host event listener");
     }
 
+    /// Returns whether a fault has made an operation of this process fail, with an injected error
+    /// or because the disk was full.
+    pub fn saw_disk_error(&self) -> bool {
+        let (_, state) = self.machine().lock();
+        let host = &state.hosts[self.host];
+        host.saw_injected_error || host.disk.ran_out_of_space
+    }
+
     fn tap(&self) -> Option<Arc<dyn Tap>> {
         self.machine().lock().1.tap.clone()
     }

@@ -341,6 +341,7 @@ impl Machine {
             );
             entry.incarnations += 1;
             entry.saw_injected_error = false;
+            entry.disk.ran_out_of_space = false;
             let data = if entry.disk.is_empty() {
                 BootData::Empty
             } else {

@@ -328,6 +328,7 @@ impl Interpreter {
                 machine.wipe_disk(machine.node(node));
                 self.membership.state(node).has_joined = false;
                 damage.mark_damaged(node);
+                self.context.recorder.forget_damage(node);
                 (on(node), Change::Wipe, Started)
             }
             other => unreachable!("expected a disk effect, found {other:?}"),

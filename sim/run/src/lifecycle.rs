@@ -112,7 +112,7 @@ impl Lifecycle {
         machine.was_signalled(machine.node(self.node))
     }
 
-    /// Returns whether the node's disk has lost data, or was wiped, at any time in this run.
+    /// Returns whether a fault has corrupted the node's disk since it was last wiped.
     pub fn is_disk_damaged(&self) -> bool {
         self.context.recorder.is_damaged(self.node)
     }

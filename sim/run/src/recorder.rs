@@ -92,7 +92,7 @@ struct RecorderState {
     /// The hosts whose process exited because of an injected error.
     fault_exits: VecDeque<HostId>,
     fault_exit_waker: Option<Waker>,
-    /// The nodes whose disks have lost data.
+    /// The nodes whose disks hold corrupted data.
     damaged: BTreeSet<NodeId>,
     /// The message of a panic in the harness itself, if there was one.
     harness_failure: Option<String>,
@@ -265,7 +265,12 @@ impl Recorder {
         self.lock().events.members()
     }
 
-    /// Returns whether the node's disk has lost data.
+    /// Notes that the node's disk was replaced, and so holds no corrupted data.
+    pub(crate) fn forget_damage(&self, node: NodeId) {
+        self.lock().damaged.remove(&node);
+    }
+
+    /// Returns whether the node's disk holds corrupted data.
     pub(crate) fn is_damaged(&self, node: NodeId) -> bool {
         self.lock().damaged.contains(&node)
     }

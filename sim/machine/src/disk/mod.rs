@@ -118,6 +118,8 @@ pub(crate) struct DiskState {
     fault_rng: SeededStream,
     /// The number of bytes that can still be allocated. Only used while a fault limits the space.
     free: u64,
+    /// True if an allocation has failed since the host's last boot.
+    pub(crate) ran_out_of_space: bool,
     /// True if the disk has been replaced with an empty one.
     pub(crate) wiped: bool,
     inodes: BTreeMap<u64, Inode>,
@@ -153,6 +155,7 @@ impl DiskState {
             faults: Vec::new(),
             fault_rng,
             free: 0,
+            ran_out_of_space: false,
             wiped: false,
             inodes: BTreeMap::new(),
             names: Names::default(),
@@ -286,6 +289,7 @@ impl DiskState {
     fn allocate(&mut self, bytes: usize) -> io::Result<()> {
         if self.is_full() {
             let left = self.free.checked_sub(bytes as u64);
+            self.ran_out_of_space |= left.is_none();
             self.free = left.ok_or_else(|| io::Error::from_raw_os_error(Errno::Enospc.number()))?;
         }
         Ok(())

@@ -16,6 +16,7 @@
 mod error;
 mod events;
 mod executable;
+mod exit;
 mod file;
 mod node;
 mod output;

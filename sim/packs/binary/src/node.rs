@@ -2,6 +2,7 @@
 
 use crate::{
     events::{self, NODE_READY, NODE_UPGRADED},
+    exit::{Circumstances, Conclusion, conclude},
     file::Document,
     output::{Cause, OutputSummary, observations},
     protocol::{Ports, Protocol},
@@ -135,7 +136,7 @@ impl Launcher {
         let (launcher, follower) = (self.clone(), progress.clone());
         let on_output = move |_, line: &str| follower.on_line(&launcher.document, line);
         let exit = squall_supervisor::run(program, on_output).await;
-        conclude(&progress, node.joins, exit).await
+        finish(&progress, node.joins, exit).await
     }
 
     fn member(&self, id: NodeId, host: SocketAddr) -> Member {
@@ -177,27 +178,32 @@ impl Launcher {
     }
 }
 
-/// Decides what an exit means for the run. An error is a fatal exit, which the `no-panic` checker
-/// accepts only after a disk fault.
-async fn conclude(progress: &Progress, joins: bool, exit: Exit) -> Result<(), String> {
+/// Records the program's exit. An error is a fatal exit, which the `no-panic` checker accepts only
+/// after a disk fault.
+async fn finish(progress: &Progress, joins: bool, exit: Exit) -> Result<(), String> {
     let lifecycle = &progress.lifecycle;
     let cause = progress.output().cause(exit);
-    if lifecycle.has_disk_failed() || lifecycle.is_disk_damaged() {
-        // Go programs commonly panic on purpose when they cannot trust their disk.
-        let (Cause::Panic(message) | Cause::Error(message)) = cause;
-        if lifecycle.has_disk_failed() || (joins && !lifecycle.has_joined()) {
-            lifecycle.restart_after_exit();
+    let circumstances = Circumstances {
+        disk_may_fail: lifecycle.has_disk_failed(),
+        saw_disk_error: Process::running().is_some_and(|process| process.saw_disk_error()),
+        is_disk_damaged: lifecycle.is_disk_damaged(),
+        was_asked_to_stop: lifecycle.was_signalled() || lifecycle.is_leaving(),
+        is_joining: joins && !lifecycle.has_joined(),
+        is_first_start: !joins && lifecycle.is_first_boot() && !progress.is_ready(),
+    };
+    let conclusion = conclude(&cause, circumstances);
+    let (Cause::Panic(message) | Cause::Error(message)) = cause;
+    match conclusion {
+        Conclusion::Expected => Ok(()),
+        Conclusion::DiskFailure { restart } => {
+            if restart {
+                lifecycle.restart_after_exit();
+            }
+            Err(message)
         }
-        return Err(message);
-    }
-    let is_expected = lifecycle.was_signalled() || lifecycle.is_leaving();
-    match cause {
-        Cause::Error(_) if is_expected => Ok(()),
-        // A node cannot join while its peers are unreachable or the membership changes.
-        Cause::Error(_) if joins && !lifecycle.has_joined() && lifecycle.restart_after_exit() => {
-            Ok(())
-        }
-        Cause::Error(_) if !joins && lifecycle.is_first_boot() && !progress.is_ready() => {
+        Conclusion::JoinFailure if lifecycle.restart_after_exit() => Ok(()),
+        Conclusion::JoinFailure | Conclusion::Fatal => Err(message),
+        Conclusion::StartFailure => {
             let excerpt = progress.output().excerpt();
             abort(&format!(
                 "the program {exit} before it was ready. Check `args` and `env` in the system \
@@ -205,8 +211,7 @@ async fn conclude(progress: &Progress, joins: bool, exit: Exit) -> Result<(), St
             ))
             .await
         }
-        Cause::Error(message) => Err(message),
-        Cause::Panic(message) => {
+        Conclusion::Panic => {
             Process::crash(message);
             std::future::pending().await
         }

@@ -89,6 +89,33 @@ fn exists(pid: i32) -> bool {
     Path::new(&format!("/proc/{pid}")).exists()
 }
 
+/// Returns the cores that a thread may use, in the kernel's notation. `dir` is its directory.
+fn allowed_cores(dir: &str) -> String {
+    let status = fs::read_to_string(format!("{dir}/status")).unwrap();
+    let list = status
+        .lines()
+        .find_map(|line| line.strip_prefix("Cpus_allowed_list:"));
+    list.unwrap().trim().to_string()
+}
+
+#[test]
+fn program_runs_on_a_core_that_the_harness_may_use() {
+    let allowed = allowed_cores("/proc/thread-self");
+    let last_core = allowed.rsplit([',', '-']).next().unwrap().to_string();
+    let mut only = nix::sched::CpuSet::new();
+    only.set(last_core.parse().unwrap()).unwrap();
+    let marker = marker("core");
+    let idle = program("isolation", &format!("idle {marker}"));
+    let run = move || {
+        nix::sched::sched_setaffinity(nix::unistd::Pid::from_raw(0), &only).unwrap();
+        simulate(1, async move |node| {
+            node.start_until_ready(idle).await;
+            allowed_cores(&format!("/proc/{}", find_process(&marker).unwrap()))
+        })
+    };
+    assert_eq!(std::thread::spawn(run).join().unwrap(), last_core);
+}
+
 #[test]
 fn no_process_survives_a_kill_or_the_end_of_its_run() {
     let marker = marker("kill");

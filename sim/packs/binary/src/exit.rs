@@ -1,0 +1,103 @@
+//! Decides what a program's exit means for the run.
+
+use crate::output::Cause;
+
+/// The state of a node at the time when its program exited.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Circumstances {
+    /// True if a fault has been able to fail disk operations since the node's last boot.
+    pub(crate) disk_may_fail: bool,
+    /// True if a disk operation of this process has failed.
+    pub(crate) saw_disk_error: bool,
+    /// True if the disk holds corrupted data.
+    pub(crate) is_disk_damaged: bool,
+    /// True if the process was sent a signal, or the node's removal was requested.
+    pub(crate) was_asked_to_stop: bool,
+    /// True if the node is joining the cluster and has not been ready yet.
+    pub(crate) is_joining: bool,
+    /// True if this is the first process of an initial node, and it has not been ready yet.
+    pub(crate) is_first_start: bool,
+}
+
+/// The meaning of an exit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Conclusion {
+    /// The program stopped as it was asked to.
+    Expected,
+    /// The program stopped because of its disk, and may be able to run again.
+    DiskFailure { restart: bool },
+    /// The program could not join while its peers were unreachable or the membership changed.
+    JoinFailure,
+    /// The program's command line or environment is probably wrong.
+    StartFailure,
+    /// The program exited with an error, or for no reason.
+    Fatal,
+    /// The program panicked or crashed.
+    Panic,
+}
+
+pub(crate) fn conclude(cause: &Cause, node: Circumstances) -> Conclusion {
+    let is_panic = matches!(cause, Cause::Panic(_));
+    // Go programs commonly panic on purpose when they cannot trust their disk.
+    let disk_failed = node.saw_disk_error || (node.disk_may_fail && !is_panic);
+    if disk_failed || node.is_disk_damaged {
+        let restart = disk_failed || node.is_joining;
+        Conclusion::DiskFailure { restart }
+    } else if is_panic {
+        Conclusion::Panic
+    } else if node.was_asked_to_stop {
+        Conclusion::Expected
+    } else if node.is_joining {
+        Conclusion::JoinFailure
+    } else if node.is_first_start {
+        Conclusion::StartFailure
+    } else {
+        Conclusion::Fatal
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the conclusions for an error and for a panic.
+    fn conclusions(change: fn(&mut Circumstances)) -> [Conclusion; 2] {
+        let mut node = Circumstances::default();
+        change(&mut node);
+        [Cause::Error, Cause::Panic].map(|cause| conclude(&cause(String::new()), node))
+    }
+
+    #[test]
+    fn only_a_failed_operation_or_corruption_excuses_a_panic() {
+        use Conclusion::*;
+        let (restarted, stopped) = (
+            DiskFailure { restart: true },
+            DiskFailure { restart: false },
+        );
+        assert_eq!(conclusions(|_| {}), [Fatal, Panic]);
+        assert_eq!(
+            conclusions(|node| node.saw_disk_error = true),
+            [restarted; 2]
+        );
+        assert_eq!(
+            conclusions(|node| node.is_disk_damaged = true),
+            [stopped; 2]
+        );
+        assert_eq!(
+            conclusions(|node| node.disk_may_fail = true),
+            [restarted, Panic]
+        );
+        assert_eq!(
+            conclusions(|node| node.was_asked_to_stop = true),
+            [Expected, Panic]
+        );
+        assert_eq!(
+            conclusions(|node| node.is_joining = true),
+            [JoinFailure, Panic]
+        );
+        assert_eq!(
+            conclusions(|node| node.is_first_start = true),
+            [StartFailure, Panic]
+        );
+    }
+}
