@@ -426,8 +426,10 @@ fn full_time_and_memory_limits_apply_in_every_phase() {
     // searching.
     let check_until_limit = |args: &[&str]| {
         let (code, text) = code_and_output(squall(&[&["check", "--json"], args].concat()));
+        // On a slow computer, progress messages from standard error follow the result.
+        let result = text.lines().next().unwrap_or_default();
         let json: serde_json::Value =
-            serde_json::from_str(&text).unwrap_or_else(|e| panic!("{args:?}: {e}: {text}"));
+            serde_json::from_str(result).unwrap_or_else(|e| panic!("{args:?}: {e}: {text}"));
         assert!(
             code == 4 && json["verdict"] == "unknown" && json["why"].is_string(),
             "{args:?}: {code} {text}"

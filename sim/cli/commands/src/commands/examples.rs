@@ -2,7 +2,10 @@
 //! needs no checkout.
 
 use squall_engine::{Error, Exit, Systems, reference};
-use std::{fs, io, path::{Path, PathBuf}};
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
 
 /// The path and contents of each bundled scenario. The build script generates this table.
 const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/examples.rs"));
@@ -29,7 +32,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         write_missing(dir, SYSTEM_FILES)?;
     }
     let first = dir.join("tutorial/01-no-faults.yaml");
-    println!("next: {}", squall_report::CommandLine::new("run").path(&first));
+    println!(
+        "next: {}",
+        squall_report::CommandLine::new("run").path(&first)
+    );
     Ok(Exit::Ok)
 }
 
