@@ -78,7 +78,7 @@ impl EtcdClient {
                 let keys = reply.keys.iter().map(|key| text(key)).collect();
                 Ok(with_revision(
                     Output::Lease(LeaseOutput::Left {
-                        ttl: reply.ttl,
+                        ttl: seconds_left(reply.ttl, reply.granted_ttl),
                         keys,
                     }),
                     reply.header,
@@ -147,4 +147,25 @@ async fn renew<E: Env>(
         .await?
         .ok_or_else(|| Status::unknown("the stream ended without an answer"))?;
     Ok(to_unsigned(reply.ttl))
+}
+
+/// Returns the remaining seconds to record for a time-to-live response, where -1 means that the
+/// lease does not exist.
+///
+/// etcd also responds with -1 for a lease that is one to two seconds overdue but not revoked yet.
+/// Only such a response has a granted TTL.
+fn seconds_left(ttl: i64, granted_ttl: i64) -> i64 {
+    if ttl == -1 && granted_ttl > 0 { 0 } else { ttl }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::seconds_left;
+
+    #[test]
+    fn an_overdue_lease_is_not_recorded_as_missing() {
+        assert_eq!(seconds_left(-1, 0), -1);
+        assert_eq!(seconds_left(-1, 5), 0);
+        assert_eq!([seconds_left(-4, 5), seconds_left(3, 5)], [-4, 3]);
+    }
 }
