@@ -4,7 +4,8 @@ name: binaries-smoke
 about: Three nodes lose their leader to a kill, a partition and a power loss.
 cluster: { nodes: 3, election_timeout: 500ms }
 workloads:
-  - kv: { clients: 3, keys: 4, think: 50ms..150ms }
+  # Without compactions, which would trigger a bug of every etcd release: see transactions.yaml.
+  - kv: { clients: 3, keys: 4, think: 50ms..150ms, mix: { get: 4, put: 3, delete: 1, txn: 3, range: 2 } }
   - watch: { clients: 1, progress: false }
 duration: 8s
 faults:
