@@ -24,12 +24,6 @@ static VARIABLE_TEXT: LazyLock<Regex> = LazyLock::new(|| {
     .expect("the pattern is valid")
 });
 
-/// Compiles this module's patterns. Call it before any run: compiling creates hash maps, which would
-/// draw from the simulation's randomness only in the first run of a process that needs a pattern.
-pub(crate) fn compile_patterns() {
-    LazyLock::force(&VARIABLE_TEXT);
-}
-
 /// The reason why a program exited, as far as its output shows.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Cause {

@@ -60,7 +60,6 @@ impl BinaryPack {
     /// This leaks the pack's description and event names, because [`Pack`] needs them to be
     /// `'static`.
     pub fn new(file: SystemFile, overrides: &Overrides) -> BinaryPack {
-        crate::output::compile_patterns();
         let programs = programs(&file, overrides);
         let document = file.document;
         let protocol = protocol::by_name(document.protocol);
