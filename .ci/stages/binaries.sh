@@ -31,7 +31,8 @@ squall sweep scenarios/binaries/smoke.yaml --system systems/etcd.yaml --count 4
 echo "A rolling upgrade from 3.4 to 3.5"
 expect_exit 0 squall run scenarios/binaries/rolling-upgrade.yaml --system systems/etcd-upgrade.yaml --recheck \
   --node-binary "$SQUALL_ETCD_34/etcd" --upgrade-binary "$SQUALL_ETCD_35/etcd"
-expect_output 'node-upgraded 3'
+# Each node starts the new version twice: for its upgrade, and after the power loss.
+expect_output 'node-upgraded 6'
 
 echo "etcd 3.4.23 lets a progress notification overtake events, and 3.5.16 does not"
 watches=(squall sweep scenarios/binaries/watches.yaml "${etcd[@]}" --count 4 --recheck 0%)
