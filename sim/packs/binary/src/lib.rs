@@ -22,6 +22,7 @@ mod node;
 mod output;
 mod pack;
 mod protocol;
+mod readiness;
 mod template;
 #[cfg(test)]
 mod tests;

@@ -6,6 +6,7 @@ use crate::{
     file::Document,
     output::{Cause, OutputSummary, observations},
     protocol::{Ports, Protocol},
+    readiness::Readiness,
     template::{Member, Values},
 };
 use squall_env::Env;
@@ -17,7 +18,6 @@ use std::{
     net::SocketAddr,
     sync::{Arc, Mutex, MutexGuard},
 };
-use tokio::sync::watch;
 
 /// Everything that is needed to boot the nodes of one system file.
 pub(crate) struct Launcher {
@@ -34,7 +34,7 @@ struct Progress {
     lifecycle: Lifecycle,
     reporter: Reporter,
     is_upgraded: bool,
-    ready: watch::Sender<bool>,
+    ready: Readiness,
     output: Arc<Mutex<OutputSummary>>,
 }
 
@@ -44,11 +44,11 @@ impl Progress {
     }
 
     fn is_ready(&self) -> bool {
-        *self.ready.borrow()
+        self.ready.is_set()
     }
 
     fn set_ready(&self) {
-        self.ready.send_replace(true);
+        self.ready.set();
         self.lifecycle.set_ready();
         self.reporter.report(events::observation(NODE_READY.name()));
         if self.is_upgraded {
@@ -90,7 +90,7 @@ impl Launcher {
             lifecycle: lifecycle.clone(),
             reporter: node.reporter.clone(),
             is_upgraded: lifecycle.is_upgraded(),
-            ready: watch::Sender::new(false),
+            ready: Readiness::default(),
             output: Arc::default(),
         };
         let mut program = match &self.programs {
@@ -109,8 +109,7 @@ impl Launcher {
                 .excerpt();
             format!("the program never became ready: {symptom}. Check the system file. {excerpt}")
         });
-        self.protocol
-            .attach(&node, ports, progress.ready.subscribe());
+        self.protocol.attach(&node, ports, progress.ready.clone());
 
         if !node.joins && lifecycle.is_first_boot() {
             SimEnv::sleep(self.document.stagger.saturating_mul(node.id.0 - 1)).await;

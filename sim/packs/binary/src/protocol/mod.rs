@@ -5,11 +5,11 @@ mod etcd;
 
 use crate::{
     file::{Document, ProtocolName},
+    readiness::Readiness,
     template::Member,
 };
 use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack};
 use squall_scenario::BinarySystem;
-use tokio::sync::watch;
 
 /// The ports on which every node listens.
 #[derive(Clone, Copy)]
@@ -40,7 +40,7 @@ pub(crate) trait Protocol: Send + Sync {
 
     /// Registers the node's handlers for admin requests and for its final state. `ready` becomes
     /// true when the node is ready.
-    fn attach(&self, node: &NodeContext, ports: Ports, ready: watch::Receiver<bool>);
+    fn attach(&self, node: &NodeContext, ports: Ports, ready: Readiness);
 }
 
 pub(crate) fn by_name(name: ProtocolName) -> &'static dyn Protocol {

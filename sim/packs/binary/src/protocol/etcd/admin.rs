@@ -4,12 +4,12 @@ use super::{
     api::Api,
     members::{MemberMonitor, RETRY_INTERVAL},
 };
+use crate::readiness::Readiness;
 use squall_client::describe_status;
 use squall_env::{Env, timeout};
 use squall_history::{NodeId, Observation};
 use squall_run::{Admin, SimEnv};
 use std::time::Duration;
-use tokio::sync::watch;
 use tonic::Status;
 
 /// The time for which a request waits for its node to be ready, and for which a membership change
@@ -20,14 +20,10 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) async fn perform(
     api: &Api,
     monitor: Option<&MemberMonitor>,
-    mut ready: watch::Receiver<bool>,
+    ready: Readiness,
     request: Admin,
 ) -> Result<(), String> {
-    let became_ready = async { ready.wait_for(|ready| *ready).await.is_ok() };
-    if !timeout::<SimEnv, _>(TIMEOUT, became_ready)
-        .await
-        .unwrap_or(false)
-    {
+    if timeout::<SimEnv, _>(TIMEOUT, ready.wait()).await.is_err() {
         return Err("the node is not ready".to_string());
     }
     let result = match request {

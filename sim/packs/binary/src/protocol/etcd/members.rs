@@ -1,6 +1,7 @@
 //! Joins nodes to a running cluster as an operator would, and reports the membership.
 
 use super::api::Api;
+use crate::readiness::Readiness;
 use crate::template::Member;
 use squall_cluster::pb::etcdserverpb as pb;
 use squall_env::Env;
@@ -10,7 +11,6 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
 };
-use tokio::sync::watch;
 
 /// The pause before a membership change is tried again.
 pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(250);
@@ -101,10 +101,8 @@ impl MemberMonitor {
 
     /// Waits until the node is ready, has it promoted if it is a learner, and then polls its list
     /// of members until its process ends.
-    pub(super) async fn run(self, mut ready: watch::Receiver<bool>) {
-        if ready.wait_for(|ready| *ready).await.is_err() {
-            return;
-        }
+    pub(super) async fn run(self, ready: Readiness) {
+        ready.wait().await;
         self.promote().await;
         loop {
             self.refresh().await;

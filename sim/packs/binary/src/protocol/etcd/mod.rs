@@ -7,6 +7,7 @@ mod members;
 use super::{Ports, Protocol};
 use crate::{
     file::{Document, Extension},
+    readiness::Readiness,
     template::Member,
 };
 use api::Api;
@@ -17,7 +18,6 @@ use squall_machine::Process;
 use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack, SimEnv};
 use squall_scenario::BinarySystem;
 use std::{sync::LazyLock, time::Duration};
-use tokio::sync::watch;
 
 /// The interval between status requests to a node that is starting.
 const SERVING_POLL: Duration = Duration::from_millis(50);
@@ -94,7 +94,7 @@ impl Protocol for EtcdProtocol {
         })
     }
 
-    fn attach(&self, node: &NodeContext, ports: Ports, ready: watch::Receiver<bool>) {
+    fn attach(&self, node: &NodeContext, ports: Ports, ready: Readiness) {
         let api = Api::new(node, ports);
         let monitor = node.lifecycle.may_change_members().then(|| {
             let monitor = MemberMonitor::new(api.clone(), node.reporter.clone());
