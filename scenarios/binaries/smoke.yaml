@@ -4,7 +4,7 @@ name: binaries-smoke
 about: Three nodes lose their leader to a kill, a partition and a power loss.
 cluster: { nodes: 3, election_timeout: 500ms }
 workloads:
-  # Without compactions, which would trigger a bug of every etcd release: see transactions.yaml.
+  # Without compactions, which would trigger a bug in etcd 3.4 and 3.5: see transactions.yaml.
   - kv: { clients: 3, keys: 4, think: 50ms..150ms, mix: { get: 4, put: 3, delete: 1, txn: 3, range: 2 } }
   - watch: { clients: 1, progress: false }
 duration: 8s

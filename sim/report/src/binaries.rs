@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct BinaryDetails {
-    /// What the run depends on besides its plan, such as the hashes of the binaries.
+    /// The inputs of the run besides its plan, such as the hashes of the binaries.
     pub environment: BTreeMap<String, String>,
     /// The lines that the nodes wrote to standard output and standard error, in order of time.
     pub output: Vec<TraceEvent>,

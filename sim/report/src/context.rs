@@ -26,7 +26,7 @@ pub struct SweepContext {
     /// from one shard of the sweep. Runs that were skipped because a budget ran out do not set this
     /// field.
     pub incomplete: Option<String>,
-    /// What the runs depend on besides their plans, such as the hashes of unmodified binaries.
+    /// The inputs of the runs besides their plans, such as the hashes of unmodified binaries.
     pub environment: BTreeMap<String, String>,
     /// The options with which the sweep's system file was selected, such as `--system` and its
     /// path. They are only for printing commands.

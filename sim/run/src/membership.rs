@@ -30,7 +30,7 @@ const PORT: u16 = 2379;
 /// further `grow` faults add no node.
 const RESERVE_NODES_MAX: u32 = 12;
 
-/// How long a query of a node's final state may continue after the deadline for convergence.
+/// The time that a query of a node's final state may continue after the convergence deadline.
 const QUERY_OVERTIME: Duration = Duration::from_secs(2);
 
 /// Returns the number of hosts to reserve for nodes that join.

@@ -51,7 +51,7 @@ impl NodeOutput {
         }
     }
 
-    /// Returns the stored lines. A line with the stream `squall` stands for the omitted ones.
+    /// Returns the stored lines. A line with the stream `squall` replaces the omitted ones.
     pub(crate) fn lines(&self) -> impl Iterator<Item = Line> {
         let gap = self.omitted.zip(self.tail.front());
         let note = gap.map(|((count, from), (to, ..))| {

@@ -32,7 +32,7 @@ pub(crate) struct Manifest {
     /// the executable rather than of the sources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) commit: Option<String>,
-    /// What the runs depend on besides their plans, such as the hashes of binaries. Records from
+    /// The inputs of the runs besides their plans, such as the hashes of binaries. Records from
     /// different binaries are never mixed.
     #[serde(default, skip_serializing_if = "Environment::is_empty")]
     pub(crate) environment: Environment,

@@ -22,7 +22,7 @@ pub(crate) struct Circumstances {
 /// The meaning of an exit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Conclusion {
-    /// The program stopped as it was asked to.
+    /// The program stopped after a signal or a request for its removal.
     Expected,
     /// The program stopped because of its disk, and may be able to run again.
     DiskFailure { restart: bool },

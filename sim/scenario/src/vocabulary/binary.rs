@@ -2,7 +2,7 @@
 
 use squall_history::{Event, Op};
 
-/// What the parser and the planner need to know about a system file, in addition to the
+/// The facts about a system file that the parser and the planner need, in addition to the
 /// [`Service`](super::Service) of its client protocol.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
