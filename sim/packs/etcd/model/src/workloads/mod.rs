@@ -5,6 +5,7 @@ mod kv;
 mod lease;
 mod membership;
 mod register;
+mod requests;
 mod script;
 mod session;
 mod shard;
@@ -12,6 +13,7 @@ mod steps;
 mod wait_queue;
 mod watch;
 
+pub use requests::Requests;
 use squall_scenario::workloads::WorkloadKind;
 
 /// All workloads, in the order in which the documentation lists them.
