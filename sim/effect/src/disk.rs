@@ -95,6 +95,15 @@ pub enum DiskChange {
         /// The probability that a sync is misdirected.
         rate: Probability,
     },
+    /// Like [`Errors`](Self::Errors), but the disk works again after the first failure.
+    SingleError {
+        /// The operations that can fail.
+        on: Vec<DiskAccess>,
+        /// The error that the failed operation returns.
+        errno: Errno,
+        /// The probability that an operation fails, until one has failed.
+        rate: Probability,
+    },
 }
 
 impl fmt::Display for DiskChange {
@@ -111,6 +120,10 @@ impl fmt::Display for DiskChange {
                     on.join(", "),
                     errno.name()
                 )
+            }
+            DiskChange::SingleError { on, errno, .. } => {
+                let on: Vec<&str> = on.iter().map(|access| access.name()).collect();
+                write!(f, "one {} fails with {}", on.join(" or "), errno.name())
             }
             DiskChange::Misdirect { rate } => write!(
                 f,

@@ -257,7 +257,7 @@ impl Interpreter {
     /// programs commonly treat a full disk like any other failed write.
     fn justifies_exit(&self, change: &DiskChange) -> bool {
         match change {
-            DiskChange::Errors { .. } => true,
+            DiskChange::Errors { .. } | DiskChange::SingleError { .. } => true,
             DiskChange::Full { .. } => self.context.plan.system_file().is_some(),
             DiskChange::Slow(_) | DiskChange::Misdirect { .. } => false,
         }

@@ -25,7 +25,7 @@ const OVERTIME: Duration = Duration::from_secs(5);
 /// lists the condition and this seed enables it. On average, one seed in `odds` enables it.
 fn select(plan: &Scenario, condition: Condition, seed: u64, odds: u64) -> Option<SeededStream> {
     let mut rng = stream(seed, &format!("swarm condition {}", condition.name()));
-    (plan.conditions.contains(&condition) && rng.below(odds) == 0).then_some(rng)
+    (plan.swarm_shape.conditions.0.contains(&condition) && rng.below(odds) == 0).then_some(rng)
 }
 
 /// Applies the `wan` condition if this seed enables it: sets wide-area latencies, and the timeouts

@@ -12,9 +12,11 @@
 //! The crate is pure and synchronous. It reads no clock, and all its randomness comes from
 //! labelled streams.
 
+mod aimed;
 mod compat;
 mod conditions;
 mod effect;
+mod fault_free;
 pub mod faults;
 pub mod language;
 mod model;

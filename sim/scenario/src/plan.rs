@@ -7,15 +7,18 @@
 //! that is already a plan is left unchanged.
 
 use crate::{
-    conditions,
+    aimed, conditions,
     effect::RunSize,
-    faults::{FaultKind, PlannedAction},
+    fault_free,
+    faults::{self, FaultKind, PlannedAction},
     language::{PlanRng, canonical},
     model::{
         FAULTS_MAX, Growth, Nodes, PlannedFault, PlannedStart, PlannedTrigger, Scenario,
-        ScheduledFault, Swarm, When, prune_zones,
+        ScheduledFault, Swarm, SwarmShape, Vary, When, prune_zones,
     },
+    target::{PlannedTarget, Target},
     values::Span,
+    vary,
     workloads::PlannedWorkload,
 };
 use squall_effect::{
@@ -193,14 +196,8 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
         [one] => one,
         _ => *stream(seed, "cluster nodes").pick(&scenario.cluster.nodes.0),
     };
-    if let Some(swarm) = &scenario.swarm {
-        for vary in &swarm.vary.0 {
-            vary.draw(
-                &mut plan,
-                &mut nodes,
-                &mut stream(seed, &format!("swarm varies {}", vary.name())),
-            );
-        }
+    if scenario.swarm.is_some() {
+        vary::draw_settings(&mut plan, &mut nodes, seed);
         conditions::draw_wan(&mut plan, seed);
     }
     plan.cluster.nodes = Nodes(vec![nodes]);
@@ -251,13 +248,23 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
                 },
             ..size
         };
-        schedule(&mut drawn, fault, &label, seed, size, scenario.duration);
+        schedule(&mut drawn, fault, &label, seed, size, plan.duration);
     }
-    if let Some(swarm) = plan.swarm.take() {
-        draw_swarm(&mut drawn, &swarm, scenario, seed, size);
-        draw_tail(&mut drawn, &mut plan, seed, size);
+    if let Some(swarm) = &plan.swarm {
+        draw_swarm(&mut drawn, swarm, &plan, seed, size);
+        let chains_end = draw_chains(&mut drawn, &plan, seed, size);
+        draw_tail(&mut drawn, &mut plan, seed, size, chains_end);
     }
-    plan.conditions.clear();
+    let may_lack_causes = plan.swarm.take().is_some_and(|swarm| {
+        let shape = &plan.swarm_shape;
+        let varies = |setting| swarm.vary.0.contains(&setting);
+        shape.aimed.is_some()
+            || shape.short_runs.is_some()
+            || shape.fault_free.numerator > 0
+            || varies(Vary::Workloads)
+            || varies(Vary::Mix)
+    });
+    plan.swarm_shape = SwarmShape::default();
     // Sort by start time, with event-triggered faults first.
     drawn.sort_by_key(|fault| {
         if let PlannedStart::At(at) = fault.start {
@@ -269,6 +276,9 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     let mut faults = assign_ids(drawn);
     enforce_damage_budget(&mut plan, nodes, &mut faults);
     plan.faults = faults.iter().map(ScheduledFault::from).collect();
+    if may_lack_causes {
+        remove_orphans(&mut plan, &mut faults);
+    }
     prune_zones(&mut plan);
     Plan {
         written: plan,
@@ -332,6 +342,29 @@ fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<Plann
         is_within_budget
     });
     plan.dropped.extend(dropped);
+}
+
+/// Removes the faults that wait for an event that this plan cannot cause, or that target a name
+/// that no fault binds. `faults` and `plan.faults` hold the same faults.
+fn remove_orphans(plan: &mut Scenario, faults: &mut Vec<PlannedFault>) {
+    loop {
+        let events = plan.possible_events();
+        let is_bound = |target: &Target| match target {
+            Target::Chosen(PlannedTarget::Bound(name)) => {
+                faults.iter().any(|other| other.bind.as_ref() == Some(name))
+            }
+            _ => true,
+        };
+        let is_orphan = |fault: &ScheduledFault| {
+            matches!(fault.when, When::On(trigger) if !events.contains(&trigger.event))
+                || !faults::targets(&*fault.fault).iter().all(is_bound)
+        };
+        let Some(orphan) = plan.faults.iter().position(is_orphan) else {
+            return;
+        };
+        plan.faults.remove(orphan);
+        faults.remove(orphan);
+    }
 }
 
 impl When {
@@ -485,6 +518,7 @@ fn draw_swarm(
     };
     let mut kinds = pick("swarm", swarm.candidates(), (swarm.pick.0, swarm.pick.1));
     kinds.extend(pick("swarm also", swarm.additions(), (0, 2)));
+    let first = into.len();
     for kind in kinds {
         let mut times = stream(seed, &format!("swarm times of {}", kind.name));
         // Mean gaps of 0.3 s to 9.6 s: each doubling is as likely as the next.
@@ -519,11 +553,49 @@ fn draw_swarm(
             make,
         );
     }
+    let drawn = into.split_off(first);
+    let periods: Vec<Option<Span>> = drawn
+        .iter()
+        .map(|it| fault_free::disrupted_period(it.start, &*it.fault, duration))
+        .collect();
+    let keep = fault_free::select(&periods, scenario.swarm_shape.fault_free, duration, seed);
+    into.extend(
+        drawn
+            .into_iter()
+            .zip(keep)
+            .filter_map(|(it, keep)| keep.then_some(it)),
+    );
+}
+
+/// Appends the chains of `swarm.aimed`, and returns the latest time at which one of their faults
+/// can end.
+fn draw_chains(into: &mut Vec<Occurrence>, plan: &Scenario, seed: u64, size: RunSize) -> Duration {
+    let mut end = Duration::ZERO;
+    let limit = FAULTS_MAX.saturating_sub(into.len());
+    for (i, fault) in aimed::draw(plan, seed, size.nodes, limit)
+        .iter()
+        .enumerate()
+    {
+        let label = format!("swarm aimed #{i}");
+        schedule(into, fault, &label, seed, size, plan.duration);
+        let length = into
+            .last()
+            .map_or(Duration::ZERO, |it| it.fault.max_duration());
+        let start = fault.when.latest().unwrap_or(plan.duration);
+        end = end.max(start.min(plan.duration) + length);
+    }
+    end
 }
 
 /// Appends the faults for the end of the run, if `swarm.conditions` gives this seed a final idle
 /// period or a final long-lasting fault.
-fn draw_tail(into: &mut Vec<Occurrence>, plan: &mut Scenario, seed: u64, size: RunSize) {
+fn draw_tail(
+    into: &mut Vec<Occurrence>,
+    plan: &mut Scenario,
+    seed: u64,
+    size: RunSize,
+    chains_end: Duration,
+) {
     let ends = into.iter().filter_map(|it| {
         if let PlannedStart::At(at) = it.start {
             Some(at + it.fault.max_duration())
@@ -531,7 +603,7 @@ fn draw_tail(into: &mut Vec<Occurrence>, plan: &mut Scenario, seed: u64, size: R
             None
         }
     });
-    let tail = conditions::draw_tail(plan, seed, size.nodes, ends.max().unwrap_or_default());
+    let tail = conditions::draw_tail(plan, seed, size.nodes, ends.fold(chains_end, Duration::max));
     for (at, fault) in tail.into_iter().take(FAULTS_MAX.saturating_sub(into.len())) {
         let fault = fault.plan(&PlanRng::new(
             seed,

@@ -189,6 +189,15 @@ impl Scenario {
             .collect()
     }
 
+    /// Returns the events that can occur in a run of this scenario.
+    pub(crate) fn possible_events(&self) -> Vec<Event> {
+        let possible = Reachability::of(self);
+        let custom = self.service.events.iter().map(|info| info.event);
+        let all = Event::ALL.iter().copied().chain(custom);
+        all.filter(|event| possible.why_impossible(*event).is_none())
+            .collect()
+    }
+
     /// Returns the reason why faults of this kind cannot affect the system, or `None` if they can.
     pub(crate) fn why_no_effect(&self, kind: &FaultKind) -> Option<&'static str> {
         let binary = self.binary.as_ref();
@@ -215,6 +224,48 @@ fn why_inapplicable(family: Family, service: &Service, sharded: bool) -> Option<
         Family::Disk if !service.gives.durable => Some("this system writes nothing to its disk"),
         _ => None,
     }
+}
+
+/// Returns the reason why a setting cannot vary in this scenario, or `None` if it can.
+fn why_constant(vary: Vary, scenario: &Scenario) -> Option<&'static str> {
+    let any_has = |key: &str| {
+        let mut found = false;
+        for workload in &scenario.workloads {
+            (*workload.boxed()).parts(&mut |name, _| found |= name == key);
+        }
+        found
+    };
+    let (can_vary, reason) = match vary {
+        Vary::Snapshots => (
+            scenario.service.gives.tuning,
+            "this system has no snapshot interval",
+        ),
+        Vary::Sticky => (
+            scenario.available.is_none(),
+            "`available` needs clients that try every node",
+        ),
+        Vary::ValueSize => (any_has("value_size"), "no workload has a `value_size`"),
+        Vary::Load => (any_has("think"), "no workload has a `think` time"),
+        Vary::Mix => (any_has("mix"), "no workload has a `mix`"),
+        Vary::Workloads if scenario.workloads.len() < 2 => (false, "there is only one workload"),
+        Vary::Workloads => {
+            let mut targets = scenario
+                .faults
+                .iter()
+                .flat_map(|fault| faults::targets(&*fault.fault));
+            let needs_clients = |target: Target| match target {
+                Target::SomeClients(count) => count > 1,
+                Target::Clients => false,
+                other => other.includes_clients(),
+            };
+            (
+                !targets.any(needs_clients),
+                "a fault targets particular clients, so every workload must run",
+            )
+        }
+        _ => (true, ""),
+    };
+    (!can_vary).then_some(reason)
 }
 
 /// Returns true if [`check_reachability`] accepts every fault of the scenario.
@@ -326,6 +377,19 @@ pub(crate) fn check_reachability(
                 "no fault of this swarm has any effect here".to_string(),
                 reason,
             );
+        }
+        let aimed = scenario.swarm_shape.aimed.iter();
+        for event in aimed.flat_map(|aimed| &aimed.events.0) {
+            if let Some(reason) = possible.why_impossible(*event) {
+                let what = format!("`{}` can never happen here", event.name());
+                report(&place, what, reason);
+            }
+        }
+        for vary in &swarm.vary.0 {
+            if let Some(reason) = why_constant(*vary, scenario) {
+                let what = format!("`vary: [{}]` has no effect here", vary.name());
+                report(&place, what, reason);
+            }
         }
         let gives = scenario.service.gives;
         if swarm.vary.0.contains(&Vary::Timeouts) && !gives.tuning && !gives.durable {

@@ -1,22 +1,62 @@
-//! Draws random values for the settings listed in a scenario's `swarm.vary`.
+//! Draws each seed's settings: the size of its run (`swarm.short_runs`), and the values of the
+//! settings in `swarm.vary`.
+
+mod load;
 
 use crate::{
-    model::{Heal, Scenario, Vary},
+    model::{ClientOptions, Heal, KindCount, Scenario, Sticky, Vary},
     values::{Number, SampledSpan, Span},
     workloads,
 };
-use squall_history::SeededStream;
+use squall_history::{SeededStream, stream};
 use std::time::Duration;
 
+/// Applies `swarm.short_runs` and `swarm.vary` to a scenario that starts with `nodes` nodes.
+pub(crate) fn draw_settings(plan: &mut Scenario, nodes: &mut u32, seed: u64) {
+    let is_short = shorten(plan, nodes, &mut stream(seed, "swarm short run"));
+    let mut settings = plan
+        .swarm
+        .as_ref()
+        .map_or(vec![], |swarm| swarm.vary.0.clone());
+    // The client timeout depends on the latency and the sync time.
+    settings.sort_by_key(|setting| (*setting >= Vary::ClientTimeout).then_some(*setting));
+    for setting in settings {
+        let mut rng = stream(seed, &format!("swarm varies {}", setting.name()));
+        setting.draw(plan, nodes, is_short, &mut rng);
+    }
+}
+
+/// Makes the run short and small if `swarm.short_runs` selects this seed, and returns whether it
+/// did.
+fn shorten(plan: &mut Scenario, nodes: &mut u32, rng: &mut SeededStream) -> bool {
+    let (Some(short), Some(swarm)) = (&plan.swarm_shape.short_runs, &mut plan.swarm) else {
+        return false;
+    };
+    if !rng.ratio(short.share.numerator.into(), short.share.denominator.into()) {
+        return false;
+    }
+    plan.duration = short.duration.0.draw(rng);
+    *nodes = plan.cluster.smallest();
+    let fewest = u32::from(plan.swarm_shape.aimed.is_none());
+    swarm.pick = KindCount(fewest, swarm.pick.1.min(2));
+    plan.swarm_shape.conditions.0.clear();
+    true
+}
+
 impl Vary {
-    pub(crate) fn draw(self, plan: &mut Scenario, nodes: &mut u32, rng: &mut SeededStream) {
+    fn draw(self, plan: &mut Scenario, nodes: &mut u32, is_short: bool, rng: &mut SeededStream) {
         let cluster = &mut plan.cluster;
         match self {
+            Vary::Size if is_short => {}
             Vary::Size => *nodes = rng.in_range(u64::from((*nodes).min(7))..=7) as u32,
             Vary::Timeouts => {
                 let gives = plan.service.gives;
-                let (heartbeat, low) =
-                    *rng.pick(&[(50, 150), (100, 300), (100, 300), (250, 1_000)]);
+                // A short run needs fast elections, to fit several of them.
+                let (heartbeat, low) = *rng.pick(if is_short {
+                    &[(50, 150), (50, 150), (50, 150), (100, 300)]
+                } else {
+                    &[(50, 150), (100, 300), (100, 300), (250, 1_000)]
+                });
                 let snapshot_every = *rng.pick(&[40, 200, 500, 5_000]);
                 let sync = *rng.pick(&[
                     Span::fixed(Duration::from_micros(200)),
@@ -74,6 +114,25 @@ impl Vary {
                     .collect();
             }
             Vary::Heal => plan.liveness.heal = *rng.pick(&[Heal::All, Heal::Quorum]),
+            Vary::ClientTimeout => {
+                let drawn = Duration::from_millis(*rng.pick(&[100, 300, 300, 1_000, 1_000, 3_000]));
+                // A healthy cluster must be able to respond in time.
+                let needed = ClientOptions::network_allowance(&cluster.network)
+                    + 6 * cluster.disk.sync.0.max;
+                let longest = (plan.liveness.within / 2).min(Duration::from_secs(30));
+                if drawn.max(needed) <= longest {
+                    plan.client_options.timeout = drawn.max(needed);
+                }
+            }
+            Vary::Sticky => plan.client_options.sticky = rng.ratio(1, 3).then_some(Sticky::Each),
+            Vary::Snapshots => {
+                let intervals = [20, 20, 20, 40, 100, cluster.snapshot_every.0];
+                cluster.snapshot_every = Number(*rng.pick(&intervals));
+            }
+            Vary::ValueSize => load::vary_value_size(&mut plan.workloads, rng),
+            Vary::Load => load::vary_pace(&mut plan.workloads, rng),
+            Vary::Mix => load::vary_mix(&mut plan.workloads, rng),
+            Vary::Workloads => load::keep_subset(&mut plan.workloads, is_short, rng),
         }
     }
 }

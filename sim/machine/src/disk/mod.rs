@@ -261,7 +261,8 @@ impl DiskState {
             .faults
             .iter()
             .filter_map(|w| match w {
-                DiskChange::Errors { on, errno, rate } => {
+                DiskChange::Errors { on, errno, rate }
+                | DiskChange::SingleError { on, errno, rate } => {
                     on.contains(&access).then(|| (w.clone(), *errno, *rate))
                 }
                 _ => None,
@@ -271,7 +272,12 @@ impl DiskState {
             self.fault_rng
                 .ratio(rate.numerator.into(), rate.denominator.into())
         });
-        hit.map(|(by, errno, _)| (by, errno))
+        let (by, errno, _) = hit?;
+        if matches!(by, DiskChange::SingleError { .. }) {
+            let at = self.faults.iter().position(|fault| *fault == by)?;
+            self.faults.remove(at);
+        }
+        Some((by, errno))
     }
 
     fn is_full(&self) -> bool {

@@ -51,6 +51,8 @@ arguments! {
         errno: Errno = Errno::Eio,
         /// the probability that an operation fails
         rate: Probability = Probability::ALWAYS,
+        /// whether each disk works again after its first failure
+        once: bool = false,
         /// the duration of the fault
         duration ["for"]: Span,
         /// the delay from the end of the fault until nodes that have exited are restarted
@@ -162,6 +164,7 @@ impl Kind for IoError {
             fails,
             errno,
             rate,
+            once: false,
             duration: SWARM_DURATION,
             restart_after: RESTART_AFTER,
         }
@@ -258,10 +261,11 @@ impl PlannedEffects for PlannedFull {
 
 impl PlannedEffects for PlannedIoError {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let change = DiskChange::Errors {
-            on: self.fails.clone(),
-            errno: self.errno,
-            rate: self.rate,
+        let (on, errno, rate) = (self.fails.clone(), self.errno, self.rate);
+        let change = if self.once {
+            DiskChange::SingleError { on, errno, rate }
+        } else {
+            DiskChange::Errors { on, errno, rate }
         };
         let boot = |node| {
             self.restart_after

@@ -1,6 +1,6 @@
 //! The `failpoint` fault: injects a failure when a node reaches a named location in its code.
 
-use super::{Family, Kind, PlannedEffects, effects_for_each};
+use super::{Family, Fault, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Decoder, Failpoint, Service, Vocabulary,
     effect::{ArmedFailpoint, ClusterView, Effect, Errno, FailpointAction},
@@ -203,6 +203,43 @@ impl Kind for FailpointFault {
             restart_after: (!action.is_slow()).then(|| Span::millis(0, 1_500)),
         }
     }
+}
+
+/// Draws a fault that arms `point` on `target` for `duration`. A pause or delay there lasts for
+/// `hold`, and a node that dies there restarts after `downtime`.
+pub(crate) fn draw_armed(
+    rng: &mut SeededStream,
+    point: Failpoint,
+    target: Target,
+    [duration, hold, downtime]: [Span; 3],
+) -> Box<dyn Fault> {
+    use Action::{Delay, Error, Kill, Pause, PowerLoss};
+    let actions: &[Action] = match point {
+        Failpoint {
+            only_late: true, ..
+        } => &[Delay],
+        Failpoint { can_fail: true, .. } => {
+            &[Kill, PowerLoss, PowerLoss, Pause, Delay, Error, Error]
+        }
+        _ => &[Kill, PowerLoss, PowerLoss, Pause, Delay, Delay],
+    };
+    let action = *rng.pick(actions);
+    let times = if action == Delay {
+        *rng.pick(&[1, 1, 20])
+    } else {
+        1
+    };
+    Box::new(FailpointFault {
+        point: Point(point),
+        target: NodeTarget(target),
+        action,
+        by: action.is_slow().then_some(hold),
+        errno: None,
+        skip: Number(*rng.pick(&[0, 0, 0, 0, 0, 1])),
+        times: Number(times),
+        duration,
+        restart_after: (!action.is_slow()).then_some(downtime),
+    })
 }
 
 impl PlannedEffects for PlannedFailpointFault {

@@ -75,19 +75,20 @@ impl ClientOptions {
     /// `prompt`, if given, so that a violation of the bound can be observed.
     pub fn after_heal(network: &Network, prompt: Option<&LatencyBound>) -> ClientOptions {
         let default = ClientOptions::default();
-        let farthest = network.latency.0.max
-            + network
-                .zones
-                .as_ref()
-                .map_or(Duration::ZERO, |zones| zones.between.0.max);
         let client_timeout = prompt.map_or(Duration::ZERO, LatencyBound::client_timeout);
         ClientOptions {
             timeout: default
                 .timeout
-                .max(farthest * HOPS_PER_OPERATION)
+                .max(ClientOptions::network_allowance(network))
                 .max(client_timeout),
             ..default
         }
+    }
+
+    /// Returns the time that one operation may spend on the links of `network`.
+    pub(crate) fn network_allowance(network: &Network) -> Duration {
+        let between_zones = network.zones.as_ref().map(|zones| zones.between.0.max);
+        (network.latency.0.max + between_zones.unwrap_or_default()) * HOPS_PER_OPERATION
     }
 
     /// Returns an error message if these settings conflict with the cluster size or with

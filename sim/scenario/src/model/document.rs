@@ -12,7 +12,7 @@ use super::{
     scenario::Scenario,
     schedule::ScheduledFault,
     spellings::widen,
-    swarm::SwarmSection,
+    swarm::{Aimed, ShortRuns, SwarmSection},
     workload_list::Workloads,
 };
 use crate::{
@@ -312,7 +312,7 @@ impl Scenario {
                 place,
                 value: SwarmSection {
                     faults,
-                    conditions: UniqueList(self.conditions.clone()),
+                    shape: self.swarm_shape.clone(),
                 },
             }),
             dropped: PlanOnly((!self.dropped.is_empty()).then(|| Lines(self.dropped.clone()))),
@@ -393,6 +393,8 @@ pub(crate) fn parts() -> Vec<(&'static str, Vec<Argument>)> {
         ("clients", arguments_of::<ClientOptions>()),
         ("phases", arguments_of::<Phase>()),
         ("swarm", arguments_of::<SwarmSection>()),
+        ("swarm.aimed", arguments_of::<Aimed>()),
+        ("swarm.short_runs", arguments_of::<ShortRuns>()),
         ("liveness", arguments_of::<Liveness>()),
         ("available", arguments_of::<Available>()),
         ("quorum_writes", arguments_of::<QuorumWrites>()),

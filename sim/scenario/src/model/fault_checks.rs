@@ -108,7 +108,7 @@ impl ScheduledFault {
     }
 
     /// Returns whether the fault's `within` period is empty or extends beyond `end`.
-    fn bad_within(&self, end: Option<Duration>) -> bool {
+    pub(super) fn bad_within(&self, end: Option<Duration>) -> bool {
         let (When::Every { within, .. } | When::On(Trigger { within, .. })) = self.when else {
             return false;
         };

@@ -14,6 +14,7 @@ mod read;
 mod renamed;
 mod scenario;
 mod schedule;
+mod short_runs;
 mod spellings;
 mod swarm;
 mod timing;
@@ -30,7 +31,7 @@ pub use properties::{Available, Expect, Heal, LatencyBound, Liveness, QuorumWrit
 pub(crate) use read::{document_tree, parse};
 pub use scenario::Scenario;
 pub use schedule::{PlannedFault, PlannedStart, PlannedTrigger, ScheduledFault};
-pub(crate) use swarm::Condition;
+pub(crate) use swarm::{Aimed, Condition, SwarmShape};
 pub use swarm::{KindCount, Swarm, Vary};
 pub use when::{Trigger, When};
 

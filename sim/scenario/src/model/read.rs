@@ -254,10 +254,11 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         client_options: document.clients,
         duration,
         faults,
-        conditions: document
+        swarm_shape: document
             .swarm
             .as_ref()
-            .map_or(vec![], |placed| placed.value.conditions.0.clone()),
+            .map(|placed| placed.value.shape.clone())
+            .unwrap_or_default(),
         swarm: document.swarm.map(|placed| placed.value.faults),
         allow_data_loss: document.allow_data_loss,
         dropped: document.dropped.0.map_or(vec![], |lines| lines.0),
@@ -277,6 +278,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     };
     binary::fit(d, &mut scenario, tree);
     check_zones(d, &scenario, tree);
+    super::short_runs::check(d, &scenario, swarm_place, &fault_places);
     // Reachability depends on the system, so it cannot be checked if the system is unknown.
     if d.scope.service.is_some() {
         check_reachability(d, &scenario, swarm_place, &sometimes_places, &fault_places);

@@ -5,7 +5,7 @@ use super::{
     cluster::Cluster,
     properties::{Available, Expect, LatencyBound, Liveness, QuorumWrites, Sensitivity},
     schedule::ScheduledFault,
-    swarm::{Condition, Swarm},
+    swarm::{Swarm, SwarmShape},
 };
 use crate::{BinarySystem, Service, workloads::Workload};
 use squall_history::Event;
@@ -44,9 +44,8 @@ pub struct Scenario {
     /// The random mix of additional faults. It is `None` in a plan, which lists the drawn faults in
     /// `faults`.
     pub swarm: Option<Swarm>,
-    /// The extra test conditions, such as wide-area links, that the random fault mix (`swarm`) adds
-    /// for some seeds. The list is empty in a plan.
-    pub(crate) conditions: Vec<Condition>,
+    /// The keys of `swarm` that shape each run. They have their defaults in a plan.
+    pub(crate) swarm_shape: SwarmShape,
     /// Whether faults may destroy data on a majority of the nodes. If false, at most a minority of
     /// the disks is damaged.
     pub allow_data_loss: bool,

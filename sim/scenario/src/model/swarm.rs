@@ -3,13 +3,15 @@
 use crate::{
     Decoder, Vocabulary,
     faults::{self, Family},
-    language::{Value, arguments, as_written, word_value, words},
+    language::{Value, arguments, as_written, default_arguments, word_value, words},
     model::names::UniqueList,
-    values::{integer_range_schema, parse_integer_range},
+    values::{Probability, SampledSpan, Span, integer_range_schema, parse_integer_range},
     yaml::Node,
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
+use squall_history::Event;
+use std::time::Duration;
 
 arguments! {
     /// A random mix of faults. Each seed picks a few kinds, and gives each of them a random rate.
@@ -38,12 +40,75 @@ arguments! {
     pub(crate) struct SwarmSection, "`swarm`" {
         /// the mix of faults
         @flat faults: Swarm,
+        /// the shape of each seed's run
+        @flat shape: SwarmShape,
+    }
+}
+
+arguments! {
+    /// The keys of `swarm` that determine the length of a run and the timing of its faults.
+    pub(crate) struct SwarmShape, "`swarm`" {
+        /// chains of faults that are triggered by events and aimed at their subjects
+        aimed: Option<Aimed>,
+        /// the seeds that make a short run on the smallest cluster
+        short_runs: Option<ShortRuns>,
+        /// the share of each run in which none of the picked kinds disrupts the network, a process
+        /// or a disk, so that the cluster serves requests. Faults are left out to achieve it. It
+        /// does not limit `aimed`, `conditions` or the scenario's own `faults`
+        fault_free: Probability = Probability::NEVER,
         /// extra test conditions, each of which applies to some of the seeds. `wan` (one seed in
         /// three) sets link latencies of 40ms to 150ms, with longer election and client timeouts.
         /// `idle` (one seed in two) extends the run by an idle period. `long-fault` (one seed in
         /// two) extends the run by one fault that leaves a quorum connected. That fault lasts 5s
         /// longer than `quorum_writes.within`, or than `liveness.within` if the former is not set
         conditions: UniqueList<Condition>,
+    }
+}
+
+impl Default for SwarmShape {
+    fn default() -> Self {
+        default_arguments()
+    }
+}
+
+arguments! {
+    /// Chains of faults. An event or a fault starts each chain. Every further fault follows an
+    /// event that the previous one causes, and targets that event's subject or the same nodes.
+    pub(crate) struct Aimed, "`aimed`" {
+        /// the time from the start of one chain to the start of the next
+        every: SampledSpan = SampledSpan(Span::millis(500, 2_000)),
+        /// the number of faults in a chain, from 1 to 5
+        length: KindCount = KindCount(2, 3),
+        /// the events that may trigger a fault. If omitted, all that can occur in the scenario
+        events: UniqueList<Event>,
+    }
+    check |args, check| {
+        if args.every.0.min < CHAIN_GAP_MIN {
+            check.error("every", "`every` must be at least 10ms");
+        }
+        if args.length.1 > 5 {
+            check.error("length", "a chain can have at most 5 faults").help =
+                Some("for more faults, lower `every`".to_string());
+        }
+    }
+}
+
+/// The shortest allowed time between the starts of two chains.
+const CHAIN_GAP_MIN: Duration = Duration::from_millis(10);
+
+arguments! {
+    /// Short runs, which find most bugs at a fraction of the cost. Each uses the smallest cluster
+    /// in `cluster.nodes`, at most two picked fault kinds, and no `conditions`.
+    pub(crate) struct ShortRuns, "`short_runs`" {
+        /// the share of the seeds that make a short run
+        share: Probability = Probability::percent(80),
+        /// the duration of a short run, drawn for each seed
+        duration: SampledSpan = SampledSpan(Span::millis(3_000, 5_000)),
+    }
+    check |args, check| {
+        if args.duration.0.min.is_zero() {
+            check.error("duration", "the `duration` of a short run must be greater than 0");
+        }
     }
 }
 
@@ -166,5 +231,20 @@ words! {
         /// The heal mode: whether everything is repaired when the faults end, or a minority of the
         /// nodes stays down.
         Heal = "heal",
+        /// The timeout of a client's operation.
+        ClientTimeout = "client-timeout",
+        /// Whether each client stays with one node.
+        Sticky = "sticky",
+        /// The number of log entries between snapshots, from 20.
+        Snapshots = "snapshots",
+        /// The size of written values, up to each workload's `value_size`.
+        ValueSize = "value-size",
+        /// The pause between a client's operations, from a busy load to a nearly idle one.
+        Load = "load",
+        /// The weights of each workload's operations: as written, mostly reads, mostly writes, or
+        /// mostly a random few.
+        Mix = "mix",
+        /// The workloads that run: a random subset that includes one that writes.
+        Workloads = "workloads",
     }
 }

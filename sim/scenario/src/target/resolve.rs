@@ -78,7 +78,7 @@ impl Target {
     }
 
     /// Returns whether the target explicitly includes a client.
-    pub(super) fn includes_clients(&self) -> bool {
+    pub(crate) fn includes_clients(&self) -> bool {
         match self {
             Target::Clients | Target::SomeClients(_) | Target::Chosen(PlannedTarget::Holder(_)) => {
                 true

@@ -4,7 +4,9 @@
 use super::source::OpTiming;
 use crate::{
     Decoder, Vocabulary,
-    language::{Argument, Arguments, Check, PlanRng, Value, Visit, as_written, describe, schema},
+    language::{
+        Argument, Arguments, Check, Part, PlanRng, Value, Visit, as_written, describe, schema,
+    },
     values::{Number, PerSecond, SampledSpan, Span},
     yaml::{Diagnostic, Fields, Node},
 };
@@ -205,6 +207,12 @@ impl<O: MixOperations> Value for Mix<O> {
         used.map(|(op, weight)| (Yaml::from(*op), Yaml::from(*weight)))
             .collect::<Mapping>()
             .into()
+    }
+
+    fn parts(&mut self, key: &'static str, visit: &mut Visit<'_>) {
+        for weight in &mut self.0 {
+            visit(key, Part::Number(weight, 0, 1000));
+        }
     }
 
     fn form() -> String {
