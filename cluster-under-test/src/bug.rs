@@ -251,6 +251,34 @@ bugs! {
     /// Not a bug, but an openraft option: the leader tolerates a follower that has lost log entries
     /// which it had acknowledged.
     OpenraftLogReversion = "openraft-log-reversion",
+    /// A range with a limit counts only the keys that it fetched, instead of all keys in the range.
+    CountStopsAtLimit = "count-stops-at-limit",
+    /// A range compares `max_create_revision` with each key's modification revision instead of its
+    /// create revision.
+    CreateFilterUsesMod = "create-filter-uses-mod",
+    /// A grant with the id of a live lease replaces that lease instead of being rejected.
+    GrantReplacesLease = "grant-replaces-lease",
+    /// A cancelled Lock or Campaign call leaves its key in the queue, where it blocks later callers
+    /// until its lease ends.
+    AbandonedWaiterStays = "abandoned-waiter-stays",
+    /// A follower reuses the number of a forwarded request that its caller abandoned, so the
+    /// leader's late response goes to another caller.
+    ForwardNumberReused = "forward-number-reused",
+    /// A failed log sync is retried and the retry is trusted, although the failure discarded the
+    /// unwritten data (PostgreSQL, 2018).
+    FailedSyncRetried = "failed-sync-retried",
+    /// A follower overwrites conflicting entries without logging the truncation, so a restart
+    /// restores those that were not yet overwritten.
+    TruncationNotLogged = "truncation-not-logged",
+    /// A node ignores an I/O error while saving its vote, so a restart takes it back to an earlier
+    /// vote.
+    VoteErrorIgnored = "vote-error-ignored",
+    /// A restarted node does not copy its recovered vote into new log segments, so it loses the
+    /// vote if it purges the old segments and restarts again.
+    SecondRestartLosesVote = "second-restart-loses-vote",
+    /// Installing a snapshot does not reset the cache of recent changes, so watches on that node
+    /// miss the events that the snapshot covers.
+    WatchSkipsSnapshot = "watch-skips-snapshot",
 }
 
 impl Bug {

@@ -131,6 +131,13 @@ impl<Q, A> Multiplexer<Q, A> {
             .unwrap_or_else(|_| Err(Status::unavailable("nobody reads the answers any more")))
     }
 
+    /// Implements the planted bug `forward-number-reused`: numbers the next request after the last
+    /// one whose caller still waits, although the peer may yet respond to later ones.
+    pub(crate) fn reuse_numbers(&self) {
+        let mut state = self.state();
+        state.last_number = state.waiters.last_key_value().map_or(0, |(last, _)| *last);
+    }
+
     /// Delivers the response to the request with this number.
     pub(crate) fn complete(&self, number: u64, response: Result<A, Status>) {
         // The caller may have stopped waiting.

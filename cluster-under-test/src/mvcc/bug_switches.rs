@@ -35,6 +35,29 @@ pub(super) struct Bugs {
     /// If true, a hash slot moves to another Raft group without the responses that client sessions
     /// have cached for it.
     pub(super) sessions_stay: bool,
+    /// If true, a grant replaces a live lease that has the same id.
+    pub(super) grant_replaces: bool,
+    /// The bugs that affect the range reads of a transaction.
+    pub(super) range: RangeBugs,
+}
+
+/// The planted bugs that affect a range read.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct RangeBugs {
+    /// If true, `count` covers only the keys that were fetched to fill the limit.
+    pub(super) count_stops_at_limit: bool,
+    /// If true, `max_create_revision` is compared with the modification revision.
+    pub(super) create_filter_uses_mod: bool,
+}
+
+impl RangeBugs {
+    /// Returns the bugs that are enabled in `E`.
+    pub(crate) fn enabled<E: Env>() -> RangeBugs {
+        RangeBugs {
+            count_stops_at_limit: E::bug(Bug::CountStopsAtLimit),
+            create_filter_uses_mod: E::bug(Bug::CreateFilterUsesMod),
+        }
+    }
 }
 
 impl Bugs {
@@ -58,6 +81,8 @@ impl Bugs {
             overwrite_detaches: E::bug(Bug::OverwriteDetaches),
             expire_in_any_term: E::bug(Bug::ExpiryOutlivesTerm),
             sessions_stay: E::bug(Bug::ShardSessionsStay),
+            grant_replaces: E::bug(Bug::GrantReplacesLease),
+            range: RangeBugs::enabled::<E>(),
         }
     }
 }

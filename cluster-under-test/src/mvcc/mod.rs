@@ -33,9 +33,11 @@ mod write_batch;
 
 pub use applied::{Applied, AppliedResponse};
 pub use apply::apply;
+pub(crate) use bug_switches::RangeBugs;
 pub use check::{RequestError, check_command, check_range};
 pub use dedup::apply_once;
 pub use range::range;
+pub(crate) use range::range_with_bugs;
 pub use slots::{FIRST_EPOCH, Move};
 pub use store::{KeyChange, Lease, Store, Version};
 

@@ -1,6 +1,6 @@
 //! Range reads.
 
-use super::{RequestError, Store, Version};
+use super::{RangeBugs, RequestError, Store, Version};
 use crate::pb::etcdserverpb::{
     RangeRequest, RangeResponse,
     range_request::{SortOrder, SortTarget},
@@ -10,6 +10,15 @@ use bytes::Bytes;
 /// Executes a range request, and returns the response without a header. Revision 0 means the
 /// current revision.
 pub fn range(store: &Store, request: &RangeRequest) -> Result<RangeResponse, RequestError> {
+    range_with_bugs(store, request, RangeBugs::default())
+}
+
+/// Like [`range`], with the given planted bugs enabled.
+pub(crate) fn range_with_bugs(
+    store: &Store,
+    request: &RangeRequest,
+    bugs: RangeBugs,
+) -> Result<RangeResponse, RequestError> {
     let at = match request.revision {
         requested if requested > store.revision => return Err(RequestError::FutureRevision),
         requested if requested > 0 && requested < store.compacted_for(&request.key) => {
@@ -27,18 +36,19 @@ pub fn range(store: &Store, request: &RangeRequest) -> Result<RangeResponse, Req
     }
     let mut found: Vec<(&Bytes, &Version)> = live.collect();
     // `count` ignores the limit and the revision filters.
-    let count = found.len() as i64;
+    let mut count = found.len() as i64;
     let between = |n: i64, min: i64, max: i64| (min == 0 || n >= min) && (max == 0 || n <= max);
     found.retain(|(_, v)| {
+        let created = match bugs.create_filter_uses_mod {
+            true => v.mod_revision,
+            false => v.create_revision,
+        };
         between(
             v.mod_revision,
             request.min_mod_revision,
             request.max_mod_revision,
-        ) && between(
-            v.create_revision,
-            request.min_create_revision,
-            request.max_create_revision,
-        )
+        ) && between(v.create_revision, request.min_create_revision, 0)
+            && between(created, 0, request.max_create_revision)
     });
     let limit = usize::try_from(request.limit).unwrap_or(0);
     // Like etcd, without a sort order or filters, take only the first `limit + 1` keys before
@@ -51,6 +61,9 @@ pub fn range(store: &Store, request: &RangeRequest) -> Result<RangeResponse, Req
     ];
     if limit > 0 && request.sort_order() == SortOrder::None && filters == [0; 4] {
         found.truncate(limit + 1);
+        if bugs.count_stops_at_limit {
+            count = found.len() as i64;
+        }
     }
     sort(&mut found, request.sort_target(), request.sort_order());
     let more = limit > 0 && found.len() > limit;

@@ -1,7 +1,7 @@
 //! Transactions, evaluated in the same order as in etcd.
 
 use super::{
-    RequestError, Version, planted, range,
+    RequestError, Version, planted, range_with_bugs,
     write_batch::{self, WriteBatch},
 };
 use crate::pb::etcdserverpb::{
@@ -151,7 +151,7 @@ impl WriteBatch<'_> {
                     let shown = std::mem::replace(&mut self.store.revision, self.revision);
                     let result = match self.bugs.reads_now {
                         true => planted::range_ignoring_revision(self.store, request),
-                        false => range(self.store, request),
+                        false => range_with_bugs(self.store, request, self.bugs.range),
                     };
                     self.store.revision = shown;
                     Response::ResponseRange(RangeResponse {

@@ -149,7 +149,7 @@ impl WriteBatch<'_> {
         &mut self,
         grant: &LeaseGrantRequest,
     ) -> Result<LeaseGrantResponse, RequestError> {
-        if self.store.leases.contains_key(&grant.id) {
+        if self.store.leases.contains_key(&grant.id) && !self.bugs.grant_replaces {
             return Err(RequestError::LeaseExists);
         }
         self.store.grant(grant.id, grant.ttl);

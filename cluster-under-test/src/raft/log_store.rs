@@ -205,6 +205,20 @@ impl<E: Env> LogStore<E> {
         }
     }
 
+    /// Writes a vote to the log, and waits until it is durable.
+    async fn write_vote(&mut self, vote: &Vote<E>) -> Result<(), io::Error> {
+        E::failpoint(Failpoint::BeforeVote).await?;
+        if !E::bug(Bug::ForgetVote) {
+            self.wal
+                .write(&[Record::Vote(vote_to_pb::<E>(vote))])
+                .await?;
+            // Returning tells openraft that all earlier appends are durable too. They are, because
+            // votes and entries share one log.
+            self.wal.sync().await?;
+        }
+        Ok(())
+    }
+
     /// Returns the allocator, which tracks the remaining disk space.
     pub(crate) fn space(&self) -> Arc<LogSpace<E>> {
         self.wal.space()
@@ -242,14 +256,9 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
     }
 
     async fn save_vote(&mut self, vote: &Vote<E>) -> Result<(), io::Error> {
-        E::failpoint(Failpoint::BeforeVote).await?;
-        if !E::bug(Bug::ForgetVote) {
-            self.wal
-                .write(&[Record::Vote(vote_to_pb::<E>(vote))])
-                .await?;
-            // Returning tells openraft that all earlier appends are durable too. They are, because
-            // votes and entries share one log.
-            self.wal.sync().await?;
+        let written = self.write_vote(vote).await;
+        if !E::bug(Bug::VoteErrorIgnored) {
+            written?;
         }
         locked(&self.cache).vote = Some(*vote);
         let (term, node) = (vote.leader_id.term, vote.leader_id.voted_for);
@@ -301,6 +310,7 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
         let truncation = self
             .pending_truncation
             .take()
+            .filter(|_| !E::bug(Bug::TruncationNotLogged))
             .map(|after| Record::Truncate { after });
         let records: Vec<Record> = truncation
             .into_iter()

@@ -451,7 +451,12 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
         let chain = store.running_hash();
         {
             let mut state = self.state();
-            *state = AppliedState::new(store, meta.last_log_id, meta.last_membership.clone());
+            let installed =
+                AppliedState::new(store, meta.last_log_id, meta.last_membership.clone());
+            let replaced = std::mem::replace(&mut *state, installed);
+            if E::bug(Bug::WatchSkipsSnapshot) {
+                state.recent = replaced.recent;
+            }
         }
         self.shared.progress.notify();
         self.shared.members.notify();

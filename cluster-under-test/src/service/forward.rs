@@ -91,6 +91,9 @@ impl<E: Env> Replica<E> {
                 self.request_timeout,
             )))
         };
+        if E::bug(Bug::ForwardNumberReused) {
+            forwarder.reuse_numbers();
+        }
         let response = timeout::<E, _>(within, forwarder.call(question, open)).await;
         response.map_err(|_| Status::deadline_exceeded(format!("no answer from {addr} in time")))?
     }

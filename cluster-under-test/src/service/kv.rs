@@ -12,7 +12,7 @@ use super::{
 };
 use crate::Bug;
 use crate::{
-    mvcc::{AppliedResponse, RequestError, check_command, check_range, range},
+    mvcc::{AppliedResponse, RangeBugs, RequestError, check_command, check_range, range_with_bugs},
     pb::{
         etcdserverpb::{
             CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse,
@@ -39,7 +39,7 @@ fn read<E: Env>(route: &Route<E>, request: &RangeRequest) -> Result<RangeRespons
     {
         return Err(RequestError::Compacted);
     }
-    let mut response = range(&state.store, request)?;
+    let mut response = range_with_bugs(&state.store, request, RangeBugs::enabled::<E>())?;
     response.header = route.replica.header(state.store.revision(), state.term());
     Ok(response)
 }

@@ -162,7 +162,11 @@ impl<E: Env> WaitQueues<E> {
                 })
                 .map_err(|status| Status::unknown(status.message()));
             let failed = response.is_err();
-            if sender.send(response).is_err() || failed {
+            let must_remove = match sender.send(response) {
+                Ok(()) => failed,
+                Err(_) => !E::bug(Bug::AbandonedWaiterStays),
+            };
+            if must_remove {
                 queues.abandon(&ticket).await;
             }
         }));

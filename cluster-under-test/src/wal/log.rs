@@ -221,7 +221,9 @@ impl<E: Env> Wal<E> {
             capacity: 0,
             durable: Arc::default(),
             flusher,
-            vote: recovered.vote,
+            vote: recovered
+                .vote
+                .filter(|_| !E::bug(Bug::SecondRestartLosesVote)),
             committed: recovered.committed,
             purged: recovered.purged,
             space: space.clone(),
@@ -524,7 +526,10 @@ async fn run_flusher<E: Env>(
         );
         let synced = match &failed {
             Some((kind, text)) => Err(io::Error::new(*kind, text.clone())),
-            None => sync::<E>(&file).await,
+            None => match sync::<E>(&file).await {
+                Err(_) if E::bug(Bug::FailedSyncRetried) => sync::<E>(&file).await,
+                synced => synced,
+            },
         };
         match &synced {
             Ok(()) => _ = batch[0].durable.fetch_max(upto, Ordering::Relaxed),
