@@ -14,7 +14,14 @@ workloads:
   - election: { clients: 2, ttl: 1 }
   - membership: { clients: 1 }
 duration: 12s
-swarm: { pick: 2..7, extra_families: [http2], vary: [size, timeouts, latency, keys, clients, heal], conditions: [wan, idle, long-fault] }
+swarm:
+  pick: 2..7
+  extra_families: [http2]
+  aimed: { every: 500ms..1500ms }
+  short_runs: { share: 80%, duration: 3s..5s }
+  fault_free: 30%
+  vary: [size, timeouts, latency, keys, clients, heal, client-timeout, sticky, snapshots, load, mix, workloads]
+  conditions: [wan, idle, long-fault]
 quorum_writes: { within: 12s }
 liveness: { within: 20s }
 sometimes:

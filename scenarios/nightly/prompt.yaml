@@ -7,7 +7,13 @@ cluster: { nodes: [3, 5, 7], snapshot_every: 200, disk: { sync: 1ms..25ms } }
 workloads:
   - kv: { clients: 5, keys: 6, think: 5ms..40ms }
 duration: 10s
-swarm: { pick: 1..4, extra_families: [http2] }
+swarm:
+  pick: 1..4
+  extra_families: [http2]
+  aimed: { every: 500ms..1500ms }
+  short_runs: { share: 80%, duration: 3s..5s }
+  fault_free: 30%
+  vary: [timeouts, snapshots]
 liveness: { within: 20s }
 latency_bound: { within: 3s, duration: 4s }
 sometimes: [leader-changed, node-restarted, outcome-unknown]

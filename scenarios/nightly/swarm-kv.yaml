@@ -6,7 +6,14 @@ cluster: { nodes: [3, 5, 7], snapshot_every: 200, disk: { sync: 1ms..25ms } }
 workloads:
   - kv: { clients: 5, keys: 6, think: 5ms..40ms }
 duration: 15s
-swarm: { pick: 2..6, extra_families: [http2], conditions: [wan, idle, long-fault] }
+swarm:
+  pick: 2..6
+  extra_families: [http2]
+  aimed: { every: 500ms..1500ms }
+  short_runs: { share: 80%, duration: 3s..5s }
+  fault_free: 30%
+  vary: [timeouts, latency, keys, client-timeout, sticky, snapshots, load, mix]
+  conditions: [wan, idle, long-fault]
 quorum_writes: { within: 8s }
 liveness: { within: 20s }
 sometimes:

@@ -14,7 +14,14 @@ workloads:
   - membership: { clients: 1 }
   - hello: { clients: 1, rate: 5/s }
 duration: 15s
-swarm: { pick: 2..6, extra_families: [http2], conditions: [wan, idle, long-fault] }
+swarm:
+  pick: 2..6
+  extra_families: [http2]
+  aimed: { every: 500ms..1500ms }
+  short_runs: { share: 80%, duration: 3s..5s }
+  fault_free: 30%
+  vary: [timeouts, latency, client-timeout, sticky, snapshots, load, workloads]
+  conditions: [wan, idle, long-fault]
 quorum_writes: { within: 8s }
 liveness: { within: 20s }
 sometimes:

@@ -109,7 +109,7 @@ fn no_quorum_is_expected_to_serve_while_none_is_healthy() {
 fn swarm_conditions_reach_some_seeds_and_leave_replayable_plans() {
     let scenario = load_scenario("nightly/swarm-kv.yaml");
     let mut seen = BTreeSet::new();
-    for seed in 0..24 {
+    for seed in 0..60 {
         let planned = plan(&scenario, seed);
         let text = planned.to_yaml_text();
         assert_eq!(
@@ -131,7 +131,7 @@ fn swarm_conditions_reach_some_seeds_and_leave_replayable_plans() {
             .collect();
         assert_eq!(
             tail.is_empty(),
-            planned.duration == scenario.duration,
+            planned.duration <= scenario.duration,
             "seed {seed}"
         );
         seen.extend(tail.iter().map(|fault| {

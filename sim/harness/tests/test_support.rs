@@ -193,7 +193,13 @@ fn the_builder_writes_valid_faults_targets_and_triggers() {
 #[test]
 fn the_store_survives_network_and_clock_faults() {
     let scenario = short("get-put").nodes(3).duration(5 * SECOND);
-    store().test(scenario.swarm_of(&["network", "clock"]).build().seeds(2));
+    store().test(
+        scenario
+            .swarm_of(&["network", "clock"])
+            .aimed()
+            .build()
+            .seeds(2),
+    );
 }
 
 /// The store keeps its data only on n1. A swarm (a random mix of faults) over all fault kinds may

@@ -49,6 +49,10 @@ const EVERY_PROJECT: &[(&str, &str)] = &[
         include_str!("../template/scenarios/faults.yaml"),
     ),
     (
+        "scenarios/swarm.yaml",
+        include_str!("../template/scenarios/swarm.yaml"),
+    ),
+    (
         "scenarios/canary.yaml",
         include_str!("../template/scenarios/canary.yaml"),
     ),

@@ -84,6 +84,13 @@ impl ScenarioBuilder {
         self
     }
 
+    /// Adds chains of faults that follow events, such as a restart or a `sometimes!`, and target the
+    /// node concerned. Call it after [`swarm`](Self::swarm) or [`swarm_of`](Self::swarm_of).
+    pub fn aimed(mut self) -> Self {
+        self.0["swarm"]["aimed"] = json!({});
+        self
+    }
+
     /// Enables the planted bug called `name`.
     pub fn bug(self, name: &str) -> Self {
         self.push("bugs", name.into())

@@ -198,6 +198,32 @@ fn slow_disk_delays_syncs_until_it_is_healed() {
     });
 }
 
+#[test]
+fn a_single_error_fails_only_one_operation() {
+    on_machine(5, |machine| async move {
+        let m = machine.clone();
+        let results = run_on(&machine, 1, move || async move {
+            let file = SimDisk::current().open("f", OpenMode::New).await.unwrap();
+            let (on, errno) = (vec![DiskAccess::Write], Errno::Eio);
+            m.add_disk_fault(
+                n(&m, 1),
+                DiskChange::SingleError {
+                    on,
+                    errno,
+                    rate: ALWAYS,
+                },
+            );
+            let mut results = Vec::new();
+            for _ in 0..3 {
+                results.push(file.append(vec![1; 600]).await.is_ok());
+            }
+            results
+        })
+        .await;
+        assert_eq!(results, [false, true, true]);
+    });
+}
+
 /// Starts three syncs while the disk is slow and failing, and then heals some or all of the faults.
 #[test]
 fn healing_a_disk_fault_also_affects_pending_syncs() {
