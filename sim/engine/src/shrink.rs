@@ -20,16 +20,16 @@ use crate::{
     plural::plural,
     run::Recording,
     scenario::load_plan,
-    violation::{Selection, Violation, find_failure, timing_seed},
+    violation::{Failure, Selection, Violation, find_failure, timing_seed},
 };
 use candidate_errors::CandidateErrors;
 use oracle::TrialOracle;
 use serde::{Deserialize, Serialize};
-use squall_history::SimTime;
+use squall_history::{ClientId, History, NodeId, Party, SimTime};
 use squall_report::CommandLine;
 use squall_scenario::{
     Plan, format_duration,
-    shrink::{Oracle, PlanSize},
+    shrink::{FailingRun, Oracle, PlanSize, shrink_run},
 };
 use std::{
     ffi::OsString,
@@ -184,14 +184,14 @@ pub fn shrink(
         );
         let (failure, history) =
             errors.record(&plan, find_failure(&plan, selection, systems))??;
-        Some((history, failure.at))
+        Some((failing_run(&failure, history), failure.cpu_s))
     };
     let other_seeds = (1_001..).take(SEARCH_SEEDS - 1).map(timing_seed);
     let seeds = std::iter::once(plan.world_seed()).chain(other_seeds);
     let budget_s = options.budget.as_secs_f64() - failure.cpu_s;
     let mut oracle = TrialOracle::new(&trial, seeds.collect(), budget_s, options.jobs, cancel);
     (oracle.rerun, oracle.on_progress) = (&rerun, on_progress);
-    let shrunk = squall_scenario::shrink::shrink(&plan, &history, failure.at, &mut oracle);
+    let shrunk = shrink_run(&plan, &failing_run(&failure, history), &mut oracle);
     let (runs, cpu_s) = (oracle.runs + 1, oracle.cpu_s + failure.cpu_s);
     let stopped_early = oracle.is_spent();
     let shrunk = shrunk.with_world_seed(oracle.failing_seed(&shrunk));
@@ -234,6 +234,20 @@ pub fn shrink(
         stopped_early,
         error: error.err(),
     })
+}
+
+/// Describes a failure for the shrinker. The hosts are those that the witness's summary names.
+fn failing_run(failure: &Failure, history: History) -> FailingRun {
+    let host = |word: &str| match word.split_at_checked(1)? {
+        ("n", id) => Some(Party::Node(NodeId(id.parse().ok()?))),
+        ("c", id) => Some(Party::Client(ClientId(id.parse().ok()?))),
+        _ => None,
+    };
+    let words = failure.summary.split(|c: char| !c.is_ascii_alphanumeric());
+    let mut run = FailingRun::new(history, failure.at);
+    run.ops = failure.ops.clone();
+    run.hosts = words.filter_map(host).collect();
+    run
 }
 
 fn describe_rate(reproductions: Option<usize>) -> String {

@@ -6,8 +6,10 @@
 //! Throughout this file, a *slot* is an index into the oracle's list of timing seeds.
 
 use crate::{parallel, violation::Trial};
-use squall_history::{Entry, SimTime};
-use squall_scenario::{Plan, shrink::Oracle};
+use squall_scenario::{
+    Plan,
+    shrink::{FailingRun, Oracle},
+};
 use std::{
     cmp::Reverse,
     collections::BTreeMap,
@@ -61,8 +63,8 @@ impl fmt::Display for ShrinkProgress {
 type TrialFn<'a> = dyn Fn(&Plan, u64) -> Trial + Sync + 'a;
 
 /// A function that runs a plan with the given timing seed and, if the run fails, returns the
-/// history and the time of the violation.
-type RerunFn<'a> = dyn Fn(&Plan, u64) -> Option<(Vec<Entry>, SimTime)> + Sync + 'a;
+/// run and the CPU-seconds that it took.
+type RerunFn<'a> = dyn Fn(&Plan, u64) -> Option<(FailingRun, f64)> + Sync + 'a;
 
 /// A plan to test.
 struct Candidate<'p> {
@@ -294,9 +296,42 @@ impl Oracle for TrialOracle<'_> {
         Some(index)
     }
 
-    fn run_of(&mut self, accepted: &Plan) -> Option<(Vec<Entry>, SimTime)> {
+    fn first_once(&mut self, candidates: &[(Plan, usize)]) -> Option<usize> {
+        let (base, seeds) = (self.failing_slot, self.seeds.len());
+        let trials: Vec<_> = candidates
+            .iter()
+            .map(|(plan, offset)| (Candidate::new(plan), (base + offset) % seeds))
+            .collect();
+        for (index, (candidate, slot)) in trials.iter().enumerate() {
+            if self.result(candidate, *slot).is_none() {
+                if self.is_spent() {
+                    return None;
+                }
+                let batch: Vec<_> = trials[index..]
+                    .iter()
+                    .map(|(candidate, slot)| (candidate, *slot))
+                    .filter(|(candidate, slot)| self.result(candidate, *slot).is_none())
+                    .take(self.jobs)
+                    .collect();
+                self.run_batch(&batch);
+            }
+            if self.result(candidate, *slot) == Some(true) {
+                self.failing_slot = *slot;
+                return Some(index);
+            }
+        }
+        None
+    }
+
+    fn failing_run(&mut self, accepted: &Plan) -> Option<FailingRun> {
+        if self.is_spent() {
+            return None;
+        }
         let seed = self.failing_seed(accepted);
-        (self.rerun)(accepted, seed)
+        let (run, cpu_s) = (self.rerun)(accepted, seed)?;
+        self.runs += 1;
+        self.cpu_s += cpu_s;
+        Some(run)
     }
 
     fn width(&self) -> usize {
@@ -375,7 +410,7 @@ impl Oracle for TrialOracle<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_history::{ClientId, EntryKind, Op, OpId, stream};
+    use squall_history::{ClientId, Entry, EntryKind, Op, OpId, SimTime, stream};
     use squall_scenario::{
         plan,
         shrink::shrink,

@@ -6,11 +6,12 @@ use crate::{
     faults,
     language::{Part, is_consistent},
     model::{
-        ClientOptions, Cluster, Growth, Network, Nodes, RunBounds, Scenario, Sticky, prune_zones,
+        ClientOptions, Cluster, Growth, Network, Nodes, RunBounds, Scenario, ScheduledFault,
+        Sticky, prune_zones,
     },
     plan::Plan,
     target::{PlannedTarget, Target},
-    workloads::{Script, ScriptOp, Workload, with_number},
+    workloads::{Script, ScriptOp, Workload},
 };
 use squall_history::NodeId;
 use std::collections::BTreeMap;
@@ -62,29 +63,9 @@ pub(super) fn with_script(plan: &Scenario, clients: u32, ops: Vec<ScriptOp>) -> 
 /// plan, or `None` if it is invalid.
 pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
     prune_zones(&mut candidate);
-    let growth = Growth::of(&candidate);
-    let bounds = RunBounds {
-        clients: Some(candidate.clients()),
-        end: Some(candidate.duration),
-    };
-    let bound: Vec<&str> = candidate
-        .faults
-        .iter()
-        .filter_map(|fault| fault.bind.as_deref())
-        .collect();
-    let is_bound = |target: &Target| {
-        if let Target::Chosen(PlannedTarget::Bound(name)) = target {
-            bound.contains(&name.as_str())
-        } else {
-            true
-        }
-    };
-    let fits = candidate.faults.iter().all(|scheduled| {
-        let fault = &*scheduled.fault;
-        let is_possible =
-            scheduled.bounds_error(bounds).is_none() && growth.missing(scheduled, true).is_none();
-        fault.is_sound() && is_possible && faults::targets(fault).iter().all(is_bound)
-    });
+    let last_ops = candidate.workloads.iter().filter_map(|w| w.last_at());
+    let fits = last_ops.max().is_none_or(|at| at < candidate.duration)
+        && valid_faults(&candidate).iter().all(|is_valid| *is_valid);
     let is_supported = match &candidate.binary {
         Some(binary) => binary.supports(&candidate.cluster),
         None => {
@@ -93,6 +74,42 @@ pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
         }
     };
     (fits && is_supported && is_consistent(&candidate.cluster)).then_some(candidate)
+}
+
+/// Returns, for each of the plan's faults, whether it is consistent and everything that it refers
+/// to exists.
+fn valid_faults(plan: &Scenario) -> Vec<bool> {
+    let growth = Growth::of(plan);
+    let bounds = RunBounds {
+        clients: Some(plan.clients()),
+        end: Some(plan.duration),
+    };
+    let is_bound = |target: &Target| match target {
+        Target::Chosen(PlannedTarget::Bound(name)) => {
+            let mut faults = plan.faults.iter();
+            faults.any(|fault| fault.bind.as_ref() == Some(name))
+        }
+        _ => true,
+    };
+    let is_valid = |scheduled: &ScheduledFault| {
+        let fault = &*scheduled.fault;
+        let is_possible =
+            scheduled.bounds_error(bounds).is_none() && growth.missing(scheduled, true).is_none();
+        fault.is_sound() && is_possible && faults::targets(fault).iter().all(is_bound)
+    };
+    plan.faults.iter().map(is_valid).collect()
+}
+
+/// Removes the faults that an edit has made invalid, such as those that target the `as` name of a
+/// removed fault, or a node that no longer joins.
+pub(super) fn without_orphans(mut plan: Scenario) -> Scenario {
+    loop {
+        let (mut valid, before) = (valid_faults(&plan).into_iter(), plan.faults.len());
+        plan.faults.retain(|_| valid.next() == Some(true));
+        if plan.faults.len() == before {
+            return plan;
+        }
+    }
 }
 
 /// Returns the plan with only the faults whose index satisfies `keep`, or `None` if a remaining
@@ -168,18 +185,6 @@ pub(super) fn with_nodes(plan: &Scenario, count: u32) -> Scenario {
         has_target
     });
     candidate
-}
-
-/// Returns the plan with at most `count` clients in each workload.
-pub(super) fn with_clients(plan: &Scenario, count: u32) -> Scenario {
-    let workloads = plan
-        .workloads
-        .iter()
-        .map(|workload| with_number(&**workload, "clients", |many| many.min(count.into())));
-    Scenario {
-        workloads: workloads.collect(),
-        ..plan.clone()
-    }
 }
 
 /// Returns copies of the plan, each with one argument of fault `i` reset to its default.

@@ -2,8 +2,9 @@
 //! 2002). The entry point is [`shrink`].
 //!
 //! 1. Try small plans first, with a few faults and operations from the failing run (`sketch`).
-//!    If none fails, remove clients and faults while the operations are still generated, and then
-//!    convert the remaining operations into a script.
+//!    If none fails, remove workloads, clients and faults while the operations are still
+//!    generated, and then convert the remaining operations into a script. A large plan is first
+//!    reduced by running random smaller versions of it (`sampling`).
 //! 2. Remove faults, operations, clients and nodes, until a round removes nothing.
 //! 3. Simplify the values: restore defaults, round times and shorten names.
 //!
@@ -14,26 +15,24 @@
 //! The shrinker runs nothing itself: an [`Oracle`] runs the candidates and accepts those that
 //! fail. A fault's start and end are always removed together.
 
+mod draw;
 mod edits;
+mod evidence;
+mod hosts;
 mod oracle;
 mod reliability;
+mod sampling;
 mod scripts;
 mod simplify;
 mod sketch;
 mod times;
 
 pub use crate::compat::shrink::*;
-use crate::{
-    faults,
-    model::Scenario,
-    plan::Plan,
-    reachability::faults_are_reachable,
-    target::{PlannedTarget, Target},
-    workloads::ScriptOp,
-};
+use crate::{model::Scenario, plan::Plan, reachability::faults_are_reachable, workloads::ScriptOp};
 pub use edits::with_faults;
-use edits::{script_of, validated, with_clients, with_nodes, with_script};
-pub use oracle::{Oracle, PlanSize};
+use edits::{script_of, validated, with_nodes, with_script, without_orphans};
+use hosts::with_client_counts;
+pub use oracle::{FailingRun, Oracle, PlanSize};
 use squall_history::{ClientId, Entry, EntryKind, SimTime};
 use std::time::Duration;
 pub use times::cut_off;
@@ -43,6 +42,11 @@ use times::{cut, earlier, first_event, halve_gaps, round_up};
 /// oracle. `history` is the history of the failing run, and `violated` is the time at which its
 /// failure became certain.
 pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dyn Oracle) -> Plan {
+    shrink_run(plan, &FailingRun::new(history.to_vec(), violated), oracle)
+}
+
+/// Like [`shrink`], and uses the violation's witness in `run` to decide what to remove first.
+pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Plan {
     // `sometimes` and `about` describe the scenario as a whole, not the shrunk plan.
     let stripped = Scenario {
         sometimes: vec![],
@@ -55,22 +59,22 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
         oracle,
         size_at_last_drop: None,
     };
-    if !shrinker.sketch(history, violated) {
+    if !shrinker.sketch(&run.history, run.at) {
         // A generated workload depends on no single operation, so it may keep failing when most of
         // the plan is removed.
-        shrinker.cut_off(violated);
+        if sampling::is_large(&shrinker.best) {
+            shrinker.sample(run);
+        } else {
+            shrinker.cut_off(run.at);
+        }
         shrinker.fewer_clients();
         shrinker.drop_faults();
         shrinker.shorten();
-        let reduced = shrinker.oracle.run_of(&shrinker.best);
-        let (history, violated) = reduced
-            .as_ref()
-            .map_or((history, violated), |(history, violated)| {
-                (&history[..], *violated)
-            });
-        if !shrinker.sketch(history, violated) {
-            shrinker.convert_to_script(history);
-            shrinker.cut_off(violated);
+        let reduced = shrinker.oracle.failing_run(&shrinker.best);
+        let run = reduced.as_ref().unwrap_or(run);
+        if !shrinker.sketch(&run.history, run.at) {
+            shrinker.convert_to_script(&run.history);
+            shrinker.cut_off(run.at);
         }
     }
     // First accept any failure, which is cheap to test. Then make it more reliable.
@@ -101,13 +105,13 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
     shrinker.best
 }
 
-/// Converts an edited scenario to a plan. Returns `None` if the parser would reject it because a
-/// fault can no longer fire or match, since such a plan could not be saved and loaded again.
+/// Converts an edited scenario to a plan. Returns `None` if the parser would reject it, for example
+/// because a fault can no longer fire, since such a plan could not be saved and loaded again.
 fn to_candidate(edited: Scenario) -> Option<Plan> {
     if !faults_are_reachable(&edited) {
         return None;
     }
-    Plan::try_from(edited).ok()
+    Plan::try_from(validated(edited)?).ok()
 }
 
 struct Shrinker<'o> {
@@ -345,27 +349,11 @@ impl Shrinker<'_> {
 
     fn drop_faults(&mut self) {
         let faults = self.best.faults.clone();
-        self.minimize(faults, |best, mut faults| {
-            // Also remove faults that target the `as` name of a removed fault.
-            loop {
-                let bound: Vec<String> = faults.iter().filter_map(|f| f.bind.clone()).collect();
-                let is_bound = |target: &Target| {
-                    if let Target::Chosen(PlannedTarget::Bound(name)) = target {
-                        bound.contains(name)
-                    } else {
-                        true
-                    }
-                };
-                let before = faults.len();
-                faults.retain(|f| faults::targets(&*f.fault).iter().all(is_bound));
-                if faults.len() == before {
-                    break;
-                }
-            }
-            Scenario {
+        self.minimize(faults, |best, faults| {
+            without_orphans(Scenario {
                 faults,
                 ..best.clone()
-            }
+            })
         });
     }
 
@@ -385,19 +373,29 @@ impl Shrinker<'_> {
         self.size_at_last_drop = Some(size(&self.best));
     }
 
-    /// Reduces the number of clients in generated workloads.
+    /// Removes generated workloads, and reduces the number of clients in the others.
     fn fewer_clients(&mut self) {
-        for count in [1, 2, 3] {
-            if script_of(&self.best).is_some() || count >= self.best.clients() {
-                return;
+        if script_of(&self.best).is_some() {
+            return;
+        }
+        for index in (0..self.best.workloads.len()).rev() {
+            if self.best.workloads.len() > 1 {
+                self.limit_clients(|other| if other == index { 0 } else { u32::MAX });
             }
-            let candidate = with_clients(&self.best, count);
-            if let Some(candidate) = validated(candidate)
-                && self.offer(candidate)
-            {
+        }
+        for count in [1, 2, 3] {
+            if self.limit_clients(|_| count) {
                 return;
             }
         }
+    }
+
+    /// Offers the plan with at most `limit(i)` clients in workload `i`, if that removes a client.
+    /// Returns whether the candidate was adopted.
+    fn limit_clients(&mut self, limit: impl Fn(usize) -> u32) -> bool {
+        let counts: Vec<u32> = (0..self.best.workloads.len()).map(limit).collect();
+        let candidate = without_orphans(with_client_counts(&self.best, &counts));
+        candidate.clients() < self.best.clients() && self.offer(candidate)
     }
 
     /// Reassigns the script's operations to fewer clients.

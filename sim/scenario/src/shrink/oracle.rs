@@ -1,9 +1,9 @@
-//! The [`Oracle`] trait, which tells the shrinker whether a candidate plan still fails, and
-//! [`PlanSize`], which measures a plan.
+//! The [`Oracle`] trait, which tells the shrinker whether a candidate plan still fails,
+//! [`FailingRun`], which describes a failure, and [`PlanSize`], which measures a plan.
 
 use super::edits::script_of;
 use crate::plan::Plan;
-use squall_history::{Entry, SimTime};
+use squall_history::{Entry, OpId, Party, SimTime};
 use std::time::Duration;
 
 /// Runs the shrinker's candidates and decides which of them still fail.
@@ -16,6 +16,20 @@ pub trait Oracle {
     /// failure became certain. Returns `None` if they are not available.
     fn run_of(&mut self, _taken: &Plan) -> Option<(Vec<Entry>, SimTime)> {
         None
+    }
+
+    /// Like [`Oracle::run_of`], and also returns what the violation's witness involves.
+    fn failing_run(&mut self, accepted: &Plan) -> Option<FailingRun> {
+        let (history, at) = self.run_of(accepted)?;
+        Some(FailingRun::new(history, at))
+    }
+
+    /// Like [`Oracle::first`], but runs each candidate with only one timing seed. The number paired
+    /// with a candidate selects the seed. It is less than [`Oracle::trials`], and 0 selects the seed
+    /// with which the last accepted plan failed. The default calls [`Oracle::first`].
+    fn first_once(&mut self, candidates: &[(Plan, usize)]) -> Option<usize> {
+        let plans: Vec<Plan> = candidates.iter().map(|(plan, _)| plan.clone()).collect();
+        self.first(&plans)
     }
 
     /// Returns the preferred number of candidates to pass to each call of [`Oracle::first`].
@@ -42,6 +56,32 @@ pub trait Oracle {
     /// Sets the acceptance threshold: from now on, a candidate must fail under at least `score`
     /// timing seeds.
     fn demand(&mut self, score: usize);
+}
+
+/// A run that has the violation. The shrinker uses it to decide what to remove first.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct FailingRun {
+    /// The run's history.
+    pub history: Vec<Entry>,
+    /// The time at which the violation became certain.
+    pub at: SimTime,
+    /// The operations in the violation's witness.
+    pub ops: Vec<OpId>,
+    /// The nodes and clients that the violation's witness names.
+    pub hosts: Vec<Party>,
+}
+
+impl FailingRun {
+    /// Describes a run whose witness names no operations or hosts.
+    pub fn new(history: Vec<Entry>, at: SimTime) -> FailingRun {
+        FailingRun {
+            history,
+            at,
+            ops: vec![],
+            hosts: vec![],
+        }
+    }
 }
 
 /// The size of a plan. Sizes are compared field by field, in order.

@@ -6,9 +6,12 @@ use super::{
         CLUSTER_SIMPLIFICATIONS, optional_arguments, shorter_values, validated,
         with_default_client_options,
     },
-    times::{round_fault, round_times},
+    times::{round, round_fault, round_times},
 };
-use crate::model::Scenario;
+use crate::{
+    model::{Scenario, Trigger, When},
+    values::Span,
+};
 use std::time::Duration;
 
 impl Shrinker<'_> {
@@ -29,6 +32,7 @@ impl Shrinker<'_> {
                 break;
             }
         }
+        self.simplify_triggers();
         for i in 0..self.best.faults.len() {
             // After one argument is removed, try the others on the new plan.
             let mut needed = 0;
@@ -53,6 +57,35 @@ impl Shrinker<'_> {
                 {
                     break;
                 }
+            }
+        }
+    }
+
+    /// Tries to reset the options of each trigger to their defaults, or else to round its delay.
+    /// Also removes the `as` names that no fault uses.
+    fn simplify_triggers(&mut self) {
+        let edits: [fn(&mut Trigger); 4] = [
+            |trigger| trigger.within = None,
+            |trigger| trigger.count = 1,
+            |trigger| trigger.after = Span::fixed(Duration::ZERO),
+            |trigger| {
+                trigger.after = Span::fixed(round(trigger.after.min, Duration::from_millis(10)))
+            },
+        ];
+        for i in 0..self.best.faults.len() {
+            for edit in edits {
+                let mut candidate: Scenario = (*self.best).clone();
+                if let When::On(trigger) = &mut candidate.faults[i].when {
+                    edit(trigger);
+                }
+                if candidate.faults != self.best.faults {
+                    self.offer(candidate);
+                }
+            }
+            // The candidate is invalid, and is not run, if another fault needs the name.
+            let mut candidate: Scenario = (*self.best).clone();
+            if candidate.faults[i].bind.take().is_some() {
+                self.offer(candidate);
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    Capabilities, Service, Vocabulary, plan,
+    Capabilities, Service, Vocabulary, faults, plan,
     testing::{Note, parse, service},
 };
 use squall_history::{NodeId, Op, OpId};
@@ -42,12 +42,7 @@ impl<F: Fn(&Plan) -> bool> Oracle for PredicateOracle<F> {
     fn is_spent(&self) -> bool {
         self.calls >= self.calls_max
     }
-    fn run_of(&mut self, taken: &Plan) -> Option<(Vec<Entry>, SimTime)> {
-        assert!(
-            taken.clients() == 1 && taken.faults.len() == 1,
-            "{}",
-            taken.to_yaml_text()
-        );
+    fn run_of(&mut self, _taken: &Plan) -> Option<(Vec<Entry>, SimTime)> {
         (!self.smaller.is_empty()).then(|| (self.smaller.clone(), SimTime(2_000_000_000)))
     }
     fn persist(&mut self, _persist: bool) {}

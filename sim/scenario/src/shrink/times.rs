@@ -1,10 +1,10 @@
 //! Edits of a plan's times: an earlier end, an earlier start, shorter gaps and rounded values.
 
-use super::edits::{script_of, validated, with_script};
+use super::edits::{script_of, validated, with_script, without_orphans};
 use crate::{
     faults::Fault,
     language::Part,
-    model::{Scenario, When},
+    model::{Scenario, Trigger, When},
     plan::Plan,
     workloads::ScriptOp,
 };
@@ -36,17 +36,41 @@ fn with_ops(plan: Scenario, change: impl FnOnce(&mut Vec<ScriptOp>)) -> Scenario
 
 /// Returns the plan shortened to end at `end`, without the faults and operations that would start
 /// at or after `end`.
+/// Faults that depend on those are removed too.
 pub(super) fn cut(plan: &Scenario, end: Duration) -> Scenario {
+    without_orphans(truncated(plan, end))
+}
+
+/// Like [`cut`], but keeps the faults that depend on a removed one.
+fn truncated(plan: &Scenario, end: Duration) -> Scenario {
     let mut plan = plan.clone();
     plan.duration = end;
     plan.faults
         .retain(|f| !matches!(f.when, When::At(at) if at >= end));
+    map_windows(&mut plan, |at| at);
     with_ops(plan, |ops| ops.retain(|line| line.at < end))
+}
+
+/// Moves the `within` period of each trigger to the times that `map` returns, and ends it with the
+/// plan at the latest. Removes the faults whose period becomes empty.
+pub(super) fn map_windows(plan: &mut Scenario, map: impl Fn(Duration) -> Duration) {
+    let end = plan.duration;
+    plan.faults.retain_mut(|fault| {
+        let When::On(Trigger {
+            within: Some(within),
+            ..
+        }) = &mut fault.when
+        else {
+            return true;
+        };
+        (within.min, within.max) = (map(within.min), map(within.max).min(end));
+        within.min < within.max
+    });
 }
 
 /// Returns the plan with its faults and load ending at `end`, or `None` if that makes it invalid.
 pub fn cut_off(plan: &Plan, end: Duration) -> Option<Plan> {
-    Plan::try_from(validated(cut(&plan.clone().into_scenario(), end))?).ok()
+    Plan::try_from(validated(truncated(plan, end))?).ok()
 }
 
 /// Returns the plan with all faults and operations, and its end, moved earlier by `by`.
@@ -58,6 +82,7 @@ pub(super) fn earlier(plan: &Scenario, by: Duration) -> Scenario {
             *at = at.saturating_sub(by);
         }
     }
+    map_windows(&mut plan, |at| at.saturating_sub(by));
     with_ops(plan, |ops| {
         ops.iter_mut()
             .for_each(|line| line.at = line.at.saturating_sub(by))
@@ -96,6 +121,7 @@ pub(super) fn halve_gaps(plan: &Scenario) -> Option<Scenario> {
             *at = half(*at);
         }
     }
+    map_windows(&mut plan, |at| half(at).min(at));
     (plan.duration < before).then(|| {
         with_ops(plan, |ops| {
             ops.iter_mut().for_each(|line| line.at = half(line.at))
