@@ -282,6 +282,21 @@ bugs! {
 }
 
 impl Bug {
+    /// The entries that select an alternative setting instead of a defect.
+    pub const SETTINGS: &'static [Bug] = &[
+        Bug::OpenraftPreVote,
+        Bug::OpenraftBackoff,
+        Bug::OpenraftBroadcast,
+        Bug::OpenraftClocks,
+        Bug::OpenraftSnapshotTimeout,
+        Bug::OpenraftSnapshots,
+        Bug::OpenraftCommitted,
+        Bug::OpenraftSequential,
+        Bug::OpenraftTransfer,
+        Bug::OpenraftRetain,
+        Bug::OpenraftLogReversion,
+    ];
+
     /// Returns the bug with this name, if there is one.
     pub fn from_name(name: &str) -> Option<Bug> {
         Bug::ALL.iter().copied().find(|b| b.name() == name)

@@ -23,6 +23,7 @@ mod printed_commands;
 mod reference;
 mod reports;
 mod scenario_input;
+mod score;
 mod support;
 mod sweep;
 mod system_files;

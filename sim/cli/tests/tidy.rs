@@ -702,7 +702,7 @@ fn every_planted_bug_has_a_canary_that_names_its_checker() {
     let bugs: Vec<_> = etcd
         .bugs()
         .into_iter()
-        .filter(|bug| !bug.name.starts_with("openraft-"))
+        .filter(|bug| !etcd.bug_settings().contains(&bug.name))
         .collect();
     assert!(
         bugs.len() > 50,

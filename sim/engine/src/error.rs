@@ -1,6 +1,6 @@
 //! The engine's error type.
 
-use crate::{Exit, merge::MergeError, night::NightError, sweep::SweepError};
+use crate::{Exit, merge::MergeError, night::NightError, score::ScoreError, sweep::SweepError};
 use serde::{Deserialize, Serialize};
 use squall_history::ReadError;
 use squall_machine::{AbortKind, take_abort};
@@ -183,6 +183,9 @@ pub enum Error {
     /// A sweep could not be started, resumed or read.
     #[error(transparent)]
     Sweep(#[from] SweepError),
+    /// The selected scenarios, bugs or seeds cannot be scored.
+    #[error(transparent)]
+    Score(#[from] ScoreError),
     /// Sweeps could not be merged.
     #[error(transparent)]
     Merge(#[from] MergeError),
@@ -256,7 +259,8 @@ impl Error {
                 Exit::Harness
             }
             Error::Worker { exit, .. } => *exit,
-            Error::Sweep(SweepError::NothingSelected) => Exit::Nothing,
+            Error::Sweep(SweepError::NothingSelected)
+            | Error::Score(ScoreError::NoScenarios { .. }) => Exit::Nothing,
             Error::JobNotWritten(cause) => cause.exit(),
             _ => Exit::Usage,
         }

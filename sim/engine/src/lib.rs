@@ -10,6 +10,7 @@
 //! | run and check one plan, or a range of seeds | [`run`] |
 //! | run many scenarios in supervised processes | [`sweep`] |
 //! | combine the shards of a sweep | [`merge`] |
+//! | measure how quickly scenarios detect planted bugs | [`score`] |
 //! | generate scheduled jobs and track their findings | [`night`] |
 //! | save a run, or load a saved one | [`artifacts`], [`bundle`] |
 //! | minimize a failing plan, or find what its failure needs | [`shrink`], [`explain`] |
@@ -67,6 +68,7 @@ pub mod replay;
 pub mod run;
 pub mod scaffold;
 pub mod scenario;
+pub mod score;
 pub mod shrink;
 mod supervise;
 pub mod sweep;

@@ -39,6 +39,7 @@ mod prepared;
 pub(crate) mod records;
 mod runner;
 pub(crate) mod schedule;
+pub(crate) mod seed_runner;
 pub(crate) mod selection;
 mod settings;
 mod shard;

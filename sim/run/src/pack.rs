@@ -126,6 +126,12 @@ pub trait Pack: Send + Sync {
         vec![]
     }
 
+    /// Returns the names of the entries in [`bugs`](Pack::bugs) that select an alternative setting
+    /// instead of a defect. No checker is expected to detect them, so `squall score` leaves them out.
+    fn bug_settings(&self) -> Vec<&'static str> {
+        vec![]
+    }
+
     /// Returns the failpoints that faults can arm. The system marks them with
     /// [`Env::failpoint`](squall_env::Env::failpoint).
     fn failpoints(&self) -> &'static [Failpoint] {

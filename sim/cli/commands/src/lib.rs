@@ -46,6 +46,8 @@ enum Command {
     Merge(commands::merge::Args),
     /// Generate jobs that run sweeps on a schedule, and track the failures that they find over time
     Night(commands::night::Args),
+    /// Measure the runs and CPU time that scenarios need to detect each planted bug
+    Score(commands::score::Args),
     /// Find the first commit at which a plan fails
     Bisect(commands::bisect::Args),
     /// Rebuild this program with profile-guided optimization
@@ -142,6 +144,7 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
             | Command::Shrink(_)
             | Command::Explain(_)
             | Command::Keep(_)
+            | Command::Score(_)
     );
     if simulates && systems.all().iter().any(|pack| !pack.may_share_process()) {
         process::restart_with_fixed_addresses();
@@ -160,6 +163,7 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
         Command::Explain(with) => commands::explain::run(&with.args, &systems),
         Command::Merge(args) => commands::merge::run(&args),
         Command::Night(args) => commands::night::run(&args, &systems),
+        Command::Score(args) => commands::score::run(&args, &systems),
         Command::Bisect(args) => commands::bisect::run(&args, &systems),
         Command::Tune(args) => commands::tune::run(&args, &systems),
         Command::Export(args) => commands::export::run(&args),

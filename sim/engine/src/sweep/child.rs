@@ -33,8 +33,8 @@ pub(super) struct RunRequest {
     /// The seed to run, or `None` if the file is already a plan and needs no seed.
     pub(super) seed: Option<u64>,
     pub(super) bugs: Vec<String>,
-    /// The sweep's directory, in which the run is saved if it fails.
-    pub(super) report_dir: OsString,
+    /// The sweep's directory, in which the run is saved if it fails. With `None`, it is not saved.
+    pub(super) report_dir: Option<OsString>,
     /// The file to write the history to, for comparison with a second run.
     pub(super) history: Option<OsString>,
     /// If true, a forked process may execute other runs before and after this one.
@@ -87,7 +87,10 @@ fn execute(request: &RunRequest, systems: &Systems) -> Result<RunStatus, Error> 
     let started = cpu_time::ProcessTime::now();
     let loaded = scenario::load(&request.scenario, &request.bugs, systems)?;
     let plan = loaded.plan(request.seed.unwrap_or(0));
-    let dir = run_dir(Path::new(&request.report_dir), &plan);
+    let dir = request
+        .report_dir
+        .as_ref()
+        .map(|dir| run_dir(Path::new(dir), &plan));
     let stdout_error = Error::io(Path::new("standard output"));
     let recording = Recording::new(&plan, systems)?;
     let checked = match recording.run_until(&plan, None, systems) {
@@ -99,7 +102,7 @@ fn execute(request: &RunRequest, systems: &Systems) -> Result<RunStatus, Error> 
                 caught: false,
             });
             record.cpu_s = started.elapsed().as_secs_f64();
-            let saved = save_aborted(&plan, &recording, &dir).ok();
+            let saved = dir.and_then(|dir| save_aborted(&plan, &recording, &dir).ok());
             record.kept = saved.map(|saved| saved.dir().display().to_string());
             let line = format!("\n{}\n", record.to_line());
             write_unlocked(io::stdout(), &line).map_err(stdout_error)?;
@@ -114,7 +117,7 @@ fn execute(request: &RunRequest, systems: &Systems) -> Result<RunStatus, Error> 
     }
     let mut record = Record::of(&checked.report, plan.expect.checker());
     // This saves failures, and also the run that catches a canary.
-    if record.test_result() != TestResult::Met {
+    if let Some(dir) = dir.filter(|_| record.test_result() != TestResult::Met) {
         // The verdict is reported even if the run cannot be saved.
         match save_recorded_to(&plan, Some(&loaded.source), &checked, &recording, &dir) {
             Ok(_) => record.kept = Some(dir.display().to_string()),

@@ -36,6 +36,8 @@ pub(super) struct Launcher<'a> {
     pub(super) bugs: &'a [String],
     /// The sweep's directory.
     pub(super) dir: &'a Path,
+    /// True if failing runs are saved in `dir`.
+    pub(super) saves_failures: bool,
     pub(super) cancel: &'a AtomicBool,
     /// False once a fork server has failed to start. Each run is then executed by starting this
     /// program anew instead of by forking.
@@ -161,7 +163,9 @@ impl Launcher<'_> {
             scenario: run.entry.path.clone(),
             seed: run.seed,
             bugs: self.bugs.to_vec(),
-            report_dir: without_leading_dash(self.dir).into(),
+            report_dir: self
+                .saves_failures
+                .then(|| without_leading_dash(self.dir).into()),
             history: history.map(Into::into),
             may_share_process: run.entry.may_share_process,
         };

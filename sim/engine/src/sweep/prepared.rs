@@ -213,6 +213,7 @@ impl PreparedSweep {
             settings: &self.settings,
             bugs: &self.manifest.bugs,
             dir,
+            saves_failures: true,
             cancel,
             can_fork: AtomicBool::new(true),
         };

@@ -146,7 +146,7 @@ fn write_with_sensitivity(
 
 /// Loads each file, and returns the manifest entries and the environment of their systems. Fails if
 /// two scenarios have the same name.
-pub(super) fn load_entries<'a>(
+pub(crate) fn load_entries<'a>(
     files: impl Iterator<Item = &'a Path>,
     bugs: &[String],
     systems: &Systems,

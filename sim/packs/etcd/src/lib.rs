@@ -203,6 +203,10 @@ impl Pack for Etcd {
             .collect()
     }
 
+    fn bug_settings(&self) -> Vec<&'static str> {
+        Bug::SETTINGS.iter().map(|bug| bug.name()).collect()
+    }
+
     fn failpoints(&self) -> &'static [Failpoint] {
         &FAILPOINTS
     }

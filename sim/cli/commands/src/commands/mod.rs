@@ -22,6 +22,7 @@ pub(crate) mod record;
 pub(crate) mod replay;
 pub(crate) mod run;
 pub(crate) mod schema;
+pub(crate) mod score;
 pub(crate) mod shrink;
 pub(crate) mod sweep;
 pub(crate) mod tune;

@@ -94,7 +94,7 @@ fn parse_percent(text: &str) -> Result<u64, String> {
         .ok_or_else(|| format!("`{text}` is not a whole percentage from 0% to 100%, such as 5%"))
 }
 
-fn parse_memory_limit(text: &str) -> Result<u64, String> {
+pub(super) fn parse_memory_limit(text: &str) -> Result<u64, String> {
     Some(units::size(text)?)
         .filter(|bytes| *bytes >= 16 << 20)
         .ok_or_else(|| "the memory limit must be at least 16MiB".to_string())

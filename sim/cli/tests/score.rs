@@ -1,0 +1,231 @@
+//! Tests of `squall score`.
+
+use crate::support::{binary, expect_exit, quick, squall, text};
+use serde_json::{Value, json};
+use std::{
+    fs,
+    io::{BufRead, BufReader},
+    path::Path,
+    process::{Command, Stdio},
+};
+
+/// A bug that [`scenario`] detects with the `txn` workload.
+const EASY: &str = "txn-revision-per-op";
+/// A bug that needs several nodes, so that [`scenario`] cannot detect it.
+const HIDDEN: &str = "forget-vote";
+
+fn scenario(name: &str, workload: &str, extra: &str) -> String {
+    format!(
+        "format: 1\nname: {name}\ncluster: {{ nodes: 1 }}\n\
+         workloads: [ {workload}: {{ clients: 2, keys: 3, think: 10ms }} ]\nduration: 1s\n{extra}"
+    )
+}
+
+/// Creates a directory with `scenarios/a.yaml`, which has no transactions, and `scenarios/b.yaml`,
+/// which detects [`EASY`].
+fn project() -> tempfile::TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    write(
+        dir.path(),
+        "scenarios/a.yaml",
+        &scenario("a", "register", ""),
+    );
+    write(dir.path(), "scenarios/b.yaml", &scenario("b", "txn", ""));
+    dir
+}
+
+fn write(dir: &Path, name: &str, source: &str) {
+    let path = dir.join(name);
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    fs::write(path, source).unwrap();
+}
+
+/// Runs `squall score` with the words of `args`, and returns its standard output and error.
+fn score(dir: &Path, args: &str, code: i32) -> (String, String) {
+    let args: Vec<&str> = ["score"]
+        .into_iter()
+        .chain(args.split_whitespace())
+        .collect();
+    let output = squall(dir, &args);
+    (expect_exit(&output, code), text(&output.stderr))
+}
+
+fn score_json(dir: &Path, args: &str, code: i32) -> Value {
+    serde_json::from_str(&score(dir, &format!("{args} --json"), code).0).unwrap()
+}
+
+fn first_trial(report: &Value) -> &Value {
+    &report["score"]["bugs"][0]["trials"][0]
+}
+
+#[test]
+fn detections_are_reproducible_and_independent_of_jobs() {
+    let dir = project();
+    let detections = |jobs: u32| {
+        let args = format!("--bug {EASY} --bases 2 --strict --fresh --jobs {jobs}");
+        let report = score_json(dir.path(), &args, 0);
+        assert_eq!(report["score"]["summary"]["found"], 1);
+        let trials = report["score"]["bugs"][0]["trials"].as_array().unwrap();
+        Vec::from_iter(
+            trials
+                .iter()
+                .map(|trial| (trial["runs"].clone(), trial["detection"].clone())),
+        )
+    };
+    let found = detections(1);
+    assert_eq!(found, detections(2));
+    let (runs, detection) = &found[1];
+    assert_eq!((runs, &detection["seed"]), (&json!(2), &json!(1_000_000)));
+    let command: Vec<&str> = detection["command"].as_str().unwrap().split(' ').collect();
+    expect_exit(&squall(dir.path(), &command[1..]), 1);
+}
+
+#[test]
+fn stored_results_are_reused_until_a_scenario_changes() {
+    let dir = project();
+    let first = score_json(dir.path(), &format!("--bug {EASY} --bases 1"), 0);
+    // A process that is killed while writing leaves an incomplete line.
+    let results = dir.path().join(first["score"]["results"].as_str().unwrap());
+    fs::write(&results, fs::read_to_string(&results).unwrap() + "{\"bug").unwrap();
+    let args = format!("--bug {EASY} --bases 2");
+    let (_, log) = score(dir.path(), &args, 0);
+    assert!(
+        log.contains("1 of 2 trials") && log.contains("damaged"),
+        "{log}"
+    );
+    assert!(log.contains("[2/2]") && !log.contains("[1/2]"), "{log}");
+    assert!(score(dir.path(), &args, 0).1.contains("2 of 2 trials"));
+    write(dir.path(), "scenarios/b.yaml", &scenario("c", "txn", ""));
+    assert!(score(dir.path(), &args, 0).1.contains("[1/2]"));
+}
+
+#[test]
+fn a_miss_fails_only_with_strict_and_continues_with_a_larger_budget() {
+    let dir = project();
+    let args = format!("scenarios/b.yaml --bug {EASY} --bases 1");
+    let (table, _) = score(dir.path(), &format!("{args} --budget 1us"), 0);
+    assert!(table.contains(&format!("Missed: {EASY}")), "{table}");
+    score(dir.path(), &format!("{args} --budget 1us --strict"), 1);
+    // The run that exceeded the first budget is within this one.
+    assert!(
+        score(dir.path(), &format!("{args} --strict"), 0)
+            .1
+            .contains("1 of 1 trials")
+    );
+
+    let args = format!("--bug {EASY} --bases 1");
+    let short = score_json(dir.path(), &format!("{args} --budget 1us"), 0);
+    assert_eq!(first_trial(&short)["runs"], 1);
+    assert_eq!(first_trial(&score_json(dir.path(), &args, 0))["runs"], 2);
+}
+
+#[test]
+fn a_scenario_that_fails_without_the_bug_detects_nothing() {
+    let dir = project();
+    let outage = "faults: [ { at: 100ms, pause: { target: n1, for: 800ms } } ]\n\
+         available: { max_gap: 100ms }\n";
+    write(
+        dir.path(),
+        "outage.yaml",
+        &scenario("outage", "register", outage),
+    );
+    let report = score_json(
+        dir.path(),
+        &format!("outage.yaml --bug {HIDDEN} --bases 1"),
+        1,
+    );
+    let trial = first_trial(&report);
+    assert_eq!(trial["detection"], Value::Null);
+    assert_eq!(
+        trial["failed_controls"][0]["command"],
+        "squall run outage.yaml --seed 0"
+    );
+}
+
+#[test]
+fn against_compares_two_sets() {
+    let dir = project();
+    let args = format!("scenarios/b.yaml --bug {EASY} --bases 1 --against scenarios");
+    let report = score_json(dir.path(), &args, 0);
+    let (ours, theirs) = (first_trial(&report), first_trial(&report["against"]));
+    assert_eq!((&ours["runs"], &theirs["runs"]), (&json!(1), &json!(2)));
+    let ratio = ours["cpu_s"].as_f64().unwrap() / theirs["cpu_s"].as_f64().unwrap();
+    assert!((report["against"]["median_ratio"].as_f64().unwrap() - ratio).abs() < 1e-9);
+    let (page, _) = score(dir.path(), &format!("{args} --format markdown"), 0);
+    assert!(
+        page.starts_with("| bug ") && page.contains(&format!(" {ratio:.3} |")),
+        "{page}"
+    );
+}
+
+#[test]
+fn an_interrupt_prints_the_finished_trials() {
+    let dir = project();
+    let mut child = Command::new(binary())
+        .args([
+            "score", "--bases", "1", "--jobs", "1", "--bug", EASY, "--bug", HIDDEN,
+        ])
+        .current_dir(dir.path())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut log = BufReader::new(child.stderr.take().unwrap()).lines();
+    assert!(log.any(|line| line.unwrap().starts_with("[1/2]")));
+    let pid = rustix::process::Pid::from_child(&child);
+    rustix::process::kill_process(pid, rustix::process::Signal::INT).unwrap();
+    let table = expect_exit(&child.wait_with_output().unwrap(), 130);
+    assert!(
+        table.contains("Found 1 of 1 bug") && table.contains("Incomplete"),
+        "{table}"
+    );
+}
+
+#[test]
+fn the_default_scenarios_are_the_nightly_swarms() {
+    let dir = project();
+    let swarm =
+        |name| scenario(name, "txn", "swarm: { pick: 1..2 }\n").replace("nodes: 1", "nodes: 3");
+    write(
+        dir.path(),
+        "scenarios/nightly/plain.yaml",
+        &scenario("plain", "txn", ""),
+    );
+    write(dir.path(), "scenarios/nightly/swarm.yaml", &swarm("swarm"));
+    write(
+        dir.path(),
+        "scenarios/nightly/more/deep.yaml",
+        &swarm("deep"),
+    );
+    let report = score_json(
+        dir.path(),
+        &format!("--bug {EASY} --bases 1 --budget 1us"),
+        0,
+    );
+    assert_eq!(
+        report["score"]["scenarios"],
+        json!(["scenarios/nightly/swarm.yaml"])
+    );
+}
+
+#[test]
+fn unsuitable_selections_are_rejected() {
+    let dir = project();
+    let canary =
+        format!("bugs: [{EASY}]\nexpect: {{ violation: linearizable, within_seeds: 5 }}\n");
+    write(
+        dir.path(),
+        "other/canary.yaml",
+        &scenario("canary", "txn", &canary),
+    );
+    write(dir.path(), "other/tickets.yaml", &quick("tickets", ""));
+    for (args, code, message) in [
+        ("other/canary.yaml", 2, "because it expects a violation"),
+        ("other/tickets.yaml", 2, "a system without planted bugs"),
+        ("other", 3, "found no scenario to score in other"),
+        ("--bug stale-raed", 65, "did you mean `stale-read`?"),
+    ] {
+        let (_, log) = score(dir.path(), args, code);
+        assert!(log.contains(message), "{args}: {log}");
+    }
+}

@@ -1,0 +1,336 @@
+//! The statistics of finished trials.
+
+use super::{FailedRun, Trial, selection::ScenarioSet, store::Store};
+use crate::Exit;
+use serde::Serialize;
+use squall_report::RunStatus;
+use std::time::Duration;
+
+/// The result of [`score`](super::score). It serializes to the object that `--json` prints.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct ScoreReport {
+    /// The version of the JSON format.
+    pub format: u32,
+    /// The CPU budget of each trial, in seconds.
+    pub budget_s: f64,
+    /// The first seed of each base.
+    pub bases: Vec<u64>,
+    /// False if some trials are unfinished, because the call was cancelled.
+    pub complete: bool,
+    /// The score of the selected scenarios.
+    pub score: Score,
+    /// The comparison with a second set of scenarios, if one was given.
+    pub against: Option<Comparison>,
+}
+
+/// The results of one set of scenarios.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Score {
+    /// The paths of the scenarios, in the order in which they run.
+    pub scenarios: Vec<String>,
+    /// The path of the file that stores the trials.
+    pub results: String,
+    /// The totals over all bugs.
+    pub summary: Summary,
+    /// The results for each bug.
+    pub bugs: Vec<BugScore>,
+}
+
+/// The totals over the bugs that have a finished trial.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Summary {
+    /// The number of bugs.
+    pub total: usize,
+    /// The number of bugs that more than half of their trials detected.
+    pub found: usize,
+    /// The number of bugs that all of their trials detected.
+    pub always_found: usize,
+    /// The median of the bugs' median numbers of runs, or `None` unless most bugs were found.
+    pub median_runs: Option<f64>,
+    /// The median of the bugs' median CPU-seconds, or `None` unless most bugs were found.
+    pub median_cpu_s: Option<f64>,
+}
+
+/// The results for one bug.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct BugScore {
+    /// The bug's name.
+    pub name: String,
+    /// The number of trials that detected the bug within the budget.
+    pub detections: usize,
+    /// The number of runs to detection.
+    pub runs: Spread,
+    /// The CPU-seconds to detection.
+    pub cpu_s: Spread,
+    /// The finished trials, in the order of their bases.
+    pub trials: Vec<Trial>,
+}
+
+/// The median and the maximum of a cost over the trials of a bug. A trial that missed the bug has
+/// an infinite cost, and an infinite statistic is `None`.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+#[non_exhaustive]
+pub struct Spread {
+    /// The median.
+    pub median: Option<f64>,
+    /// The maximum.
+    pub worst: Option<f64>,
+}
+
+/// The score of a second set of scenarios, and how the first compares with it.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Comparison {
+    /// The score of the second set.
+    pub score: Score,
+    /// A ratio for each bug that both sets have measured and at least one has found.
+    pub ratios: Vec<Ratio>,
+    /// The median of `ratios`, in which a bound counts as its value.
+    pub median_ratio: Option<f64>,
+}
+
+/// A bug's median CPU time with the first set of scenarios, divided by that with the second. The
+/// first set is faster if the ratio is below 1.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[non_exhaustive]
+pub struct Ratio {
+    /// The bug's name.
+    pub bug: String,
+    /// The ratio. The budget stands in for the CPU time of a set that missed the bug.
+    pub value: f64,
+    /// The relation of the true ratio to `value`.
+    pub bound: Bound,
+}
+
+/// The relation of a true ratio to its reported value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Bound {
+    /// Both sets found the bug.
+    Exact,
+    /// Only the first set found the bug.
+    AtMost,
+    /// Only the second set found the bug.
+    AtLeast,
+}
+
+impl ScoreReport {
+    pub(super) fn new(
+        score: Score,
+        against: Option<Score>,
+        bases: Vec<u64>,
+        budget: Duration,
+        complete: bool,
+    ) -> ScoreReport {
+        let budget_s = budget.as_secs_f64();
+        let against = against.map(|against| {
+            let pairs = score.bugs.iter().zip(&against.bugs);
+            let ratios: Vec<_> = pairs
+                .filter_map(|(a, b)| Ratio::of(a, b, budget_s))
+                .collect();
+            Comparison {
+                median_ratio: Spread::of(ratios.iter().map(|ratio| Some(ratio.value))).median,
+                ratios,
+                score: against,
+            }
+        });
+        ScoreReport {
+            format: 1,
+            budget_s,
+            bases,
+            complete,
+            score,
+            against,
+        }
+    }
+
+    /// Returns the finished trials of both sets.
+    pub fn trials(&self) -> impl Iterator<Item = &Trial> {
+        let against = self.against.iter().flat_map(|against| &against.score.bugs);
+        self.score
+            .bugs
+            .iter()
+            .chain(against)
+            .flat_map(|bug| &bug.trials)
+    }
+
+    /// Returns the control runs that did not pass, without duplicates.
+    pub fn failed_controls(&self) -> Vec<&FailedRun> {
+        let mut runs: Vec<_> = self
+            .trials()
+            .flat_map(|trial| &trial.failed_controls)
+            .collect();
+        runs.sort_by_key(|run| &run.command);
+        runs.dedup_by_key(|run| run.command.clone());
+        runs
+    }
+
+    /// Returns the exit code. A failed control run is always an error. If `strict` is true, so is a
+    /// bug that the first set of scenarios did not find.
+    pub fn exit(&self, strict: bool) -> Exit {
+        let (controls, summary) = (self.failed_controls(), &self.score.summary);
+        if !self.complete {
+            Exit::Interrupted
+        } else if controls.iter().any(|run| run.verdict == RunStatus::Invalid)
+            || (strict && summary.found < summary.total)
+        {
+            Exit::Violation
+        } else if controls.is_empty() {
+            Exit::Ok
+        } else {
+            Exit::Inconclusive
+        }
+    }
+}
+
+impl Score {
+    pub(super) fn new(
+        set: &ScenarioSet,
+        store: &Store,
+        bugs: &[String],
+        first_seeds: &[u64],
+        budget: Duration,
+    ) -> Score {
+        let score_bug = |bug: &String| {
+            let trials = first_seeds.iter().map(|seed| store.trial(bug, *seed));
+            let finished = trials.filter(|trial| trial.is_finished(set, budget));
+            BugScore::new(
+                bug,
+                finished.map(|trial| trial.within(set, budget)).collect(),
+            )
+        };
+        let bugs: Vec<BugScore> = bugs.iter().map(score_bug).collect();
+        let measured = || bugs.iter().filter(|bug| !bug.trials.is_empty());
+        Score {
+            scenarios: set
+                .entries
+                .iter()
+                .map(|entry| entry.path.display().to_string())
+                .collect(),
+            results: store.path().display().to_string(),
+            summary: Summary {
+                total: measured().count(),
+                found: measured().filter(|bug| bug.is_found()).count(),
+                always_found: measured().filter(|bug| bug.runs.worst.is_some()).count(),
+                median_runs: Spread::of(measured().map(|bug| bug.runs.median)).median,
+                median_cpu_s: Spread::of(measured().map(|bug| bug.cpu_s.median)).median,
+            },
+            bugs,
+        }
+    }
+}
+
+impl BugScore {
+    fn new(name: &str, trials: Vec<Trial>) -> BugScore {
+        let spread = |cost: fn(&Trial) -> f64| {
+            Spread::of(
+                trials
+                    .iter()
+                    .map(|trial| trial.detection.as_ref().map(|_| cost(trial))),
+            )
+        };
+        BugScore {
+            name: name.to_string(),
+            detections: trials
+                .iter()
+                .filter(|trial| trial.detection.is_some())
+                .count(),
+            runs: spread(|trial| trial.runs as f64),
+            cpu_s: spread(|trial| trial.cpu_s),
+            trials,
+        }
+    }
+
+    /// Returns true if more than half of the finished trials detected the bug, so that its median
+    /// cost is within the budget.
+    pub fn is_found(&self) -> bool {
+        self.cpu_s.median.is_some()
+    }
+
+    /// Returns the detection of the first base that has the most common pair of checker and
+    /// scenario.
+    pub fn typical_detection(&self) -> Option<&FailedRun> {
+        let detections = || {
+            self.trials
+                .iter()
+                .filter_map(|trial| trial.detection.as_ref())
+        };
+        detections().min_by_key(|run| {
+            let is_alike = |other: &&FailedRun| {
+                other.checker() == run.checker() && other.scenario == run.scenario
+            };
+            std::cmp::Reverse(detections().filter(is_alike).count())
+        })
+    }
+}
+
+impl Spread {
+    /// Computes the statistics of `costs`, in which `None` is infinite.
+    fn of(costs: impl Iterator<Item = Option<f64>>) -> Spread {
+        let mut costs: Vec<f64> = costs.map(|cost| cost.unwrap_or(f64::INFINITY)).collect();
+        costs.sort_by(f64::total_cmp);
+        let count = costs.len();
+        let median = (count > 0).then(|| f64::midpoint(costs[(count - 1) / 2], costs[count / 2]));
+        Spread {
+            median: median.filter(|cost| cost.is_finite()),
+            worst: costs.pop().filter(|cost| cost.is_finite()),
+        }
+    }
+}
+
+impl Ratio {
+    /// The resolution of a run's recorded CPU time, in seconds. A shorter run is recorded as 0.
+    const MIN_CPU_S: f64 = 0.001;
+
+    fn of(first: &BugScore, second: &BugScore, budget_s: f64) -> Option<Ratio> {
+        if first.trials.is_empty() || second.trials.is_empty() {
+            return None;
+        }
+        let (dividend, divisor, bound) = match (first.cpu_s.median, second.cpu_s.median) {
+            (Some(first), Some(second)) => (first, second, Bound::Exact),
+            (Some(first), None) => (first, budget_s, Bound::AtMost),
+            (None, Some(second)) => (budget_s, second, Bound::AtLeast),
+            (None, None) => return None,
+        };
+        Some(Ratio {
+            bug: first.name.clone(),
+            value: dividend.max(Self::MIN_CPU_S) / divisor.max(Self::MIN_CPU_S),
+            bound,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_miss_counts_as_an_infinite_cost() {
+        let spread = |costs: &[Option<f64>]| {
+            let spread = Spread::of(costs.iter().copied());
+            (spread.median, spread.worst)
+        };
+        assert_eq!(spread(&[]), (None, None));
+        assert_eq!(spread(&[Some(4.0), Some(1.0)]), (Some(2.5), Some(4.0)));
+        assert_eq!(spread(&[None, Some(4.0), Some(1.0)]), (Some(4.0), None));
+        assert_eq!(spread(&[None, Some(1.0)]), (None, None));
+    }
+
+    #[test]
+    fn a_ratio_with_a_miss_is_a_bound() {
+        let bug = |median| {
+            let mut bug = BugScore::new("bug", vec![Trial::new("bug", 0)]);
+            bug.cpu_s.median = median;
+            bug
+        };
+        let ratio = |a, b| Ratio::of(&bug(a), &bug(b), 10.0).map(|r| (r.value, r.bound));
+        assert_eq!(ratio(Some(1.0), Some(4.0)), Some((0.25, Bound::Exact)));
+        assert_eq!(ratio(Some(1.0), None), Some((0.1, Bound::AtMost)));
+        assert_eq!(ratio(None, Some(4.0)), Some((2.5, Bound::AtLeast)));
+        assert_eq!(ratio(None, None), None);
+    }
+}

@@ -1,0 +1,238 @@
+//! The search for one bug from one seed base.
+
+use super::selection::ScenarioSet;
+use crate::{Error, sweep::schedule::ScenarioEntry};
+use serde::{Deserialize, Serialize};
+use squall_report::{CommandLine, Record, RunStatus};
+use std::time::Duration;
+
+/// The distance between the first seeds of two bases. A trial uses at most this many seeds.
+pub const SEEDS_PER_BASE: u64 = 1_000_000;
+
+/// The number of errors and failed control runs after which a trial gives up. Such runs can use
+/// almost none of the budget.
+pub const MAX_FAILURES: usize = 20;
+
+/// The state or result of the search for one bug from one seed base.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Trial {
+    /// The name of the planted bug.
+    pub bug: String,
+    /// The first seed of the base.
+    pub first_seed: u64,
+    /// The number of runs with the bug, including the one that detected it.
+    pub runs: u64,
+    /// The CPU time of those runs and their checkers, in seconds.
+    pub cpu_s: f64,
+    /// The run that has a violation with the bug, and passes without it.
+    pub detection: Option<FailedRun>,
+    /// The runs with the bug that crashed, exceeded a limit or had the verdict `unknown`.
+    pub errors: Vec<FailedRun>,
+    /// The control runs that did not pass. A control run repeats a failing plan without the bug.
+    pub failed_controls: Vec<FailedRun>,
+}
+
+/// A run that did not pass.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FailedRun {
+    /// The scenario's name.
+    pub scenario: String,
+    /// The seed.
+    pub seed: u64,
+    /// The run's status.
+    pub verdict: RunStatus,
+    /// The failure's [fingerprint](Record::fingerprint). For a violation it starts with
+    /// `CHECKER/KIND`.
+    pub fingerprint: String,
+    /// The shell command that repeats the run. It is not read from stored results.
+    #[serde(skip_deserializing, skip_serializing_if = "String::is_empty")]
+    pub command: String,
+}
+
+impl FailedRun {
+    fn new(record: &Record, seed: u64) -> FailedRun {
+        FailedRun {
+            scenario: record.scenario.clone(),
+            seed,
+            verdict: record.verdict,
+            fingerprint: record.fingerprint.clone().unwrap_or_default(),
+            command: String::new(),
+        }
+    }
+
+    /// Returns the checker that found the violation, if the verdict is `invalid`.
+    pub fn checker(&self) -> Option<&str> {
+        let first = self.fingerprint.split('/').next();
+        first.filter(|_| self.verdict == RunStatus::Invalid)
+    }
+
+    fn set_command(&mut self, set: &ScenarioSet, bug: Option<&str>) {
+        let mut entries = set.entries.iter();
+        let Some(entry) = entries.find(|entry| entry.expected.scenario == self.scenario) else {
+            return;
+        };
+        let seed = self.seed;
+        let command = match self.verdict {
+            RunStatus::Invalid | RunStatus::Unknown => CommandLine::new("run")
+                .path(&entry.path)
+                .option("--seed", seed),
+            // Only a sweep enforces limits and survives a crash.
+            _ => CommandLine::new("sweep")
+                .path(&entry.path)
+                .arg("--no-regressions")
+                .option("--seeds", format!("{seed}..{}", seed.saturating_add(1))),
+        };
+        let with_bug = |command: CommandLine, bug| command.option("--bug", bug);
+        self.command = bug.into_iter().fold(command, with_bug).to_string();
+    }
+}
+
+impl Trial {
+    pub(super) fn new(bug: &str, first_seed: u64) -> Trial {
+        Trial {
+            bug: bug.to_string(),
+            first_seed,
+            runs: 0,
+            cpu_s: 0.0,
+            detection: None,
+            errors: Vec::new(),
+            failed_controls: Vec::new(),
+        }
+    }
+
+    pub(super) fn is_finished(&self, set: &ScenarioSet, budget: Duration) -> bool {
+        self.detection.is_some()
+            || self.cpu_s > budget.as_secs_f64()
+            || self.errors.len() + self.failed_controls.len() >= MAX_FAILURES
+            || self.runs >= SEEDS_PER_BASE * set.entries.len() as u64
+    }
+
+    /// Executes the trial's next run with `run`, and its control run if it has a violation. If
+    /// either is cancelled, the trial does not change.
+    pub(super) fn advance(
+        &mut self,
+        scenarios: &[ScenarioEntry],
+        mut run: impl FnMut(&ScenarioEntry, u64, &[String]) -> Result<Option<Record>, Error>,
+    ) -> Result<(), Error> {
+        let count = scenarios.len() as u64;
+        let entry = &scenarios[(self.runs % count) as usize];
+        let seed = self.first_seed + self.runs / count;
+        let Some(record) = run(entry, seed, std::slice::from_ref(&self.bug))? else {
+            return Ok(());
+        };
+        match record.verdict {
+            RunStatus::Valid => {}
+            RunStatus::Invalid => match run(entry, seed, &[])? {
+                None => return Ok(()),
+                Some(control) if control.verdict == RunStatus::Valid => {
+                    self.detection = Some(FailedRun::new(&record, seed));
+                }
+                Some(control) => self.failed_controls.push(FailedRun::new(&control, seed)),
+            },
+            _ => self.errors.push(FailedRun::new(&record, seed)),
+        }
+        self.runs += 1;
+        // Whole microseconds are unchanged by being stored as JSON and read again.
+        self.cpu_s = ((self.cpu_s + record.cpu_s) * 1e6).round() / 1e6;
+        Ok(())
+    }
+
+    /// Returns the trial as it is reported: with commands, and without a detection that took longer
+    /// than `budget`.
+    pub(super) fn within(&self, set: &ScenarioSet, budget: Duration) -> Trial {
+        let mut trial = self.clone();
+        trial
+            .detection
+            .take_if(|_| self.cpu_s > budget.as_secs_f64());
+        for run in trial.detection.iter_mut().chain(&mut trial.errors) {
+            run.set_command(set, Some(&self.bug));
+        }
+        for run in &mut trial.failed_controls {
+            run.set_command(set, None);
+        }
+        trial
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use RunStatus::{Crashed, Invalid, TimedOut, Unknown, Valid};
+    use squall_report::SelectedScenario;
+
+    fn set() -> ScenarioSet {
+        let entry = |name: &str| ScenarioEntry {
+            path: format!("{name}.yaml").into(),
+            plan: None,
+            within_seeds: None,
+            expected: SelectedScenario {
+                scenario: name.to_string(),
+                file: (String::new(), false),
+                canary: None,
+                sometimes: vec![],
+                checkers: vec![],
+                faults: vec![],
+                seeds: 0,
+            },
+            may_share_process: false,
+        };
+        ScenarioSet {
+            system: String::new(),
+            entries: vec![entry("a"), entry("b")],
+            sources: vec![],
+            environment: Default::default(),
+        }
+    }
+
+    /// Advances a trial until `statuses` are used up. Each run takes one CPU-second, and `None`
+    /// cancels it. Returns the trial and the runs that it requested.
+    fn trial_with(statuses: &[Option<RunStatus>]) -> (Trial, Vec<String>) {
+        let (mut trial, mut requested) = (Trial::new("bug", 10), Vec::new());
+        while requested.len() < statuses.len() {
+            let run = |entry: &ScenarioEntry, seed: u64, bugs: &[String]| {
+                let (name, status) = (&entry.expected.scenario, statuses[requested.len()]);
+                requested.push(format!("{name}{seed}{}", "+".repeat(bugs.len())));
+                Ok(status.map(|status| Record {
+                    cpu_s: 1.0,
+                    ..Record::without_verdict(name, "", status, String::new())
+                }))
+            };
+            trial.advance(&set().entries, run).unwrap();
+        }
+        (trial, requested)
+    }
+
+    #[test]
+    fn only_a_violation_with_a_passing_control_is_a_detection() {
+        let statuses = [
+            Crashed, TimedOut, Unknown, Invalid, Invalid, Valid, Invalid, Valid,
+        ];
+        let (trial, requested) = trial_with(&statuses.map(Some));
+        assert_eq!(requested.join(" "), "a10+ b10+ a11+ b11+ b11 a12+ b12+ b12");
+        assert_eq!((trial.runs, trial.cpu_s, trial.errors.len()), (6, 6.0, 3));
+        let reported = trial.within(&set(), Duration::from_secs(6));
+        assert_eq!(
+            reported.failed_controls[0].command,
+            "squall run b.yaml --seed 11"
+        );
+        let command = reported.detection.unwrap().command;
+        assert_eq!(command, "squall run b.yaml --seed 12 --bug bug");
+        assert_eq!(trial.within(&set(), Duration::from_secs(5)).detection, None);
+    }
+
+    #[test]
+    fn a_cancelled_control_leaves_the_trial_unchanged() {
+        assert_eq!(trial_with(&[Some(Invalid), None]).0, Trial::new("bug", 10));
+    }
+
+    #[test]
+    fn gives_up_after_too_many_errors() {
+        let is_finished = |errors| {
+            let (trial, _) = trial_with(&vec![Some(Crashed); errors]);
+            trial.is_finished(&set(), Duration::MAX)
+        };
+        assert!(!is_finished(MAX_FAILURES - 1) && is_finished(MAX_FAILURES));
+    }
+}
