@@ -20,7 +20,7 @@ swarm:
   aimed: { every: 500ms..1500ms }
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
-  vary: [size, timeouts, latency, keys, clients, heal, client-timeout, sticky, snapshots, load, mix, workloads]
+  vary: [size, timeouts, elections, latency, keys, clients, heal, client-timeout, sticky, snapshots, load, mix, workloads]
   conditions: [wan, idle, long-fault]
 quorum_writes: { within: 12s }
 liveness: { within: 20s }

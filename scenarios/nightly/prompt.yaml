@@ -13,7 +13,7 @@ swarm:
   aimed: { every: 500ms..1500ms }
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
-  vary: [timeouts, snapshots]
+  vary: [timeouts, elections, snapshots]
 liveness: { within: 20s }
 latency_bound: { within: 3s, duration: 4s }
 sometimes: [leader-changed, node-restarted, outcome-unknown]

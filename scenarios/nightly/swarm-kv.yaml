@@ -12,7 +12,7 @@ swarm:
   aimed: { every: 500ms..1500ms }
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
-  vary: [timeouts, latency, keys, client-timeout, sticky, snapshots, load, mix]
+  vary: [timeouts, elections, latency, keys, client-timeout, sticky, snapshots, load, mix]
   conditions: [wan, idle, long-fault]
 quorum_writes: { within: 8s }
 liveness: { within: 20s }

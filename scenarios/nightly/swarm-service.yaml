@@ -5,14 +5,14 @@ about: A swarm of faults on 3 or 5 nodes, with all workloads.
 cluster: { nodes: [3, 5], snapshot_every: 200, disk: { sync: 1ms..15ms } }
 workloads:
   - kv: { clients: 2, keys: 5, think: 10ms..50ms }
-  - session: { clients: 2 }
+  - session: { clients: 7 }
   - watch: { clients: 2 }
   - watch: { clients: 1, prefix: lease/ }
   - lease: { clients: 3 }
   - lock: { clients: 3, names: 2, ttl: 1 }
   - election: { clients: 3, ttl: 1 }
   - membership: { clients: 1 }
-  - hello: { clients: 1, rate: 5/s }
+  - hello: { clients: 3, think: 1ms..60ms }
 duration: 15s
 swarm:
   pick: 2..6
@@ -20,7 +20,7 @@ swarm:
   aimed: { every: 500ms..1500ms }
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
-  vary: [timeouts, latency, client-timeout, sticky, snapshots, load, workloads]
+  vary: [timeouts, elections, latency, client-timeout, sticky, snapshots, load, workloads]
   conditions: [wan, idle, long-fault]
 quorum_writes: { within: 8s }
 liveness: { within: 20s }

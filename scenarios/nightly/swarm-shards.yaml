@@ -16,6 +16,6 @@ swarm:
   aimed: { every: 500ms..1500ms }
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
-  vary: [shards, timeouts, latency, client-timeout, sticky, snapshots]
+  vary: [shards, timeouts, elections, latency, client-timeout, sticky, snapshots]
 liveness: { within: 20s }
 sometimes: [shard-moved, leader-changed, node-restarted, request-repeated, lease-expired, watch-resumed]

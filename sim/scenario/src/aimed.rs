@@ -172,7 +172,7 @@ impl Planner<'_> {
             event,
             count,
             after: Span::fixed(after),
-            repeat: 1,
+            repeat: *rng.pick(&[1, 1, 1, 2, 4]),
             within: Some(Span {
                 min: start,
                 max: end,

@@ -237,8 +237,16 @@ fn why_constant(vary: Vary, scenario: &Scenario) -> Option<&'static str> {
     };
     let (can_vary, reason) = match vary {
         Vary::Snapshots => (
-            scenario.service.gives.tuning,
+            scenario.service.gives.tuning
+                && scenario
+                    .binary
+                    .iter()
+                    .all(|binary| binary.settings.contains(&"snapshot_every")),
             "this system has no snapshot interval",
+        ),
+        Vary::Elections => (
+            scenario.service.gives.tuning && scenario.binary.is_none(),
+            "this system does not support `eager_elections`",
         ),
         Vary::Sticky => (
             scenario.available.is_none(),

@@ -124,6 +124,7 @@ impl Vary {
                     plan.client_options.timeout = drawn.max(needed);
                 }
             }
+            Vary::Elections => cluster.prompt_elections = rng.ratio(2, 3),
             Vary::Sticky => plan.client_options.sticky = rng.ratio(1, 3).then_some(Sticky::Each),
             Vary::Snapshots => {
                 let intervals = [20, 20, 20, 40, 100, cluster.snapshot_every.0];

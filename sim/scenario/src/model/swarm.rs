@@ -233,6 +233,8 @@ words! {
         Heal = "heal",
         /// The timeout of a client's operation.
         ClientTimeout = "client-timeout",
+        /// Whether elections are eager, as in etcd, or wait for the old leader's lease to expire.
+        Elections = "elections",
         /// Whether each client stays with one node.
         Sticky = "sticky",
         /// The number of log entries between snapshots, from 20.
