@@ -1,6 +1,7 @@
 //! The client of etcd's gRPC services, for both the built-in cluster and a real etcd.
 
 mod kv;
+mod kv_api;
 mod lease;
 mod member;
 mod session;
@@ -18,7 +19,7 @@ use squall_cluster::{
     },
 };
 use squall_env::Env;
-use squall_etcd_model::ops::{Answer, Failure, LeaseId, Op, Output, only_shard};
+use squall_etcd_model::ops::{Answer, Failure, LeaseId, Op, Output, only_shard, padding};
 use squall_rpc::{Channel, ChannelOptions, RejectionRules};
 use squall_run::StreamSink;
 use std::{
@@ -105,7 +106,11 @@ impl EtcdClient {
         options
             .epoch
             .store(known.copied().unwrap_or(0), Ordering::Relaxed);
-        let result = kv::attempt(nodes.current(), op, &options).await;
+        let result = match op {
+            Op::Kv(request) => kv_api::attempt(nodes.current(), nodes.position() as u32 + 1, request, &options).await,
+            _ => kv::attempt(nodes.current(), op, &options).await,
+        };
+        let result = result.map_err(kv::reject_if_oversized);
         let current_epoch = match &result {
             Ok(_) => Some(options.epoch.load(Ordering::Relaxed)).filter(|epoch| *epoch != 0),
             Err(status) => epoch_of(status.metadata()),
@@ -141,7 +146,7 @@ impl<E: Env> Stub<E> for EtcdClient {
                 self.send_kv(nodes, op, kv::SendOptions::with_timeout(time_left))
                     .await
             }
-            Op::DeleteRange { .. } | Op::Reads { .. } => {
+            Op::DeleteRange { .. } | Op::Reads { .. } | Op::Kv(_) => {
                 self.send_kv(nodes, op, kv::SendOptions::with_timeout(time_left))
                     .await
             }
@@ -214,12 +219,14 @@ impl<E: Env> Stub<E> for EtcdClient {
     }
 }
 
+/// Returns the bytes to send for a key or value of a history.
 fn bytes(text: &str) -> Bytes {
-    Bytes::copy_from_slice(text.as_bytes())
+    padding::expand(text).into_owned().into()
 }
 
+/// Returns the text that a history records for a received key or value.
 fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
+    padding::collapse(bytes)
 }
 
 /// Converts a revision or count to the unsigned type that histories use. A negative value becomes

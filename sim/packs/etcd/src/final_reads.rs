@@ -2,6 +2,7 @@
 //! was used, and then poll each lease until it has expired or should have expired.
 
 use squall_etcd_model::ops::{LeaseId, LeaseOp, LeaseOutput, Op, Output, WaitQueueOp, work_key};
+use squall_etcd_model::ops::kv::{KeyRange, KvRequest, RangeRequest};
 use squall_history::OpResponse;
 use squall_run::FinalReads;
 use std::{collections::BTreeSet, time::Duration};
@@ -12,6 +13,8 @@ const LEASE_GRACE: Duration = Duration::from_secs(9);
 #[derive(Default)]
 pub(crate) struct EtcdFinalReads {
     keys: BTreeSet<String>,
+    /// The directories that [`Op::Kv`] requests wrote to, each as its prefix.
+    directories: BTreeSet<String>,
     /// The leases that were granted and are not known to have ended.
     leases: BTreeSet<LeaseId>,
     /// The longest TTL of any granted lease, in seconds.
@@ -38,6 +41,10 @@ impl EtcdFinalReads {
 impl FinalReads for EtcdFinalReads {
     fn asked(&mut self, op: &squall_history::Op) {
         let Some(op) = op.get::<Op>() else { return };
+        if let Op::Kv(request) = op {
+            let keys = request.puts().filter(|put| !put.key.is_empty());
+            self.directories.extend(keys.map(|put| KeyRange::directory_of(&put.key).key));
+        }
         // Also read keys that are attached to a lease, to verify that they are deleted with it.
         let attached = if let Op::Lease(LeaseOp::Attach { key, .. }) = op {
             Some(key.as_str())
@@ -64,10 +71,11 @@ impl FinalReads for EtcdFinalReads {
     }
 
     fn reads(&self) -> Vec<squall_history::Op> {
-        self.keys
-            .iter()
-            .map(|key| Op::Get { key: key.clone() }.into())
-            .collect()
+        let keys = self.keys.iter().map(|key| Op::Get { key: key.clone() });
+        let directories = self.directories.iter().map(|prefix| {
+            Op::from(KvRequest::Range(RangeRequest::of(KeyRange::directory_of(prefix))))
+        });
+        keys.chain(directories).map(Into::into).collect()
     }
 
     fn looks(&self) -> Vec<squall_history::Op> {

@@ -9,6 +9,7 @@ mod text;
 mod time;
 
 pub use crate::compat::values::*;
+pub use bytes::ByteRange;
 pub(crate) use bytes::{ByteRate, Bytes};
 pub(crate) use clock::{Range, RateError, Shift};
 pub use number::Number;

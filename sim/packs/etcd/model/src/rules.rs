@@ -28,6 +28,21 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("linearizable", "unexplained-revision") => {
             "Every revision must result from a write that a client sent."
         }
+        ("kv-api", "wrong-field") => {
+            "Each field of a response must follow from the request and from what the store held."
+        }
+        ("kv-api", "wrong-header") => {
+            "A response header must name the cluster, the responding member and a current term."
+        }
+        ("kv-api", "stale-revision") => {
+            "A linearizable request must see every revision that was observed before it began."
+        }
+        ("kv-api", "shared-revision") => "Two writes must not get the same revision.",
+        ("kv-api", "not-rejected") => "An invalid request must be rejected.",
+        ("kv-api", "wrongly-rejected") => {
+            "A request may be rejected only for a reason that applies to it."
+        }
+        ("kv-api", "outlived-lease") => "A key must be deleted when its lease is revoked.",
         ("durable", "lost-write") => "An acknowledged write must never be lost.",
         ("durable", "invented-value") => "The store must hold only values that a client wrote.",
         ("revisions", "monotonic") => "A client must never see the revision go backwards.",

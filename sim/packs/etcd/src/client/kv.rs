@@ -25,7 +25,7 @@ use std::{
     time::Duration,
 };
 use tonic::{
-    Request, Response, Status,
+    Code, Request, Response, Status,
     metadata::{Ascii, MetadataValue},
 };
 
@@ -51,7 +51,7 @@ impl SendOptions {
     }
 
     /// Wraps `message` in a request with the timeout and headers.
-    fn request<T>(&self, message: T) -> Request<T> {
+    pub(super) fn request<T>(&self, message: T) -> Request<T> {
         let mut request = request_with_timeout(self.timeout, message);
         if let Some((name, value)) = &self.session {
             request.metadata_mut().insert(*name, value.clone());
@@ -66,10 +66,26 @@ impl SendOptions {
 
     /// Returns the message in `reply`, and stores the shard epoch from its metadata in
     /// `self.epoch`.
-    fn unwrap_response<T>(&self, reply: Response<T>) -> T {
+    pub(super) fn unwrap_response<T>(&self, reply: Response<T>) -> T {
         self.epoch
             .store(epoch_of(reply.metadata()).unwrap_or(0), Ordering::Relaxed);
         reply.into_inner()
+    }
+}
+
+/// Converts the status with which a server's gRPC layer rejects an oversized request to the one that
+/// etcd uses for a smaller excess. Neither has any effect. The client accepts responses of any size,
+/// so the status cannot be its own.
+pub(super) fn reject_if_oversized(status: Status) -> Status {
+    let prefix = match status.code() {
+        Code::ResourceExhausted => "grpc: received message larger than max",
+        Code::OutOfRange => "Error, decoded message length too large",
+        _ => return status,
+    };
+    if status.message().starts_with(prefix) {
+        Status::invalid_argument("etcdserver: request is too large")
+    } else {
+        status
     }
 }
 
@@ -171,7 +187,7 @@ pub(super) async fn attempt<E: Env>(
     op: &Op,
     options: &SendOptions,
 ) -> Result<Answer, Status> {
-    let mut kv = KvClient::new(node);
+    let mut kv = KvClient::new(node).max_decoding_message_size(usize::MAX);
     match op {
         Op::Get { key } => {
             let reply = options.unwrap_response(kv.range(options.request(get(key))).await?);
@@ -351,7 +367,8 @@ pub(super) async fn attempt<E: Env>(
             );
             Ok(with_revision(Output::Compacted, reply.header))
         }
-        Op::Once { .. }
+        Op::Kv(_)
+        | Op::Once { .. }
         | Op::Watch { .. }
         | Op::Lease(_)
         | Op::Line(_)

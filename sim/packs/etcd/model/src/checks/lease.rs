@@ -261,6 +261,7 @@ fn check_listed_keys(ops: &[CompletedOp]) -> Option<Witness> {
                 attached.entry(*lease).or_default().push((key, op))
             }
             Op::Line(WaitQueueOp::Acquire { lease, .. }) => _ = in_queue.insert(*lease),
+            Op::Kv(request) => request.leases().for_each(|lease| _ = in_queue.insert(LeaseId(lease))),
             _ => {}
         }
     }

@@ -3,6 +3,7 @@
 mod durable;
 pub mod generate;
 mod greeting;
+mod kv_api;
 pub(crate) mod lease;
 pub mod linearizable;
 mod membership;
@@ -23,6 +24,7 @@ pub static ALL: &[Checker] = &[
     linearizable::CHECKER,
     durable::CHECKER,
     revisions::CHECKER,
+    kv_api::CHECKER,
     sessions::CHECKER,
     watch::CHECKER,
     lease::CHECKER,

@@ -1,6 +1,6 @@
 //! Accounts for store activity that the key-value specification does not model.
 //!
-//! Lease operations, lock and election operations, and writes under a lock consume revisions too.
+//! Lease, lock and election operations, writes under a lock and [`Op::Kv`] consume revisions too.
 //! If the response to such an operation reports a revision, that revision is treated as leaving the
 //! modelled keys unchanged.
 //!
@@ -66,6 +66,7 @@ impl OutOfModel {
                     out_of_model.keys.insert(work_key(request.name()));
                     out_of_model.prefixes.insert(format!("{}/", request.name()));
                 }
+                Op::Kv(request) => out_of_model.keys.extend(request.puts().map(|put| put.key.clone())),
                 _ => {}
             }
             let failed = matches!(op.end, OpEnd::Fail(_));
@@ -81,6 +82,10 @@ impl OutOfModel {
                 }
                 Op::Line(WaitQueueOp::Work { .. } | WaitQueueOp::Proclaim { .. }) if open => 1,
                 Op::Line(WaitQueueOp::Release { .. }) if !failed => 1,
+                Op::Kv(request) if !failed => {
+                    let new_leases = request.leases().filter(|lease| used.insert(LeaseId(*lease)));
+                    new_leases.count() + usize::from(open && request.may_write())
+                }
                 _ => 0,
             };
             if unclaimed > 0 {
@@ -93,6 +98,9 @@ impl OutOfModel {
                 Some(Output::Line(
                     WaitQueueOutput::Worked { yes: true } | WaitQueueOutput::Proclaimed,
                 )) => op.position,
+                Some(Output::Kv { response, .. }) => op.position.filter(
+                    |_| matches!(&op.ask, Op::Kv(request) if response.created_revision(request)),
+                ),
                 _ => None,
             };
             // A repeated acquire returns the same ticket, so it claims the same revision.

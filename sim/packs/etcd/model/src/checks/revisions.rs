@@ -164,7 +164,8 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
     // A value with a single writer must appear at the revision that this writer's response
     // reported.
     let mut writers: Lookup<(String, String), Vec<&CompletedOp>> = Lookup::default();
-    for op in ops {
+    // `ignore_value` writes a value again without naming it, so this does not hold for `Op::Kv`.
+    for op in ops.iter().filter(|op| !matches!(op.ask, Op::Kv(_))) {
         for write in writes::possible(op) {
             writers.entry(write).or_default().push(op);
         }

@@ -9,7 +9,7 @@ use crate::ops::{
 pub(crate) type Write = (String, Option<String>);
 
 /// Returns the writes that a successful operation made at the revision in its response. Deleting an
-/// absent key is not a write.
+/// absent key is not a write. For an [`Op::Kv`], returns only the writes that its response reveals.
 pub(crate) fn acknowledged(op: &CompletedOp) -> Vec<Write> {
     let Some(output) = op.output() else {
         return vec![];
@@ -50,6 +50,10 @@ pub(crate) fn acknowledged(op: &CompletedOp) -> Vec<Write> {
         ) => {
             vec![(ticket.key.clone(), Some(value.clone()))]
         }
+        (Op::Kv(request), Output::Kv { response, .. }) => {
+            let changes = response.known_changes(request).into_iter();
+            changes.map(|(key, value)| (key.to_string(), value.map(str::to_string))).collect()
+        }
         (request, output) => request
             .changes(Some(output))
             .iter()
@@ -74,6 +78,10 @@ pub(crate) fn possible(op: &CompletedOp) -> Vec<(String, String)> {
             value,
             ..
         }) => vec![(ticket.key.clone(), value.clone())],
+        Op::Kv(request) => {
+            let puts = request.puts().filter(|put| !put.ignore_value);
+            puts.map(|put| (put.key.clone(), put.value.clone())).collect()
+        }
         request => request
             .changes(op.output())
             .iter()

@@ -61,6 +61,7 @@ impl fmt::Display for Op {
                 })
             }
             Op::Compact { revision } => write!(f, "compact up to revision {revision}"),
+            Op::Kv(request) => request.fmt(f),
             Op::Once { op, answers, anew } => {
                 let session = if *anew {
                     "a new session"

@@ -3,10 +3,12 @@
 
 mod display;
 mod expansion;
+pub mod kv;
 mod lease;
 mod member;
 mod op;
 mod output;
+pub mod padding;
 mod shard;
 mod stream_event;
 mod view;

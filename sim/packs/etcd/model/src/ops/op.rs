@@ -1,6 +1,7 @@
 //! Requests, and their effects on keys.
 
 use super::{CompletedOp, LeaseOp, MemberOp, OpEnd, StreamEvent, WaitQueueOp, output::Output};
+use super::kv::KvRequest;
 use serde::{Deserialize, Serialize};
 use squall_history::OpRequest;
 use std::time::Duration;
@@ -115,6 +116,9 @@ pub enum Op {
         /// The name that the response must contain.
         name: String,
     },
+    /// A request to the KV service that can set any field. Only the `kv-api` checker models its
+    /// keys, so methods such as [`Op::keys`] and [`Op::changes`] omit them.
+    Kv(Box<KvRequest>),
 }
 
 /// A kind of change to a key.
@@ -236,7 +240,8 @@ impl Op {
             | Op::Txn { .. }
             | Op::DeleteRange { .. }
             | Op::Reads { .. }
-            | Op::Compact { .. } => None,
+            | Op::Compact { .. }
+            | Op::Kv(_) => None,
             Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
                 None
             }
@@ -251,7 +256,7 @@ impl Op {
                 vec![key]
             }
             Op::Once { op, .. } => op.keys(),
-            Op::Range { .. } | Op::DeleteRange { .. } | Op::Compact { .. } => vec![],
+            Op::Range { .. } | Op::DeleteRange { .. } | Op::Compact { .. } | Op::Kv(_) => vec![],
             Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
                 vec![]
             }
@@ -277,7 +282,7 @@ impl Op {
             Op::Once { op, .. } => op.is_kv(),
             Op::DeleteRange { .. } => true,
             Op::Reads { serializable, .. } => !serializable,
-            Op::Compact { .. } => false,
+            Op::Compact { .. } | Op::Kv(_) => false,
             Op::Get { .. }
             | Op::Put { .. }
             | Op::Cas { .. }
@@ -310,7 +315,7 @@ impl Op {
                 Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. },
                 _,
             ) => vec![],
-            (Op::DeleteRange { .. } | Op::Compact { .. }, _) => vec![],
+            (Op::DeleteRange { .. } | Op::Compact { .. } | Op::Kv(_), _) => vec![],
             (Op::Reads { put, .. }, _) => put
                 .iter()
                 .flat_map(|put| one(&put.key, Some(put.value.as_str())))
@@ -374,6 +379,7 @@ impl Op {
             Op::DeleteRange { .. } => "delete-range",
             Op::Reads { .. } => "reads",
             Op::Compact { .. } => "compact",
+            Op::Kv(request) => request.verb(),
             Op::Watch { .. } => "watch",
             Op::Once { .. } => "once",
             Op::Lease(_) => "lease",
@@ -403,6 +409,7 @@ impl Op {
             Op::Member(request) => request.may_write(),
             Op::Once { op, .. } => op.may_write(),
             Op::DeleteRange { .. } | Op::Compact { .. } => true,
+            Op::Kv(request) => request.may_write(),
             kv => !kv.changes(None).is_empty(),
         }
     }
@@ -433,6 +440,12 @@ impl OpRequest for Op {
 impl From<Op> for squall_history::Op {
     fn from(op: Op) -> squall_history::Op {
         squall_history::Op::new(op)
+    }
+}
+
+impl From<KvRequest> for Op {
+    fn from(request: KvRequest) -> Op {
+        Op::Kv(Box::new(request))
     }
 }
 

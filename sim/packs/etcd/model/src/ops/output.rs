@@ -1,6 +1,7 @@
 //! Responses to requests.
 
 use super::{Answer, LeaseOutput, MemberOutput, WaitQueueOutput, abbreviate};
+use super::kv::KvResponse;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -111,6 +112,13 @@ pub enum Output {
         /// The text of the greeting.
         message: String,
     },
+    /// The response to an [`Op::Kv`](super::Op::Kv).
+    Kv {
+        /// The complete response.
+        response: Box<KvResponse>,
+        /// The node that responded, as its position in the client's list of nodes, from 1.
+        endpoint: u32,
+    },
 }
 
 /// Formats the first eight keys with their values, and counts the rest.
@@ -144,6 +152,7 @@ impl fmt::Display for Output {
                 f.write_str(&ranges.join(" and "))
             }
             Output::Compacted => f.write_str("compacted"),
+            Output::Kv { response, .. } => response.fmt(f),
             Output::Watched { next } => write!(f, "up to revision {}", next.saturating_sub(1)),
             Output::Once { output, sent, then } => {
                 write!(f, "{output}, sent {sent} times")?;

@@ -10,6 +10,7 @@
 use super::{
     Entry, EntryKind, LeaseOp, LeaseOutput, Observation, Op, OpId, Output, WaitQueueOp, work_key,
 };
+use super::kv::KeyRange;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of shards.
@@ -73,6 +74,10 @@ fn scope_of(request: &Op) -> Scope {
                 .map(|read| shard_of_prefix(&read.prefix))
                 .chain(put.iter().map(|put| Some(shard_of(&put.key)))),
         ),
+        // A range with an end is always within one directory.
+        Op::Kv(request) => common_scope(request.key_ranges().iter().map(|range| {
+            (range.end != KeyRange::UNBOUNDED).then(|| shard_of(&range.key))
+        })),
         Op::Watch {
             prefix,
             single: true,

@@ -2,8 +2,10 @@
 //!
 //! The mix includes deletes, multi-key transactions, prefix ranges, historical reads, range
 //! deletes, transactions of reads, serializable reads and compactions. Every value written is
-//! unique, and some are large. Historical reads favour revisions near the last compaction.
+//! unique, and some are large. Historical reads favour revisions near the last compaction. With
+//! `requests: all`, [`kv_api`] replaces most of the operations.
 
+use super::{Requests, kv_api::{self, Generator, Shape}, values::{ValueSize, ValueSizes}};
 use crate::ops::{Answer, Compare, Op, Output, Put, Read, SeededStream, TxnStep, stream};
 use squall_scenario::{
     language::arguments,
@@ -13,7 +15,7 @@ use squall_scenario::{
         source,
     },
 };
-use std::{collections::BTreeMap, sync::LazyLock};
+use std::collections::BTreeMap;
 
 arguments! {
     /// The number of clients and keys, and the request rate.
@@ -28,9 +30,14 @@ arguments! {
 }
 
 arguments! {
-    /// Options for generating values.
+    /// Options for generating requests and values.
     pub(crate) struct ValueOptions => PlannedValueOptions, "a workload" {
-        /// fraction of written values that are large enough to span several disk sectors
+        /// `all` also sets every field of every KV request, and sends invalid requests
+        requests: Requests = Requests::Common,
+        /// size of written values, drawn log-uniformly; a value is at least as long as its unique label
+        value_size: ValueSize = ValueSize::ZERO,
+        /// fraction of written values that are large enough to span several disk sectors, unless
+        /// `value_size` is set
         large: Probability = Probability { numerator: 1, denominator: 8 },
         /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
@@ -44,7 +51,7 @@ arguments! {
         @flat load: Load,
         /// relative weight of each operation
         mix: Mix<Ops> = Mix::of(&[40, 30, 10, 30, 20, 10, 6, 14, 1]),
-        /// value size and seed
+        /// requests, value size and seed
         @flat writes: ValueOptions,
     }
 }
@@ -56,8 +63,14 @@ arguments! {
         @flat load: Load,
         /// relative weight of each operation
         mix: Mix<Ops> = Mix::of(&[10, 10, 0, 80, 20, 10, 5, 20, 0]),
-        /// value size and seed
+        /// requests, value size and seed
         @flat writes: ValueOptions,
+    }
+}
+
+impl PlannedValueOptions {
+    fn sizes(&self) -> ValueSizes {
+        ValueSizes { value_size: self.value_size, large: self.large }
     }
 }
 
@@ -88,16 +101,6 @@ const MAX_LOOKBACK: u64 = 300;
 /// If the workload has at most this many keys, every range read covers all of them.
 const FULL_RANGE_KEYS: u64 = 50;
 
-/// The length of a large value in bytes: two to four disk sectors.
-const LARGE_VALUE_LEN: std::ops::RangeInclusive<u64> = 600..=1800;
-
-/// The padding for large values. No part of it repeats, so a misplaced or stale sector is detected.
-static FILLER: LazyLock<String> = LazyLock::new(|| {
-    (0..LARGE_VALUE_LEN.end() / 2)
-        .map(|i| format!("{i:x}."))
-        .collect()
-});
-
 impl Kind for Kv {
     const NAME: &'static str = "kv";
     const EXAMPLE: &'static str =
@@ -108,7 +111,7 @@ impl Kind for Kv {
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        asks(sample_ops(&self.mix))
+        asks(sample_ops(&self.mix, self.writes.requests))
     }
 }
 
@@ -121,14 +124,14 @@ impl Kind for Txn {
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
-        asks(sample_ops(&self.mix))
+        asks(sample_ops(&self.mix, self.writes.requests))
     }
 }
 
 /// Returns one example of each kind of operation that has a weight in `mix`.
-fn sample_ops(mix: &Mix<Ops>) -> Vec<Op> {
+fn sample_ops(mix: &Mix<Ops>, requests: Requests) -> Vec<Op> {
     let (key, prefix) = (format!("{PREFIX}1"), PREFIX.to_string());
-    mix.used([
+    let mut ops = mix.used([
         Op::Get { key: key.clone() },
         Op::Put {
             key: key.clone(),
@@ -158,7 +161,11 @@ fn sample_ops(mix: &Mix<Ops>) -> Vec<Op> {
             serializable: true,
         },
         Op::Compact { revision: 1 },
-    ])
+    ]);
+    if requests == Requests::All {
+        ops.extend(kv_api::sample_ops(PREFIX, &mix.used(Shape::ALL)));
+    }
+    ops
 }
 
 impl PlannedKind for PlannedKv {
@@ -201,6 +208,8 @@ pub(super) struct Source {
     revision: u64,
     /// The revision of this client's last compaction.
     compacted: Option<u64>,
+    /// The generator for `requests: all`.
+    api: Option<Generator>,
 }
 
 impl Source {
@@ -222,6 +231,9 @@ impl Source {
             seen: BTreeMap::new(),
             revision: 0,
             compacted: None,
+            api: (writes.requests == Requests::All).then(|| {
+                Generator::new(writes.seed, prefix, load.keys.0, writes.sizes(), &mix.used(Shape::ALL))
+            }),
         }
     }
 
@@ -250,23 +262,7 @@ impl Source {
         if part > 1 {
             value.push_str(&format!(".{part}"));
         }
-        if rng.ratio(
-            u64::from(self.writes.large.numerator),
-            u64::from(self.writes.large.denominator),
-        ) {
-            let length = rng.in_range(LARGE_VALUE_LEN) as usize;
-            value.push('~');
-            // Extend the padding to the next dot.
-            if let Some(last) = length.checked_sub(value.len() + 1) {
-                value.push_str(
-                    &FILLER[..=last
-                        + FILLER[last..]
-                            .find('.')
-                            .expect("`FILLER` must have a dot after every number")],
-                );
-            }
-        }
-        value
+        self.writes.sizes().value(value, rng)
     }
 
     /// Picks a past revision to read, or returns `None` if nothing has been written yet. After a
@@ -326,6 +322,39 @@ impl Source {
             reads,
             put,
             serializable: variant < 2,
+        }
+    }
+
+    /// Draws a common operation. `key` is the key to use if it needs just one.
+    fn common_op(&self, shape: Shape, key: String, rng: &mut SeededStream) -> Op {
+        match shape {
+            Shape::Get => Op::Get { key },
+            Shape::Put => Op::Put {
+                key,
+                value: self.value(rng, 1),
+            },
+            Shape::Delete => Op::Delete { key },
+            Shape::Txn => self.txn(rng),
+            Shape::Range => Op::Range {
+                prefix: self.range_prefix(rng),
+                at: None,
+            },
+            Shape::Past => Op::Range {
+                prefix: self.range_prefix(rng),
+                at: self.past_revision(rng),
+            },
+            Shape::DeleteRange => self.delete_range(rng),
+            Shape::Reads => self.reads(rng),
+            Shape::Compact => {
+                let keep = if rng.ratio(1, 3) {
+                    rng.in_range(0..=10)
+                } else {
+                    rng.in_range(0..=MAX_LOOKBACK)
+                };
+                Op::Compact {
+                    revision: self.revision.saturating_sub(keep).max(1),
+                }
+            }
         }
     }
 
@@ -404,35 +433,9 @@ impl squall_scenario::workloads::Source for Source {
             &format!("{} op {}", self.client, self.ordinal),
         );
         let key = self.key(&mut rng);
-        let op = match self.mix.choose(&mut rng) {
-            0 => Op::Get { key },
-            1 => Op::Put {
-                key,
-                value: self.value(&mut rng, 1),
-            },
-            2 => Op::Delete { key },
-            3 => self.txn(&mut rng),
-            4 => Op::Range {
-                prefix: self.range_prefix(&mut rng),
-                at: None,
-            },
-            5 => Op::Range {
-                prefix: self.range_prefix(&mut rng),
-                at: self.past_revision(&mut rng),
-            },
-            6 => self.delete_range(&mut rng),
-            7 => self.reads(&mut rng),
-            _ => {
-                let keep = if rng.ratio(1, 3) {
-                    rng.in_range(0..=10)
-                } else {
-                    rng.in_range(0..=MAX_LOOKBACK)
-                };
-                Op::Compact {
-                    revision: self.revision.saturating_sub(keep).max(1),
-                }
-            }
-        };
+        let shape = Shape::ALL[self.mix.choose(&mut rng)];
+        let replacement = self.api.as_mut().and_then(|api| api.next(shape, &format!("{}-{}", self.name, self.ordinal), &mut rng));
+        let op = replacement.unwrap_or_else(|| self.common_op(shape, key, &mut rng));
         Some((self.load.pace.pace(&mut rng, self.load.clients.0), op))
     }
 
@@ -442,7 +445,20 @@ impl squall_scenario::workloads::Source for Source {
         }
     }
 
+    fn unanswered(&mut self, op: &Op) {
+        if let Some(api) = &mut self.api {
+            api.unanswered(op);
+        }
+    }
+
     fn answered(&mut self, op: &Op, response: &Answer) {
+        if let Some(api) = &mut self.api {
+            api.answered(op, response);
+        }
+        // In a sharded cluster, these can report the revision of another Raft group.
+        if matches!(op, Op::Kv(_) | Op::Lease(_)) {
+            return;
+        }
         self.revision = self.revision.max(response.position.unwrap_or(0));
         match (op, &response.output) {
             (Op::Get { key }, Output::Got { value }) => {

@@ -2,6 +2,7 @@
 
 mod hello;
 mod kv;
+mod kv_api;
 mod lease;
 mod membership;
 mod register;
@@ -10,6 +11,7 @@ mod script;
 mod session;
 mod shard;
 mod steps;
+mod values;
 mod wait_queue;
 mod watch;
 

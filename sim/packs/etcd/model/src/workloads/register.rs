@@ -1,5 +1,6 @@
 //! The `register` workload: gets, puts and compare-and-swaps on a few keys, with unique values.
 
+use super::values::{ValueSize, sized};
 use crate::ops::{Answer, Op, Output, stream};
 use squall_collections::Lookup;
 use squall_scenario::{
@@ -22,6 +23,8 @@ arguments! {
         @flat pace: Pacing,
         /// relative weight of each operation
         mix: Mix<Ops> = Mix::of(&[5, 3, 2]),
+        /// size of written values, drawn log-uniformly; a value is at least as long as its unique label
+        value_size: ValueSize = ValueSize::ZERO,
         /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
@@ -93,8 +96,9 @@ impl squall_scenario::workloads::Source for Source {
             &format!("{} op {}", self.client, self.ordinal),
         );
         let key = format!("k{}", rng.in_range(1..=self.workload.keys.0));
-        let value = || format!("{}-{}", self.name, self.ordinal);
-        let op = match self.workload.mix.choose(&mut rng) {
+        let kind = self.workload.mix.choose(&mut rng);
+        let mut value = || sized(&format!("{}-{}", self.name, self.ordinal), self.workload.value_size, &mut rng);
+        let op = match kind {
             0 => Op::Get { key },
             1 => Op::Put {
                 key,
@@ -143,6 +147,7 @@ mod tests {
             keys: Number(3),
             pace,
             mix: Mix::of(&[5, 3, 2]),
+            value_size: ValueSize::ZERO,
             seed: 7,
         };
         let ops = |client: u32| {

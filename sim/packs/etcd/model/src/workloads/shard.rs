@@ -4,6 +4,9 @@
 //! single lease can have keys in several shards.
 
 use super::{
+    Requests,
+    kv_api::{self, Shape},
+    values::ValueSize,
     kv::{self, Ops, PlannedLoad, PlannedValueOptions},
     lease::{self, PlannedLease},
     session::{self, PlannedSession},
@@ -29,6 +32,10 @@ arguments! {
         keys: Keys = Number(3),
         /// pause between a response and the next request
         think: SampledSpan = SampledSpan(Span::millis(10, 100)),
+        /// `all` also sets every field of every request, and sends invalid requests
+        requests: Requests = Requests::Common,
+        /// size of the values that the reading and writing clients write, drawn log-uniformly
+        value_size: ValueSize = ValueSize::ZERO,
         /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
@@ -64,12 +71,14 @@ impl Kind for Shard {
         let all = [Op::Get { key: key() }, put, once, watch];
         let used = |role: usize| role < self.clients.0 as usize;
         let of_leases = lease::sample_ops().into_iter().filter(|_| used(3));
+        let of_api = kv_api::sample_ops("{t1}kv/", &Shape::ALL).into_iter();
         asks(
             all.into_iter()
                 .zip([0, 0, 2, 4])
                 .filter(|(_, role)| used(*role))
                 .map(|(op, _)| op)
-                .chain(of_leases),
+                .chain(of_leases)
+                .chain(of_api.filter(|_| self.requests == Requests::All)),
         )
     }
 }
@@ -103,6 +112,8 @@ impl PlannedKind for PlannedShard {
                         pace,
                     };
                     let writes = PlannedValueOptions {
+                        requests: self.requests,
+                        value_size: self.value_size,
                         large: Probability {
                             numerator: 1,
                             denominator: 16,

@@ -267,7 +267,7 @@ fn register_request(op: &Op) -> RegisterOp<Value> {
         Op::Delete { .. } | Op::Range { .. } | Op::Txn { .. } => {
             panic!("`{op}` is not a register operation")
         }
-        Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => {
+        Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } | Op::Kv(_) => {
             panic!("`{op}` is not a register operation")
         }
         Op::Once { .. }
@@ -292,7 +292,7 @@ fn register_response(request: &Op, output: &Output) -> RegisterResponse<Value> {
         | Output::Ranged { .. }
         | Output::Txn { .. }
         | Output::Watched { .. } => mismatched_response(request),
-        Output::Removed { .. } | Output::ReadAll { .. } | Output::Compacted => {
+        Output::Removed { .. } | Output::ReadAll { .. } | Output::Compacted | Output::Kv { .. } => {
             mismatched_response(request)
         }
         Output::Once { .. }

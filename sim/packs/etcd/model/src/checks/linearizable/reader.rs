@@ -258,7 +258,8 @@ impl Columns {
                         return Err(DoesNotFit);
                     }
                     // Leases and wait queues consume revisions that the columns do not model.
-                    Op::Once { .. }
+                    Op::Kv(_)
+                    | Op::Once { .. }
                     | Op::Watch { .. }
                     | Op::Lease(_)
                     | Op::Line(_)

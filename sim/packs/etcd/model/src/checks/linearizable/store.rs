@@ -69,7 +69,7 @@ impl State {
                 kvs: self.range(prefix),
             }),
             Op::Put { .. } | Op::Cas { .. } | Op::Delete { .. } | Op::Txn { .. } => None,
-            Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => {
+            Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } | Op::Kv(_) => {
                 panic!("`{op}` must be expanded or removed before it reaches the store")
             }
             Op::Once { .. }
@@ -94,7 +94,7 @@ impl State {
             Op::Range { prefix, .. } => Output::Ranged {
                 kvs: self.range(prefix),
             },
-            Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => {
+            Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } | Op::Kv(_) => {
                 panic!("`{op}` must be expanded or removed before it reaches the store")
             }
             Op::Once { .. }
@@ -202,7 +202,7 @@ pub(super) fn modified(op: &Op, output: &Output) -> bool {
             matches!(r, Output::Done) || matches!(r, Output::Deleted { count } if *count > 0)
         }),
         (Op::Put { .. } | Op::Cas { .. } | Op::Delete { .. } | Op::Txn { .. }, _) => true,
-        (Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. }, _) => false,
+        (Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } | Op::Kv(_), _) => false,
         (
             Op::Once { .. }
             | Op::Watch { .. }

@@ -62,7 +62,7 @@ pub(super) fn collect_values<'o>(output: &'o Output, into: &mut BTreeSet<&'o str
         Output::Ranged { kvs } => into.extend(kvs.iter().map(|kv| kv.value.as_str())),
         Output::Txn { results, .. } => results.iter().for_each(|r| collect_values(r, into)),
         Output::Done | Output::Swapped { .. } | Output::Deleted { .. } => {}
-        Output::Removed { .. } | Output::ReadAll { .. } | Output::Compacted => {}
+        Output::Removed { .. } | Output::ReadAll { .. } | Output::Compacted | Output::Kv { .. } => {}
         Output::Once { .. }
         | Output::Watched { .. }
         | Output::Lease(_)
@@ -78,7 +78,7 @@ fn compared_values(op: &Op) -> Vec<&str> {
         Op::Cas { expect, .. } => expect.as_deref().into_iter().collect(),
         Op::Txn { compare, .. } => compare.iter().filter_map(|c| c.holds.as_deref()).collect(),
         Op::Get { .. } | Op::Put { .. } | Op::Delete { .. } | Op::Range { .. } => vec![],
-        Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => vec![],
+        Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } | Op::Kv(_) => vec![],
         Op::Once { .. }
         | Op::Watch { .. }
         | Op::Lease(_)
@@ -434,7 +434,7 @@ impl<'o> Engine<'o> {
                 }
             }
             Op::Get { .. } | Op::Delete { .. } | Op::Range { .. } => {}
-            Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } => {}
+            Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } | Op::Kv(_) => {}
             Op::Once { .. }
             | Op::Watch { .. }
             | Op::Lease(_)
