@@ -216,3 +216,6 @@ impl Shrinker<'_> {
         None
     }
 }
+
+#[cfg(test)]
+mod tests;
