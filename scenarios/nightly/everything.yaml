@@ -5,22 +5,22 @@ name: everything
 about: A swarm of all fault kinds on 3 to 7 nodes, with all workloads.
 cluster: { nodes: 3, snapshot_every: 200 }
 workloads:
-  - register: { clients: 3, keys: 4, think: 2ms..30ms }
-  - kv: { clients: 3, keys: 6, think: 5ms..40ms, large: 20% }
-  - txn: { clients: 2, keys: 5, think: 5ms..40ms }
+  - register: { clients: 2, keys: 4, think: 10ms..60ms }
+  - kv: { clients: 2, keys: 12, think: 10ms..60ms, requests: all, value_size: 0B..256KiB }
+  - txn: { clients: 2, keys: 5, think: 10ms..60ms, requests: all }
   - watch: { clients: 2 }
-  - lease: { clients: 2 }
-  - lock: { clients: 3, ttl: 1 }
+  - lease: { clients: 2, ttl: 2 }
+  - lock: { clients: 2, ttl: 1 }
   - election: { clients: 2, ttl: 1 }
-  - membership: { clients: 1 }
-duration: 12s
+  - membership: { clients: 2 }
+duration: 10s
 swarm:
   pick: 2..7
   extra_families: [http2]
   aimed: { every: 500ms..1500ms }
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
-  vary: [size, timeouts, elections, latency, keys, clients, heal, client-timeout, sticky, snapshots, load, mix, workloads]
+  vary: [size, timeouts, elections, latency, keys, clients, heal, client-timeout, sticky, snapshots, load, mix, value-size, workloads]
   conditions: [wan, idle, long-fault]
 quorum_writes: { within: 12s }
 liveness: { within: 20s }

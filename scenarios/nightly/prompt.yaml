@@ -5,7 +5,8 @@ name: prompt
 about: A swarm of faults on 3 to 7 nodes. After recovery, each operation must complete in time.
 cluster: { nodes: [3, 5, 7], snapshot_every: 200, disk: { sync: 1ms..25ms } }
 workloads:
-  - kv: { clients: 5, keys: 6, think: 5ms..40ms }
+  - kv: { clients: 5, keys: 2, think: 20ms..200ms }
+  - watch: { clients: 1 }
 duration: 10s
 swarm:
   pick: 1..4
@@ -13,7 +14,7 @@ swarm:
   aimed: { every: 500ms..1500ms }
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
-  vary: [timeouts, elections, snapshots]
+  vary: [timeouts, elections, sticky, snapshots, mix]
 liveness: { within: 20s }
 latency_bound: { within: 3s, duration: 4s }
 sometimes: [leader-changed, node-restarted, outcome-unknown]

@@ -4,16 +4,16 @@ name: swarm-service
 about: A swarm of faults on 3 or 5 nodes, with all workloads.
 cluster: { nodes: [3, 5], snapshot_every: 200, disk: { sync: 1ms..15ms } }
 workloads:
-  - kv: { clients: 2, keys: 5, think: 10ms..50ms }
-  - session: { clients: 7 }
+  - kv: { clients: 2, keys: 12, think: 10ms..50ms }
+  - session: { clients: 7, think: 50ms..300ms }
   - watch: { clients: 2 }
   - watch: { clients: 1, prefix: lease/ }
-  - lease: { clients: 3 }
+  - lease: { clients: 3, ttl: 2, think: 20ms..200ms }
   - lock: { clients: 3, names: 2, ttl: 1 }
   - election: { clients: 3, ttl: 1 }
-  - membership: { clients: 1 }
-  - hello: { clients: 3, think: 1ms..60ms }
-duration: 15s
+  - membership: { clients: 2 }
+  - hello: { clients: 3, think: 1ms..150ms }
+duration: 10s
 swarm:
   pick: 2..6
   extra_families: [http2]

@@ -3,10 +3,10 @@
 format: 1
 name: swarm-shards
 about: A swarm of faults on 3 or 5 nodes, while shards move between Raft groups.
-cluster: { nodes: [3, 5], shards: 3, snapshot_every: 200 }
+cluster: { nodes: [3, 5], shards: 2, snapshot_every: 200 }
 workloads:
   - shard: { clients: 5, tags: 4, keys: 2, think: 5ms..40ms }
-duration: 12s
+duration: 8s
 faults:
   - every: 500ms..2s
     move-shard: {}
@@ -16,6 +16,6 @@ swarm:
   aimed: { every: 500ms..1500ms }
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
-  vary: [shards, timeouts, elections, latency, client-timeout, sticky, snapshots]
+  vary: [timeouts, elections, latency, client-timeout, sticky, snapshots]
 liveness: { within: 20s }
 sometimes: [shard-moved, leader-changed, node-restarted, request-repeated, lease-expired, watch-resumed]

@@ -145,9 +145,15 @@ impl NodeConfig {
                 .openraft_range(self.election_timeout_min),
             false => self.election_timeout_min..self.election_timeout_max,
         };
+        // openraft requires its heartbeat interval to be below this range, which for eager elections
+        // covers only part of the timeout.
+        let heartbeat_interval = match self.from_last_heartbeat {
+            true => ms(self.heartbeat).min(ms(range.start).saturating_sub(1).max(1)),
+            false => ms(self.heartbeat),
+        };
         let config = Config {
             cluster_name: "squall".to_string(),
-            heartbeat_interval: ms(self.heartbeat),
+            heartbeat_interval,
             election_timeout_min: ms(range.start),
             // With short timeouts, the window can be narrower than a millisecond.
             election_timeout_max: ms(range.end).max(ms(range.start) + 1),
@@ -265,6 +271,20 @@ mod tests {
                 before = max + 0.015;
             }
         }
+    }
+
+    #[test]
+    fn a_joining_member_accepts_eager_elections_after_three_heartbeats() {
+        let members = BTreeMap::from([(1, SocketAddr::from(([127, 0, 0, 1], 1)))]);
+        let config = NodeConfig {
+            heartbeat: Duration::from_millis(100),
+            election_timeout_min: Duration::from_millis(300),
+            election_timeout_max: Duration::from_millis(600),
+            from_last_heartbeat: true,
+            founding: false,
+            ..NodeConfig::new(1, members)
+        };
+        assert!(config.raft_config::<TokioEnv>().is_ok());
     }
 
     #[test]

@@ -25,6 +25,20 @@ use squall_history::{Event, EventSubject, SeededStream, stream};
 use std::time::Duration;
 use strike::{Strike, Strikes};
 
+/// Returns the seed to plan with. An aimed swarm mixes in its kinds of workload. Otherwise all the
+/// scenarios of a sweep would draw the same faults for a seed, and make their long runs together.
+pub(crate) fn mix_seed(scenario: &Scenario, seed: u64) -> u64 {
+    if scenario.swarm_shape.aimed.is_none() {
+        return seed;
+    }
+    let kinds: Vec<&str> = scenario
+        .workloads
+        .iter()
+        .map(|workload| workload.kind())
+        .collect();
+    stream(seed, &format!("swarm of {}", kinds.join(" "))).bits()
+}
+
 /// Returns at most `limit` faults: the chains for one seed, in a cluster of `nodes` nodes.
 pub(crate) fn draw(plan: &Scenario, seed: u64, nodes: u32, limit: usize) -> Vec<ScheduledFault> {
     let Some(aimed) = &plan.swarm_shape.aimed else {

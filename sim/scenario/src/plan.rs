@@ -188,6 +188,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     let mut plan = scenario.clone();
     (plan.bites, plan.bitten) = (None, None);
     plan.seed = Some(seed.to_string());
+    let seed = aimed::mix_seed(scenario, seed);
     let world_seed = plan
         .world_seed
         .unwrap_or_else(|| stream(seed, "world").bits() >> 1);

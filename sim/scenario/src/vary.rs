@@ -124,7 +124,17 @@ impl Vary {
                     plan.client_options.timeout = drawn.max(needed);
                 }
             }
-            Vary::Elections => cluster.prompt_elections = rng.ratio(2, 3),
+            Vary::Elections => {
+                cluster.prompt_elections = rng.ratio(2, 3);
+                // As in etcd, such an election timeout must span at least five heartbeats.
+                let shortest = cluster.heartbeat * 5;
+                if cluster.prompt_elections && cluster.election_timeout.0.min < shortest {
+                    cluster.election_timeout = SampledSpan(Span {
+                        min: shortest,
+                        max: shortest * 2,
+                    });
+                }
+            }
             Vary::Sticky => plan.client_options.sticky = rng.ratio(1, 3).then_some(Sticky::Each),
             Vary::Snapshots => {
                 let intervals = [20, 20, 20, 40, 100, cluster.snapshot_every.0];
@@ -133,7 +143,7 @@ impl Vary {
             Vary::ValueSize => load::vary_value_size(&mut plan.workloads, rng),
             Vary::Load => load::vary_pace(&mut plan.workloads, rng),
             Vary::Mix => load::vary_mix(&mut plan.workloads, rng),
-            Vary::Workloads => load::keep_subset(&mut plan.workloads, is_short, rng),
+            Vary::Workloads => load::keep_subset(&mut plan.workloads, rng),
         }
     }
 }

@@ -44,8 +44,9 @@ fn weights(kind: &FaultKind) -> (u64, u64) {
         ("disk-io-error" | "transfer-leader", _) => (8, 10),
         ("disk-torn-write", _) => (4, 8),
         ("grow" | "shrink", _) => (8, 3),
-        ("compact" | "snapshot" | "reset-connections" | "disk-full" | "disk-slow", _) => (3, 4),
-        ("clock-jump" | "duplicate" | "delay" | "replace" | "stop" | "cancel", _) => (2, 2),
+        ("disk-full", _) => (8, 6),
+        ("compact" | "snapshot" | "reset-connections" | "disk-slow" | "clock-jump", _) => (4, 4),
+        ("duplicate" | "delay" | "replace" | "stop" | "cancel", _) => (2, 2),
         _ => (1, 1),
     }
 }

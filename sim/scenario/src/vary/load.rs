@@ -10,19 +10,11 @@ fn writes(workload: &dyn Workload) -> bool {
 
 /// Keeps a random subset of the workloads, so that each gets more of the run's time and faults. The
 /// subset includes a workload that writes, if there is one.
-pub(super) fn keep_subset(
-    workloads: &mut Vec<Box<dyn Workload>>,
-    is_short: bool,
-    rng: &mut SeededStream,
-) {
+pub(super) fn keep_subset(workloads: &mut Vec<Box<dyn Workload>>, rng: &mut SeededStream) {
     let mut order: Vec<usize> = (0..workloads.len()).collect();
     rng.shuffle(&mut order);
-    let most = if is_short {
-        order.len().min(3)
-    } else {
-        order.len()
-    };
-    let mut kept = order[..rng.in_range(1..=most as u64) as usize].to_vec();
+    let count = rng.in_range(order.len().div_ceil(3) as u64..=order.len() as u64);
+    let mut kept = order[..count as usize].to_vec();
     kept.extend(order.iter().find(|i| writes(&*workloads[**i])));
     *workloads = (0..workloads.len())
         .filter(|i| kept.contains(i))
