@@ -37,7 +37,7 @@ pub use failpoint::Failpoint;
 pub use identity::{IdentityError, read as read_identity};
 pub use member::url_addr;
 pub use node::{Admin, Node, NodeConfig, StartError};
-pub use observe::{LogMark, NoObserver, Observer, RaftRole};
+pub use observe::{EffectiveMembership, LogMark, NoObserver, Observer, RaftRole};
 pub use refusals::{REFUSALS, WATCH_MOVED};
 pub use service::{epoch_header, epoch_of, session_header};
 pub use slot::{Slot, slot_of};

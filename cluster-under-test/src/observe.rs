@@ -25,6 +25,22 @@ pub struct LogMark {
     pub hash: u32,
 }
 
+/// The membership that Raft uses for elections and quorums, and the end of the log at the same
+/// instant.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EffectiveMembership {
+    /// The index of the membership's log entry, or `None` if the node has no membership.
+    pub index: Option<u64>,
+    /// The sets of voters: two during joint consensus, otherwise one.
+    pub voters: Vec<Vec<u64>>,
+    /// The members that do not vote.
+    pub learners: Vec<u64>,
+    /// The index of the last entry in the log or the snapshot.
+    pub last_index: u64,
+    /// The term of that entry.
+    pub last_term: u64,
+}
+
 /// A receiver of a node's state changes. Methods are called synchronously from the node's tasks.
 pub trait Observer: Send + Sync + 'static {
     /// Returns the observer for the node's Raft group number `group`. `self` observes group 0.
@@ -65,6 +81,10 @@ pub trait Observer: Send + Sync + 'static {
     /// Called when the membership entry at `index` is applied. During a joint change, `voters` is
     /// the union of both configurations.
     fn members(&self, index: u64, voters: &[u64], learners: &[u64]);
+    /// Called at startup, and soon after the membership in use has changed or the log has changed
+    /// in a way that may affect it. On a multi-threaded runtime, the end of the log may have been
+    /// read at a slightly different time than the membership.
+    fn effective_membership(&self, _membership: &EffectiveMembership) {}
     /// Returns the hook that the node notifies of each gRPC call from a client.
     fn calls(&self) -> Calls {
         Calls::default()

@@ -95,10 +95,19 @@ impl<E: Env> Admin<E> {
 
     /// Adds member `id` at this address. It becomes a voter once it has caught up.
     pub async fn add_member(&self, id: u64, addr: SocketAddr) -> Result<(), String> {
+        self.add(id, addr, false).await
+    }
+
+    /// Adds member `id` at this address as a learner. It stays one unless it is promoted.
+    pub async fn add_learner(&self, id: u64, addr: SocketAddr) -> Result<(), String> {
+        self.add(id, addr, true).await
+    }
+
+    async fn add(&self, id: u64, addr: SocketAddr, learner: bool) -> Result<(), String> {
         let add = Add {
             id,
             peer_urls: vec![format!("http://{addr}")],
-            learner: false,
+            learner,
         };
         self.members
             .change(Change::Add(add))

@@ -9,7 +9,8 @@ use crate::{
     member::PeerUrls,
     observe::Observer,
     raft::{
-        AnnouncedCommit, Connections, LeaderContact, LogReader, NetworkFactory, Raft, RaftService,
+        AnnouncedCommit, Connections, LeaderContact, LogReader, MembershipReporter, NetworkFactory,
+        Raft, RaftService,
     },
     service::{Channels, Replica, ReplicaInner},
 };
@@ -102,6 +103,7 @@ impl<E: Env> Group<E> {
         )
         .await
         .map_err(|e| StartError::Raft(e.to_string()))?;
+        machine.set_membership_reporter(MembershipReporter::new(&raft));
         if pristine && config.founding {
             let members: BTreeMap<u64, PeerUrls> = config
                 .members
@@ -153,13 +155,16 @@ impl<E: Env> Group<E> {
         )
     }
 
-    /// Waits until Raft stops, and returns the reason.
+    /// Waits until Raft stops, and returns the reason. Meanwhile, reports each membership that Raft
+    /// starts to use.
     ///
     /// This watches openraft's server metrics channel, which closes when Raft stops. That channel
     /// rarely changes, whereas the data metrics channel changes with every message.
     pub(super) async fn stopped(replica: Replica<E>) -> String {
         let mut server = replica.raft.server_metrics();
-        while server.changed().await.is_ok() {}
+        while server.changed().await.is_ok() {
+            replica.machine.report_effective_membership();
+        }
         let metrics = replica.raft.metrics();
         let ended = metrics
             .borrow_watched()

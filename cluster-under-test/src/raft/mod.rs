@@ -4,6 +4,7 @@ mod announced_commit;
 mod applied_state;
 mod beats;
 pub(crate) mod convert;
+mod effective_membership;
 mod handle;
 mod heartbeats;
 mod large_snapshot;
@@ -28,6 +29,7 @@ mod watch;
 
 pub(crate) use announced_commit::AnnouncedCommit;
 pub(crate) use convert::append_from_pb;
+pub(crate) use effective_membership::MembershipReporter;
 pub(crate) use handle::Raft;
 pub(crate) use log_reader::LogReader;
 pub(crate) use log_store::{LogSpace, LogStore};

@@ -6,6 +6,7 @@
 use super::{
     applied_state::AppliedState,
     convert::{LogId, SnapshotMeta, meta_to_pb},
+    effective_membership::MembershipReporter,
     large_snapshot::LargeSnapshot,
     progress::{Progress, ProgressNotifier},
     recent::RecentChanges,
@@ -57,6 +58,8 @@ struct Shared<E: Env> {
     writing: tokio::sync::Mutex<()>,
     disk: E::Disk,
     observer: Arc<dyn Observer>,
+    /// The reporter of the membership that Raft uses, once Raft has started.
+    effective: Mutex<Option<MembershipReporter<E>>>,
 }
 
 /// The state machine of one Raft group. Clones share the same state.
@@ -110,6 +113,7 @@ impl<E: Env> StateMachine<E> {
             writing: tokio::sync::Mutex::new(()),
             disk,
             observer,
+            effective: Mutex::default(),
         };
         Ok(StateMachine {
             shared: Arc::new(shared),
@@ -127,6 +131,19 @@ impl<E: Env> StateMachine<E> {
                 .observer
                 .restored(id.index, id.leader_id.term, state.store.running_hash());
             report_members::<E>(&*self.shared.observer, &state.membership);
+        }
+    }
+
+    /// Sets the reporter that [`Self::report_effective_membership`] uses.
+    pub(crate) fn set_membership_reporter(&self, reporter: MembershipReporter<E>) {
+        *self.shared.effective.lock().expect("mutex poisoned") = Some(reporter);
+    }
+
+    /// Reports the membership that Raft uses to the observer, if it may have changed.
+    pub(crate) fn report_effective_membership(&self) {
+        let applied = self.state().membership.log_id().map(|id| id.index);
+        if let Some(reporter) = &mut *self.shared.effective.lock().expect("mutex poisoned") {
+            reporter.report(&*self.shared.observer, applied);
         }
     }
 
@@ -416,6 +433,7 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
         }
         if let Some(first) = first {
             self.shared.observer.applied(first, &chain);
+            self.report_effective_membership();
             self.shared.progress.notify();
         }
         Ok(())
@@ -466,6 +484,7 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
                 .snapshot_installed(id.index, id.leader_id.term, chain);
         }
         report_members::<E>(&*self.shared.observer, &meta.last_membership);
+        self.report_effective_membership();
         Ok(())
     }
 

@@ -27,6 +27,11 @@ pub enum Admin {
         /// The node to add.
         node: NodeId,
     },
+    /// Adds a member that replicates the log but is never promoted to a voter.
+    AddLearner {
+        /// The node to add.
+        node: NodeId,
+    },
     /// Removes a member.
     RemoveMember {
         /// The node to remove.
@@ -51,6 +56,7 @@ impl fmt::Display for Admin {
             Admin::Snapshot => f.write_str("take a snapshot"),
             Admin::Defragment => f.write_str("defragment"),
             Admin::AddMember { node } => write!(f, "take {node} in"),
+            Admin::AddLearner { node } => write!(f, "add {node} as a learner"),
             Admin::RemoveMember { node } => write!(f, "let {node} go"),
             Admin::MoveShard { key, to, .. } => {
                 let which = key
@@ -221,6 +227,14 @@ pub enum Effect {
     /// removal.
     Shrink {
         /// The node to remove.
+        node: NodeId,
+    },
+    /// Like [`Grow`](Effect::Grow), but the new node stays a learner.
+    GrowByLearner,
+    /// Lets a later [`Boot`](Effect::Boot) start a node even though it has been removed from the
+    /// cluster.
+    AllowReturn {
+        /// The node that may return.
         node: NodeId,
     },
 }

@@ -34,7 +34,8 @@ impl Effect {
             | Effect::ResetConnections(_)
             | Effect::Load { .. }
             | Effect::RestoreLoad { .. }
-            | Effect::Grow => None,
+            | Effect::Grow
+            | Effect::GrowByLearner => None,
             Effect::Pause { party }
             | Effect::Resume { party }
             | Effect::Clock { party, .. }
@@ -54,6 +55,7 @@ impl Effect {
             | Effect::RestoreDisk { node, .. }
             | Effect::Damage { node, .. }
             | Effect::Wipe { node }
+            | Effect::AllowReturn { node }
             | Effect::Shrink { node } => Some(Party::Node(*node)),
         }
     }
@@ -77,7 +79,8 @@ impl Effect {
             // A membership request does not harm the node that receives it.
             (
                 Effect::Admin {
-                    ask: Admin::AddMember { .. } | Admin::RemoveMember { .. },
+                    ask:
+                        Admin::AddMember { .. } | Admin::AddLearner { .. } | Admin::RemoveMember { .. },
                     ..
                 },
                 _,

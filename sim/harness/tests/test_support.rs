@@ -344,6 +344,20 @@ fn a_sometimes_event_must_occur() {
 }
 
 #[test]
+fn a_forbidden_event_is_a_violation() {
+    let scenario = || short("all-ops").nodes(2);
+    let partition = Fault::partition(&[&[Target::Leader], &[Target::Followers]], SECOND / 10);
+    let forbidden = scenario().never("deleted").expect_violation("never", 3);
+    store().test(forbidden.build());
+    let too_often = scenario().at_most(1, "deleted", SECOND / 10..SECOND);
+    store().test(too_often.expect_violation("never", 3).build());
+    let allowed = scenario()
+        .at_most(1_000, "deleted", ..)
+        .fault(Trigger::At(SECOND / 2), partition);
+    store().test(allowed.build().seeds(1));
+}
+
+#[test]
 #[should_panic(expected = "get-pot")]
 fn a_scenario_error_fails_the_test() {
     store().test(short("get-pot").build());

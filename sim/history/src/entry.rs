@@ -16,6 +16,26 @@ pub enum AvailableUntil {
     FinalReads,
 }
 
+/// A limit on the occurrences of an event in a period of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EventLimit {
+    /// The event.
+    pub event: Event,
+    /// The start of the period.
+    pub from: SimTime,
+    /// The end of the period, which is exclusive, or `None` if it lasts until the run ends.
+    pub until: Option<SimTime>,
+    /// The number of occurrences that are allowed in the period.
+    pub at_most: u32,
+}
+
+impl EventLimit {
+    /// Returns whether the time `at` is in the period.
+    pub fn covers(&self, at: SimTime) -> bool {
+        self.from <= at && self.until.is_none_or(|until| at < until)
+    }
+}
+
 /// The content of a history entry.
 ///
 /// `O`, `A` and `H` are the types of requests, responses and stream events. They default to `Op`,
@@ -117,6 +137,8 @@ pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
     FinalReads,
     /// The run completed normally. A history without this entry is truncated.
     End,
+    /// An item of the scenario's `never` section. These entries are recorded at time 0.
+    Never(EventLimit),
 }
 
 /// A timestamped entry of a history.
@@ -177,6 +199,7 @@ impl<O, A, H> EntryKind<O, A, H> {
             EntryKind::Calm { within } => EntryKind::Calm { within },
             EntryKind::FinalReads => EntryKind::FinalReads,
             EntryKind::End => EntryKind::End,
+            EntryKind::Never(limit) => EntryKind::Never(limit),
         })
     }
 }

@@ -1,4 +1,4 @@
-//! Named events, which scenarios refer to in `when:` and `sometimes:`.
+//! Named events, which scenarios refer to in `when:`, `sometimes:` and `never:`.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use std::{cmp::Ordering, collections::BTreeMap, sync::Mutex};
@@ -66,13 +66,13 @@ events! {
     LogPurged = "log-purged", Some(EventSubject::Node),
         "a node removed a log prefix that is covered by a snapshot";
     MemberAdded = "member-added", Some(EventSubject::Node),
-        "a node joined the cluster as a learner, to become a voter later";
+        "a node joined the cluster as a learner, usually to become a voter later";
     MemberRemoved = "member-removed", Some(EventSubject::Node),
         "a node was removed from the cluster";
     WriteDuringPartition = "write-during-partition", None,
         "a write was acknowledged during a partition";
     WriteAcknowledged = "write-acknowledged", Some(EventSubject::Client),
-        "a write was acknowledged (recorded only for the first write)";
+        "a write was acknowledged (recorded only for the first write, unless `never` lists it)";
     SpaceExceeded = "space-exceeded", Some(EventSubject::Client),
         "a write was rejected because a disk is full";
     FailpointHit = "failpoint-hit", Some(EventSubject::Node),

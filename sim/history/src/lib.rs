@@ -51,10 +51,12 @@ pub use codec::{Codec, FORMAT, ReadError, read_jsonl, to_line, write_jsonl};
 pub use compat::*;
 pub use digest::digest_of;
 pub use effect::{Change as EffectChange, Effect, EffectResult, FaultRef, Link, Party, PowerLoss};
-pub use entry::{AvailableUntil, Entry, EntryKind, History};
+pub use entry::{AvailableUntil, Entry, EntryKind, EventLimit, History};
 pub use event::{CustomEvent, Event, EventKind, EventSubject};
 pub use ids::{ClientId, NodeId, OpId};
-pub use observe::{BootData, DiskHealth, FileLoss, LogEntryMeta, Observation, Role};
+pub use observe::{
+    BootData, DiskHealth, EffectiveMembership, FileLoss, LogEntryMeta, Observation, Role,
+};
 pub use outcome::{Failure, OpResponse, Outcome};
 pub use ownership::Ownership;
 pub use payload::{Op, OpRequest, Output, Payload, StreamEvent, Untyped, abbreviate};

@@ -53,6 +53,22 @@ pub struct LogEntryMeta(
     pub u32,
 );
 
+/// The membership that a node uses for elections and quorums, and the end of its log at the same
+/// instant.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EffectiveMembership {
+    /// The index of the membership's log entry, or `None` if the node has no membership.
+    pub index: Option<u64>,
+    /// The sets of voters: two in a joint configuration, otherwise one.
+    pub voters: Vec<Vec<u64>>,
+    /// The members that do not vote.
+    pub learners: Vec<u64>,
+    /// The index of the last entry in the node's log or snapshot.
+    pub last_index: u64,
+    /// The term of that entry.
+    pub last_term: u64,
+}
+
 /// The damage that a power loss did to one file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -258,6 +274,8 @@ pub enum Observation {
         /// A hash of the whole store.
         hash: u64,
     },
+    /// The node reported the membership that it uses. The report may be slightly out of date.
+    EffectiveMembership(Box<EffectiveMembership>),
 }
 
 impl Observation {
@@ -293,6 +311,7 @@ impl Observation {
             | Observation::SnapshotInstalled { .. }
             | Observation::Restored { .. }
             | Observation::Members { .. }
+            | Observation::EffectiveMembership(_)
             | Observation::Shard { .. }
             | Observation::Final { .. } => (wanted == 0).then_some(self),
         }

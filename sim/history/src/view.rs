@@ -232,6 +232,7 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
                 EntryKind::Asks { .. }
                 | EntryKind::Heard { .. }
                 | EntryKind::Available { .. }
+                | EntryKind::Never(_)
                 | EntryKind::Effect(_)
                 | EntryKind::Event { .. }
                 | EntryKind::Node { .. }

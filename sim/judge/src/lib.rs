@@ -44,6 +44,7 @@ mod leaderless;
 mod liveness;
 mod log_index_map;
 mod model;
+mod never;
 mod no_panic;
 mod prompt;
 mod quorum_writes;
@@ -52,6 +53,7 @@ mod results;
 mod verdict;
 
 pub use compat::*;
+pub use liveness::FINAL_STATE_MISSING;
 pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};
 pub use quorum_writes::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
@@ -91,6 +93,7 @@ pub static GENERIC_CHECKERS: &[Checker] = &[
     available::CHECKER,
     quorum_writes::CHECKER,
     prompt::CHECKER,
+    never::CHECKER,
     no_panic::CHECKER,
 ];
 

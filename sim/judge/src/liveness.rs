@@ -4,13 +4,20 @@
 use crate::{Checker, Verdict, disk_errors::DiskErrors, leaderless::no_leader_hint};
 use squall_collections::{Lookup, LookupSet};
 use squall_history::{
-    ClientId, CompletedOp, DiskHealth, EntryKind, NodeId, Observation, OpEnd, OpId, SimTime, View,
-    format_duration,
+    ClientId, CompletedOp, DiskHealth, EntryKind, Event, EventKind, NodeId, Observation, OpEnd,
+    OpId, SimTime, View, format_duration,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
+
+/// The event recorded at the end of a run if the members should report a final state, but none did.
+pub const FINAL_STATE_MISSING: Event = Event::custom(&EventKind {
+    name: "final-state-missing",
+    subject: None,
+    about: "no member responded to the query for its final state",
+});
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "liveness",
@@ -94,11 +101,13 @@ fn check_replicas(
 ) -> Verdict {
     let finals = final_states(view, 0);
     if finals.is_empty() {
-        // For a service that does not report a log, only the clients are checked.
-        return match view
-            .observations()
-            .any(|(_, _, observation)| implies_log(observation))
-        {
+        // For a service that reports neither a log nor a final state, only the clients are checked.
+        let expects_final_state = view.entries().any(|(_, entry)| match &entry.what {
+            EntryKind::Node { saw, .. } => implies_log(saw),
+            EntryKind::Event { event, .. } => *event == FINAL_STATE_MISSING,
+            _ => false,
+        });
+        return match expects_final_state {
             true => Verdict::Unknown(
                 "the replicas could not be compared: no node reported its final state".to_string(),
             ),
@@ -571,6 +580,22 @@ mod tests {
             ),
         ];
         assert_eq!(check(&View::new(&history)).as_str(), "unknown");
+    }
+
+    #[test]
+    fn failed_queries_for_the_final_state_are_unknown() {
+        let history = [Entry {
+            t: SimTime(9),
+            what: EntryKind::Event {
+                event: FINAL_STATE_MISSING,
+                node: None,
+            },
+        }];
+        let verdict = |history: &[Entry]| {
+            let (nodes, within) = (vec![NodeId(1)], Duration::from_secs(1));
+            check_replicas(&View::new(history), nodes, within, SimTime(9)).as_str()
+        };
+        assert_eq!((verdict(&history), verdict(&[])), ("unknown", "valid"));
     }
 
     #[derive(Clone, Debug, PartialEq, serde::Serialize)]

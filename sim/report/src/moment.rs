@@ -386,6 +386,7 @@ fn apply_observation(node: &mut NodeState, observation: &Observation) {
         | Observation::Panicked { .. }
         | Observation::SnapshotBuilt { .. }
         | Observation::Members { .. }
+        | Observation::EffectiveMembership(_)
         | Observation::Synced { .. }
         | Observation::Forgot { .. }
         | Observation::Membership { .. }

@@ -128,6 +128,7 @@ fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {
         | O::Role { .. }
         | O::Synced { .. }
         | O::Membership { .. }
+        | O::EffectiveMembership(_)
         | O::Apply { .. } => None,
         O::ClockBound { .. } | O::Failpoint { .. } | O::Disk { .. } | O::Final { .. } => None,
     }

@@ -181,6 +181,10 @@ pub(crate) fn describe(observation: &Observation) -> String {
                 learners(names(others))
             )
         }
+        Observation::EffectiveMembership(used) => match used.index {
+            Some(index) => format!("uses the membership at index {index}"),
+            None => "uses no membership".to_string(),
+        },
         Observation::Reached { place } => format!("reaches {place}"),
         Observation::State { state } => format!("reports the state {state}"),
         Observation::Group { group, saw: inner } => {

@@ -449,6 +449,9 @@ impl Director {
                 until: available.until,
             });
         }
+        for never in &self.context.plan.never {
+            self.context.record(EntryKind::Never(never.limit()));
+        }
         self.apply_zones();
         let membership = &self.interpreter.membership;
         membership

@@ -23,6 +23,8 @@ pub(crate) struct EventDeriver {
     in_flight: Lookup<OpId, ClientId>,
     was_acknowledged: bool,
     in_final_reads: bool,
+    /// The events that the scenario lists under `never`. Every occurrence of these is recorded.
+    forbidden: BTreeSet<Event>,
     /// The indexes of the membership entries in each node's log.
     membership_indexes: BTreeMap<NodeId, BTreeSet<u64>>,
     /// For each shard that has moved between replica groups, its latest reported epoch and whether
@@ -64,6 +66,7 @@ impl EventDeriver {
             in_flight: Lookup::default(),
             was_acknowledged: false,
             in_final_reads: false,
+            forbidden: BTreeSet::new(),
             membership_indexes: BTreeMap::new(),
             shards: BTreeMap::new(),
         }
@@ -107,6 +110,9 @@ impl EventDeriver {
                 );
             }
         }
+        if let EntryKind::Never(limit) = what {
+            self.forbidden.insert(limit.event);
+        }
         // The final reads exist only for the checkers, so they cause no events.
         self.in_final_reads |= matches!(what, EntryKind::FinalReads);
         if self.in_final_reads {
@@ -140,7 +146,8 @@ impl EventDeriver {
         if let (EntryKind::Ok { op, .. }, Some(client)) = (what, client)
             && self.open_writes.contains(op)
         {
-            let recorded = !std::mem::replace(&mut self.was_acknowledged, true);
+            let recorded = !std::mem::replace(&mut self.was_acknowledged, true)
+                || self.forbidden.contains(&Event::WriteAcknowledged);
             all.push(DerivedEvent {
                 event: Event::WriteAcknowledged,
                 subject: Some(Party::Client(client)),
@@ -160,13 +167,18 @@ impl EventDeriver {
         }
         let service = self.service.of(what, client).map(|event| (event, None));
         let general = self.general_event(what, link_is_cut);
-        // An operation's entry yields at most one of the service's event and the general one. Any
-        // other entry may yield both.
+        // An operation's entry yields at most one of the service's event and the general one, unless
+        // the other is forbidden. Any other entry may yield both.
+        let prefer = |first: Option<_>, second: Option<(Event, Option<NodeId>)>| {
+            let is_kept =
+                |(event, _): &(Event, _)| first.is_none() || self.forbidden.contains(event);
+            [first, second.filter(is_kept)]
+        };
         let found = match what {
             EntryKind::Invoke { .. } | EntryKind::Ok { .. } | EntryKind::Heard { .. } => {
-                [service.or(general), None]
+                prefer(service, general)
             }
-            EntryKind::Fail { .. } => [general.or(service), None],
+            EntryKind::Fail { .. } => prefer(general, service),
             _ => [general, service],
         };
         for (event, node) in found.into_iter().flatten() {
@@ -226,6 +238,7 @@ impl EventDeriver {
                 .map(|event| (event, Some(*node))),
             EntryKind::Asks { .. }
             | EntryKind::Available { .. }
+            | EntryKind::Never(_)
             | EntryKind::Effect(_)
             | EntryKind::Event { .. }
             | EntryKind::Healed { .. }
@@ -381,6 +394,7 @@ impl EventDeriver {
             | Observation::Apply { .. }
             | Observation::Restored { .. }
             | Observation::Members { .. }
+            | Observation::EffectiveMembership(_)
             | Observation::Synced { .. }
             | Observation::Forgot { .. }
             | Observation::ClockBound { .. }

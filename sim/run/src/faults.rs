@@ -186,9 +186,9 @@ impl<'r> Faults<'r> {
             kind: fault.fault.kind().to_string(),
         };
         let effects = fault.fault.effects(&view);
-        if let (Some(name), Some(target)) = (&fault.bind, fault.fault.target()) {
+        if let Some(name) = &fault.bind {
             // If the target resolves to nothing, the name keeps its previous binding.
-            let target_party = target.resolve(&view);
+            let target_party = fault.fault.resolve_target(&view);
             if !target_party.is_empty() {
                 self.bound.insert(name.clone(), target_party);
             }

@@ -6,7 +6,7 @@ use crate::{
     membership::Membership, quorum::QuorumMonitor,
 };
 use squall_effect::{
-    ClockChange, DiskChange, Effect, FailpointAction, Http2Change, Party, PowerLoss,
+    Admin, ClockChange, DiskChange, Effect, FailpointAction, Http2Change, Party, PowerLoss,
 };
 use squall_history::{
     EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
@@ -50,7 +50,18 @@ impl Interpreter {
                 return None;
             }
             E::Grow => {
-                self.membership.grow(fault);
+                self.membership
+                    .grow(fault, |node| Admin::AddMember { node });
+                return None;
+            }
+            E::GrowByLearner => {
+                self.membership
+                    .grow(fault, |node| Admin::AddLearner { node });
+                return None;
+            }
+            // The boot that follows is recorded instead.
+            E::AllowReturn { node } => {
+                self.membership.state(node).may_return = true;
                 return None;
             }
             E::Shrink { node } if self.damage.may_shrink(node) => {
@@ -187,7 +198,7 @@ impl Interpreter {
                 },
                 if_done(machine.signal(machine.node(node), signal), Started),
             ),
-            Effect::Boot { node } if self.membership.has_left(node) => {
+            Effect::Boot { node } if !self.membership.may_boot(node) => {
                 (on(node), Change::Boot, NoTarget)
             }
             Effect::Boot { node } => {

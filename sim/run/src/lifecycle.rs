@@ -22,6 +22,8 @@ pub(crate) struct NodeState {
     pub(crate) has_joined: bool,
     pub(crate) is_upgraded: bool,
     pub(crate) is_leaving: bool,
+    /// True if faults may start the node even after its removal from the cluster.
+    pub(crate) may_return: bool,
     boots: u32,
     requested_restarts: u32,
     /// True while a fault makes the disk return errors or, for a binary, makes it full.

@@ -192,6 +192,12 @@ impl Membership {
             .is_some_and(|members| !members.contains(&node))
     }
 
+    /// Returns whether a fault may start `node`. A removed node stays down, unless a fault has
+    /// allowed it to return.
+    pub(crate) fn may_boot(&self, node: NodeId) -> bool {
+        !self.has_left(node) || self.state(node).may_return
+    }
+
     /// Returns the last reported voters, or the initial nodes if none were reported.
     pub(crate) fn voters(&self) -> BTreeSet<NodeId> {
         let reported = self.context.recorder.voters();
@@ -213,8 +219,9 @@ impl Membership {
         self.leaving().iter().map(|id| u64::from(id.0)).collect()
     }
 
-    /// Starts a new node on the next reserved host, and requests that the cluster add it.
-    pub(crate) fn grow(&self, fault: &FaultRef) {
+    /// Starts a new node on the next reserved host, and requests that the cluster add it. `request`
+    /// creates that request for the new node.
+    pub(crate) fn grow(&self, fault: &FaultRef, request: fn(NodeId) -> Admin) {
         let joined = self.joined.load(Ordering::Relaxed) as usize;
         let Some((&node, _)) = self.hosts.iter().nth(self.founders.len() + joined) else {
             return self
@@ -229,7 +236,7 @@ impl Membership {
             Change::Join,
             EffectResult::Applied,
         );
-        self.request_change(fault, node, Admin::AddMember { node });
+        self.request_change(fault, node, request(node));
     }
 
     /// Requests that the cluster remove a node.
@@ -335,6 +342,12 @@ impl Membership {
                 .filter(|(_, files)| !files.is_empty())
                 .collect(),
         }
+    }
+
+    /// Returns whether any member has registered a query for its final state.
+    pub(crate) fn has_queries(&self) -> bool {
+        let members = self.members();
+        members.iter().any(|id| self.hooks(*id).query.is_some())
     }
 
     /// Queries the final state of each running member that has registered a query, and stores the

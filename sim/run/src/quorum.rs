@@ -140,6 +140,8 @@ impl QuorumMonitor {
             | Effect::Damage { .. }
             | Effect::Wipe { .. }
             | Effect::Grow
+            | Effect::GrowByLearner
+            | Effect::AllowReturn { .. }
             | Effect::Shrink { .. } => {}
         }
     }

@@ -2,6 +2,7 @@
 
 use crate::{context::RunContext, membership::Membership};
 use squall_history::{EntryKind, SimTime};
+use squall_judge::FINAL_STATE_MISSING;
 use std::time::Duration;
 
 /// The interval at which the replicas' states are compared.
@@ -17,6 +18,12 @@ pub(crate) async fn settle(context: &RunContext, membership: &Membership, deadli
             .iter()
             .all(|(_, saw)| saw.is_some() && *saw == finals[0].1);
         if settled || context.now() >= deadline {
+            if membership.has_queries() && finals.iter().all(|(_, saw)| saw.is_none()) {
+                context.record(EntryKind::Event {
+                    event: FINAL_STATE_MISSING,
+                    node: None,
+                });
+            }
             for (node, saw) in finals {
                 for saw in saw.into_iter().flatten() {
                     context.record(EntryKind::Node { node, saw });

@@ -39,7 +39,7 @@ pub use effect::{
 };
 pub use model::{
     Available, ClientOptions, Cluster, Disk, Expect, Heal, KindCount, LatencyBound, Liveness,
-    Network, Nodes, PlannedFault, PlannedStart, PlannedTrigger, QuorumWrites, Scenario,
+    Network, Never, Nodes, PlannedFault, PlannedStart, PlannedTrigger, QuorumWrites, Scenario,
     ScheduledFault, Sensitivity, Sticky, Swarm, Trigger, Vary, When, Zones,
 };
 pub use plan::{NotAPlan, Plan, plan};

@@ -284,6 +284,24 @@ pub(crate) fn faults_are_reachable(scenario: &Scenario) -> bool {
     decoder.mistakes.is_empty()
 }
 
+/// Reports each event under `never` that cannot occur anyway. `places` locates the items.
+pub(crate) fn check_never(d: &mut Decoder, scenario: &Scenario, places: &[SourceLocation]) {
+    // One plan need not be able to produce the events. With `sensitivity`, it is enough that the
+    // changed scenario can, which is checked on its own.
+    if places.is_empty() || scenario.world_seed.is_some() || scenario.bites.is_some() {
+        return;
+    }
+    let possible = Reachability::of(scenario);
+    for (place, never) in places.iter().zip(&scenario.never) {
+        let event = never.limit().event;
+        if let Some(reason) = possible.why_impossible(event) {
+            let text = format!("forbidding `{}` checks nothing: {reason}", event.name());
+            let help = "remove this entry, or add the missing fault, workload or setting";
+            d.mistakes.push(Diagnostic::new(*place, text).help(help));
+        }
+    }
+}
+
 /// Reports events that cannot occur, fault targets that can never match a host, and faults that
 /// cannot affect the system.
 ///
@@ -357,6 +375,13 @@ pub(crate) fn check_reachability(
                 place,
                 "`upgrade` has no effect here".to_string(),
                 "the system file has no `upgrade` section",
+            );
+        }
+        if fault.fault.adds_learner() && scenario.binary.is_some() {
+            report(
+                place,
+                "`learner` is not supported here".to_string(),
+                "the learners of a system file cannot report their final state",
             );
         }
         let kind = REGISTRY

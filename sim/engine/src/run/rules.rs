@@ -46,6 +46,7 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("prompt", _) => {
             "After the faults end, every operation must complete within `latency_bound.within`."
         }
+        ("never", _) => "An event that the scenario lists under `never` must not occur.",
         ("no-panic", "panic") => "A node must not panic.",
         ("no-panic", "refusal") => "A node with a healthy disk must not exit with an error.",
         _ => return None,

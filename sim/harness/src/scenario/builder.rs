@@ -1,10 +1,13 @@
 //! Builds a scenario in Rust code. The builder produces YAML, which is validated in the same way as
 //! a scenario file.
 
-use super::{Fault, Scenario, Trigger};
+use super::{Fault, Scenario, Trigger, value::range};
 use serde_json::{Value as Json, json};
 use squall_scenario::{FORMAT, format_duration};
-use std::time::Duration;
+use std::{
+    ops::{Bound, RangeBounds},
+    time::Duration,
+};
 
 /// A group of clients for [`ScenarioBuilder::workload`].
 #[derive(Clone, Debug)]
@@ -99,6 +102,37 @@ impl ScenarioBuilder {
     /// Requires that the named event occurs in at least one run, if the test has 20 seeds or more.
     pub fn sometimes(self, event: &str) -> Self {
         self.push("sometimes", event.into())
+    }
+
+    /// Makes a run fail if the named event occurs.
+    pub fn never(self, event: &str) -> Self {
+        self.push("never", event.into())
+    }
+
+    /// Makes a run fail if the named event occurs more than `count` times in `period`, which is
+    /// measured from the start of the run. The start of the period is always included, and its end
+    /// never is.
+    ///
+    /// ```
+    /// # use squall_harness as squall;
+    /// use std::time::Duration;
+    ///
+    /// let scenario = squall::Scenario::builder("stable-leader")
+    ///     .at_most(0, "election-started", Duration::from_secs(2)..)
+    ///     .at_most(1, "leader-changed", ..);
+    /// ```
+    pub fn at_most(self, count: u32, event: &str, period: impl RangeBounds<Duration>) -> Self {
+        let time = |bound: Bound<&Duration>| match bound {
+            Bound::Included(time) | Bound::Excluded(time) => Some(*time),
+            Bound::Unbounded => None,
+        };
+        let start = time(period.start_bound()).unwrap_or_default();
+        let mut item = json!({ "event": event, "at_most": count });
+        match time(period.end_bound()) {
+            Some(end) => item["within"] = range(&(start..=end)).into(),
+            None => item["after"] = format_duration(start).into(),
+        }
+        self.push("never", item)
     }
 
     /// Makes the test pass only if `checker` finds a violation in one of `within_seeds` runs.

@@ -107,6 +107,17 @@ impl Fault {
         )
     }
 
+    /// Cuts the links between nodes that share no group for `duration`. With one group, the
+    /// unlisted nodes form a second group. With several, each unlisted node is isolated.
+    pub fn partition(groups: &[&[Target]], duration: Duration) -> Fault {
+        let group = |targets: &&[Target]| targets.iter().map(Target::to_json).collect::<Json>();
+        let groups: Json = groups.iter().map(group).collect();
+        Fault::other(
+            "partition",
+            json!({ "groups": groups, "for": format_duration(duration) }),
+        )
+    }
+
     /// Adds the one-way latency `by` to the target's links to other nodes for `duration`.
     pub fn delay(target: Target, by: Duration, duration: Duration) -> Fault {
         Fault::other(

@@ -311,9 +311,17 @@ impl Pack for Etcd {
                         Admin::Compact { keep } => admin.compact(keep).await.map(drop),
                         Admin::Snapshot | Admin::Defragment => admin.snapshot().await,
                         Admin::AddMember { node } => {
-                            change_membership(&admin, node, Some(hosts[&node])).await
+                            let add = || admin.add_member(node.0.into(), hosts[&node]);
+                            change_membership(add, "already exist").await
                         }
-                        Admin::RemoveMember { node } => change_membership(&admin, node, None).await,
+                        Admin::AddLearner { node } => {
+                            let add = || admin.add_learner(node.0.into(), hosts[&node]);
+                            change_membership(add, "already exist").await
+                        }
+                        Admin::RemoveMember { node } => {
+                            let remove = || admin.remove_member(node.0.into());
+                            change_membership(remove, "member not found").await
+                        }
                         Admin::MoveShard { key, to, seed } => {
                             admin
                                 .move_shard(key.as_deref().map(str::as_bytes), to, seed)
@@ -415,33 +423,19 @@ pub fn simulated_client(client: &ClientContext, hidden_peers: Vec<String>) -> Bo
     )
 }
 
-/// Adds `node` as a member with the address `add_at`, or removes it if `add_at` is `None`.
+/// Performs a membership change. An error that contains `already_done` counts as success: the change
+/// is in effect, for example after an attempt whose response was lost.
 ///
 /// Retries for up to 10 s, because there may be no leader, the response may be lost, or another
 /// change may be in progress.
-async fn change_membership(
-    admin: &squall_cluster::Admin<SimEnv>,
-    node: NodeId,
-    add_at: Option<SocketAddr>,
+async fn change_membership<F: Future<Output = Result<(), String>>>(
+    attempt: impl Fn() -> F,
+    already_done: &str,
 ) -> Result<(), String> {
     let deadline = SimEnv::now() + Duration::from_secs(10);
     loop {
-        let result = match add_at {
-            Some(addr) => admin.add_member(node.0.into(), addr).await,
-            None => admin.remove_member(node.0.into()).await,
-        };
-        match result {
-            // The change is already in effect, for example after an attempt whose response was
-            // lost.
-            Err(reason)
-                if reason.contains(if add_at.is_some() {
-                    "already exist"
-                } else {
-                    "member not found"
-                }) =>
-            {
-                return Ok(());
-            }
+        match attempt().await {
+            Err(reason) if reason.contains(already_done) => return Ok(()),
             Err(_) if SimEnv::now() < deadline => SimEnv::sleep(Duration::from_millis(200)).await,
             other => return other,
         }
@@ -524,6 +518,17 @@ impl Observer for HistoryObserver {
             voters: voters.into(),
             learners: learners.into(),
         });
+    }
+
+    fn effective_membership(&self, used: &squall_cluster::EffectiveMembership) {
+        let used = squall_history::EffectiveMembership {
+            index: used.index,
+            voters: used.voters.clone(),
+            learners: used.learners.clone(),
+            last_index: used.last_index,
+            last_term: used.last_term,
+        };
+        self.report(Observation::EffectiveMembership(Box::new(used)));
     }
 
     fn truncated(&self, after: Option<u64>) {

@@ -48,6 +48,11 @@ pub trait Fault: Debug + Send + Sync {
         false
     }
 
+    /// Returns whether the fault adds a member that stays a learner.
+    fn adds_learner(&self) -> bool {
+        false
+    }
+
     /// Returns a boxed clone.
     fn boxed(&self) -> Box<dyn Fault>;
 }
@@ -101,6 +106,10 @@ impl<K: Kind> Fault for K {
 
     fn upgrades(&self) -> bool {
         Kind::upgrades(self)
+    }
+
+    fn adds_learner(&self) -> bool {
+        Kind::adds_learner(self)
     }
 
     fn boxed(&self) -> Box<dyn Fault> {
@@ -178,6 +187,12 @@ pub trait PlannedAction: Debug + Send + Sync {
     /// Returns `None` if there is neither.
     fn target(&self) -> Option<PlannedTarget>;
 
+    /// Returns the hosts that the fault's `as` key names if the fault fires in `view`: those of its
+    /// [`target`](Self::target), or the first side of a partition.
+    fn resolve_target(&self, view: &ClusterView) -> Vec<Party> {
+        self.target().map_or(vec![], |target| target.resolve(view))
+    }
+
     /// Converts the planned fault back into a scenario fault that has no random choices.
     fn written(&self) -> Box<dyn Fault>;
 
@@ -222,6 +237,14 @@ impl<K: Kind> PlannedAction for Planned<K> {
     fn target(&self) -> Option<PlannedTarget> {
         let from_arguments = || targets(&K::unfix(&self.0)).into_iter().next()?.planned();
         self.0.target().or_else(from_arguments)
+    }
+
+    fn resolve_target(&self, view: &ClusterView) -> Vec<Party> {
+        let of_target = || Some(self.target()?.resolve(view));
+        self.0
+            .bound_parties(view)
+            .or_else(of_target)
+            .unwrap_or_default()
     }
 
     fn written(&self) -> Box<dyn Fault> {

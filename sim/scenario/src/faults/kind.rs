@@ -2,7 +2,7 @@
 
 use crate::{
     Service,
-    effect::{ClusterView, Effect},
+    effect::{ClusterView, Effect, Party},
     language::Arguments,
     target::PlannedTarget,
 };
@@ -100,6 +100,11 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
         false
     }
 
+    /// Returns whether the fault adds a member that stays a learner.
+    fn adds_learner(&self) -> bool {
+        false
+    }
+
     /// Returns simpler variants of the fault for the shrinker to try.
     fn alternatives(&self) -> Vec<Self> {
         vec![]
@@ -124,6 +129,11 @@ pub(crate) trait PlannedEffects {
 
     /// Returns the implicit target of a fault that has no target argument.
     fn target(&self) -> Option<PlannedTarget> {
+        None
+    }
+
+    /// Returns the hosts that the fault's `as` key names, if they are not simply its target.
+    fn bound_parties(&self, _view: &ClusterView) -> Option<Vec<Party>> {
         None
     }
 }

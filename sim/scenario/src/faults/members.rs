@@ -1,14 +1,14 @@
 //! Membership changes in a running cluster: `grow`, `shrink` and `replace`.
 
-use super::{Family, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
+use super::{Family, Fault, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
     language::arguments,
     target::{NodeTarget, PlannedTarget, Target},
-    values::Number,
+    values::{Number, Span},
 };
-use squall_history::SeededStream;
+use squall_history::{NodeId, SeededStream};
 use std::time::Duration;
 
 arguments! {
@@ -16,6 +16,9 @@ arguments! {
     pub(crate) struct Grow => PlannedGrow, "a member addition" {
         /// the number of nodes to add, one after another
         nodes: Number<1, 4> = Number(1),
+        /// whether the nodes stay learners, which replicate the log but never vote. The system may
+        /// limit their number: the built-in cluster allows one
+        learner: bool = false,
     }
 }
 
@@ -24,6 +27,9 @@ arguments! {
     pub(crate) struct Shrink => PlannedShrink, "a member removal" {
         /// the nodes to remove
         target: NodeTarget,
+        /// the delay after which the nodes restart with their old data, although they are no longer
+        /// members. If omitted, no fault starts a node after its removal
+        return_after: Option<Span>,
     }
 }
 
@@ -33,6 +39,9 @@ arguments! {
     pub(crate) struct Replace => PlannedReplace, "a replacement" {
         /// the nodes to replace
         target: NodeTarget,
+        /// the delay after which the lost machines start again with their old data, unaware of
+        /// their removal. If omitted, no fault starts a node after its removal
+        return_after: Option<Span>,
     }
 }
 
@@ -42,7 +51,14 @@ impl Kind for Grow {
     const EXAMPLE: &'static str = "grow: { nodes: 2 }";
 
     fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
-        Grow { nodes: Number(1) }
+        Grow {
+            nodes: Number(1),
+            learner: false,
+        }
+    }
+
+    fn adds_learner(&self) -> bool {
+        self.learner
     }
 }
 
@@ -54,6 +70,7 @@ impl Kind for Shrink {
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Shrink {
             target: NodeTarget(rng.pick(&[Target::One, Target::LEADER]).clone()),
+            return_after: None,
         }
     }
 
@@ -74,6 +91,7 @@ impl Kind for Replace {
                 rng.pick(&[Target::One, Target::OneFollower, Target::LEADER])
                     .clone(),
             ),
+            return_after: None,
         }
     }
 
@@ -83,13 +101,49 @@ impl Kind for Replace {
     }
 }
 
+/// Returns a fault that adds a member that stays a learner. System files do not support it.
+pub(crate) fn draw_learner() -> Box<dyn Fault> {
+    Box::new(Grow {
+        nodes: Number(1),
+        learner: true,
+    })
+}
+
+/// Draws a fault that removes `target`, either while it runs or while it is down, and later starts
+/// it again with its old data.
+pub(crate) fn draw_returning_member(rng: &mut SeededStream, target: Target) -> Box<dyn Fault> {
+    let target = NodeTarget(target);
+    let return_after = Some(*rng.pick(&[Span::millis(50, 600), Span::millis(600, 2_500)]));
+    if rng.ratio(1, 2) {
+        Box::new(Shrink {
+            target,
+            return_after,
+        })
+    } else {
+        Box::new(Replace {
+            target,
+            return_after,
+        })
+    }
+}
+
+/// Returns the effects that start a removed node with its old data.
+fn comeback(node: NodeId) -> [Effect; 2] {
+    [Effect::AllowReturn { node }, Effect::Boot { node }]
+}
+
 /// The delay between adding one node and the next, when a `grow` fault adds several.
 const JOIN_INTERVAL: Duration = Duration::from_millis(500);
 
 impl PlannedEffects for PlannedGrow {
     fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
+        let effect = if self.learner {
+            Effect::GrowByLearner
+        } else {
+            Effect::Grow
+        };
         (0..self.nodes.to_u32())
-            .map(|i| (JOIN_INTERVAL * i, Effect::Grow))
+            .map(|i| (JOIN_INTERVAL * i, effect.clone()))
             .collect()
     }
 
@@ -105,23 +159,41 @@ impl PlannedEffects for PlannedGrow {
 impl PlannedEffects for PlannedShrink {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         effects_for_each(self.target.nodes(view), |node| {
-            vec![(Duration::ZERO, Effect::Shrink { node })]
+            let mut effects = vec![(Duration::ZERO, Effect::Shrink { node })];
+            if let Some(after) = self.return_after {
+                // The node is still running if it has not learned of its removal.
+                effects.push((after, kill_effect(node, false)));
+                effects.extend(comeback(node).map(|effect| (after, effect)));
+            }
+            effects
         })
+    }
+
+    fn max_duration(&self) -> Duration {
+        self.return_after.unwrap_or_default()
     }
 }
 
 impl PlannedEffects for PlannedReplace {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let each = |node| {
-            [
+            let mut effects: Vec<_> = [
                 kill_effect(node, true),
                 Effect::Shrink { node },
                 Effect::Grow,
             ]
             .map(|effect| (Duration::ZERO, effect))
-            .into()
+            .into();
+            if let Some(after) = self.return_after {
+                effects.extend(comeback(node).map(|effect| (after, effect)));
+            }
+            effects
         };
         effects_for_each(self.target.nodes(view), each)
+    }
+
+    fn max_duration(&self) -> Duration {
+        self.return_after.unwrap_or_default()
     }
 
     fn newcomers(&self) -> u32 {

@@ -1,11 +1,12 @@
 //! The `partition` fault: cuts links in one direction or both.
 
+mod groups;
 mod shape;
 
 pub(crate) use shape::{SHAPE_KEYS, Shape, Word};
 
 use super::{
-    Family, Kind, PlannedEffects,
+    Family, Fault, Kind, PlannedEffects,
     links::{Direction, Links},
 };
 use crate::{
@@ -15,6 +16,7 @@ use crate::{
     target::{PlannedTarget, Target},
     values::Span,
 };
+use groups::{Groups, Member};
 use shape::PlannedShape;
 use squall_history::{NodeId, SeededStream};
 use std::{collections::BTreeSet, time::Duration};
@@ -40,6 +42,7 @@ arguments! {
 fn check(args: &Partition, check: &mut Check<'_>) {
     let two_sides = match &args.shape {
         Shape::Groups(groups) => groups.len() <= 2,
+        Shape::Roles(groups) => groups.0.len() <= 2,
         Shape::Predefined(Word::MajoritiesRing | Word::Bridge) => false,
         Shape::Isolate(_) | Shape::Predefined(_) | Shape::Cut(_) => true,
     };
@@ -59,6 +62,16 @@ fn check(args: &Partition, check: &mut Check<'_>) {
             "`links` has no effect: this partition shape already specifies the links to cut",
         );
     }
+}
+
+/// Returns a partition that separates `target` and one random other node from the rest.
+pub(crate) fn with_other_node(target: Target, duration: Span) -> Box<dyn Fault> {
+    Box::new(Partition {
+        shape: Shape::Roles(Groups(vec![vec![Member::Target(target), Member::AnyOther]])),
+        direction: Direction::Both,
+        links: Links::Peers,
+        duration,
+    })
 }
 
 impl Kind for Partition {
@@ -121,6 +134,7 @@ impl Kind for Partition {
             Shape::Predefined(Word::Bridge | Word::Majority) => 3,
             // In a ring of three, all nodes are neighbours, so nothing would be cut.
             Shape::Predefined(Word::MajoritiesRing) => 4,
+            Shape::Roles(groups) => groups.least_nodes(),
             Shape::Isolate(_) | Shape::Groups(_) | Shape::Cut(_) => 1,
         }
     }
@@ -172,6 +186,7 @@ impl PlannedPartition {
                         .collect()
                 })
                 .collect(),
+            PlannedShape::Roles(groups) => groups.resolve(view).unwrap_or_default(),
             PlannedShape::Cut(_) => vec![],
         };
         if groups.iter().all(BTreeSet::is_empty) {
@@ -247,6 +262,14 @@ impl PlannedEffects for PlannedPartition {
     fn max_duration(&self) -> Duration {
         self.duration
     }
+
+    fn bound_parties(&self, view: &ClusterView) -> Option<Vec<Party>> {
+        if matches!(self.shape, PlannedShape::Isolate(_) | PlannedShape::Cut(_)) {
+            return None;
+        }
+        let first = self.sides(view).into_iter().next().unwrap_or_default();
+        Some(first.into_iter().map(Party::Node).collect())
+    }
 }
 
 #[cfg(test)]
@@ -298,6 +321,37 @@ mod tests {
             ("{ shape: halves, for: 1s }", "n1>n2 n1>n3 n2>n1 n3>n1"),
             ("{ groups: [[n1, n2], [n2, n3]], for: 1s }", "n1>n3 n3>n1"),
             ("{ groups: [[n1, n2]], for: 1s }", "n1>n3 n2>n3 n3>n1 n3>n2"),
+            (
+                "{ groups: [[leader, n3]], for: 1s }",
+                "n1>n2 n1>n3 n2>n1 n3>n1",
+            ),
+            (
+                "{ groups: [[leader], [followers]], direction: to, for: 1s }",
+                "n1>n2 n3>n2",
+            ),
+            (
+                "{ groups: [[leader, { follower: 1 }], [followers]], for: 1s }",
+                "n2>n3 n3>n2",
+            ),
+            (
+                "{ groups: [[{ other: 1 }, n1]], for: 1s }",
+                "n1>n3 n2>n3 n3>n1 n3>n2",
+            ),
+            (
+                "{ groups: [[leader, { other: 4 }]], for: 1s }",
+                "n1>n2 n1>n3 n2>n1 n3>n1",
+            ),
+            // With several groups, the unlisted n1 is isolated.
+            (
+                "{ groups: [[leader, n3], [n3]], for: 1s }",
+                "n1>n2 n1>n3 n2>n1 n3>n1",
+            ),
+            // A role that matches no node cancels the partition.
+            ("{ groups: [[subject, n1]], for: 1s }", ""),
+            (
+                "{ groups: [[leader], [followers, { other: 1 }]], for: 1s }",
+                "",
+            ),
             ("{ cut: [[leader, n1]], for: 1s }", "n1>n2 n2>n1"),
             (
                 "{ cut: [[leader, n1], [c1, n3]], direction: from, for: 1s }",
@@ -315,6 +369,56 @@ mod tests {
             "",
             "without a leader, no link is cut"
         );
+    }
+
+    #[test]
+    fn other_node_differs_from_the_subject_and_as_names_their_side() {
+        let subject = Party::Node(NodeId(2));
+        let view = ClusterView {
+            nodes: (1..=5).map(NodeId).collect(),
+            clients: vec![],
+            leader: None,
+            subject: Some(subject),
+            holder: None,
+            bound: Default::default(),
+        };
+        let size = RunSize {
+            nodes: 5,
+            clients: 0,
+            sharded: false,
+        };
+        let fault = with_other_node(Target::SUBJECT, Span::millis(1, 1));
+        let mut seen = BTreeSet::new();
+        for seed in 0..40 {
+            let planned = fault.plan(&PlanRng::new(seed, String::new(), size));
+            let side = planned.resolve_target(&view);
+            assert!(side.len() == 2 && side.contains(&subject), "{side:?}");
+            seen.extend(side);
+        }
+        assert_eq!(seen.len(), 5);
+    }
+
+    #[test]
+    fn plan_with_random_group_members_reads_back() {
+        for groups in [
+            "[[one, one, minority]]",
+            "[[leader, other, other], [one-follower, one-follower, minority]]",
+        ] {
+            let text = format!(
+                "format: 1\nname: x\nduration: 2s\ncluster: {{ nodes: 5 }}\n\
+                 workloads: [notes: {{}}]\n\
+                 faults: [{{ at: 1s, partition: {{ groups: {groups}, for: 1s }} }}]\n"
+            );
+            let parse = |text: &str| crate::testing::parse("x", text).unwrap();
+            for seed in 0..10 {
+                let planned = crate::plan(&parse(&text), seed);
+                let back = crate::Plan::try_from(parse(&planned.to_yaml_text())).unwrap();
+                assert_eq!(
+                    format!("{:?}", back.planned_faults()),
+                    format!("{:?}", planned.planned_faults())
+                );
+            }
+        }
     }
 
     #[test]

@@ -7,6 +7,7 @@ use super::{
     names::{
         BugName, CheckerName, Located, LocatedList, Name, PlanOnly, Prose, SystemName, UniqueList,
     },
+    never::{Never, NeverArguments},
     phases::Phase,
     properties::{Available, Expect, LatencyBound, Liveness, QuorumWrites, Sensitivity, Violation},
     scenario::Scenario,
@@ -112,6 +113,8 @@ arguments! {
         /// seeds. If one never occurs, the scenario is reported as vacuous: it did not exercise
         /// what it was meant to test
         sometimes: LocatedList<Event>,
+        /// events that make a run invalid if they occur
+        never: LocatedList<Never>,
         /// the expected verdict
         expect: Expect,
         /// a change, such as enabling a planted bug, with which the scenario must fail. It shows
@@ -328,6 +331,13 @@ impl Scenario {
                     .map(|it| Located { place, value: *it })
                     .collect(),
             ),
+            never: LocatedList(
+                self.never
+                    .iter()
+                    .cloned()
+                    .map(|value| Located { place, value })
+                    .collect(),
+            ),
             expect: self.expect.clone(),
             bites: self.bites.clone(),
         };
@@ -399,6 +409,7 @@ pub(crate) fn parts() -> Vec<(&'static str, Vec<Argument>)> {
         ("available", arguments_of::<Available>()),
         ("quorum_writes", arguments_of::<QuorumWrites>()),
         ("latency_bound", arguments_of::<LatencyBound>()),
+        ("never", arguments_of::<NeverArguments>()),
         ("expect", arguments_of::<Violation>()),
         ("sensitivity", arguments_of::<Sensitivity>()),
     ]

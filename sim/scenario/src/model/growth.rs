@@ -61,9 +61,11 @@ impl Growth {
             // The seed chooses which nodes are replaced, but not how many.
             let action = scheduled.fault.plan(&rng);
             let (count, duration) = (action.newcomers(), action.max_duration());
+            // Replacements all start at once.
+            let spread = if enlarges { duration } else { Duration::ZERO };
             for start in certain_starts(scheduled.when, duration, end) {
                 joins.extend((0..count).map(|i| Join {
-                    earliest: start + duration * i / count,
+                    earliest: start + spread * i / count,
                     enlarges,
                 }));
             }

@@ -8,7 +8,7 @@ use super::{
     growth::last_possible_node,
     limits::DURATION_MAX,
     names::{Located, UniqueList},
-    phases,
+    never, phases,
     renamed::with_current_system,
     scenario::Scenario,
     schedule::ScheduledFault,
@@ -18,7 +18,7 @@ use crate::{
     BinarySystem, Decoder, Service, Vocabulary,
     effect::Party,
     language::Value,
-    reachability::check_reachability,
+    reachability::{check_never, check_reachability},
     vocabulary::Scope,
     yaml::{
         Diagnostic, Diagnostics, Kind, Node, SourceLocation, is_same_word, merged, name_keys,
@@ -196,8 +196,12 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         .service
         .clone()
         .unwrap_or_else(|| Arc::new(Service::unknown()));
-    let workloads = document.workloads.0;
-    let clients = workloads.iter().map(|workload| workload.clients()).sum();
+    let clients = document
+        .workloads
+        .0
+        .iter()
+        .map(|workload| workload.clients())
+        .sum();
     let bounds = RunBounds {
         clients: Some(clients),
         end: None,
@@ -211,6 +215,8 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     let end = Some(duration)
         .filter(|end| (!end.is_zero() || document.duration.is_some()) && *end <= DURATION_MAX);
     fault_checks::check(d, &document.faults.0, RunBounds { end, ..bounds });
+    never::check(d, &document, tree, end);
+    let never_places: Vec<SourceLocation> = document.never.0.iter().map(|it| it.place).collect();
     let own = document
         .faults
         .0
@@ -250,7 +256,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         binary,
         bugs: document.bugs.0.into_iter().map(|bug| bug.0).collect(),
         cluster: document.cluster,
-        workloads,
+        workloads: document.workloads.0,
         client_options: document.clients,
         duration,
         faults,
@@ -270,6 +276,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
             names.0.into_iter().map(|name| name.0).collect()
         }),
         sometimes: document.sometimes.into_values(),
+        never: document.never.into_values(),
         expect: document.expect,
         bites: document.bites,
         bitten: None,
@@ -282,6 +289,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     // Reachability depends on the system, so it cannot be checked if the system is unknown.
     if d.scope.service.is_some() {
         check_reachability(d, &scenario, swarm_place, &sometimes_places, &fault_places);
+        check_never(d, &scenario, &never_places);
     }
     scenario
 }

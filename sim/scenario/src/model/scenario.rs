@@ -3,6 +3,7 @@
 use super::{
     clients::ClientOptions,
     cluster::Cluster,
+    never::Never,
     properties::{Available, Expect, LatencyBound, Liveness, QuorumWrites, Sensitivity},
     schedule::ScheduledFault,
     swarm::{Swarm, SwarmShape},
@@ -66,6 +67,8 @@ pub struct Scenario {
     /// The events that must each occur in at least one run when the scenario is run with many
     /// seeds.
     pub sometimes: Vec<Event>,
+    /// The events that make a run invalid if they occur.
+    pub never: Vec<Never>,
     /// The expected verdict.
     pub expect: Expect,
     /// The `sensitivity` section: a change to the scenario that must make it fail.

@@ -48,7 +48,7 @@ fn vocabulary() -> Vocabulary {
     };
     let etcd = Service {
         bugs: two_bugs(etcd.bugs.clone()),
-        checkers: vec!["linearizable", "raft", "durable"],
+        checkers: vec!["linearizable", "raft", "durable", "never"],
         ..etcd
     };
     let limited = Service {
@@ -114,6 +114,49 @@ const CASES: &[(&str, &str)] = &[
     ("target: one, power_loss: true", "target: node2"),
     ("target: one, power_loss: true", "target: 2"),
     ("target: one, power_loss: true", "target: 'n1, n2'"),
+    // Forbidden events.
+    ("checkers: [raft, linearizable]", "never: [leader-changed]"),
+    ("checkers: [raft, linearizable]", "never: [leader-change]"),
+    ("checkers: [raft, linearizable]", "never: [member-added]"),
+    (
+        "checkers: [raft, linearizable]",
+        "never: [{ event: log-purged, within: 2s }]",
+    ),
+    (
+        "checkers: [raft, linearizable]",
+        "never: [{ event: log-purged, after: 11s }]",
+    ),
+    (
+        "checkers: [raft, linearizable]",
+        "never: [{ event: log-purged, count: 1 }]",
+    ),
+    (
+        "checkers: [raft, linearizable]",
+        "never: [{ event: log-purged, after: 1s, within: 2s..3s }]",
+    ),
+    ("expect: valid", "never: [log-purged]"),
+    ("expect: valid", "expect: { violation: never }"),
+    // Roles in the groups of a partition.
+    (
+        "isolate: leader, for: 1s",
+        "groups: [[leader, leader]], for: 1s",
+    ),
+    (
+        "isolate: leader, for: 1s",
+        "groups: [[leader, c1]], for: 1s",
+    ),
+    (
+        "isolate: leader, for: 1s",
+        "groups: [[subject, other]], for: 1s",
+    ),
+    (
+        "isolate: leader, for: 1s",
+        "groups: [[leader, { other: 0 }]], for: 1s",
+    ),
+    (
+        "isolate: leader, for: 1s",
+        "groups: [[leader, other, other]], for: 1s",
+    ),
     // Nodes that join.
     (
         "  - id: cut-off",

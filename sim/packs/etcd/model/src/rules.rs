@@ -83,6 +83,19 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "If two logs have an entry with the same index and term, the logs must be identical \
              up to and including that entry (Raft's log matching)."
         }
+        ("raft", "elected-without-quorum") => {
+            "A candidate may lead only with the votes of a majority of the voters in its log."
+        }
+        ("raft", "elected-with-stale-log") => {
+            "A node must not vote for a candidate whose log is less up to date than its own."
+        }
+        ("raft", "wrong-membership") => "A node must use the latest membership in its log.",
+        ("raft", "wrong-applied-membership") => {
+            "A state machine or snapshot must hold the latest membership of the entries it covers."
+        }
+        ("raft", "overlapping-membership-changes") => {
+            "A leader may start a membership change only after the previous one is committed."
+        }
         ("raft", "log-gap") => "A log must have no gaps.",
         ("raft", "leader-completeness") => {
             "A new leader must have every committed entry (Raft's leader completeness)."

@@ -1,5 +1,6 @@
 //! The shape of a partition, specified by one of the keys `isolate`, `shape`, `groups` and `cut`.
 
+use super::groups::Groups;
 use crate::{
     Decoder, Vocabulary,
     effect::Party,
@@ -20,6 +21,8 @@ pub(crate) enum Shape {
     Isolate(Target),
     Predefined(Word),
     Groups(Vec<Vec<NodeId>>),
+    /// Groups with at least one member that is not the name of a node.
+    Roles(Groups),
     Cut(Vec<[Target; 2]>),
 }
 
@@ -48,6 +51,7 @@ pub(crate) enum PlannedShape {
     Isolate(PlannedTarget),
     Halves,
     Groups(Vec<Vec<NodeId>>),
+    Roles(Groups),
     Cut(Vec<[PlannedTarget; 2]>),
 }
 
@@ -122,7 +126,11 @@ impl Arguments for Shape {
             .and_then(|(key, node)| match key {
                 "isolate" => read_isolated(decoder, node).map(Shape::Isolate),
                 "shape" => Word::read(decoder, node).map(Shape::Predefined),
-                "groups" => Value::read(decoder, node).map(Shape::Groups),
+                "groups" => Groups::read(decoder, node).map(|groups| {
+                    groups
+                        .node_ids()
+                        .map_or(Shape::Roles(groups), Shape::Groups)
+                }),
                 _ => read_cut(decoder, node).map(Shape::Cut),
             })
     }
@@ -132,6 +140,7 @@ impl Arguments for Shape {
             Shape::Isolate(target) => ("isolate", target.write()),
             Shape::Predefined(word) => ("shape", word.write()),
             Shape::Groups(groups) => ("groups", groups.write()),
+            Shape::Roles(groups) => ("groups", groups.write()),
             Shape::Cut(pairs) => (
                 "cut",
                 pairs
@@ -171,10 +180,12 @@ impl Arguments for Shape {
             ),
             argument(
                 "groups",
-                Vec::<Vec<NodeId>>::form(),
+                "[[n1, n2], [leader, other]]".to_string(),
                 "cuts the links between nodes that share no group. With several groups, each \
-                 unlisted node is isolated. With one group, the unlisted nodes form a second group",
-                Vec::<Vec<NodeId>>::schema,
+                 unlisted node is isolated. With one group, the unlisted nodes form a second \
+                 group. A group lists [targets](targets.md#partition-groups), and `as` names the \
+                 first group",
+                Groups::schema,
             ),
             argument(
                 "cut",
@@ -205,6 +216,12 @@ impl Arguments for Shape {
         match self {
             Shape::Isolate(target) => PlannedShape::Isolate(target.plan(&rng.at("isolate"))),
             Shape::Groups(groups) => PlannedShape::Groups(groups.clone()),
+            Shape::Roles(groups) => {
+                let planned = groups.plan(rng);
+                planned
+                    .node_ids()
+                    .map_or(PlannedShape::Roles(planned), PlannedShape::Groups)
+            }
             Shape::Cut(pairs) => {
                 let side = |target: &Target, i: usize, side: &str| {
                     target.plan(&rng.at(&format!("cut {i} {side}")))
@@ -236,6 +253,9 @@ impl Arguments for Shape {
         match self {
             Shape::Isolate(target) => target.planned().map(PlannedShape::Isolate),
             Shape::Groups(groups) => Some(PlannedShape::Groups(groups.clone())),
+            Shape::Roles(groups) => groups
+                .is_planned()
+                .then(|| PlannedShape::Roles(groups.clone())),
             Shape::Cut(pairs) => {
                 let pair = |[a, b]: &[Target; 2]| Some([a.planned()?, b.planned()?]);
                 pairs
@@ -254,6 +274,7 @@ impl Arguments for Shape {
             PlannedShape::Isolate(target) => Shape::Isolate(Target::unplanned(target)),
             PlannedShape::Halves => Shape::Predefined(Word::Halves),
             PlannedShape::Groups(groups) => Shape::Groups(groups.clone()),
+            PlannedShape::Roles(groups) => Shape::Roles(groups.clone()),
             PlannedShape::Cut(pairs) => Shape::Cut(
                 pairs
                     .iter()
@@ -267,6 +288,7 @@ impl Arguments for Shape {
         match self {
             Shape::Isolate(target) => target.parts("isolate", visit),
             Shape::Groups(groups) => groups.parts("groups", visit),
+            Shape::Roles(groups) => groups.parts(visit),
             Shape::Cut(pairs) => pairs
                 .iter_mut()
                 .flatten()
@@ -283,6 +305,11 @@ impl Arguments for Shape {
         match self {
             Shape::Groups(groups) if groups.is_empty() => {
                 _ = check.error("groups", "a set of nodes must not be empty")
+            }
+            Shape::Roles(groups) => {
+                if let Some(text) = groups.duplicate_error() {
+                    check.error("groups", text);
+                }
             }
             Shape::Cut(pairs) if pairs.is_empty() => {
                 _ = check.error("cut", "`cut` must have at least one pair")

@@ -45,6 +45,9 @@ pub(super) async fn perform(
         Admin::Defragment => api.defragment().await,
         Admin::AddMember { node } => change_members(api, monitor, node, true).await,
         Admin::RemoveMember { node } => change_members(api, monitor, node, false).await,
+        Admin::AddLearner { .. } => {
+            return Err("the nodes of a system file cannot stay learners".to_string());
+        }
         Admin::Snapshot | Admin::MoveShard { .. } => {
             return Err("etcd's API has no such request".to_string());
         }

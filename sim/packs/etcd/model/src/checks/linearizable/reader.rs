@@ -306,7 +306,7 @@ impl Columns {
             | EntryKind::Event { .. }
             | EntryKind::Node { .. } => {}
             EntryKind::Asks { .. } | EntryKind::Available { .. } | EntryKind::Healed { .. } => {}
-            EntryKind::Calm { .. } | EntryKind::FinalReads => {}
+            EntryKind::Calm { .. } | EntryKind::FinalReads | EntryKind::Never(_) => {}
         }
         Ok(())
     }

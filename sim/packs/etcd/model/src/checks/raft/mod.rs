@@ -4,6 +4,8 @@
 //! observations in one pass, rebuilds each node's state, and verifies:
 //!
 //! * **Election safety**: each term has at most one leader.
+//! * **Election quorum**: a new leader has the votes of a majority of each voter set in its log,
+//!   not counting voters whose log was more up to date (section 5.4.1).
 //! * **Log matching**: entries with the same index and term are identical, as are all entries
 //!   before them. A log has no gaps.
 //! * **Leader completeness**: a new leader's log has every committed entry.
@@ -16,7 +18,10 @@
 //!   5.4.2).
 //! * **Durability**: synced entries are in the log or a snapshot after a restart, unless the disk
 //!   was damaged.
-//! * **Joint consensus**: consecutive memberships in a log share a complete voter set.
+//! * **Joint consensus**: consecutive memberships in a log share a complete voter set. A leader
+//!   starts a membership change only after the previous one has reached a quorum.
+//! * **Membership**: the membership that a node uses is the latest in its log. The one that it
+//!   applies or loads from a snapshot is the latest in the log up to that point.
 //! * **Index order**: purged <= snapshot <= applied <= committed <= last.
 //! * **Monotonicity**: a node's term never decreases, even across restarts, and it votes for one
 //!   candidate per term. Its commit and applied indices never decrease while it runs.
@@ -24,9 +29,13 @@
 //! The checker cannot see state that a node does not report. Members that are not nodes of the run
 //! never count towards a quorum.
 
+mod election;
+mod membership;
 mod node;
 
 use crate::checks::{Checker, Verdict};
+use election::Elections;
+use membership::{MembershipEntry, MembershipHistory};
 use node::{Log, NodeState, Removed};
 use squall_collections::Lookup;
 use squall_history::{
@@ -124,8 +133,8 @@ struct Raft {
     nodes: BTreeMap<NodeId, NodeState>,
     /// Every log entry that any node reported, by term and then by index.
     entries: Lookup<u64, LogIndexMap<FirstSeenEntry>>,
-    /// The voter sets of each membership entry, by index and term.
-    memberships: BTreeMap<(u64, u64), Vec<Vec<u64>>>,
+    memberships: MembershipHistory,
+    elections: Elections,
     /// For each committed index, the entry's term and the first node that committed it.
     committed: LogIndexMap<(u64, NodeId)>,
     /// The time of the node observation that is being checked.
@@ -135,6 +144,12 @@ struct Raft {
 impl Raft {
     fn observe(&mut self, id: NodeId, observation: &Observation) -> Result<(), Violation> {
         let node = self.nodes.entry(id).or_default();
+        // A node reports the snapshot that it restored, and a snapshot's membership, without any
+        // other observation in between.
+        if !matches!(observation, Observation::Restored { .. }) {
+            node.check_restored(id)?;
+        }
+        let loaded = node.just_loaded.take();
         match observation {
             Observation::Booted { data, .. } => {
                 // The node restarts on an empty disk. It must either no longer be a voter or fail
@@ -150,11 +165,43 @@ impl Raft {
                 node.synced(*index);
                 Ok(())
             }
-            Observation::Membership { index, voters, .. } => {
-                if let Some(term) = node.log.term_at(*index) {
-                    self.memberships.insert((*index, term), voters.to_vec());
+            Observation::Membership {
+                index,
+                voters,
+                learners,
+            } => {
+                let term = node.log.term_at(*index);
+                node.membership(id, *index, voters)?;
+                let Some(term) = term else { return Ok(()) };
+                let entry = MembershipEntry {
+                    index: *index,
+                    voters: voters.to_vec(),
+                    learners: learners.to_vec(),
+                };
+                self.check_previous_change(id, *index, term)?;
+                self.memberships.insert(term, entry);
+                Ok(())
+            }
+            Observation::EffectiveMembership(used) => {
+                // A leader may use an entry before it reports the append.
+                let known = self.entries.get(&used.last_term);
+                match known.and_then(|entries| entries.get(used.last_index)) {
+                    Some(_) => self.memberships.check_effective(id, used),
+                    None => Ok(()),
                 }
-                node.membership(id, *index, voters)
+            }
+            Observation::Members {
+                index,
+                voters,
+                learners,
+            } => {
+                let (position, source) = match (loaded, node.log.at(*index)) {
+                    (Some(snapshot), _) => (snapshot, "loading a snapshot"),
+                    (None, Some(entry)) => ((entry.0, entry.1), "applying its log"),
+                    (None, None) => return Ok(()),
+                };
+                let found = MembershipEntry::applied(*index, voters, learners);
+                self.memberships.check_applied(id, &found, position, source)
             }
             Observation::Disk { disk } => {
                 if *disk == DiskHealth::Damaged {
@@ -167,14 +214,20 @@ impl Raft {
                 term,
                 voted_for,
                 granted,
-            } => node.vote(id, *term, *voted_for, *granted),
+            } => {
+                if let Some(candidate) = voted_for.filter(|_| !granted) {
+                    self.elections.vote(id, node, *term, candidate);
+                }
+                node.vote(id, *term, *voted_for, *granted)
+            }
             Observation::Role {
                 term,
                 role: Role::Leader,
                 ..
             } => {
                 node.leader_term = Some(*term);
-                self.on_elected(id, *term)
+                self.on_elected(id, *term)?;
+                self.elections.check_winner(id, *term)
             }
             Observation::Append { entries } => self.append(id, entries),
             Observation::Truncate { after } => {
@@ -210,7 +263,10 @@ impl Raft {
                 node.purge(*upto, *term);
                 Ok(())
             }
-            Observation::SnapshotBuilt { index, .. } => node.snapshot_built(id, *index),
+            Observation::SnapshotBuilt { index, term } => {
+                node.snapshot_built(id, *index)?;
+                self.record_committed(id, *index, *term)
+            }
             Observation::Commit { index, term } => self.commit(id, *index, *term),
             Observation::Apply { first, state } => {
                 node.check_recovery(id)?;
@@ -230,19 +286,11 @@ impl Raft {
                     ));
                 }
                 node.load_snapshot(id, *index)?;
-                let committed = |at: &(u64, u64)| {
-                    self.committed
-                        .get(at.0)
-                        .is_some_and(|(term, _)| *term == at.1)
-                };
-                let known = self
-                    .memberships
-                    .range(..=(*index, u64::MAX))
-                    .rev()
-                    .find(|(at, _)| committed(at));
+                node.just_loaded = Some((*index, *term));
+                let known = self.memberships.latest(*index, *term);
                 node.load_snapshot_membership(
                     *index,
-                    known.map(|((at, _), voters)| (*at, voters.clone())),
+                    known.map(|(_, entry)| (entry.index, entry.voters.clone())),
                 );
                 self.record_committed(id, *index, *term)
             }
@@ -255,7 +303,10 @@ impl Raft {
             }
             // This is the state machine's first observation after startup, so the node has reported
             // its whole log.
-            Observation::Forgot { .. } => node.check_recovery(id),
+            Observation::Forgot { .. } => {
+                node.is_restoring = node.applied.is_none();
+                node.check_recovery(id)
+            }
             Observation::Stopped => {
                 (node.leader_term, node.is_up) = (None, false);
                 Ok(())
@@ -266,7 +317,6 @@ impl Raft {
             }
             Observation::Panicked { .. }
             | Observation::Lost { .. }
-            | Observation::Members { .. }
             | Observation::ClockBound { .. }
             | Observation::Failpoint { .. }
             | Observation::Reached { .. }
@@ -389,6 +439,9 @@ impl Raft {
             .and_then(|last| log.at(last.0.saturating_add(1)));
         for LogEntryMeta(index, term, hash) in entries.iter().copied().chain(following) {
             let before = index.checked_sub(1).and_then(|i| log.term_at(i));
+            if let Some(before) = before.filter(|before| *before != term) {
+                self.memberships.begin_term(term, (index - 1, before));
+            }
             let known = self.entries.entry(term).or_default().get_or_insert(
                 index,
                 FirstSeenEntry {
@@ -455,16 +508,44 @@ impl Raft {
         Ok(())
     }
 
-    /// Checks that a newly committed entry is durable on a majority of each voter set. Tries the
-    /// latest membership of node `id` and of every node that believes it is leader. The check
-    /// passes if any one of these memberships has such a majority.
-    fn check_quorum(&self, id: NodeId, index: u64, term: u64) -> Result<(), Violation> {
+    /// Returns the members of `set` on which the entry with this index and term is durable.
+    fn durable_on(&self, set: &[u64], index: u64, term: u64) -> Vec<u64> {
         let has = |member: &u64| {
             let node = u32::try_from(*member)
                 .ok()
                 .and_then(|member| self.nodes.get(&NodeId(member)));
             node.is_some_and(|node| node.has_durable(index, term))
         };
+        set.iter().copied().filter(has).collect()
+    }
+
+    /// If node `id` has appended the membership entry with this index and term as the leader,
+    /// checks that the previous membership is committed. A leader may report that commit only
+    /// afterwards, so it is enough that the previous entry is durable on a quorum.
+    fn check_previous_change(&self, id: NodeId, index: u64, term: u64) -> Result<(), Violation> {
+        let leads = self.nodes[&id].leader_term == Some(term);
+        let before = index.checked_sub(1).filter(|_| leads);
+        let Some((its_term, previous)) = before.and_then(|at| self.memberships.latest(at, term))
+        else {
+            return Ok(());
+        };
+        let last_committed = self.committed.last().map(|(last, _)| *last);
+        let has_majority =
+            |set: &Vec<u64>| 2 * self.durable_on(set, previous.index, its_term).len() > set.len();
+        if last_committed >= Some(previous.index) || previous.voters.iter().all(has_majority) {
+            return Ok(());
+        }
+        let text = format!(
+            "{id}, the leader of term {term}, appended a membership at index {index} before \
+             {previous} was committed"
+        );
+        Err(("overlapping-membership-changes", text))
+    }
+
+    /// Checks that a newly committed entry is durable on a majority of each voter set. Tries the
+    /// latest membership of node `id` and of every node that believes it is leader. The check
+    /// passes if any one of these memberships has such a majority.
+    fn check_quorum(&self, id: NodeId, index: u64, term: u64) -> Result<(), Violation> {
         let deciding_nodes = self
             .nodes
             .iter()
@@ -473,14 +554,14 @@ impl Raft {
         for voters in deciding_nodes.filter_map(|(_, node)| node.voters()) {
             let short = voters
                 .iter()
-                .find(|set| 2 * set.iter().filter(|member| has(member)).count() <= set.len());
+                .find(|set| 2 * self.durable_on(set, index, term).len() <= set.len());
             let Some(set) = short else { return Ok(()) };
             lacking = Some(set);
         }
         let Some(set) = lacking else { return Ok(()) };
-        let with: Vec<String> = set
+        let with: Vec<String> = self
+            .durable_on(set, index, term)
             .iter()
-            .filter(|member| has(member))
             .map(|member| format!("n{member}"))
             .collect();
         let with = if with.is_empty() {

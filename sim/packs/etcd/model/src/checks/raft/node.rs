@@ -26,6 +26,12 @@ impl Log {
             .max(self.purged.map(|(upto, _)| upto))
     }
 
+    /// Returns the term and the index of the last entry. A more up-to-date log has a greater pair.
+    pub(super) fn last_term_and_index(&self) -> Option<(u64, u64)> {
+        let index = self.last()?;
+        Some((self.term_at(index)?, index))
+    }
+
     pub(super) fn at(&self, index: u64) -> Option<LogEntryMeta> {
         self.entries.get(index).copied()
     }
@@ -99,7 +105,11 @@ pub(super) struct NodeState {
     vote: Option<TermVote>,
     /// The latest commit index that the node has reported since its process started.
     committed: Option<u64>,
-    applied: Option<u64>,
+    pub(super) applied: Option<u64>,
+    /// The index and term of the snapshot that the node loaded in its latest observation.
+    pub(super) just_loaded: Option<(u64, u64)>,
+    /// Whether the node is reporting the state that it has restored at startup.
+    pub(super) is_restoring: bool,
     /// The index up to which the log is synced.
     pub(super) durable: Option<u64>,
     /// The last index of the newest snapshot that the node built, received or loaded at startup.
@@ -429,7 +439,23 @@ impl NodeState {
                 format!("{id} applied index {last}, but had committed {committed}"),
             ));
         }
-        // Before entries are applied, a snapshot must cover the purged part of the log.
+        self.check_purged(id)?;
+        self.applied = Some(last);
+        Ok(())
+    }
+
+    /// If the node has just finished restoring its state, checks that it could restore everything
+    /// that it has purged from its log. Otherwise it would wait forever or exit.
+    pub(super) fn check_restored(&mut self, id: NodeId) -> Result<(), Violation> {
+        if std::mem::take(&mut self.is_restoring) && !self.damaged {
+            self.check_purged(id)?;
+        }
+        Ok(())
+    }
+
+    /// Checks that a snapshot covers the purged part of the log. That need not hold while a
+    /// snapshot is being installed.
+    fn check_purged(&self, id: NodeId) -> Result<(), Violation> {
         if let Some((upto, _)) = self
             .log
             .purged
@@ -443,7 +469,6 @@ impl NodeState {
                 format!("{id} purged its log up to index {upto}, but {snapshot}"),
             ));
         }
-        self.applied = Some(last);
         Ok(())
     }
 
@@ -467,7 +492,7 @@ impl NodeState {
 }
 
 /// Formats voter sets for a violation message.
-fn describe_voters(voters: &[Vec<u64>]) -> String {
+pub(super) fn describe_voters(voters: &[Vec<u64>]) -> String {
     let set = |set: &Vec<u64>| {
         format!(
             "voters [{}]",

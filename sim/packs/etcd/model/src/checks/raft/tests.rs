@@ -1,7 +1,7 @@
 //! Tests of the `raft` checker on scripted observations.
 
 use super::*;
-use squall_history::{BootData, Entry, SimTime};
+use squall_history::{BootData, EffectiveMembership, Entry, SimTime};
 
 /// Checks a script with one observation per step.
 ///
@@ -101,6 +101,25 @@ fn verdict(script: &str) -> String {
                     learners: [].into(),
                 }
             }
+            // `uses 3 1,2,3 5:2` is the membership of index 3, with a log that ends at 5:2.
+            ["uses", index, voters, last] => {
+                Observation::EffectiveMembership(Box::new(EffectiveMembership {
+                    index: index.parse().ok(),
+                    voters: vec![voters.split(',').map(|n| n.parse().unwrap()).collect()],
+                    learners: vec![],
+                    last_index: pair(last).0,
+                    last_term: pair(last).1,
+                }))
+            }
+            // The membership in the state machine.
+            ["applied", index, voters] => Observation::Members {
+                index: index.parse().unwrap(),
+                voters: voters
+                    .split(',')
+                    .map(|n| NodeId(n.parse().unwrap()))
+                    .collect(),
+                learners: [].into(),
+            },
             ["restored", at] => Observation::Restored {
                 index: pair(at).0,
                 term: pair(at).1,
@@ -572,5 +591,126 @@ fn stale_log_tail_is_valid_but_does_not_count_towards_quorum() {
         ),
     ] {
         assert_eq!(verdict(&format!("{before}; {script}")), expect, "{script}");
+    }
+}
+
+#[test]
+fn membership_must_match_the_log() {
+    // n1 has a joint membership at index 2 that n2, the leader of term 2, does not have.
+    let before = "n1 append 0:0 1:1 2:1; n1 member 0 1,2,3; n1 member 2 1,2,3+1,2; \
+        n2 append 0:0 1:1 2:2 3:2 4:2; n2 member 0 1,2,3; n2 member 4 1,2,3+2,3";
+    let replaced = "n1 cut 1; n1 append 2:2 3:2";
+    for (script, expect) in [
+        ("n2 uses 0 1,2,3 3:2".to_string(), "valid"),
+        // The node ignores a membership that it has appended.
+        ("n2 uses 0 1,2,3 4:2".into(), "wrong-membership"),
+        ("n2 uses - 1,2,3 3:2".into(), "wrong-membership"),
+        ("n2 uses 0 1,2 3:2".into(), "wrong-membership"),
+        // The report may be older or newer than the node's other observations.
+        ("n1 uses 0 1,2,3 1:1; n1 uses 0 1,2,3 3:2".into(), "valid"),
+        ("n1 uses 9 1,2 9:2".into(), "valid"),
+        // A truncation must undo the membership.
+        (format!("{replaced}; n1 uses 0 1,2,3 3:2"), "valid"),
+        (
+            format!("{replaced}; n1 uses 2 1,2,3 3:2"),
+            "wrong-membership",
+        ),
+        // A restart must find the membership in the log.
+        (
+            "n1 boot; n1 append 0:0 1:1; n1 uses 0 1,2,3 1:1".into(),
+            "valid",
+        ),
+        (
+            "n1 boot; n1 append 0:0 1:1 2:1; n1 uses 0 1,2,3 2:1".into(),
+            "wrong-membership",
+        ),
+        // A snapshot must bring the membership of its last entry.
+        ("n3 install 3:2; n3 applied 0 1,2,3".into(), "valid"),
+        ("n3 install 4:2; n3 applied 4 1,2,3".into(), "valid"),
+        (
+            "n3 install 4:2; n3 applied 0 1,2,3".into(),
+            "wrong-applied-membership",
+        ),
+        (
+            "n3 install 3:2; n3 applied 4 1,2,3".into(),
+            "wrong-applied-membership",
+        ),
+        (
+            "n3 restored 4:2; n3 applied 0 1,2,3".into(),
+            "wrong-applied-membership",
+        ),
+        (
+            "n3 install 4:2; n3 uses 0 1,2,3 4:2".into(),
+            "wrong-membership",
+        ),
+        ("n2 applied 0 1,2,3; n2 applied 4 1,2,3".into(), "valid"),
+        ("n2 applied 4 2,3".into(), "wrong-applied-membership"),
+        ("n2 applied 3 1,2,3".into(), "wrong-applied-membership"),
+    ] {
+        assert_eq!(verdict(&format!("{before}; {script}")), expect, "{script}");
+    }
+}
+
+#[test]
+fn leader_needs_the_votes_of_a_quorum_whose_logs_are_not_ahead() {
+    let before = "n1 append 0:0 1:1; n1 member 0 1,2,3; n2 append 0:0; n3 append 0:0 1:1 2:1; \
+        n4 append 0:0";
+    for (script, expect) in [
+        ("n1 vote 2>n1; n2 vote 2>n1", "valid"),
+        ("n1 vote 2>n1; n3 vote 2>n1; n2 vote 2>n1", "valid"),
+        ("n1 vote 2>n1; n3 vote 2>n1", "elected-with-stale-log"),
+        ("n1 vote 2>n1", "elected-without-quorum"),
+        (
+            "n1 vote 1>n1; n2 vote 1>n1; n1 vote 2>n1",
+            "elected-without-quorum",
+        ),
+        // n4 is not a voter.
+        ("n1 vote 2>n1; n4 vote 2>n1", "elected-without-quorum"),
+        (
+            "n1 member 1 1,2,3+1,4; n1 vote 2>n1; n2 vote 2>n1",
+            "elected-without-quorum",
+        ),
+        (
+            "n1 member 1 1,2,3+1,4; n1 vote 2>n1; n2 vote 2>n1; n4 vote 2>n1",
+            "valid",
+        ),
+    ] {
+        let script = format!("{before}; {script}; n1 lead 2");
+        assert_eq!(verdict(&script), expect, "{script}");
+    }
+}
+
+#[test]
+fn membership_changes_must_not_overlap() {
+    let before = "n1 append 0:0; n1 member 0 1,2; n1 sync 0; n2 append 0:0; n2 sync 0; n1 lead 1; \
+        n1 append 1:1; n1 member 1 1,2+1; n1 sync 1";
+    for (script, expect) in [
+        ("n2 append 1:1; n2 sync 1", "valid"),
+        ("n2 append 1:1", "overlapping-membership-changes"),
+    ] {
+        let script = format!("{before}; {script}; n1 append 2:1; n1 member 2 1");
+        assert_eq!(verdict(&script), expect, "{script}");
+    }
+}
+
+#[test]
+fn snapshot_must_match_the_log() {
+    for (script, expect) in [
+        (
+            "n1 boot; n1 purge 5:1; n1 up; n1 restored 5:1; n1 stop",
+            "valid",
+        ),
+        (
+            "n1 boot; n1 purge 5:1; n1 up; n1 restored 3:1; n1 stop",
+            "purged-ahead",
+        ),
+        ("n1 boot; n1 purge 5:1; n1 up; n1 stop", "purged-ahead"),
+        ("n1 damaged; n1 boot; n1 purge 5:1; n1 up; n1 stop", "valid"),
+        (
+            "n1 append 0:1; n1 commit 0:1; n1 apply 0; n1 built 0:2",
+            "state-machine-safety",
+        ),
+    ] {
+        assert_eq!(verdict(script), expect, "{script}");
     }
 }
