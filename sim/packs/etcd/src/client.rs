@@ -1,5 +1,6 @@
 //! The client of etcd's gRPC services, for both the built-in cluster and a real etcd.
 
+mod call;
 mod kv;
 mod kv_api;
 mod lease;
@@ -46,6 +47,7 @@ pub struct EtcdClient {
     session: Option<session::OpenSession>,
     /// The last known epoch of each shard. An epoch increases each time the shard moves.
     epochs: BTreeMap<u64, u64>,
+    open_calls: call::OpenCalls,
     /// The peer URLs of the members to leave out of member lists.
     pub(crate) hidden_peers: Vec<String>,
 }
@@ -87,6 +89,7 @@ impl EtcdClient {
             keep_alives: BTreeMap::new(),
             session: None,
             epochs: BTreeMap::new(),
+            open_calls: call::OpenCalls::default(),
             hidden_peers: Vec::new(),
         }
     }
@@ -107,7 +110,15 @@ impl EtcdClient {
             .epoch
             .store(known.copied().unwrap_or(0), Ordering::Relaxed);
         let result = match op {
-            Op::Kv(request) => kv_api::attempt(nodes.current(), nodes.position() as u32 + 1, request, &options).await,
+            Op::Kv(request) => {
+                kv_api::attempt(
+                    nodes.current(),
+                    nodes.position() as u32 + 1,
+                    request,
+                    &options,
+                )
+                .await
+            }
             _ => kv::attempt(nodes.current(), op, &options).await,
         };
         let result = result.map_err(kv::reject_if_oversized);
@@ -190,6 +201,7 @@ impl<E: Env> Stub<E> for EtcdClient {
             Op::Member(request) => {
                 member::attempt(nodes.current(), request, &self.hidden_peers, time_left).await
             }
+            Op::Call(call) => self.send_call(nodes, call, time_left).await,
             Op::Hello { name } => {
                 let mut greeter =
                     myservice::my_service_client::MyServiceClient::new(nodes.current());
@@ -211,8 +223,9 @@ impl<E: Env> Stub<E> for EtcdClient {
         failure(status)
     }
 
-    /// Stops renewing all leases.
+    /// Stops renewing all leases, and cancels the open calls.
     fn close(&mut self) {
+        self.open_calls = call::OpenCalls::default();
         std::mem::take(&mut self.keep_alives)
             .values()
             .for_each(|stop| stop.store(true, Ordering::Relaxed));

@@ -1,11 +1,17 @@
 //! Maps gRPC statuses to failure codes, so that checkers and events need not match on messages.
 
-use squall_etcd_model::ops::{COMPACTED, Failure, LEASE_NOT_FOUND, SESSION_NOT_FOUND};
+use squall_etcd_model::ops::{
+    COMPACTED, Failure, LEASE_NOT_FOUND, SESSION_NOT_FOUND, call::ABANDONED,
+};
 use tonic::Status;
+
+/// The message of the status that the client makes up for a call that it cancels on purpose.
+pub(crate) const ABANDONED_MESSAGE: &str = "the client abandoned the call";
 
 /// The error messages that have their own failure code. Those that start with `etcdserver` are from
 /// etcd's `api/v3rpc/rpctypes`.
-const KNOWN_ERRORS: [(&str, &str); 4] = [
+const KNOWN_ERRORS: [(&str, &str); 5] = [
+    (ABANDONED_MESSAGE, ABANDONED),
     (
         "etcdserver: mvcc: required revision has been compacted",
         COMPACTED,

@@ -1,8 +1,9 @@
 //! The reads that run at the end of an etcd test, after the faults stop. They read every key that
 //! was used, and then poll each lease until it has expired or should have expired.
 
-use squall_etcd_model::ops::{LeaseId, LeaseOp, LeaseOutput, Op, Output, WaitQueueOp, work_key};
+use crate::final_rounds::FinalRounds;
 use squall_etcd_model::ops::kv::{KeyRange, KvRequest, RangeRequest};
+use squall_etcd_model::ops::{LeaseId, LeaseOp, LeaseOutput, Op, Output, WaitQueueOp, work_key};
 use squall_history::OpResponse;
 use squall_run::FinalReads;
 use std::{collections::BTreeSet, time::Duration};
@@ -19,6 +20,7 @@ pub(crate) struct EtcdFinalReads {
     leases: BTreeSet<LeaseId>,
     /// The longest TTL of any granted lease, in seconds.
     ttl_max: u64,
+    rounds: FinalRounds,
 }
 
 impl EtcdFinalReads {
@@ -40,10 +42,13 @@ impl EtcdFinalReads {
 
 impl FinalReads for EtcdFinalReads {
     fn asked(&mut self, op: &squall_history::Op) {
-        let Some(op) = op.get::<Op>() else { return };
+        let Some(op) = op.get().map(Op::sent) else {
+            return;
+        };
         if let Op::Kv(request) = op {
             let keys = request.puts().filter(|put| !put.key.is_empty());
-            self.directories.extend(keys.map(|put| KeyRange::directory_of(&put.key).key));
+            self.directories
+                .extend(keys.map(|put| KeyRange::directory_of(&put.key).key));
         }
         // Also read keys that are attached to a lease, to verify that they are deleted with it.
         let attached = if let Op::Lease(LeaseOp::Attach { key, .. }) = op {
@@ -63,9 +68,11 @@ impl FinalReads for EtcdFinalReads {
     }
 
     fn answered(&mut self, op: &squall_history::Op, answer: &OpResponse) {
-        if let (Some(Op::Lease(request)), Some(Output::Lease(output))) =
-            (op.get(), answer.output.get())
-        {
+        let (Some(op), Some(output)) = (op.get().map(Op::sent), answer.output.get()) else {
+            return;
+        };
+        self.rounds.on_response(op, output);
+        if let (Op::Lease(request), Output::Lease(output)) = (op, output) {
             self.track_lease(request, output);
         }
     }
@@ -73,15 +80,22 @@ impl FinalReads for EtcdFinalReads {
     fn reads(&self) -> Vec<squall_history::Op> {
         let keys = self.keys.iter().map(|key| Op::Get { key: key.clone() });
         let directories = self.directories.iter().map(|prefix| {
-            Op::from(KvRequest::Range(RangeRequest::of(KeyRange::directory_of(prefix))))
+            Op::from(KvRequest::Range(RangeRequest::of(KeyRange::directory_of(
+                prefix,
+            ))))
         });
-        keys.chain(directories).map(Into::into).collect()
+        keys.chain(directories)
+            .chain(self.rounds.reads())
+            .map(Into::into)
+            .collect()
     }
 
     fn looks(&self) -> Vec<squall_history::Op> {
         self.leases
             .iter()
-            .map(|lease| Op::Lease(LeaseOp::TimeLeft { lease: *lease }).into())
+            .map(|lease| Op::Lease(LeaseOp::TimeLeft { lease: *lease }))
+            .chain(self.rounds.polls())
+            .map(Into::into)
             .collect()
     }
 
@@ -96,10 +110,11 @@ impl FinalReads for EtcdFinalReads {
     }
 
     fn lives(&self) -> Duration {
+        let of_rounds = self.rounds.poll_timeout(LEASE_GRACE);
         if self.leases.is_empty() {
-            Duration::ZERO
+            of_rounds
         } else {
-            Duration::from_secs(self.ttl_max) + LEASE_GRACE
+            of_rounds.max(Duration::from_secs(self.ttl_max) + LEASE_GRACE)
         }
     }
 }

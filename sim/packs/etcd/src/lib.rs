@@ -10,6 +10,7 @@ mod compat;
 mod contents;
 mod failure;
 mod final_reads;
+mod final_rounds;
 
 pub use client::EtcdClient;
 pub use compat::*;

@@ -2,6 +2,7 @@
 
 use crate::ops::{
     LEASE_NOT_FOUND, LeaseOutput, Op, Output, StreamEvent, WaitQueueOp, WaitQueueOutput,
+    call::{Call, WatchMessage, WatchRequest},
 };
 use squall_collections::LookupSet;
 use squall_history::{ClientId, Event, EventKind, EventSubject, OpId};
@@ -54,7 +55,7 @@ events! {
 const NO_WATCH: &str = "no workload uses watches";
 
 fn is_watch(op: &Op) -> bool {
-    matches!(op, Op::Watch { .. })
+    matches!(op, Op::Watch { .. }) || matches!(op.call(), Some(Call::Watch(_)))
 }
 
 fn uses_lease(op: &Op) -> bool {
@@ -136,6 +137,13 @@ impl ServiceEvents {
                 StreamEvent::Events { .. } => Some(WATCH_EVENT),
                 StreamEvent::Canceled { compacted, .. } => {
                     (*compacted > 0).then_some(WATCH_COMPACTED)
+                }
+                StreamEvent::Watching(message) => {
+                    if matches!(&**message, WatchMessage::Sent(WatchRequest::Create(create)) if create.start_revision > 0)
+                    {
+                        self.resumed.insert(*op);
+                    }
+                    None
                 }
                 StreamEvent::Progress { .. }
                 | StreamEvent::Observing

@@ -70,6 +70,51 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("sessions", "answered-otherwise") => {
             "Every retry of a request within a session must get the same response as the original."
         }
+        ("sessions", "wrong-response") => {
+            "A session must apply each new request once, repeat its response until the client \
+             acknowledges it, and reject the request after that."
+        }
+        ("lease", "wrong-response") => {
+            "A response about a lease or its keys must follow from the earlier requests and from \
+             the lease's TTL."
+        }
+        ("mutual-exclusion", "wrong-response") => {
+            "A lock or an election must serve its queue in order, and a request with an old entry \
+             must not affect a newer one."
+        }
+        ("mutual-exclusion", "left-behind") => {
+            "A lock or campaign call that is cancelled while it waits must leave the queue."
+        }
+        ("mutual-exclusion", "never-granted") => {
+            "A lock or campaign call must return once its entry is at the head of the queue."
+        }
+        ("membership", "wrong-response") => {
+            "The response to a membership request must follow from the earlier changes."
+        }
+        ("metadata", "wrong-header") => {
+            "A response must have the right status code, and a header with its cluster, member, \
+             term and revision."
+        }
+        ("metadata", "wrong-status") => "A node must report its actual leader, term and state.",
+        ("metadata", "wrong-hash") => {
+            "The hash of the keys must depend on the revision, and be the same on all members."
+        }
+        ("metadata", "wrong-snapshot") => "A snapshot must be complete, and match its checksum.",
+        ("watch", "wrong-create") => {
+            "A server must create a watch with the requested id or an unused one, and reject only \
+             an empty range or an id that is in use."
+        }
+        ("watch", "no-response") => {
+            "A server must respond to the requests on a watch stream, and send the requested \
+             progress notifications."
+        }
+        ("watch", "unrequested") => {
+            "A watch must send previous values, fragments and progress notifications only on request."
+        }
+        ("watch", "malformed") => {
+            "A watch response must have a header, and only the fields of its kind."
+        }
+        ("watch", "stream-ended") => "No request may end a watch stream and its other watches.",
         ("greeting", "not-by-name") => {
             "The greeting service must respond with `Hello` and the name in the request."
         }

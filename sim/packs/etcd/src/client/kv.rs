@@ -373,6 +373,7 @@ pub(super) async fn attempt<E: Env>(
         | Op::Lease(_)
         | Op::Line(_)
         | Op::Member(_)
+        | Op::Call(_)
         | Op::Hello { .. } => {
             unreachable!("{op} is not a KV operation")
         }

@@ -42,7 +42,7 @@ fn to_watch_event(event: &Event) -> Option<WatchEvent> {
 }
 
 /// Converts a watch response to the stream event that the history records.
-fn to_stream_event(reply: &WatchResponse) -> StreamEvent {
+pub(super) fn to_stream_event(reply: &WatchResponse) -> StreamEvent {
     let revision = reply.header.as_ref().map_or(0, |h| to_unsigned(h.revision));
     if reply.canceled {
         let (compacted, why) = (
@@ -143,7 +143,7 @@ pub(super) async fn watch<E: Env>(
             .saturating_sub(duration)
             .max(Duration::from_millis(50));
     let timed_out = || Status::unavailable("the watch did not come about in time");
-    let mut client = WatchClient::new(node);
+    let mut client = WatchClient::new(node).max_decoding_message_size(usize::MAX);
     let mut responses = timeout_at::<E, _>(create_deadline, client.watch(Request::new(requests)))
         .await
         .map_err(|_| timed_out())??
@@ -197,7 +197,7 @@ pub(super) async fn watch<E: Env>(
                 sink.record_event(stream_event.into());
                 break;
             }
-            StreamEvent::Observing | StreamEvent::Leader { .. } => {}
+            StreamEvent::Observing | StreamEvent::Leader { .. } | StreamEvent::Watching(_) => {}
         }
         sink.record_event(stream_event.into());
     }

@@ -31,10 +31,11 @@
 //! Background renewals are not in the history, so an automatically renewed lease counts as granted
 //! once and may live longer.
 
-use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard};
+use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard, private};
 use crate::ops::{
     CompletedOp, Entry, EntryKind, LEASE_NOT_FOUND, LeaseId, LeaseOp, LeaseOutput, Observation, Op,
-    OpEnd, OpId, Output, Role, SimTime, StreamEvent, View, WaitQueueOp, format_duration,
+    OpEnd, OpId, Output, Role, SimTime, StreamEvent, View, WaitQueueOp, call::Family,
+    format_duration,
 };
 use squall_collections::{Lookup, LookupSet};
 use squall_history::Ownership;
@@ -49,17 +50,18 @@ pub(crate) const CHECKER: Checker = Checker {
     applies: &|view| {
         applies(view, |view| {
             view.requests().any(|op| matches!(op, Op::Lease(_)))
+                || private::applies(view, Family::Lease)
         })
     },
-    check: &|view| check_each_shard(view, check),
+    check: &|view| private::check_after(check_each_shard(view, check), view, Family::Lease),
 };
 
 /// The extra time that a lease may take to expire after its TTL. The server checks leases only
 /// periodically, and a revocation must go through the Raft log.
-const GRACE: Duration = Duration::from_secs(4);
+pub(super) const GRACE: Duration = Duration::from_secs(4);
 
 /// The longest time that a renewal with an unknown outcome may take to reach the server.
-const MAX_RENEWAL_DELAY: Duration = Duration::from_secs(30);
+pub(super) const MAX_RENEWAL_DELAY: Duration = Duration::from_secs(30);
 
 /// The longest time that the last background renewal of a stopped client may be in flight, once all
 /// faults have ended.
@@ -261,7 +263,9 @@ fn check_listed_keys(ops: &[CompletedOp]) -> Option<Witness> {
                 attached.entry(*lease).or_default().push((key, op))
             }
             Op::Line(WaitQueueOp::Acquire { lease, .. }) => _ = in_queue.insert(*lease),
-            Op::Kv(request) => request.leases().for_each(|lease| _ = in_queue.insert(LeaseId(lease))),
+            Op::Kv(request) => request
+                .leases()
+                .for_each(|lease| _ = in_queue.insert(LeaseId(lease))),
             _ => {}
         }
     }

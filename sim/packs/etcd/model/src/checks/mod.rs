@@ -1,22 +1,27 @@
 //! The checkers for an etcd-style service. Each verifies one property of a history.
 
 mod durable;
+mod facts;
 pub mod generate;
 mod greeting;
 mod kv_api;
 pub(crate) mod lease;
 pub mod linearizable;
 mod membership;
+mod metadata;
 mod mutual_exclusion;
 mod out_of_model;
+mod private;
 mod raft;
 mod revisions;
+#[cfg(test)]
+mod script;
 mod sessions;
 pub(crate) mod shards;
 mod watch;
 mod writes;
 
-use crate::ops::View;
+use crate::ops::{CompletedOp, OpEnd, View};
 pub(crate) use squall_judge::{Checker, Verdict, Witness};
 
 /// All checkers, in the order in which reports list them.
@@ -30,10 +35,27 @@ pub static ALL: &[Checker] = &[
     lease::CHECKER,
     mutual_exclusion::CHECKER,
     membership::CHECKER,
+    metadata::CHECKER,
     greeting::CHECKER,
     raft::CHECKER,
     shards::CHECKER,
 ];
+
+/// Returns a witness for a violation that involves `ops`, at the time of their last response.
+fn witness(kind: &'static str, ops: &[&CompletedOp], summary: String) -> Witness {
+    let end = |op: &&CompletedOp| match op.end {
+        OpEnd::Ok(at, _) | OpEnd::Fail(at) => at,
+        OpEnd::Open => op.invoked,
+    };
+    Witness {
+        kind,
+        summary,
+        details: vec![],
+        at: ops.iter().map(end).max().unwrap_or_default(),
+        ops: ops.iter().map(|op| op.id).collect(),
+        surviving: vec![],
+    }
+}
 
 /// Returns whether a checker applies to the history, by calling `applies` on the typed view.
 /// Returns false for a history from another service.

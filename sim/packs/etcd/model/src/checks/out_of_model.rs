@@ -9,9 +9,10 @@
 //! modelled keys unchanged, once the first operation that could cause one has been invoked. This
 //! can hide a violation, but never causes a false one.
 
+use super::private;
 use crate::ops::{
     CompletedOp, KeyValue, LeaseId, LeaseOp, LeaseOutput, Op, OpEnd, Output, View, WaitQueueOp,
-    WaitQueueOutput, work_key,
+    WaitQueueOutput, call::PRIVATE_PREFIX, work_key,
 };
 use squall_collections::LookupSet;
 use std::{
@@ -62,11 +63,16 @@ impl OutOfModel {
         for (at, op) in ops.iter().enumerate() {
             match &op.ask {
                 Op::Lease(LeaseOp::Attach { key, .. }) => _ = out_of_model.keys.insert(key.clone()),
+                Op::Call(_) if op.ask.private_call().is_some() => {
+                    out_of_model.prefixes.insert(PRIVATE_PREFIX.to_string());
+                }
                 Op::Line(request) => {
                     out_of_model.keys.insert(work_key(request.name()));
                     out_of_model.prefixes.insert(format!("{}/", request.name()));
                 }
-                Op::Kv(request) => out_of_model.keys.extend(request.puts().map(|put| put.key.clone())),
+                Op::Kv(request) => out_of_model
+                    .keys
+                    .extend(request.puts().map(|put| put.key.clone())),
                 _ => {}
             }
             let failed = matches!(op.end, OpEnd::Fail(_));
@@ -83,9 +89,12 @@ impl OutOfModel {
                 Op::Line(WaitQueueOp::Work { .. } | WaitQueueOp::Proclaim { .. }) if open => 1,
                 Op::Line(WaitQueueOp::Release { .. }) if !failed => 1,
                 Op::Kv(request) if !failed => {
-                    let new_leases = request.leases().filter(|lease| used.insert(LeaseId(*lease)));
+                    let new_leases = request
+                        .leases()
+                        .filter(|lease| used.insert(LeaseId(*lease)));
                     new_leases.count() + usize::from(open && request.may_write())
                 }
+                Op::Call(_) if !failed => private::max_unreported_revisions(op),
                 _ => 0,
             };
             if unclaimed > 0 {
@@ -101,6 +110,7 @@ impl OutOfModel {
                 Some(Output::Kv { response, .. }) => op.position.filter(
                     |_| matches!(&op.ask, Op::Kv(request) if response.created_revision(request)),
                 ),
+                Some(Output::Reply(_)) => private::created_revision(op),
                 _ => None,
             };
             // A repeated acquire returns the same ticket, so it claims the same revision.

@@ -5,8 +5,8 @@
 //! watch events show it at the same revision. It misses a write that was applied twice but observed
 //! only once. `linearizable` detects that case if responses report revisions.
 
-use crate::checks::{Checker, Verdict, Witness, applies, verdict};
-use crate::ops::{EntryKind, KeyValue, Op, OpId, Output, SimTime, StreamEvent, View};
+use crate::checks::{Checker, Verdict, Witness, applies, private, verdict};
+use crate::ops::{EntryKind, KeyValue, Op, OpId, Output, SimTime, StreamEvent, View, call::Family};
 use squall_collections::Lookup;
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -18,9 +18,10 @@ pub(crate) const CHECKER: Checker = Checker {
     applies: &|view| {
         applies(view, |view| {
             view.requests().any(|op| matches!(op, Op::Once { .. }))
+                || private::applies(view, Family::Session)
         })
     },
-    check: &|view| verdict(view, check),
+    check: &|view| private::check_after(verdict(view, check), view, Family::Session),
 };
 
 /// A write that a client sent in a session, and that must therefore be applied only once.

@@ -78,6 +78,7 @@ impl fmt::Display for Op {
             Op::Lease(request) => request.fmt(f),
             Op::Line(request) => request.fmt(f),
             Op::Member(request) => request.fmt(f),
+            Op::Call(call) => call.fmt(f),
             Op::Hello { name } => write!(f, "hello, I am {name}"),
             Op::Txn {
                 compare,

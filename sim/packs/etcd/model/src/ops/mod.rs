@@ -1,6 +1,7 @@
 //! Requests to an etcd-style service ([`Op`]), its responses ([`Output`]) and its stream messages
 //! ([`StreamEvent`]).
 
+pub mod call;
 mod display;
 mod expansion;
 pub mod kv;

@@ -1,7 +1,7 @@
 //! Requests, and their effects on keys.
 
-use super::{CompletedOp, LeaseOp, MemberOp, OpEnd, StreamEvent, WaitQueueOp, output::Output};
 use super::kv::KvRequest;
+use super::{CompletedOp, LeaseOp, MemberOp, OpEnd, StreamEvent, WaitQueueOp, output::Output};
 use serde::{Deserialize, Serialize};
 use squall_history::OpRequest;
 use std::time::Duration;
@@ -111,6 +111,8 @@ pub enum Op {
     Line(WaitQueueOp),
     /// A cluster membership request.
     Member(MemberOp),
+    /// A request with every field to a service other than KV, or an abandoned request.
+    Call(Box<super::call::Call>),
     /// A request to the example greeting service.
     Hello {
         /// The name that the response must contain.
@@ -242,9 +244,12 @@ impl Op {
             | Op::Reads { .. }
             | Op::Compact { .. }
             | Op::Kv(_) => None,
-            Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
-                None
-            }
+            Op::Watch { .. }
+            | Op::Lease(_)
+            | Op::Line(_)
+            | Op::Member(_)
+            | Op::Call(_)
+            | Op::Hello { .. } => None,
         }
     }
 
@@ -257,7 +262,12 @@ impl Op {
             }
             Op::Once { op, .. } => op.keys(),
             Op::Range { .. } | Op::DeleteRange { .. } | Op::Compact { .. } | Op::Kv(_) => vec![],
-            Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
+            Op::Watch { .. }
+            | Op::Lease(_)
+            | Op::Line(_)
+            | Op::Member(_)
+            | Op::Call(_)
+            | Op::Hello { .. } => {
                 vec![]
             }
             Op::Reads { put, .. } => put.iter().map(|put| put.key.as_str()).collect(),
@@ -289,9 +299,12 @@ impl Op {
             | Op::Delete { .. }
             | Op::Range { .. }
             | Op::Txn { .. } => true,
-            Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
-                false
-            }
+            Op::Watch { .. }
+            | Op::Lease(_)
+            | Op::Line(_)
+            | Op::Member(_)
+            | Op::Call(_)
+            | Op::Hello { .. } => false,
         }
     }
 
@@ -312,7 +325,12 @@ impl Op {
             (Op::Once { op, .. }, Some(Output::Once { output, .. })) => op.changes(Some(output)),
             (Op::Once { op, .. }, output) => op.changes(output),
             (
-                Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. },
+                Op::Watch { .. }
+                | Op::Lease(_)
+                | Op::Line(_)
+                | Op::Member(_)
+                | Op::Call(_)
+                | Op::Hello { .. },
                 _,
             ) => vec![],
             (Op::DeleteRange { .. } | Op::Compact { .. } | Op::Kv(_), _) => vec![],
@@ -385,6 +403,7 @@ impl Op {
             Op::Lease(_) => "lease",
             Op::Line(_) => "line",
             Op::Member(_) => "member",
+            Op::Call(call) => call.verb(),
             Op::Hello { .. } => "hello",
         }
     }
@@ -397,6 +416,7 @@ impl Op {
                 Duration::from_millis(*lasts_ms)
             }
             Op::Line(WaitQueueOp::Acquire { wait_ms, .. }) => Duration::from_millis(*wait_ms),
+            Op::Call(call) => call.max_duration(),
             _ => Duration::ZERO,
         }
     }
@@ -407,6 +427,7 @@ impl Op {
             Op::Lease(request) => request.may_write(),
             Op::Line(request) => request.may_write(),
             Op::Member(request) => request.may_write(),
+            Op::Call(call) => call.may_write(),
             Op::Once { op, .. } => op.may_write(),
             Op::DeleteRange { .. } | Op::Compact { .. } => true,
             Op::Kv(request) => request.may_write(),
@@ -425,7 +446,8 @@ impl OpRequest for Op {
     }
 
     fn changes_stored_state(&self) -> bool {
-        self.may_write() && !matches!(self, Op::Lease(LeaseOp::KeepAlive { .. }))
+        // A call also succeeds if the server rejects it.
+        self.may_write() && !matches!(self, Op::Lease(LeaseOp::KeepAlive { .. }) | Op::Call(_))
     }
 
     fn max_duration(&self) -> Duration {
@@ -433,7 +455,7 @@ impl OpRequest for Op {
     }
 
     fn may_change_members(&self) -> bool {
-        matches!(self, Op::Member(_))
+        matches!(self, Op::Member(_)) || self.call().is_some_and(super::call::Call::is_admin)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Responses to requests.
 
-use super::{Answer, LeaseOutput, MemberOutput, WaitQueueOutput, abbreviate};
 use super::kv::KvResponse;
+use super::{Answer, LeaseOutput, MemberOutput, WaitQueueOutput, abbreviate};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -107,6 +107,8 @@ pub enum Output {
     Line(WaitQueueOutput),
     /// The response to a membership request.
     Member(MemberOutput),
+    /// The response to an [`Op::Call`](super::Op::Call).
+    Reply(Box<super::call::Reply>),
     /// The example greeting service's response to a hello request.
     Greeted {
         /// The text of the greeting.
@@ -162,6 +164,7 @@ impl fmt::Display for Output {
             Output::Lease(response) => response.fmt(f),
             Output::Line(response) => response.fmt(f),
             Output::Member(response) => response.fmt(f),
+            Output::Reply(reply) => reply.fmt(f),
             Output::Greeted { message } => f.write_str(message),
             Output::Txn { succeeded, results } => {
                 let results: Vec<String> = results.iter().map(Output::to_string).collect();

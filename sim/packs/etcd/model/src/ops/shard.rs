@@ -7,10 +7,11 @@
 //! A shard's history contains the operations on its keys, all lease operations, and the node
 //! observations that can affect it.
 
-use super::{
-    Entry, EntryKind, LeaseOp, LeaseOutput, Observation, Op, OpId, Output, WaitQueueOp, work_key,
-};
 use super::kv::KeyRange;
+use super::{
+    Entry, EntryKind, LeaseOp, LeaseOutput, Observation, Op, OpId, Output, WaitQueueOp, call::Call,
+    work_key,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of shards.
@@ -75,9 +76,12 @@ fn scope_of(request: &Op) -> Scope {
                 .chain(put.iter().map(|put| Some(shard_of(&put.key)))),
         ),
         // A range with an end is always within one directory.
-        Op::Kv(request) => common_scope(request.key_ranges().iter().map(|range| {
-            (range.end != KeyRange::UNBOUNDED).then(|| shard_of(&range.key))
-        })),
+        Op::Kv(request) => common_scope(
+            request
+                .key_ranges()
+                .iter()
+                .map(|range| (range.end != KeyRange::UNBOUNDED).then(|| shard_of(&range.key))),
+        ),
         Op::Watch {
             prefix,
             single: true,
@@ -99,6 +103,14 @@ fn scope_of(request: &Op) -> Scope {
                 _ => Scope::Shard(queue),
             }
         }
+        Op::Call(call) => match &**call {
+            Call::Abandon { op, .. } => scope_of(op),
+            // The server rejects single watches that span shards, but not their stream.
+            Call::Watch(stream) => {
+                shard_of_prefix(&stream.prefix).map_or(Scope::NoShard, Scope::Shard)
+            }
+            Call::Private(_) | Call::Admin { .. } => Scope::NoShard,
+        },
         Op::Compact { .. } | Op::Member(_) | Op::Hello { .. } => Scope::NoShard,
     }
 }

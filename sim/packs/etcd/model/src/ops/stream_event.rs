@@ -75,6 +75,8 @@ pub enum StreamEvent {
         /// The current leader.
         leader: LeaderInfo,
     },
+    /// An event of a stream that carries several watches.
+    Watching(Box<super::call::WatchMessage>),
 }
 
 impl fmt::Display for WatchEvent {
@@ -135,6 +137,7 @@ impl fmt::Display for StreamEvent {
             StreamEvent::Canceled { compacted, why, .. } => {
                 write!(f, "canceled, compacted up to revision {compacted}: {why}")
             }
+            StreamEvent::Watching(message) => message.fmt(f),
             StreamEvent::Observing => f.write_str("started observing"),
             StreamEvent::Leader { leader } => {
                 write!(f, "{} leads (token {})", leader.value, leader.token)

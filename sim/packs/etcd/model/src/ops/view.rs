@@ -194,7 +194,7 @@ impl<'h> View<'h> {
 
     /// Returns every operation with its outcome, in order of invocation.
     ///
-    /// Session requests are unwrapped. A range delete appears as a transaction of gets and deletes.
+    /// Session requests and abandoned requests are unwrapped. A range delete appears as a transaction of gets and deletes.
     /// A transaction of reads appears as a range read or a put, and its other reads are in
     /// [`View::historical_reads`].
     pub fn ops(&self) -> &[CompletedOp] {
@@ -217,6 +217,7 @@ impl<'h> View<'h> {
     fn operations(&self) -> &Operations {
         self.ops.get_or_init(|| {
             let mut all = self.base.to_ops();
+            all.iter_mut().for_each(super::call::unwrap_abandon);
             all.iter_mut().for_each(expansion::unwrap_session);
             let ranges =
                 |op: &CompletedOp| matches!(op.ask, Op::DeleteRange { .. } | Op::Reads { .. });

@@ -1,7 +1,10 @@
 //! The `lease` workload: clients grant, renew, revoke and abandon leases, attach keys to them, and
 //! check whether the leases and keys still exist.
 
-use crate::ops::{Answer, LeaseId, LeaseOp, LeaseOutput, Op, Output, SeededStream, stream};
+use super::{Requests, calls};
+use crate::ops::{
+    Answer, LeaseId, LeaseOp, LeaseOutput, Op, Output, SeededStream, call::Family, stream,
+};
 use squall_scenario::{
     language::arguments,
     values::{Number, SampledSpan, Seconds, Seed, Span},
@@ -18,6 +21,9 @@ arguments! {
         think: SampledSpan = SampledSpan(Span::millis(20, 400)),
         /// maximum time to live (TTL) in seconds; each lease gets a TTL from 1 up to this maximum
         ttl: Seconds<1, 60> = Seconds(3),
+        /// `all` also chooses ids and extreme TTLs, moves keys between leases, uses leases that have
+        /// ended, and abandons calls
+        requests: Requests = Requests::Common,
         /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
@@ -64,11 +70,11 @@ pub(super) fn sample_ops() -> Vec<Op> {
 
 impl PlannedKind for PlannedLease {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        source(Source::new(
-            self.clone(),
-            (client, name),
-            vec![PREFIX.to_string()],
-        ))
+        let common = Source::new(self.clone(), (client, name), vec![PREFIX.to_string()]);
+        match self.requests {
+            Requests::Common => source(common),
+            Requests::All => source(common.with_calls()),
+        }
     }
 }
 
@@ -107,6 +113,16 @@ impl Source {
             former: vec![],
             keys: vec![],
         }
+    }
+
+    /// Adds the requests of `requests: all` to this generator.
+    pub(super) fn with_calls(self) -> calls::Mixed<Source, calls::lease::Source> {
+        let PlannedLease {
+            think, ttl, seed, ..
+        } = self.workload;
+        let rounds = calls::lease::Source::new(Family::Lease, seed, &self.name, think.0, ttl.0);
+        let client = self.client;
+        calls::Mixed::new(self, rounds, seed, client)
     }
 
     /// Returns the prefix for the next key, rotating through `prefixes`.

@@ -3,6 +3,7 @@
 //! They add learners that never start, try to promote them, and remove them. Voters are changed
 //! only by the faults `grow`, `shrink` and `replace`.
 
+use super::{Requests, calls};
 use crate::ops::{Answer, MemberId, MemberOp, MemberOutput, Op, Output, stream};
 use squall_scenario::{
     language::arguments,
@@ -17,6 +18,9 @@ arguments! {
         clients: Clients = Number(2),
         /// pause between a response and the next request
         think: SampledSpan = SampledSpan(Span::millis(50, 500)),
+        /// `all` also changes peer URLs, uses duplicate URLs and removed ids, sends maintenance
+        /// requests including leader transfers, and abandons calls
+        requests: Requests = Requests::Common,
         /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
@@ -44,12 +48,17 @@ impl Kind for Membership {
 
 impl PlannedKind for PlannedMembership {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
-        source(Source {
+        let common = Source {
             workload: self.clone(),
             client,
             ordinal: 0,
             learners: vec![],
-        })
+        };
+        if self.requests == Requests::Common {
+            return source(common);
+        }
+        let admin = calls::admin::Source::new(self.seed, client, self.think.0);
+        source(calls::Mixed::new(common, admin, self.seed, client))
     }
 }
 

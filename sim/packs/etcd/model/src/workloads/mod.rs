@@ -1,5 +1,6 @@
 //! The workloads that generate operations for an etcd-style service.
 
+mod calls;
 mod hello;
 mod kv;
 mod kv_api;
@@ -87,10 +88,18 @@ mod tests {
     }
 
     #[test]
-    fn rejects_overlong_watch_under_both_spellings() {
-        for key in ["lasts", "duration"] {
-            let error = plan_text(&format!("watch: {{ {key}: 5s }}")).unwrap_err();
-            assert!(error.contains("`duration` must be at most 4s"), "{error}");
+    fn plans_mention_requests_only_if_set() {
+        for name in [
+            "watch",
+            "lease",
+            "lock",
+            "election",
+            "session",
+            "membership",
+        ] {
+            let plan = |args| plan_text(&format!("{name}: {{ {args} }}")).unwrap();
+            assert_eq!(plan("requests: common"), plan(""));
+            assert!(plan("requests: all").contains("requests: all"), "{name}");
         }
     }
 }

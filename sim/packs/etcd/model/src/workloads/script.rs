@@ -348,7 +348,13 @@ pub(crate) fn write(op: &Op) -> Option<(&'static str, Yaml)> {
         ),
         // Scripts cover only the KV service. Lease ids and tickets, for example, are only known
         // during a run.
-        Op::Kv(_) | Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {
+        Op::Kv(_)
+        | Op::Watch { .. }
+        | Op::Lease(_)
+        | Op::Line(_)
+        | Op::Member(_)
+        | Op::Call(_)
+        | Op::Hello { .. } => {
             return None;
         }
     })
@@ -385,7 +391,13 @@ fn rename_values(op: &Op, mut rename: &mut dyn FnMut(&mut String)) -> Op {
         | Op::Range { .. }
         | Op::DeleteRange { .. }
         | Op::Compact { .. } => {}
-        Op::Kv(_) | Op::Watch { .. } | Op::Lease(_) | Op::Line(_) | Op::Member(_) | Op::Hello { .. } => {}
+        Op::Kv(_)
+        | Op::Watch { .. }
+        | Op::Lease(_)
+        | Op::Line(_)
+        | Op::Member(_)
+        | Op::Call(_)
+        | Op::Hello { .. } => {}
     }
     op
 }

@@ -2,8 +2,8 @@
 //!
 //! Clients resend a request until they get a response, and sometimes resend it after that too.
 
-use super::kv::PREFIX;
-use crate::ops::{Answer, Compare, Op, Output, SeededStream, TxnStep, stream};
+use super::{Requests, calls, kv::PREFIX};
+use crate::ops::{Answer, Compare, Op, Output, SeededStream, TxnStep, call::Family, stream};
 use squall_collections::Lookup;
 use squall_scenario::{
     language::arguments,
@@ -21,6 +21,9 @@ arguments! {
         keys: Keys = Number(5),
         /// pause between a response and the next request
         think: SampledSpan = SampledSpan(Span::millis(10, 100)),
+        /// `all` also resends old requests, skips sequence numbers, uses closed sessions, sends lease
+        /// requests in sessions, and abandons calls
+        requests: Requests = Requests::Common,
         /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
@@ -50,7 +53,12 @@ impl Kind for Session {
 
 impl PlannedKind for PlannedSession {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        source(Source::new(self.clone(), (client, name), PREFIX))
+        let common = Source::new(self.clone(), (client, name), PREFIX);
+        if self.requests == Requests::Common {
+            return source(common);
+        }
+        let rounds = calls::lease::Source::new(Family::Session, self.seed, name, self.think.0, 1);
+        source(calls::Mixed::new(common, rounds, self.seed, client))
     }
 }
 

@@ -5,11 +5,11 @@
 
 use super::{
     Requests,
-    kv_api::{self, Shape},
-    values::ValueSize,
     kv::{self, Ops, PlannedLoad, PlannedValueOptions},
+    kv_api::{self, Shape},
     lease::{self, PlannedLease},
     session::{self, PlannedSession},
+    values::ValueSize,
     watch::{self, PlannedWatch},
 };
 use crate::ops::{Answer, Op, Output, stream};
@@ -133,19 +133,27 @@ impl PlannedKind for PlannedShard {
                         clients: self.clients,
                         keys,
                         think,
+                        requests: Requests::Common,
                         seed,
                     };
                     Box::new(session::Source::new(workload, (client, &name), &prefix))
                 }
                 _ => {
-                    let lasts = SampledSpan(Span::millis(500, 3_000));
+                    // The generators of one client cannot each keep a stream open between operations.
+                    let uses_all = self.requests == Requests::All;
+                    let lasts =
+                        SampledSpan(Span::millis(500, if uses_all { 1_000 } else { 3_000 }));
                     let workload = PlannedWatch {
                         clients: self.clients,
                         prefix: Prefix(prefix),
                         lasts,
                         progress: true,
+                        requests: self.requests,
                         seed,
                     };
+                    if uses_all {
+                        return Box::new(super::calls::watch::Source::new(workload, client));
+                    }
                     Box::new(watch::Source::new(workload, client))
                 }
             }
@@ -156,13 +164,14 @@ impl PlannedKind for PlannedShard {
                     clients: self.clients,
                     think,
                     ttl: Seconds(3),
+                    requests: self.requests,
                     seed,
                 };
-                vec![Box::new(lease::Source::new(
-                    workload,
-                    (client, name),
-                    tagged("lease"),
-                )) as BoxedSource]
+                let common = lease::Source::new(workload, (client, name), tagged("lease"));
+                vec![match self.requests {
+                    Requests::Common => Box::new(common) as BoxedSource,
+                    Requests::All => Box::new(common.with_calls()),
+                }]
             }
             _ => (1..).zip(tagged("kv")).map(source_for_tag).collect(),
         };

@@ -3,6 +3,7 @@
 //! Each client obtains a lease, joins the wait queue of a lock or election, and writes while it is
 //! at the head of the queue. It then leaves the queue and joins again.
 
+use super::{Requests, calls};
 use crate::ops::{
     Answer, LeaseId, LeaseOp, LeaseOutput, Op, Output, SeededStream, Ticket, WaitQueueKind,
     WaitQueueOp, WaitQueueOutput, stream,
@@ -34,6 +35,9 @@ arguments! {
         /// tag that is put in braces before every name, to keep a lock and the key that it protects
         /// in one shard; defaults to `line` in a sharded cluster
         tag: Tag,
+        /// `all` also cancels waiting calls, repeats calls with one lease, uses entries that were
+        /// released, and abandons other calls
+        requests: Requests = Requests::Common,
         /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
     }
@@ -174,25 +178,26 @@ fn sample_ops(kind: WaitQueueKind, fenced: bool) -> Vec<Op> {
     .into()
 }
 
+impl PlannedQueueOptions {
+    fn source(&self, kind: WaitQueueKind, client: u32, name: &str) -> Box<dyn OpSource> {
+        let common = Source::new(kind, self.clone(), client, name);
+        if self.requests == Requests::Common {
+            return source(common);
+        }
+        let rounds = calls::queue::Source::new(kind, self.seed, name, self.think.0);
+        source(calls::Mixed::new(common, rounds, self.seed, client))
+    }
+}
+
 impl PlannedKind for PlannedLock {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        source(Source::new(
-            WaitQueueKind::Lock,
-            self.options.clone(),
-            client,
-            name,
-        ))
+        self.options.source(WaitQueueKind::Lock, client, name)
     }
 }
 
 impl PlannedKind for PlannedElection {
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        source(Source::new(
-            WaitQueueKind::Election,
-            self.options.clone(),
-            client,
-            name,
-        ))
+        self.options.source(WaitQueueKind::Election, client, name)
     }
 }
 

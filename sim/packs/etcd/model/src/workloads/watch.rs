@@ -4,10 +4,11 @@
 //! older one. Some follow a single key, and some filter out puts or deletes. This workload does not
 //! write, so combine it with one that does, such as `kv`.
 
+use super::{Requests, calls};
 use crate::ops::{Answer, ChangeKind as EventKind, Op, Output, stream};
 use squall_scenario::{
     language::arguments,
-    values::{Number, Prefix, SampledSpan, Seed, Span, format_duration},
+    values::{Number, Prefix, SampledSpan, Seed, Span},
     workloads::{Clients, Kind, OpSource, OpTiming, PlannedKind, asks, source},
 };
 use std::time::Duration;
@@ -19,26 +20,23 @@ arguments! {
         clients: Clients = Number(2),
         /// key prefix to watch; if it is `kv/`, one in four watches follows a single key instead
         prefix: Prefix = Prefix(PREFIX.to_string()),
-        /// duration of each watch; at most 4s
+        /// duration of each watch; if it can exceed 4s, a watch resumes after its stream breaks
         lasts as "duration": SampledSpan = SampledSpan(Span::millis(500, 3_000)),
         /// whether clients request progress notifications
         progress: bool = true,
+        /// `all` creates and cancels several watches on each stream, with every option. Some cover
+        /// keys after the prefix
+        requests: Requests = Requests::Common,
         /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
-    }
-    check |it, check| {
-        if it.lasts.0.max > MAX_DURATION {
-            let max = format_duration(MAX_DURATION);
-            check.error("lasts", format!("`duration` must be at most {max}"));
-        }
     }
 }
 
 /// The furthest in the past that a watch may start, in revisions.
 const MAX_LOOKBACK: u64 = 400;
 
-/// The maximum duration of a watch. It is limited because every client must complete an operation
-/// soon after the faults end.
+/// The maximum duration of a watch that is a single operation. It is limited because every client
+/// must complete an operation soon after the faults end.
 const MAX_DURATION: Duration = Duration::from_secs(4);
 
 const PREFIX: &str = "kv/";
@@ -69,6 +67,9 @@ impl Kind for Watch {
 
 impl PlannedKind for PlannedWatch {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
+        if self.requests == Requests::All || self.lasts.0.max > MAX_DURATION {
+            return source(calls::watch::Source::new(self.clone(), client));
+        }
         source(Source::new(self.clone(), client))
     }
 }

@@ -26,7 +26,7 @@ pub(super) async fn send<E: Env>(
     use AdminRequest as R;
     let to_member = |member: pb::Member| Member {
         id: MemberId(member.id),
-        is_node: !member.is_learner && member.peer_ur_ls.iter().any(|url| node_urls.contains(url)),
+        is_node: member.peer_ur_ls.iter().any(|url| node_urls.contains(url)),
         name: member.name,
         peer_urls: member.peer_ur_ls,
         client_urls: member.client_ur_ls,

@@ -275,6 +275,7 @@ fn register_request(op: &Op) -> RegisterOp<Value> {
         | Op::Lease(_)
         | Op::Line(_)
         | Op::Member(_)
+        | Op::Call(_)
         | Op::Hello { .. } => {
             panic!("`{op}` is not a register operation")
         }
@@ -299,6 +300,7 @@ fn register_response(request: &Op, output: &Output) -> RegisterResponse<Value> {
         | Output::Lease(_)
         | Output::Line(_)
         | Output::Member(_)
+        | Output::Reply(_)
         | Output::Greeted { .. } => mismatched_response(request),
     }
 }

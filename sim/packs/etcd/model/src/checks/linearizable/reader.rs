@@ -264,6 +264,7 @@ impl Columns {
                     | Op::Lease(_)
                     | Op::Line(_)
                     | Op::Member(_)
+                    | Op::Call(_)
                     | Op::Hello { .. } => {
                         return Err(DoesNotFit);
                     }

@@ -77,6 +77,7 @@ impl State {
             | Op::Lease(_)
             | Op::Line(_)
             | Op::Member(_)
+            | Op::Call(_)
             | Op::Hello { .. } => {
                 panic!("`{op}` is not a key-value operation")
             }
@@ -102,6 +103,7 @@ impl State {
             | Op::Lease(_)
             | Op::Line(_)
             | Op::Member(_)
+            | Op::Call(_)
             | Op::Hello { .. } => {
                 panic!("`{op}` is not a key-value operation")
             }
@@ -209,6 +211,7 @@ pub(super) fn modified(op: &Op, output: &Output) -> bool {
             | Op::Lease(_)
             | Op::Line(_)
             | Op::Member(_)
+            | Op::Call(_)
             | Op::Hello { .. },
             _,
         ) => false,

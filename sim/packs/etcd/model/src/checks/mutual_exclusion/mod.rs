@@ -38,9 +38,10 @@ mod losses;
 mod observers;
 mod queue;
 
-use crate::checks::{Checker, Verdict, applies, check_each_shard};
+use crate::checks::{Checker, Verdict, applies, check_each_shard, private};
 use crate::ops::{
     LeaderInfo, Op, OpEnd, OpId, Output, SimTime, StreamEvent, View, WaitQueueOp, WaitQueueOutput,
+    call::Family,
 };
 use losses::{lost_ticket, lost_work};
 use observers::{check_no_skipped_leader, check_observed_order};
@@ -57,9 +58,10 @@ pub(crate) const CHECKER: Checker = Checker {
     applies: &|view| {
         applies(view, |view| {
             view.requests().any(|op| matches!(op, Op::Line(_)))
+                || private::applies(view, Family::Queue)
         })
     },
-    check: &|view| check_each_shard(view, check),
+    check: &|view| private::check_after(check_each_shard(view, check), view, Family::Queue),
 };
 
 fn check(view: &View<'_>) -> Verdict {

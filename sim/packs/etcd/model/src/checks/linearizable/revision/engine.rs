@@ -62,12 +62,14 @@ pub(super) fn collect_values<'o>(output: &'o Output, into: &mut BTreeSet<&'o str
         Output::Ranged { kvs } => into.extend(kvs.iter().map(|kv| kv.value.as_str())),
         Output::Txn { results, .. } => results.iter().for_each(|r| collect_values(r, into)),
         Output::Done | Output::Swapped { .. } | Output::Deleted { .. } => {}
-        Output::Removed { .. } | Output::ReadAll { .. } | Output::Compacted | Output::Kv { .. } => {}
+        Output::Removed { .. } | Output::ReadAll { .. } | Output::Compacted | Output::Kv { .. } => {
+        }
         Output::Once { .. }
         | Output::Watched { .. }
         | Output::Lease(_)
         | Output::Line(_)
         | Output::Member(_)
+        | Output::Reply(_)
         | Output::Greeted { .. } => {}
     }
 }
@@ -84,6 +86,7 @@ fn compared_values(op: &Op) -> Vec<&str> {
         | Op::Lease(_)
         | Op::Line(_)
         | Op::Member(_)
+        | Op::Call(_)
         | Op::Hello { .. } => vec![],
     }
 }
@@ -440,6 +443,7 @@ impl<'o> Engine<'o> {
             | Op::Lease(_)
             | Op::Line(_)
             | Op::Member(_)
+            | Op::Call(_)
             | Op::Hello { .. } => {}
         }
         op

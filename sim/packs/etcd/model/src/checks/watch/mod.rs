@@ -19,6 +19,9 @@
 //! * **Previous value**: an event includes the correct previous value, unless that was compacted.
 //! * Every delivered value was written by a client, and all watches agree on each change.
 //!
+//! [`streams`] checks the protocol of a stream with several watches, and assigns each response to its
+//! watch.
+//!
 //! A first pass checks each stream in order. A second pass compares all delivered changes with the
 //! writes in the history.
 //!
@@ -26,10 +29,13 @@
 //! watch, or a watch that delivers nothing at all. It requires previous values only if nodes report
 //! their compactions.
 
+mod streams;
+
 use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard, writes};
 use crate::ops::{
     ChangeKind, ClientId, EntryKind, Observation, Op, OpId, SimTime, StreamEvent, View, WatchEvent,
     abbreviate,
+    call::{Call, PRIVATE_PREFIX, WatchCreate},
 };
 use squall_collections::LookupSet;
 use std::collections::BTreeMap;
@@ -42,11 +48,16 @@ pub(crate) const CHECKER: Checker = Checker {
             one revision arrive in the same response",
     applies: &|view| {
         applies(view, |view| {
-            view.requests().any(|op| matches!(op, Op::Watch { .. }))
+            view.requests().any(|op| {
+                matches!(op, Op::Watch { .. }) || matches!(op.call(), Some(Call::Watch(_)))
+            })
         })
     },
     check: &|view| check_each_shard(view, check),
 };
+
+/// The operation that created a watch, and a number that distinguishes its watches.
+type WatchKey = (OpId, usize);
 
 /// The request and the progress of one watch.
 struct WatchState<'h> {
@@ -55,6 +66,8 @@ struct WatchState<'h> {
     /// Whether only the key that equals `prefix` is watched.
     single: bool,
     without: Option<ChangeKind>,
+    /// The complete request of a watch that shares its stream. It overrides `single` and `without`.
+    create: Option<&'h WatchCreate>,
     /// The first revision to deliver. For a watch without a start revision, it is unknown until the
     /// watch is created.
     from: Option<u64>,
@@ -62,15 +75,38 @@ struct WatchState<'h> {
     is_canceled: bool,
     /// The revision of the last delivered change.
     delivered: u64,
+    /// Whether the last response was a fragment, so that more changes of `delivered` may follow.
+    is_in_fragment: bool,
     /// The revision of the last progress notification.
     progress: u64,
     /// The revision and the key of every delivered change.
     changes: LookupSet<(u64, &'h str)>,
 }
 
-impl WatchState<'_> {
+impl<'h> WatchState<'h> {
+    /// Returns the state of an unfiltered watch on `prefix` whose creation is not confirmed yet.
+    fn new(client: ClientId, prefix: &'h str, from: Option<u64>) -> WatchState<'h> {
+        WatchState {
+            client,
+            prefix,
+            single: false,
+            without: None,
+            create: None,
+            from,
+            is_created: false,
+            is_canceled: false,
+            delivered: 0,
+            is_in_fragment: false,
+            progress: 0,
+            changes: LookupSet::default(),
+        }
+    }
+
     /// Returns whether the watch must deliver a change that sets `key` to `value`.
     fn matches(&self, key: &str, value: Option<&str>) -> bool {
+        if let Some(create) = self.create {
+            return create.matches(key, value);
+        }
         let is_key = if self.single {
             key == self.prefix
         } else {
@@ -81,6 +117,9 @@ impl WatchState<'_> {
 
     /// Describes the watch's keys, filter and client for a violation message.
     fn describe(&self) -> String {
+        if let Some(create) = self.create {
+            return format!("{create} by {}", self.client);
+        }
         let all = if self.single { "" } else { "*" };
         let without = self
             .without
@@ -91,7 +130,9 @@ impl WatchState<'_> {
     /// Returns the lowest revision that the watch may deliver next, given its start revision and
     /// the changes delivered so far. Ignores progress notifications.
     fn next_revision(&self) -> u64 {
-        self.from.unwrap_or(0).max(self.delivered + 1)
+        self.from
+            .unwrap_or(0)
+            .max(self.delivered + u64::from(!self.is_in_fragment))
     }
 }
 
@@ -99,6 +140,8 @@ impl WatchState<'_> {
 struct Delivery<'h> {
     event: &'h WatchEvent,
     by: OpId,
+    /// Whether the history shows every value that may have been written to the key.
+    has_known_writers: bool,
 }
 
 type Violation = Box<Witness>;
@@ -123,7 +166,7 @@ fn check(view: &View<'_>) -> Verdict {
 
 #[derive(Default)]
 struct Watches<'h> {
-    by_op: BTreeMap<OpId, WatchState<'h>>,
+    by_op: BTreeMap<WatchKey, WatchState<'h>>,
     deliveries: BTreeMap<(u64, &'h str), Delivery<'h>>,
     /// The time of the last stream message.
     last: SimTime,
@@ -138,7 +181,11 @@ impl<'h> Watches<'h> {
     /// Checks each watch's stream by itself, and collects the delivered changes.
     fn check_streams(view: &View<'h>) -> Result<Watches<'h>, Violation> {
         let mut watches = Watches::default();
+        let mut streams = streams::Streams::new(view.is_shard());
         for (_, entry) in view.entries() {
+            if streams.consume(entry, &mut watches)? {
+                continue;
+            }
             match &entry.what {
                 EntryKind::Invoke {
                     client,
@@ -153,18 +200,11 @@ impl<'h> Watches<'h> {
                         },
                 } => {
                     let watch = WatchState {
-                        client: *client,
-                        prefix,
                         single: *single,
                         without: *without,
-                        from: *from,
-                        is_created: false,
-                        is_canceled: false,
-                        delivered: 0,
-                        progress: 0,
-                        changes: LookupSet::default(),
+                        ..WatchState::new(*client, prefix, *from)
                     };
-                    watches.by_op.insert(*op, watch);
+                    watches.by_op.insert((*op, 0), watch);
                 }
                 EntryKind::Node {
                     saw: Observation::Forgot { before: revision },
@@ -179,24 +219,26 @@ impl<'h> Watches<'h> {
                     heard: response,
                 } => {
                     watches.last = entry.t;
-                    watches.on_response(entry.t, *op, response)?;
+                    watches.on_response(entry.t, (*op, 0), response)?;
                 }
                 _ => {}
             }
         }
+        streams.check_leases()?;
         Ok(watches)
     }
 
     fn on_response(
         &mut self,
         at: SimTime,
-        op: OpId,
+        key: WatchKey,
         response: &'h StreamEvent,
     ) -> Result<(), Violation> {
         // Ignore the observe streams of elections.
-        let Some(watch) = self.by_op.get_mut(&op) else {
+        let Some(watch) = self.by_op.get_mut(&key) else {
             return Ok(());
         };
+        let op = key.0;
         let label = format!("{op} ({})", watch.describe());
         let fail =
             |kind, summary: String| Err(violation(kind, at, &[op], format!("{label} {summary}")));
@@ -251,11 +293,18 @@ impl<'h> Watches<'h> {
                         format!("was canceled, but not because of a compaction: {response}"),
                     );
                 }
-                if *compacted > 0 && *compacted < watch.next_revision() {
+                if *compacted > 0 && *compacted <= watch.next_revision() {
                     let next = watch.next_revision();
                     let text = format!(
                         "was canceled by a compaction at revision {compacted}, although the \
                          next revision that it needed was {next}"
+                    );
+                    return fail("ended-for-nothing", text);
+                }
+                if let Some(highest) = self.compacted.filter(|highest| compacted > highest) {
+                    let text = format!(
+                        "was canceled by a compaction at revision {compacted}, but no node has \
+                         compacted beyond revision {highest}"
                     );
                     return fail("ended-for-nothing", text);
                 }
@@ -271,9 +320,9 @@ impl<'h> Watches<'h> {
                 }
             }
             StreamEvent::Events { revision, events } => {
-                self.on_events(at, op, *revision, events)?
+                self.on_events(at, key, *revision, events)?
             }
-            StreamEvent::Observing | StreamEvent::Leader { .. } => {}
+            StreamEvent::Observing | StreamEvent::Leader { .. } | StreamEvent::Watching(_) => {}
         }
         Ok(())
     }
@@ -282,13 +331,14 @@ impl<'h> Watches<'h> {
     fn on_events(
         &mut self,
         at: SimTime,
-        op: OpId,
+        key: WatchKey,
         header: u64,
         events: &'h [WatchEvent],
     ) -> Result<(), Violation> {
+        let op = key.0;
         let watch = self
             .by_op
-            .get_mut(&op)
+            .get_mut(&key)
             .expect("the operation must belong to a known watch");
         let label = format!("{op} ({})", watch.describe());
         let before = watch.delivered;
@@ -332,7 +382,7 @@ impl<'h> Watches<'h> {
             if !watch.changes.insert((event.revision, &event.key)) {
                 return fail("unique", "for the second time".to_string());
             }
-            if event.revision == before {
+            if event.revision == before && !watch.is_in_fragment {
                 return fail(
                     "atomic",
                     "although an earlier response had other changes of that revision".to_string(),
@@ -347,6 +397,7 @@ impl<'h> Watches<'h> {
             }
             let existed = event.value.is_none() || event.version > 1;
             if existed
+                && watch.create.is_none_or(|create| create.prev_kv)
                 && event.before.is_none()
                 && self.compacted.is_some_and(|floor| event.revision > floor)
             {
@@ -355,15 +406,34 @@ impl<'h> Watches<'h> {
             let known = self
                 .deliveries
                 .entry((event.revision, &event.key))
-                .or_insert(Delivery { event, by: op });
+                .or_insert(Delivery {
+                    event,
+                    by: op,
+                    has_known_writers: event.key.starts_with(watch.prefix)
+                        && !event.key.starts_with(PRIVATE_PREFIX),
+                });
+            // Keep the event with the previous value, so that the value is checked.
+            if known.event.before.is_none()
+                && known.event.value == event.value
+                && (known.event.created, known.event.version) == (event.created, event.version)
+            {
+                (known.event, known.by) = (event, op);
+            }
             let same = |t: &WatchEvent| (t.value.clone(), t.created, t.version);
-            if same(known.event) != same(event) {
+            let has_other_previous = event.before.is_some() && known.event.before != event.before;
+            if same(known.event) != same(event) || has_other_previous {
                 let (by, other) = (known.by, known.event);
                 return Err(violation(
                     "disagreement",
                     at,
                     &[by, op],
-                    format!("{label} received {event}, but {by} received {other}"),
+                    match (&event.before, &other.before) {
+                        (Some(this), Some(that)) if this != that => format!(
+                            "{label} received {event} with the previous value {this}, but {by} \
+                             received the previous value {that}"
+                        ),
+                        _ => format!("{label} received {event}, but {by} received {other}"),
+                    },
                 ));
             }
         }
@@ -385,7 +455,8 @@ impl<'h> Watches<'h> {
             }
             possible.extend(writes::possible(op));
         }
-        for ((revision, key), Delivery { event, by }) in &self.deliveries {
+        for ((revision, key), delivery) in &self.deliveries {
+            let Delivery { event, by, .. } = delivery;
             let holds = |value: &Option<String>| {
                 value.as_deref().map_or("(deleted)".to_string(), abbreviate)
             };
@@ -408,7 +479,7 @@ impl<'h> Watches<'h> {
                 .iter()
                 .chain(event.before.as_ref().map(|b| &b.value));
             if let Some(value) = value
-                .into_iter()
+                .filter(|_| delivery.has_known_writers)
                 .find(|value| !possible.contains(&(key.to_string(), (*value).clone())))
             {
                 return Err(violation(
@@ -459,7 +530,7 @@ impl<'h> Watches<'h> {
             .filter(|(_, (value, _))| value.is_none())
             .map(|((at, key), (_, op))| ((key.as_str(), *at), *op));
         let deleted: BTreeMap<(&str, u64), OpId> = event.chain(done).collect();
-        for ((revision, key), Delivery { event, by }) in self
+        for ((revision, key), Delivery { event, by, .. }) in self
             .deliveries
             .iter()
             .filter(|(_, known)| known.event.value.is_some())
@@ -505,11 +576,12 @@ impl<'h> Watches<'h> {
         all.extend(written.iter().map(|((revision, key), (value, op))| {
             ((*revision, key.as_str()), (value.as_deref(), *op))
         }));
-        for (id, watch) in &self.by_op {
+        for ((id, _), watch) in &self.by_op {
             let Some(from) = watch.from.filter(|_| watch.is_created) else {
                 continue;
             };
-            let upto = watch.delivered.max(watch.progress);
+            let complete = watch.delivered.saturating_sub(watch.is_in_fragment.into());
+            let upto = complete.max(watch.progress);
             if upto < from {
                 continue;
             }
@@ -547,8 +619,11 @@ fn metadata_error(event: &WatchEvent) -> Option<String> {
             before.revision
         ));
     }
-    // A deletion has no create revision or version to check.
-    event.value.as_ref()?;
+    if event.value.is_none() {
+        return (*created != 0 || *version != 0).then(|| {
+            format!("as a deletion with create revision {created} and version {version}")
+        });
+    }
     if *version == 0
         || *created == 0
         || created > revision
@@ -928,6 +1003,12 @@ mod tests {
             ),
             ("watch 1 a 2; created 1 9; end 1 7", "valid"),
             ("watch 1 a 8; created 1 9; end 1 7", "ended-for-nothing"),
+            ("watch 1 a 7; created 1 9; end 1 7", "ended-for-nothing"),
+            (
+                "compact 6; watch 1 a 2; created 1 9; end 1 7",
+                "ended-for-nothing",
+            ),
+            ("watch 1 a 5; created 1 5; bare 1 a=-@5,3,2", "versions"),
             ("watch 1 a 2; created 1 9; progress 1 6; end 1 9", "valid"),
             // etcd issue 15220: the compaction reveals a premature progress notification.
             (

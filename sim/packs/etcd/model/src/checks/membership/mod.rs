@@ -8,9 +8,12 @@
 //! The checker ignores members that are nodes of the run, because faults add and remove them. The
 //! `raft` checker verifies that membership changes use joint consensus.
 
-use crate::checks::{Checker, Verdict, Witness, applies, verdict};
+mod fields;
+
+use crate::checks::{Checker, Verdict, Witness, applies, facts::Facts, verdict};
 use crate::ops::{
     CompletedOp, MemberId, MemberOp, MemberOutput, Op, OpEnd, OpId, Output, SimTime, View,
+    call::Call,
 };
 use squall_collections::Lookup;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +25,8 @@ pub(crate) const CHECKER: Checker = Checker {
     about: "member lists include an added member until it is removed, and never afterwards",
     applies: &|view| {
         applies(view, |view| {
-            view.requests().any(|op| matches!(op, Op::Member(_)))
+            view.requests()
+                .any(|op| matches!(op, Op::Member(_)) || op.call().is_some_and(Call::is_admin))
         })
     },
     check: &|view| verdict(view, check),
@@ -43,7 +47,17 @@ struct MemberHistory {
 }
 
 fn check(view: &View<'_>) -> Verdict {
-    let ops = view.ops();
+    let member_ops = fields::to_member_ops(view.ops());
+    match check_lists(&member_ops) {
+        Verdict::Valid => fields::check(view.ops(), &member_ops, &Facts::of(view))
+            .map_or(Verdict::Valid, |witness| {
+                Verdict::Invalid(Box::new(witness))
+            }),
+        violation => violation,
+    }
+}
+
+fn check_lists(ops: &[CompletedOp]) -> Verdict {
     let mut records: BTreeMap<MemberId, MemberHistory> = BTreeMap::new();
     for op in ops {
         match (&op.ask, &op.end) {
