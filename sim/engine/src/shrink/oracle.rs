@@ -476,6 +476,26 @@ faults:
     }
 
     #[test]
+    fn single_trials_count_seeds_from_the_last_failing_one() {
+        let trial = |_: &Plan, seed: u64| Trial {
+            fails: seed == 102,
+            cpu_s: 0.001,
+        };
+        let candidates = |first: u64| -> Vec<(Plan, usize)> {
+            let plans = (first..).map(|seed| original_plan().with_world_seed(seed));
+            plans.zip([0, 1, 2, 2]).collect()
+        };
+        for jobs in [1, 2, 7] {
+            let cancel = AtomicBool::new(false);
+            let mut oracle = TrialOracle::new(&trial, seeds(), 60.0, jobs, &cancel);
+            assert_eq!(oracle.first_once(&candidates(0)), Some(2));
+            assert_eq!(oracle.runs, if jobs == 1 { 3 } else { 4 });
+            assert_eq!(oracle.failing_seed(&candidates(0)[2].0), 102);
+            assert_eq!(oracle.first_once(&candidates(10)), Some(0));
+        }
+    }
+
+    #[test]
     fn runs_only_the_trials_that_a_decision_needs() {
         let trial = |_: &Plan, seed: u64| Trial {
             fails: seed < 110,

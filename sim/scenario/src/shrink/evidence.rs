@@ -1,5 +1,5 @@
-//! What a failing run shows about its plan: which faults took effect, and which workloads and nodes
-//! the violation involves.
+//! Facts from a failing run: the faults that took effect, and the workloads and nodes that the
+//! violation involves.
 
 use super::oracle::FailingRun;
 use crate::{
@@ -7,8 +7,8 @@ use crate::{
     plan::Plan,
 };
 use squall_history::{
-    ClientId, Effect, EffectChange, EffectResult, EntryKind, NodeId, Observation, Party, Role,
-    target_nodes,
+    ClientId, Effect, EffectChange, EffectResult, EntryKind, Event, NodeId, Observation, Party,
+    Role, target_nodes,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -31,7 +31,7 @@ pub(super) struct Firing {
     /// The hosts that the fault's target resolved to. Empty if the history does not show them.
     pub(super) hosts: Vec<Party>,
     pub(super) leader: Option<NodeId>,
-    /// How disruptive the firing was, or 0 if it changed nothing before the violation.
+    /// The rating of how disruptive the firing was, or 0 if it changed nothing.
     severity: f64,
 }
 
@@ -102,7 +102,7 @@ impl Evidence {
                 }
                 EntryKind::Ok { .. } => ready = ready.or(Some(at)),
                 EntryKind::Event { event, .. } => {
-                    has_snapshot |= *event == squall_history::Event::SnapshotBuilt && at <= violated
+                    has_snapshot |= *event == Event::SnapshotBuilt && at <= violated
                 }
                 _ => {}
             }

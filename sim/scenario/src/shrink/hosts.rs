@@ -4,7 +4,7 @@ use super::edits::with_nodes;
 use crate::{
     effect::Party,
     language::Part,
-    model::{Scenario, Sticky},
+    model::{Scenario, ScheduledFault, Sticky, When},
     target::{PlannedTarget, Target},
     workloads::with_number,
 };
@@ -60,8 +60,8 @@ pub(super) fn with_chosen_nodes(plan: &Scenario, order: &[NodeId], count: u32) -
     candidate
 }
 
-fn repeatedly_adds_nodes(fault: &crate::ScheduledFault) -> bool {
-    matches!(fault.when, crate::When::On(trigger) if trigger.repeat > 1)
+fn repeatedly_adds_nodes(fault: &ScheduledFault) -> bool {
+    matches!(fault.when, When::On(trigger) if trigger.repeat > 1)
         && fault.fault.planned().is_some_and(|f| f.newcomers() > 0)
 }
 

@@ -28,7 +28,12 @@ mod sketch;
 mod times;
 
 pub use crate::compat::shrink::*;
-use crate::{model::Scenario, plan::Plan, reachability::faults_are_reachable, workloads::ScriptOp};
+use crate::{
+    model::{Scenario, When},
+    plan::Plan,
+    reachability::faults_are_reachable,
+    workloads::ScriptOp,
+};
 pub use edits::with_faults;
 use edits::{script_of, validated, with_nodes, with_script, without_orphans};
 use hosts::with_client_counts;
@@ -47,10 +52,11 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
 
 /// Like [`shrink`], and uses the violation's witness in `run` to decide what to remove first.
 pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Plan {
-    // `sometimes` and `about` describe the scenario as a whole, not the shrunk plan.
+    // `sometimes`, `about` and `dropped` describe the original, not the shrunk plan.
     let stripped = Scenario {
         sometimes: vec![],
         about: String::new(),
+        dropped: vec![],
         ..plan.clone().into_scenario()
     };
     let best = Plan::try_from(stripped).unwrap_or_else(|_| plan.clone());
@@ -59,10 +65,11 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
         oracle,
         size_at_last_drop: None,
     };
+    let is_large = sampling::is_large(plan);
     if !shrinker.sketch(&run.history, run.at) {
         // A generated workload depends on no single operation, so it may keep failing when most of
         // the plan is removed.
-        if sampling::is_large(&shrinker.best) {
+        if is_large {
             shrinker.sample(run);
         } else {
             shrinker.cut_off(run.at);
@@ -83,6 +90,9 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
     shrinker.drop_ops();
     shrinker.merge_clients();
     shrinker.shorten();
+    if !is_large {
+        shrinker.sample_if_stalled();
+    }
     shrinker.stabilize();
     loop {
         let before = PlanSize::of(&shrinker.best);
@@ -102,7 +112,18 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
     shrinker.drop_ops();
     shrinker.merge_clients();
     shrinker.fewest_clients();
-    shrinker.best
+    in_order(shrinker.best)
+}
+
+/// Lists the plan's faults as the planner does: those with a trigger first, and the others by time.
+/// This does not change the run.
+fn in_order(plan: Plan) -> Plan {
+    let mut sorted = plan.clone().into_scenario();
+    sorted.faults.sort_by_key(|fault| match fault.when {
+        When::At(at) => Some(at),
+        _ => None,
+    });
+    Plan::try_from(sorted).unwrap_or(plan)
 }
 
 /// Converts an edited scenario to a plan. Returns `None` if the parser would reject it, for example

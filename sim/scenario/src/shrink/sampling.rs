@@ -28,12 +28,17 @@ use std::{collections::BTreeMap, time::Duration};
 /// The largest number of faults, and of clients, in a plan that counts as small.
 const SMALL: usize = 3;
 
-/// The cost after which the search for a smaller version of a large plan ends, in runs of that
-/// plan.
-const PATIENCE_LARGE: f64 = 200.0;
+/// A plan with more faults than this is large.
+const LARGE_FAULTS: usize = 12;
 
-/// Like [`PATIENCE_LARGE`], for a plan that has become small.
-const PATIENCE_SMALL: f64 = 15.0;
+/// A plan with more workloads than this is large.
+const LARGE_WORKLOADS: usize = 2;
+
+/// The cost after which the search for a smaller version of a plan ends, in runs of that plan.
+const EFFORT_MAX: f64 = 200.0;
+
+/// Like [`EFFORT_MAX`], for a plan that has become small.
+const EFFORT_MAX_SMALL: f64 = 15.0;
 
 /// The cost that is charged for a draw that is not worth running, in runs of the current plan. It
 /// ends the search if there are few distinct candidates.
@@ -46,9 +51,15 @@ const BATCH: usize = 16;
 /// The time for which a trimmed plan continues after the violation.
 const TRIM_SLACK: Duration = Duration::from_millis(200);
 
-/// Returns whether a plan is too large for delta debugging alone.
-pub(super) fn is_large(plan: &Scenario) -> bool {
+/// Returns whether a plan has generated operations, and more than a few faults or clients.
+pub(super) fn is_worth_sampling(plan: &Scenario) -> bool {
     script_of(plan).is_none() && (plan.faults.len() > SMALL || plan.clients() as usize > SMALL)
+}
+
+/// Returns whether a plan is so large that delta debugging would use up the budget.
+pub(super) fn is_large(plan: &Scenario) -> bool {
+    is_worth_sampling(plan)
+        && (plan.faults.len() > LARGE_FAULTS || plan.workloads.len() > LARGE_WORKLOADS)
 }
 
 /// A way to choose the size of a candidate.
@@ -145,6 +156,15 @@ impl Shrinker<'_> {
         }
     }
 
+    /// Samples the best plan if delta debugging has left more than a few faults or clients.
+    pub(super) fn sample_if_stalled(&mut self) {
+        if is_worth_sampling(&self.best)
+            && let Some(run) = self.oracle.failing_run(&self.best)
+        {
+            self.sample(&run);
+        }
+    }
+
     /// Tries to end the plan at the violation, without the faults that had no effect until then.
     fn trim(&mut self, run: &FailingRun) {
         let evidence = Evidence::new(&self.best, run);
@@ -171,7 +191,7 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Runs random candidates until one fails. Returns `None` if the patience or the budget is
+    /// Runs random candidates until one fails. Returns `None` if the effort or the budget is
     /// exhausted first.
     fn find_smaller(&mut self, evidence: &Evidence, round: u32) -> Option<Plan> {
         let best = &self.best;
@@ -184,14 +204,14 @@ impl Shrinker<'_> {
         };
         let size = |plan: &Plan| plan.faults.len() + (plan.clients() + plan.nodes()) as usize;
         let unit = evidence.cost(best, &client_counts(best));
-        let patience = if is_large(best) {
-            PATIENCE_LARGE
+        let effort_max = if is_worth_sampling(best) {
+            EFFORT_MAX
         } else {
-            PATIENCE_SMALL
+            EFFORT_MAX_SMALL
         };
         let mut spent = STRATEGIES.map(|(_, initial)| initial);
         let mut runs: BTreeMap<String, usize> = BTreeMap::new();
-        while spent.iter().sum::<f64>() < patience && !self.oracle.is_spent() {
+        while spent.iter().sum::<f64>() < effort_max && !self.oracle.is_spent() {
             let mut batch = Vec::new();
             for _ in 0..BATCH {
                 let turn = (0..spent.len()).min_by(|a, b| spent[*a].total_cmp(&spent[*b]))?;

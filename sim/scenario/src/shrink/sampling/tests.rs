@@ -129,6 +129,8 @@ struct FlakyOracle<F> {
     /// The remaining budget, in client-seconds times nodes.
     budget: f64,
     tried: Vec<Plan>,
+    /// The run that `failing_run` returns for a plan that still has all faults of [`CHAIN`].
+    run: Option<FailingRun>,
 }
 
 impl<F: Fn(&Plan) -> bool> FlakyOracle<F> {
@@ -139,6 +141,7 @@ impl<F: Fn(&Plan) -> bool> FlakyOracle<F> {
             odds,
             budget: runs * cost(plan),
             tried: vec![],
+            run: None,
         }
     }
 
@@ -167,6 +170,9 @@ impl<F: Fn(&Plan) -> bool> Oracle for FlakyOracle<F> {
     fn first_once(&mut self, candidates: &[(Plan, usize)]) -> Option<usize> {
         let mut candidates = candidates.iter();
         candidates.position(|(plan, seed)| self.fails(plan, *seed))
+    }
+    fn failing_run(&mut self, accepted: &Plan) -> Option<FailingRun> {
+        self.run.clone().filter(|_| accepted.faults.len() == 6)
     }
     fn width(&self) -> usize {
         1
@@ -264,6 +270,23 @@ fn chain_that_is_needed_keeps_its_triggers_without_their_options() {
     for option in ["within", "count", "after: 10ms"] {
         assert!(!text.contains(option), "{text}");
     }
+}
+
+#[test]
+fn plan_of_medium_size_is_sampled_if_delta_debugging_stalls() {
+    // The plan fails only as a whole, or with the partition at a fixed time.
+    let mut medium = large(CHAIN).into_scenario();
+    medium.workloads.truncate(1);
+    let whole = Plan::try_from(medium).unwrap();
+    let can_fail = |plan: &Plan| {
+        let is_whole = plan.faults == whole.faults && plan.duration == whole.duration;
+        let is_timed = |fault: &crate::ScheduledFault| matches!(fault.when, When::At(_));
+        is_whole || (has(plan, "link") && plan.faults.iter().all(is_timed))
+    };
+    let mut oracle = FlakyOracle::new(&whole, 300.0, 1, can_fail);
+    oracle.run = Some(chain_run());
+    let small = shrink_run(&whole, &chain_run(), &mut oracle);
+    assert_eq!(small.faults.len(), 1, "{}", small.to_yaml_text());
 }
 
 #[test]
