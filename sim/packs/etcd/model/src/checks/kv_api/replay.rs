@@ -10,7 +10,7 @@ use super::{
 use crate::checks::{Witness, writes};
 use crate::ops::{
     Op, OpEnd, OpId, Output,
-    kv::{KvResponse, PutRequest},
+    kv::{KvRequest, KvResponse, PutRequest},
 };
 use squall_collections::Lookup;
 use std::{collections::{BTreeMap, BTreeSet}, ops::RangeInclusive};
@@ -20,6 +20,7 @@ struct PendingWrite<'h> {
     id: OpId,
     /// The revisions at which it may have taken effect.
     revisions: RangeInclusive<i64>,
+    request: &'h KvRequest,
     puts: Vec<&'h PutRequest>,
     /// The keys that it may delete.
     deletes: Vec<String>,
@@ -127,7 +128,7 @@ fn pending_writes<'h>(context: &Context<'h>, timeline: &Timeline, sightings: &Si
         let first = context.revision_before(call.op).map_or(1, |(revision, _)| revision).saturating_add(1);
         let last = puts.iter().filter_map(appears).min().unwrap_or(i64::MAX);
         let deletes = call.request.deletes().flat_map(|delete| timeline.keys_in(&delete.keys));
-        PendingWrite { id: call.op.id, revisions: first..=last, puts, deletes: deletes.map(str::to_string).collect() }
+        PendingWrite { id: call.op.id, revisions: first..=last, request: call.request, puts, deletes: deletes.map(str::to_string).collect() }
     };
     context.calls.iter().filter(is_pending).map(pending).collect()
 }
@@ -157,9 +158,32 @@ fn apply_unreported(timeline: &mut Timeline, revision: i64, pending: &[PendingWr
         timeline.set(&key, revision, State::Unknown, None);
     }
     // A state that no write explains is not adopted, so the response that shows it is reported.
-    if let Some(write) = candidates.first() {
-        for kv in written {
-            timeline.set(&kv.key, revision, State::Present(kv.clone()), Some(write.id));
+    let Some(write) = candidates.first() else { return };
+    for kv in &written {
+        timeline.set(&kv.key, revision, State::Present((*kv).clone()), Some(write.id));
+    }
+    // A transaction is atomic, so one of its puts implies the others in the same branch.
+    if let ([_], [kv, ..]) = (&candidates[..], &written[..]) {
+        for put in puts_beside(write.request, &kv.key) {
+            if let Some(kv) = timeline.get(&put.key, revision - 1).after(put, revision) {
+                timeline.set(&put.key, revision, State::Present(kv), Some(write.id));
+            }
         }
     }
+}
+
+/// Returns the puts that `request` certainly executed if it wrote `key`.
+fn puts_beside<'r>(request: &'r KvRequest, key: &str) -> Vec<&'r PutRequest> {
+    let KvRequest::Txn(txn) = request else { return vec![] };
+    let writes_key = |branch: &[KvRequest]| branch.iter().flat_map(KvRequest::puts).any(|put| put.key == key);
+    let branch = match (writes_key(&txn.success), writes_key(&txn.failure)) {
+        (true, false) => &txn.success,
+        (false, true) => &txn.failure,
+        _ => return vec![],
+    };
+    let puts = |step: &'r KvRequest| match step {
+        KvRequest::Put(put) => vec![put],
+        nested => puts_beside(nested, key),
+    };
+    branch.iter().flat_map(puts).collect()
 }

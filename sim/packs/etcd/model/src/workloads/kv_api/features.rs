@@ -43,7 +43,7 @@ impl Features {
     pub(super) fn draw(seed: u64) -> Features {
         let mut rng = stream(seed, "kv features");
         Features {
-            rates: std::array::from_fn(|_| *rng.pick(&[0, 2, 4, 4, 8])),
+            rates: std::array::from_fn(|_| *rng.pick(&[0, 3, 6, 6, 8, 11])),
             share: *rng.pick(&[2, 3, 3]),
         }
     }

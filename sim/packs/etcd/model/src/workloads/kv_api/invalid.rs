@@ -29,7 +29,7 @@ impl Draw<'_> {
                 let steps = match self.rng.below(10) {
                     0 => vec![self.delete_without_key()],
                     1 => {
-                        let compare = vec![Comparison { keys: KeyRange::default(), ..self.comparison() }];
+                        let compare = vec![Comparison { keys: KeyRange::default(), ..self.comparison(false) }];
                         vec![KvRequest::Txn(TxnRequest { compare, ..TxnRequest::default() })]
                     }
                     2 | 3 => vec![self.invalid_put()],
@@ -108,7 +108,7 @@ impl Draw<'_> {
             1 => txn_of(vec![txn_of(vec![read; count - 1])]),
             2 => KvRequest::Txn(TxnRequest { failure: vec![read; count], ..TxnRequest::default() }),
             _ => {
-                let comparison = Comparison { target: CompareTarget::Version(1), ..self.comparison() };
+                let comparison = Comparison { target: CompareTarget::Version(1), ..self.comparison(false) };
                 KvRequest::Txn(TxnRequest { compare: vec![comparison; count], success: vec![read], failure: vec![] })
             }
         }

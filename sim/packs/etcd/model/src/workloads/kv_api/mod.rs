@@ -183,8 +183,14 @@ impl Generator {
             return Some(Op::Lease(op));
         }
         self.current = usize::from(self.directories.len() > 1 && self.features.uses(Feature::FromKey, rng));
-        let compacts = self.compacts && self.features.uses(Feature::Compaction, rng) && rng.ratio(1, 24);
-        let is_invalid = self.features.uses(Feature::Invalid, rng) && rng.ratio(1, 6);
+        let compacts = self.compacts && self.features.uses(Feature::Compaction, rng) && rng.ratio(1, 32);
+        // Transactions and puts can be invalid in many more ways than the other requests.
+        let rarity = match shape {
+            Shape::Txn | Shape::Reads => 3,
+            Shape::Put => 6,
+            _ => 24,
+        };
+        let is_invalid = self.features.uses(Feature::Invalid, rng) && rng.ratio(1, rarity);
         let mut draw = Draw::new(self, label, rng);
         Some(Op::from(match shape {
             _ if probes_floor => draw.floor_probe(),

@@ -8,6 +8,7 @@ use crate::ops::{
         RangeRequest, SortOrder, SortTarget, StoredKey, TxnRequest,
     },
 };
+use std::cmp::Ordering;
 
 /// A lease id that no client asks for, and that a server is very unlikely to assign.
 const UNKNOWN_LEASE: i64 = 0x6e6f_6e65;
@@ -37,7 +38,7 @@ impl<'d> Draw<'d> {
     /// Draws a well-formed request. The server may still reject it because of the store's state.
     pub(super) fn request(&mut self, shape: Shape) -> KvRequest {
         match shape {
-            Shape::Get | Shape::Range if self.rng.ratio(1, 6) => KvRequest::Range(RangeRequest::of(self.directory.all())),
+            Shape::Get | Shape::Range if self.rng.ratio(1, 10) => KvRequest::Range(RangeRequest::of(self.directory.all())),
             Shape::Get | Shape::Range => KvRequest::Range(self.range()),
             Shape::Past => KvRequest::Range(RangeRequest { revision: self.revision(), ..self.range() }),
             Shape::Put => KvRequest::Put(self.put()),
@@ -102,24 +103,32 @@ impl<'d> Draw<'d> {
             (3..=5, Some(kv)) => self.near(kv.mod_revision),
             (6, Some(kv)) => self.near(kv.create_revision),
             (7..=10, _) => now + self.rng.below(4) as i64,
-            _ => (now - self.rng.below(30) as i64).max(1),
+            _ => (now - self.rng.below(16) as i64).max(1),
         }
     }
 
-    /// Draws the bound of a revision filter, or 0 for none.
-    fn filter(&mut self, keys: &KeyRange, field: fn(&StoredKey) -> i64) -> i64 {
-        if self.rng.ratio(2, 3) {
-            return 0;
+    /// Sets one of the revision filters, with a bound next to the revision of a key.
+    fn add_filter(&mut self, range: &mut RangeRequest) {
+        let now = self.directory.revision;
+        let (created, modified) = self.seen_key(&range.keys).map_or((now, now), |kv| (kv.create_revision, kv.mod_revision));
+        match self.rng.below(4) {
+            0 => range.min_mod_revision = self.near(modified),
+            1 => range.max_mod_revision = self.near(modified),
+            2 => range.min_create_revision = self.near(created),
+            _ => range.max_create_revision = self.near(created),
         }
-        let revision = self.seen_key(keys).map_or(self.directory.revision, field);
-        self.near(revision)
+    }
+
+    /// Returns the number of keys in `range` that the client believes to exist.
+    fn seen_count(&self, range: &KeyRange) -> usize {
+        self.directory.seen.keys().filter(|key| range.contains(key)).count()
     }
 
     pub(super) fn range(&mut self) -> RangeRequest {
         let is_range = self.rng.ratio(5, 6);
         let mut range = RangeRequest::of(self.keys(is_range));
         if self.uses(Feature::Limit) {
-            let count = self.directory.seen.keys().filter(|key| range.keys.contains(key)).count() as i64;
+            let count = self.seen_count(&range.keys) as i64;
             range.limit = match self.rng.below(16) {
                 0 => *self.rng.pick(&[-1, i64::MAX]),
                 1..=7 => self.near(count),
@@ -132,17 +141,16 @@ impl<'d> Draw<'d> {
                 *self.rng.pick(&[SortTarget::Key, SortTarget::Version, SortTarget::Create, SortTarget::Mod, SortTarget::Value]);
         }
         if self.uses(Feature::RevisionFilters) {
-            range.min_mod_revision = self.filter(&range.keys, |kv| kv.mod_revision);
-            range.max_mod_revision = self.filter(&range.keys, |kv| kv.mod_revision);
-            range.min_create_revision = self.filter(&range.keys, |kv| kv.create_revision);
-            range.max_create_revision = self.filter(&range.keys, |kv| kv.create_revision);
+            for _ in 0..*self.rng.pick(&[1, 1, 1, 2, 3]) {
+                self.add_filter(&mut range);
+            }
         }
         // These three hide much of a result, or make it fail, so they are drawn less often.
-        if self.uses(Feature::PastRevision) && self.rng.ratio(1, 2) {
+        if self.uses(Feature::PastRevision) && self.rng.ratio(1, 3) {
             range.revision = self.revision();
         }
-        range.keys_only = self.uses(Feature::KeysOnly) && self.rng.ratio(2, 3);
-        range.count_only = self.uses(Feature::CountOnly) && self.rng.ratio(1, 2);
+        range.keys_only = self.uses(Feature::KeysOnly) && self.rng.ratio(1, 2);
+        range.count_only = self.uses(Feature::CountOnly) && self.rng.ratio(1, 3);
         range.serializable = self.uses(Feature::Serializable);
         range
     }
@@ -154,7 +162,7 @@ impl<'d> Draw<'d> {
     }
 
     fn value(&mut self) -> String {
-        if self.uses(Feature::EmptyValues) && self.rng.ratio(1, 2) {
+        if self.uses(Feature::EmptyValues) && self.rng.ratio(1, 3) {
             return String::new();
         }
         let label = self.unique_label();
@@ -184,6 +192,9 @@ impl<'d> Draw<'d> {
             && let Some(kv) = self.seen_key(&self.directory.all())
         {
             put.key.clone_from(&kv.key);
+        } else if self.directory.seen.contains_key(&put.key) {
+            // Prefer new keys, because reads test little in an almost empty directory.
+            put.key = self.key();
         }
         if !put.ignore_value {
             // Sometimes write the value that the key already has, which must still count as a write.
@@ -197,33 +208,53 @@ impl<'d> Draw<'d> {
     }
 
     pub(super) fn delete(&mut self, is_range: bool) -> DeleteRequest {
-        DeleteRequest { keys: self.keys(is_range), prev_kv: self.uses(Feature::PrevKv) }
+        let mut keys = self.keys(is_range);
+        while self.seen_count(&keys) > 2 && self.rng.ratio(5, 6) {
+            keys = self.keys(is_range);
+        }
+        DeleteRequest { keys, prev_kv: self.uses(Feature::PrevKv) }
     }
 
-    pub(super) fn comparison(&mut self) -> Comparison {
+    /// Draws a comparison. If `should_hold`, it holds for a key as the client last observed it.
+    pub(super) fn comparison(&mut self, should_hold: bool) -> Comparison {
         let is_range = self.uses(Feature::RangeCompares);
         let keys = self.keys(is_range);
         let absent = StoredKey::default();
-        let kv = self.seen_key(&keys).filter(|_| self.rng.ratio(7, 8)).unwrap_or(&absent);
-        let target = match self.rng.below(5) {
-            0 => CompareTarget::Version(self.near(kv.version)),
-            1 => CompareTarget::Create(self.near(kv.create_revision)),
-            2 => CompareTarget::Mod(self.near(kv.mod_revision)),
-            3 if self.rng.ratio(1, 6) => CompareTarget::Value(self.unique_label()),
-            3 => CompareTarget::Value(kv.value.clone()),
-            _ if self.rng.ratio(1, 4) => CompareTarget::Lease(self.lease()),
-            _ => CompareTarget::Lease(self.near(kv.lease)),
+        let kv = self.seen_key(&keys).unwrap_or(&absent);
+        let field = self.rng.below(5);
+        let mut number = |field: i64, target: fn(i64) -> CompareTarget| {
+            let operand = if self.rng.ratio(1, 8) { 0 } else { self.near(field) };
+            (target(operand), field.cmp(&operand))
         };
-        let operator =
-            *self.rng.pick(&[CompareOperator::Equal, CompareOperator::Greater, CompareOperator::Less, CompareOperator::NotEqual]);
-        Comparison { keys, operator, target }
+        let (target, ordering) = match field {
+            0 => number(kv.version, CompareTarget::Version),
+            1 => number(kv.create_revision, CompareTarget::Create),
+            2 => number(kv.mod_revision, CompareTarget::Mod),
+            3 => number(kv.lease, CompareTarget::Lease),
+            _ => {
+                let other = self.seen_key(&self.directory.all()).unwrap_or(&absent);
+                let value = self.rng.pick(&[kv, kv, kv, other, other, &absent]).value.clone();
+                let ordering = kv.value.cmp(&value);
+                (CompareTarget::Value(value), ordering)
+            }
+        };
+        let operators: &[CompareOperator] = match ordering {
+            _ if !should_hold => &[CompareOperator::Equal, CompareOperator::Greater, CompareOperator::Less, CompareOperator::NotEqual],
+            Ordering::Equal => &[CompareOperator::Equal],
+            Ordering::Greater => &[CompareOperator::Greater, CompareOperator::NotEqual],
+            Ordering::Less => &[CompareOperator::Less, CompareOperator::NotEqual],
+        };
+        Comparison { keys, operator: *self.rng.pick(operators), target }
     }
 
     /// Draws a transaction at nesting level `depth`. It has only reads unless `writes` is true.
     pub(super) fn txn(&mut self, depth: u32, writes: bool) -> TxnRequest {
         let comparisons = *self.rng.pick(&[0, 1, 1, 1, 1, 2, 2, 3]);
+        // A comparison matters only if all others hold, so only one of them is left to chance.
+        let mut compare: Vec<Comparison> = (0..comparisons).map(|i| self.comparison(i > 0)).collect();
+        self.rng.shuffle(&mut compare);
         let mut txn = TxnRequest {
-            compare: (0..comparisons).map(|_| self.comparison()).collect(),
+            compare,
             success: self.branch(depth, writes),
             failure: self.branch(depth, writes),
         };
@@ -241,7 +272,7 @@ impl<'d> Draw<'d> {
         let mut steps: Vec<KvRequest> = Vec::new();
         for _ in 0..self.rng.in_range(0..=u64::from(5 - depth)) {
             let step = match self.rng.below(10) {
-                _ if depth < DEPTH_MAX && self.uses(Feature::NestedTxns) && self.rng.ratio(1, 2) => {
+                _ if depth < DEPTH_MAX && self.uses(Feature::NestedTxns) && self.rng.ratio(1, 3) => {
                     KvRequest::Txn(self.txn(depth + 1, writes))
                 }
                 0..=3 if writes => KvRequest::Put(self.put()),
