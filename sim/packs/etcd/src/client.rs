@@ -110,15 +110,7 @@ impl EtcdClient {
             .epoch
             .store(known.copied().unwrap_or(0), Ordering::Relaxed);
         let result = match op {
-            Op::Kv(request) => {
-                kv_api::attempt(
-                    nodes.current(),
-                    nodes.position() as u32 + 1,
-                    request,
-                    &options,
-                )
-                .await
-            }
+            Op::Kv(request) => kv_api::attempt(nodes.current(), request, &options).await,
             _ => kv::attempt(nodes.current(), op, &options).await,
         };
         let result = result.map_err(kv::reject_if_oversized);

@@ -23,27 +23,38 @@ use squall_etcd_model::ops::{
 use squall_rpc::Channel;
 use tonic::Status;
 
-/// Sends a request once, to the node whose number is `endpoint`.
+/// Sends a request to one node, once.
 pub(super) async fn attempt<E: Env>(
     node: Channel<E>,
-    endpoint: u32,
     request: &KvRequest,
     options: &SendOptions,
 ) -> Result<Answer, Status> {
     let mut kv = KvClient::new(node).max_decoding_message_size(usize::MAX);
     let response = match request {
-        KvRequest::Range(request) => from_range(&options.unwrap_response(kv.range(options.request(range(request))).await?)),
-        KvRequest::Put(request) => from_put(&options.unwrap_response(kv.put(options.request(put(request))).await?)),
-        KvRequest::Delete(request) => from_delete(&options.unwrap_response(kv.delete_range(options.request(delete(request))).await?)),
-        KvRequest::Txn(request) => from_txn(&options.unwrap_response(kv.txn(options.request(txn(request))).await?)),
+        KvRequest::Range(request) => {
+            from_range(&options.unwrap_response(kv.range(options.request(range(request))).await?))
+        }
+        KvRequest::Put(request) => {
+            from_put(&options.unwrap_response(kv.put(options.request(put(request))).await?))
+        }
+        KvRequest::Delete(request) => from_delete(
+            &options.unwrap_response(kv.delete_range(options.request(delete(request))).await?),
+        ),
+        KvRequest::Txn(request) => {
+            from_txn(&options.unwrap_response(kv.txn(options.request(txn(request))).await?))
+        }
         &KvRequest::Compact { revision, physical } => {
-            let reply = kv.compact(options.request(pb::CompactionRequest { revision, physical })).await?;
+            let reply = kv
+                .compact(options.request(pb::CompactionRequest { revision, physical }))
+                .await?;
             with_header(reply.into_inner().header, KvResult::Compact)
         }
     };
     Ok(Answer {
         position: Some(to_unsigned(response.header.revision)),
-        output: Output::Kv { response: Box::new(response), endpoint },
+        output: Output::Kv {
+            response: Box::new(response),
+        },
     })
 }
 
@@ -89,7 +100,11 @@ fn put(request: &PutRequest) -> pb::PutRequest {
 }
 
 fn delete(request: &DeleteRequest) -> pb::DeleteRangeRequest {
-    pb::DeleteRangeRequest { key: bytes(&request.keys.key), range_end: bytes(&request.keys.end), prev_kv: request.prev_kv }
+    pb::DeleteRangeRequest {
+        key: bytes(&request.keys.key),
+        range_end: bytes(&request.keys.end),
+        prev_kv: request.prev_kv,
+    }
 }
 
 fn compare(comparison: &Comparison) -> pb::Compare {
@@ -133,8 +148,21 @@ fn txn(request: &TxnRequest) -> pb::TxnRequest {
 }
 
 fn with_header(header: Option<pb::ResponseHeader>, result: KvResult) -> KvResponse {
-    let pb::ResponseHeader { cluster_id, member_id, revision, raft_term } = header.unwrap_or_default();
-    KvResponse { header: Header { cluster_id, member_id, revision, raft_term }, result }
+    let pb::ResponseHeader {
+        cluster_id,
+        member_id,
+        revision,
+        raft_term,
+    } = header.unwrap_or_default();
+    KvResponse {
+        header: Header {
+            cluster_id,
+            member_id,
+            revision,
+            raft_term,
+        },
+        result,
+    }
 }
 
 fn stored_key(kv: &KeyValue) -> StoredKey {
@@ -150,16 +178,34 @@ fn stored_key(kv: &KeyValue) -> StoredKey {
 
 fn from_range(reply: &pb::RangeResponse) -> KvResponse {
     let kvs = reply.kvs.iter().map(stored_key).collect();
-    with_header(reply.header, KvResult::Range { kvs, more: reply.more, count: reply.count })
+    with_header(
+        reply.header,
+        KvResult::Range {
+            kvs,
+            more: reply.more,
+            count: reply.count,
+        },
+    )
 }
 
 fn from_put(reply: &pb::PutResponse) -> KvResponse {
-    with_header(reply.header, KvResult::Put { prev_kv: reply.prev_kv.as_ref().map(stored_key) })
+    with_header(
+        reply.header,
+        KvResult::Put {
+            prev_kv: reply.prev_kv.as_ref().map(stored_key),
+        },
+    )
 }
 
 fn from_delete(reply: &pb::DeleteRangeResponse) -> KvResponse {
     let prev_kvs = reply.prev_kvs.iter().map(stored_key).collect();
-    with_header(reply.header, KvResult::Delete { deleted: reply.deleted, prev_kvs })
+    with_header(
+        reply.header,
+        KvResult::Delete {
+            deleted: reply.deleted,
+            prev_kvs,
+        },
+    )
 }
 
 fn from_txn(reply: &pb::TxnResponse) -> KvResponse {
@@ -171,5 +217,11 @@ fn from_txn(reply: &pb::TxnResponse) -> KvResponse {
         None => with_header(None, KvResult::Empty),
     };
     let responses = reply.responses.iter().map(step).collect();
-    with_header(reply.header, KvResult::Txn { succeeded: reply.succeeded, responses })
+    with_header(
+        reply.header,
+        KvResult::Txn {
+            succeeded: reply.succeeded,
+            responses,
+        },
+    )
 }

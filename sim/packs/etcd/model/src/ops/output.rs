@@ -118,8 +118,6 @@ pub enum Output {
     Kv {
         /// The complete response.
         response: Box<KvResponse>,
-        /// The node that responded, as its position in the client's list of nodes, from 1.
-        endpoint: u32,
     },
 }
 

@@ -2,23 +2,20 @@
 
 use super::{
     Checked,
-    context::{Context, Highest, compaction, is_linearizable, kv_revision},
+    context::{Call, Context, Highest, compaction, is_linearizable, kv_revision},
     violation,
 };
-use crate::ops::{CompletedOp, OpId, Output, kv::Header};
+use crate::ops::{CompletedOp, NodeId, OpId, kv::Header};
 use squall_collections::Lookup;
 
-pub(super) fn check(context: &Context<'_>) -> Checked {
+/// An operation, the node that responded to it, and the header of the response.
+type Received<'h> = (&'h CompletedOp, Option<NodeId>, Header);
+
+pub(super) fn check<'h>(context: &Context<'h>) -> Checked {
     check_revisions(context)?;
     check_compactions(context)?;
-    let headers: Vec<(&CompletedOp, u32, Header)> = context
-        .ops
-        .iter()
-        .filter_map(|op| match op.output()? {
-            Output::Kv { response, endpoint } => Some((op, *endpoint, response.header)),
-            _ => None,
-        })
-        .collect();
+    let header = |call: &Call<'h>| Some((call.op, call.node, call.response?.header));
+    let headers: Vec<Received<'h>> = context.calls.iter().filter_map(header).collect();
     check_ids(context, &headers)?;
     check_terms(context, &headers)
 }
@@ -29,22 +26,29 @@ fn check_revisions(context: &Context<'_>) -> Checked {
         if let (Some(revision), Some((floor, by))) = (kv_revision(op), context.revision_before(op))
             && revision < floor
         {
-            let problem = format!("was served at revision {revision}, but {by} had already returned revision {floor}");
+            let problem = format!(
+                "was served at revision {revision}, but {by} had already returned revision {floor}"
+            );
             return Err(violation("stale-revision", op, &[by], &problem));
         }
     }
     for call in &context.calls {
-        let Some(response) = call.response else { continue };
+        let Some(response) = call.response else {
+            continue;
+        };
         let (op, revision) = (call.op, response.header.revision);
         if revision < 1 {
-            let problem = format!("has header revision {revision}, but a store starts at revision 1");
+            let problem =
+                format!("has header revision {revision}, but a store starts at revision 1");
             return Err(violation("wrong-header", op, &[], &problem));
         }
         if let Some((floor, by)) = context.revision_before(op)
             && revision == floor
             && response.created_revision(call.request)
         {
-            let problem = format!("wrote at revision {revision}, but {by} had already returned that revision");
+            let problem = format!(
+                "wrote at revision {revision}, but {by} had already returned that revision"
+            );
             return Err(violation("stale-revision", op, &[by], &problem));
         }
     }
@@ -66,25 +70,48 @@ fn check_compactions(context: &Context<'_>) -> Checked {
 }
 
 /// Checks that there is one cluster id, and that each member id belongs to one node.
-fn check_ids(context: &Context<'_>, headers: &[(&CompletedOp, u32, Header)]) -> Checked {
-    let mut endpoints: Lookup<u64, (u32, OpId)> = Lookup::default();
-    for (op, endpoint, header) in headers {
-        let wrong = |others: &[OpId], problem: String| Err(violation("wrong-header", op, others, &problem));
+fn check_ids(context: &Context<'_>, headers: &[Received<'_>]) -> Checked {
+    let mut nodes: Lookup<u64, (NodeId, OpId)> = Lookup::default();
+    for (op, node, header) in headers {
+        let wrong =
+            |others: &[OpId], problem: String| Err(violation("wrong-header", op, others, &problem));
         let (first, _, expected) = &headers[0];
-        let Header { cluster_id, member_id, .. } = *header;
+        let Header {
+            cluster_id,
+            member_id,
+            ..
+        } = *header;
         if cluster_id == 0 || member_id == 0 {
-            return wrong(&[], format!("has cluster id {cluster_id:x} and member id {member_id:x}, but no id is 0"));
+            return wrong(
+                &[],
+                format!(
+                    "has cluster id {cluster_id:x} and member id {member_id:x}, but no id is 0"
+                ),
+            );
         }
         if cluster_id != expected.cluster_id {
-            return wrong(&[first.id], format!("has cluster id {cluster_id:x}, but {} has {:x}", first.id, expected.cluster_id));
+            return wrong(
+                &[first.id],
+                format!(
+                    "has cluster id {cluster_id:x}, but {} has {:x}",
+                    first.id, expected.cluster_id
+                ),
+            );
         }
+        let Some(node) = node else { continue };
         // The member ids of the built-in cluster are the numbers of its nodes.
-        if context.is_built_in() && member_id != u64::from(*endpoint) {
-            return wrong(&[], format!("has member id {member_id:x}, but it was sent to n{endpoint}"));
+        if context.is_built_in() && member_id != u64::from(node.0) {
+            return wrong(
+                &[],
+                format!("has member id {member_id:x}, but it was sent to {node}"),
+            );
         }
-        let (other, by) = *endpoints.entry(member_id).or_insert((*endpoint, op.id));
-        if other != *endpoint {
-            return wrong(&[by], format!("got member id {member_id:x} from node {endpoint}, but {by} got it from node {other}"));
+        let (other, by) = *nodes.entry(member_id).or_insert((*node, op.id));
+        if other != *node {
+            return wrong(
+                &[by],
+                format!("got member id {member_id:x} from {node}, but {by} got it from {other}"),
+            );
         }
     }
     Ok(())
@@ -92,15 +119,24 @@ fn check_ids(context: &Context<'_>, headers: &[(&CompletedOp, u32, Header)]) -> 
 
 /// Checks terms against those that the nodes reported. It applies only to the built-in cluster,
 /// because etcd's headers can have an old term after a restart or a snapshot.
-fn check_terms(context: &Context<'_>, headers: &[(&CompletedOp, u32, Header)]) -> Checked {
+fn check_terms(context: &Context<'_>, headers: &[Received<'_>]) -> Checked {
     if !context.is_built_in() || context.is_shard {
         return Ok(());
     }
-    let returned = Highest::of(headers.iter().map(|(op, _, header)| (op.ended_at, header.raft_term as i64, ())));
+    let returned = Highest::of(
+        headers
+            .iter()
+            .map(|(op, _, header)| (op.ended_at, header.raft_term as i64, ())),
+    );
     for (op, _, header) in headers {
         let term = header.raft_term as i64;
         let number = |highest: Option<(i64, ())>| highest.map_or(0, |(term, ())| term);
-        let lowest = number(context.leader_terms.before(op.invoked_at).max(returned.before(op.invoked_at)));
+        let lowest = number(
+            context
+                .leader_terms
+                .before(op.invoked_at)
+                .max(returned.before(op.invoked_at)),
+        );
         let highest = number(context.terms.before(op.ended_at));
         let problem = if term > highest {
             format!("has Raft term {term}, but no node had passed term {highest}")
