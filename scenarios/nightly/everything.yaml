@@ -8,16 +8,16 @@ workloads:
   - register: { clients: 2, keys: 4, think: 10ms..60ms }
   - kv: { clients: 2, keys: 12, think: 10ms..60ms, requests: all, value_size: 0B..256KiB }
   - txn: { clients: 2, keys: 5, think: 10ms..60ms, requests: all }
-  - watch: { clients: 2 }
-  - lease: { clients: 2, ttl: 2 }
-  - lock: { clients: 2, ttl: 1 }
-  - election: { clients: 2, ttl: 1 }
-  - membership: { clients: 2 }
+  - watch: { clients: 2, requests: all }
+  - lease: { clients: 2, ttl: 2, requests: all }
+  - lock: { clients: 2, ttl: 1, requests: all }
+  - election: { clients: 2, ttl: 1, requests: all }
+  - membership: { clients: 2, requests: all }
 duration: 10s
 swarm:
   pick: 2..7
   extra_families: [http2]
-  aimed: { every: 500ms..1500ms }
+  aimed: { every: 700ms..2s }
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
   vary: [size, timeouts, elections, latency, keys, clients, heal, client-timeout, sticky, snapshots, load, mix, value-size, workloads]

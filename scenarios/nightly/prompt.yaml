@@ -5,13 +5,13 @@ name: prompt
 about: A swarm of faults on 3 to 7 nodes. After recovery, each operation must complete in time.
 cluster: { nodes: [3, 5, 7], snapshot_every: 200, disk: { sync: 1ms..25ms } }
 workloads:
-  - kv: { clients: 5, keys: 2, think: 20ms..200ms }
+  - kv: { clients: 5, keys: 2, think: 20ms..200ms, mix: { get: 8, range: 2, past: 2, put: 4, txn: 1, compact: 1 } }
   - watch: { clients: 1 }
 duration: 10s
 swarm:
   pick: 1..4
   extra_families: [http2]
-  aimed: { every: 500ms..1500ms }
+  aimed: { every: 700ms..2s }
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
   vary: [timeouts, elections, sticky, snapshots, mix]

@@ -9,7 +9,7 @@ duration: 10s
 swarm:
   pick: 2..6
   extra_families: [http2]
-  aimed: { every: 500ms..1500ms }
+  aimed: { every: 700ms..2s }
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
   vary: [timeouts, elections, latency, keys, client-timeout, sticky, snapshots, load, mix, value-size]

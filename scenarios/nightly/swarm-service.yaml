@@ -5,19 +5,19 @@ about: A swarm of faults on 3 or 5 nodes, with all workloads.
 cluster: { nodes: [3, 5], snapshot_every: 200, disk: { sync: 1ms..15ms } }
 workloads:
   - kv: { clients: 2, keys: 12, think: 10ms..50ms }
-  - session: { clients: 7, think: 50ms..300ms }
-  - watch: { clients: 2 }
+  - session: { clients: 7, think: 50ms..300ms, requests: all }
+  - watch: { clients: 2, requests: all }
   - watch: { clients: 1, prefix: lease/ }
-  - lease: { clients: 3, ttl: 2, think: 20ms..200ms }
-  - lock: { clients: 3, names: 2, ttl: 1 }
-  - election: { clients: 3, ttl: 1 }
-  - membership: { clients: 2 }
-  - hello: { clients: 3, think: 1ms..150ms }
+  - lease: { clients: 3, ttl: 2, think: 20ms..200ms, requests: all }
+  - lock: { clients: 3, names: 2, ttl: 1, think: 20ms..150ms, requests: all }
+  - election: { clients: 3, ttl: 1, think: 20ms..150ms, requests: all }
+  - membership: { clients: 2, requests: all }
+  - hello: { clients: 3, think: 10ms..200ms }
 duration: 10s
 swarm:
   pick: 2..6
   extra_families: [http2]
-  aimed: { every: 500ms..1500ms }
+  aimed: { every: 700ms..2s }
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
   vary: [timeouts, elections, latency, client-timeout, sticky, snapshots, load, workloads]

@@ -8,6 +8,9 @@
 //!   isolate the leader ──log-truncated──► cut the subject's power ──node-restarted──► pause it
 //! ```
 //!
+//! Rare events and failpoints are hard to provoke, so each seed also sets *traps*: faults that wait
+//! for one of them during the whole run.
+//!
 //! A chain consists of ordinary faults with `when` triggers, so plans need nothing new.
 
 mod events;
@@ -23,7 +26,7 @@ use crate::{
 };
 use squall_history::{Event, EventSubject, SeededStream, stream};
 use std::time::Duration;
-use strike::{Strike, Strikes};
+use strike::{Position, Strike, Strikes};
 
 /// Returns the seed to plan with. An aimed swarm mixes in its kinds of workload. Otherwise all the
 /// scenarios of a sweep would draw the same faults for a seed, and make their long runs together.
@@ -61,7 +64,8 @@ pub(crate) fn draw(plan: &Scenario, seed: u64, nodes: u32, limit: usize) -> Vec<
         max: margin * 2,
     }
     .draw(&mut rng);
-    let mut all = Vec::new();
+    let mut all = planner.traps(margin, &mut stream(seed, "swarm traps"));
+    all.truncate(limit);
     for number in 1.. {
         let chain = planner.chain(
             number,
@@ -86,6 +90,53 @@ struct Planner<'p> {
 }
 
 impl Planner<'_> {
+    /// Draws faults that wait for an event or a failpoint from `start` until the end of the run.
+    fn traps(&self, start: Duration, rng: &mut SeededStream) -> Vec<ScheduledFault> {
+        let unnamed = |when, fault| ScheduledFault {
+            id: None,
+            bind: None,
+            when,
+            fault,
+        };
+        let mut all = Vec::new();
+        let last = self.plan.duration - start;
+        for _ in 0..*rng.pick(&[0, 0, 1, 1, 2, 3]) {
+            let at = Span {
+                min: start,
+                max: (start + last) / 2,
+            }
+            .draw(rng);
+            let target = self.target(When::At(at), None, rng);
+            let armed = Span::fixed(self.plan.duration - at);
+            let strike = self.strikes.draw_failpoint(rng, &target, armed);
+            all.extend(strike.map(|strike| unnamed(When::At(at), strike.fault)));
+        }
+        let custom = self
+            .events
+            .iter()
+            .filter(|event| matches!(event, Event::Own(_)))
+            .count();
+        for event in &self.events {
+            let (chances, of) = events::trap_odds(*event, custom as u64);
+            if !rng.ratio(chances, of) {
+                continue;
+            }
+            let mut when = self.trigger(*event, 1, start, self.plan.duration, rng);
+            let positions = [
+                &[Position::Last][..],
+                &[Position::Last],
+                &[Position::Middle, Position::Last],
+            ];
+            for position in *rng.pick(&positions) {
+                let target = self.target(when, None, rng);
+                let strike = self.strikes.draw(rng, target, subject(when), *position);
+                all.extend(strike.map(|strike| unnamed(when, strike.fault)));
+                when = self.soon_after(when, rng);
+            }
+        }
+        all
+    }
+
     /// Draws the chain that starts at `start`.
     fn chain(&self, number: u32, start: Duration, rng: &mut SeededStream) -> Vec<ScheduledFault> {
         let length = rng.in_range(self.aimed.length.0.into()..=self.aimed.length.1.into());
@@ -99,10 +150,13 @@ impl Planner<'_> {
             let name = format!("chain-{number}-{}", position - 1);
             let previous = chain.last().filter(|last| has_target(&*last.fault));
             let target = self.target(when, previous.map(|_| name.as_str()), rng);
-            let at_client =
-                target == Target::SUBJECT && subject(when) == Some(EventSubject::Client);
+            let position = match chain.len() {
+                0 => Position::First,
+                _ if position < length => Position::Middle,
+                _ => Position::Last,
+            };
             let Some(Strike { fault, target }) =
-                self.strikes.draw(rng, target, at_client, chain.is_empty())
+                self.strikes.draw(rng, target, subject(when), position)
             else {
                 continue;
             };
@@ -133,7 +187,8 @@ impl Planner<'_> {
         if spontaneous.is_empty() || rng.ratio(3, 4) {
             return When::At(start);
         }
-        self.trigger(*rng.pick(&spontaneous), 1, start, 2, rng)
+        let end = start + self.strikes.failover() * 2;
+        self.trigger(*rng.pick(&spontaneous), 1, start, end, rng)
     }
 
     /// Draws the start of the next fault of `chain`, whose last fault starts at `last` and may
@@ -160,27 +215,24 @@ impl Planner<'_> {
             _ => None,
         });
         let count = counts.max().unwrap_or(0) + 1;
-        self.trigger(event, count, start, 2 + 2 * chain.len() as u32, rng)
+        let end = start + self.strikes.failover() * (2 + 2 * chain.len() as u32);
+        self.trigger(event, count, start, end, rng)
     }
 
     fn allowed(&self, events: impl Iterator<Item = Event>) -> Vec<Event> {
         events.filter(|event| self.events.contains(event)).collect()
     }
 
-    /// Returns a trigger that counts occurrences of `event` from `start` on, for the time that
-    /// `failovers` changes of leader take.
+    /// Returns a trigger that counts occurrences of `event` between `start` and `end`.
     fn trigger(
         &self,
         event: Event,
         count: u32,
         start: Duration,
-        failovers: u32,
+        end: Duration,
         rng: &mut SeededStream,
     ) -> When {
-        let end = self
-            .plan
-            .duration
-            .min(start + self.strikes.failover() * failovers);
+        let end = end.min(self.plan.duration);
         let after = self.delay(rng).min(end.saturating_sub(start) / 2);
         When::On(Trigger {
             event,

@@ -528,6 +528,13 @@ fn draw_swarm(
             min: mean / 3,
             max: mean * 5 / 3,
         };
+        // Every added node and every load spike makes the run more expensive.
+        let is_costly = matches!(kind.name, "grow" | "replace" | "load-spike");
+        let repeat = if is_costly && scenario.swarm_shape.aimed.is_some() {
+            2
+        } else {
+            u32::MAX
+        };
         let make = |ordinal: u32| {
             let arguments = PlanRng::new(seed, format!("swarm {} #{ordinal}", kind.name), size);
             let mut rng = arguments.stream();
@@ -549,7 +556,7 @@ fn draw_swarm(
             (None, None),
             times,
             gap,
-            u32::MAX,
+            repeat,
             (Duration::ZERO, duration),
             make,
         );

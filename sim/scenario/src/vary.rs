@@ -45,6 +45,7 @@ fn shorten(plan: &mut Scenario, nodes: &mut u32, rng: &mut SeededStream) -> bool
 
 impl Vary {
     fn draw(self, plan: &mut Scenario, nodes: &mut u32, is_short: bool, rng: &mut SeededStream) {
+        let is_long = !is_short && plan.swarm_shape.short_runs.is_some();
         let cluster = &mut plan.cluster;
         match self {
             Vary::Size if is_short => {}
@@ -135,13 +136,13 @@ impl Vary {
                     });
                 }
             }
-            Vary::Sticky => plan.client_options.sticky = rng.ratio(1, 3).then_some(Sticky::Each),
+            Vary::Sticky => plan.client_options.sticky = rng.ratio(1, 2).then_some(Sticky::Each),
             Vary::Snapshots => {
                 let intervals = [20, 20, 20, 40, 100, cluster.snapshot_every.0];
                 cluster.snapshot_every = Number(*rng.pick(&intervals));
             }
-            Vary::ValueSize => load::vary_value_size(&mut plan.workloads, rng),
-            Vary::Load => load::vary_pace(&mut plan.workloads, rng),
+            Vary::ValueSize => load::vary_value_size(&mut plan.workloads, is_long, rng),
+            Vary::Load => load::vary_pace(&mut plan.workloads, is_long, rng),
             Vary::Mix => load::vary_mix(&mut plan.workloads, rng),
             Vary::Workloads => load::keep_subset(&mut plan.workloads, rng),
         }

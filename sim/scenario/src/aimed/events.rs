@@ -58,3 +58,16 @@ pub(super) fn caused_by(kind: &str, target: Option<&Target>) -> Vec<Event> {
         _ => vec![],
     }
 }
+
+/// Returns the probability, as a fraction, that a seed sets a trap for this event. The service has
+/// `custom` events of its own. Traps for frequent events would fire in every run, and leave no time
+/// for other faults.
+pub(super) fn trap_odds(event: Event, custom: u64) -> (u64, u64) {
+    match event {
+        LogTruncated | SnapshotInstalled | MembershipTruncated | SpaceExceeded => (2, 3),
+        MembershipProposed | MemberAdded | MemberRemoved | FailpointHit | ShardMoving => (1, 3),
+        ElectionStarted | LeaderChanged | NodeRestarted | ShardMoved => (1, 6),
+        Own(_) => (1, custom + 2),
+        _ => (0, 1),
+    }
+}

@@ -3,14 +3,14 @@
 
 use crate::{
     Failpoint,
-    faults::{self, Family, Fault, FaultKind},
+    faults::{self, Fault, FaultKind},
     language::Part,
     model::Scenario,
     reachability::is_sharded,
     target::Target,
     values::Span,
 };
-use squall_history::SeededStream;
+use squall_history::{EventSubject, SeededStream};
 use std::time::Duration;
 
 /// The number of faults to draw before giving up on finding one that fits a target.
@@ -32,23 +32,33 @@ pub(super) struct Strikes<'p> {
     failpoints: Vec<Failpoint>,
 }
 
-/// Returns the relative frequency of a fault kind at the start of a chain and later in it. Kinds
-/// that interrupt a node at a precise moment are preferred.
-fn weights(kind: &FaultKind) -> (u64, u64) {
-    match (kind.name, kind.family) {
-        ("partition", _) => (50, 36),
-        ("kill", _) => (30, 44),
-        ("failpoint", _) => (30, 40),
-        ("move-shard", _) => (40, 12),
-        ("pause", _) => (10, 12),
-        ("disk-io-error" | "transfer-leader", _) => (8, 10),
-        ("disk-torn-write", _) => (4, 8),
-        ("grow" | "shrink", _) => (8, 3),
-        ("disk-full", _) => (8, 6),
-        ("compact" | "snapshot" | "reset-connections" | "disk-slow" | "clock-jump", _) => (4, 4),
-        ("duplicate" | "delay" | "replace" | "stop" | "cancel", _) => (2, 2),
-        _ => (1, 1),
-    }
+/// The position of a fault in its chain.
+#[derive(Clone, Copy)]
+pub(super) enum Position {
+    First,
+    Middle,
+    Last,
+}
+
+/// Returns the relative frequency of a fault kind at a position. A chain tends to start with an
+/// outage, and to end with a crash, which reveals whatever the node failed to save.
+fn weight(kind: &FaultKind, position: Position) -> u64 {
+    let weights = match kind.name {
+        "partition" => [60, 36, 30],
+        "kill" => [30, 30, 110],
+        "failpoint" => [20, 30, 10],
+        "move-shard" => [30, 12, 4],
+        "pause" => [12, 12, 8],
+        "disk-io-error" => [16, 24, 8],
+        "transfer-leader" => [10, 12, 12],
+        "disk-torn-write" => [6, 6, 16],
+        "grow" | "shrink" => [8, 3, 2],
+        "disk-full" => [8, 6, 3],
+        "compact" | "snapshot" | "reset-connections" | "disk-slow" | "clock-jump" => [4, 4, 3],
+        "duplicate" | "delay" | "bandwidth" | "replace" | "stop" | "cancel" => [3, 2, 1],
+        _ => [1, 1, 1],
+    };
+    weights[position as usize]
 }
 
 /// Draws one of `choices` with a probability proportional to its weight.
@@ -89,20 +99,20 @@ impl<'p> Strikes<'p> {
         cluster.election_timeout.0.max * if cluster.prompt_elections { 1 } else { 2 }
     }
 
-    /// Draws a fault on `target`, which is a client if `at_client` is true. Returns `None` if no
-    /// kind of the swarm fits the target.
+    /// Draws a fault on `target`. `subject` is the kind of host that the triggering event is about.
+    /// Returns `None` if no kind of the swarm fits the target.
     pub(super) fn draw(
         &self,
         rng: &mut SeededStream,
         target: Target,
-        at_client: bool,
-        is_first: bool,
+        subject: Option<EventSubject>,
+        position: Position,
     ) -> Option<Strike> {
-        let weight = |(kind, factor): &(&'static FaultKind, u64)| {
-            let (first, later) = weights(kind);
-            (*kind, factor * if is_first { first } else { later })
-        };
-        let choices: Vec<_> = self.kinds.iter().map(weight).collect();
+        let at_client = target == Target::SUBJECT && subject == Some(EventSubject::Client);
+        let kinds = self.kinds.iter();
+        let choices: Vec<_> = kinds
+            .map(|(kind, factor)| (*kind, factor * weight(kind, position)))
+            .collect();
         if choices.is_empty() {
             return None;
         }
@@ -122,14 +132,43 @@ impl<'p> Strikes<'p> {
         kind: &FaultKind,
         target: &Target,
     ) -> Option<Strike> {
-        if kind.family == Family::Failpoint {
-            return self.draw_failpoint(rng, target);
-        }
-        let mut fault = (kind.draw)(rng, &self.plan.service);
         let spares_quorum = matches!(kind.name, "partition" | "wipe" | "shrink" | "replace");
         if spares_quorum && *target == Target::All {
             return None;
         }
+        let is_built_in = self.plan.binary.is_none();
+        let on_target = |fault| {
+            Some(Strike {
+                fault,
+                target: Some(target.clone()),
+            })
+        };
+        match kind.name {
+            "failpoint" => {
+                let armed = Span {
+                    min: self.failover() * 2,
+                    max: self.failover() * 4,
+                };
+                return self.draw_failpoint(rng, target, armed);
+            }
+            "partition" if self.nodes > 3 && *target != Target::Minority && rng.ratio(1, 3) => {
+                return on_target(faults::with_other_node(
+                    target.clone(),
+                    self.outage(rng, true),
+                ));
+            }
+            "grow" if is_built_in && rng.ratio(1, 3) => {
+                return Some(Strike {
+                    fault: faults::draw_learner(),
+                    target: None,
+                });
+            }
+            "shrink" if self.uses("replace") && rng.ratio(1, 3) => {
+                return on_target(faults::draw_returning_member(rng, target.clone()));
+            }
+            _ => {}
+        }
+        let mut fault = (kind.draw)(rng, &self.plan.service);
         let mut has_duration = false;
         (*fault).parts(&mut |key, _| has_duration |= key == "for");
         // A node that dies stays down long enough for an election only if nothing else does so.
@@ -160,20 +199,26 @@ impl<'p> Strikes<'p> {
         })
     }
 
-    fn draw_failpoint(&self, rng: &mut SeededStream, target: &Target) -> Option<Strike> {
-        if self.failpoints.is_empty() {
+    fn uses(&self, kind: &str) -> bool {
+        self.kinds.iter().any(|(known, _)| known.name == kind)
+    }
+
+    /// Draws a fault that arms a failpoint for the time `armed`, if the swarm has failpoints.
+    pub(super) fn draw_failpoint(
+        &self,
+        rng: &mut SeededStream,
+        target: &Target,
+        armed: Span,
+    ) -> Option<Strike> {
+        if self.failpoints.is_empty() || !self.uses("failpoint") {
             return None;
         }
         let point = *rng.pick(&self.failpoints);
         // Some failpoints are only reached on a node that no trigger can name in advance.
-        let target = if rng.ratio(1, 3) {
+        let target = if rng.ratio(1, 2) {
             Target::All
         } else {
             target.clone()
-        };
-        let armed = Span {
-            min: self.failover() * 2,
-            max: self.failover() * 4,
         };
         let times = [armed, self.outage(rng, true), self.outage(rng, false)];
         let fault = faults::draw_armed(rng, point, target.clone(), times);

@@ -22,18 +22,19 @@ pub(super) fn keep_subset(workloads: &mut Vec<Box<dyn Workload>>, rng: &mut Seed
         .collect();
 }
 
-/// Multiplies all pauses between operations by one random factor.
-pub(super) fn vary_pace(workloads: &mut [Box<dyn Workload>], rng: &mut SeededStream) {
-    let (times, divisor) = *rng.pick(&[
-        (1, 3),
-        (1, 1),
-        (1, 1),
-        (1, 1),
-        (2, 1),
-        (3, 1),
-        (3, 1),
-        (20, 1),
-    ]);
+/// Multiplies all pauses between operations by one random factor. Long runs get a lighter load, or
+/// they would use most of a sweep's time.
+pub(super) fn vary_pace(
+    workloads: &mut [Box<dyn Workload>],
+    is_long: bool,
+    rng: &mut SeededStream,
+) {
+    let quarters: &[u32] = if is_long {
+        &[4, 8, 12, 16, 16, 80]
+    } else {
+        &[1, 2, 4, 4, 4, 4, 8, 8, 12, 80]
+    };
+    let (times, divisor) = (*rng.pick(quarters), 4);
     for workload in workloads {
         (**workload).parts(&mut |key, part| {
             if let ("think", Part::Span(think)) = (key, part) {
@@ -44,9 +45,23 @@ pub(super) fn vary_pace(workloads: &mut [Box<dyn Workload>], rng: &mut SeededStr
     }
 }
 
-/// Keeps the largest value size of each workload for a few seeds, and lowers it for the others.
-pub(super) fn vary_value_size(workloads: &mut [Box<dyn Workload>], rng: &mut SeededStream) {
-    let limit = *rng.pick(&[64, 64, 64, 2 << 10, 2 << 10, 2 << 10, 32 << 10, u64::MAX]);
+/// Keeps the largest value size of each workload for a few seeds, and lowers it for the others and
+/// for long runs.
+pub(super) fn vary_value_size(
+    workloads: &mut [Box<dyn Workload>],
+    is_long: bool,
+    rng: &mut SeededStream,
+) {
+    let largest = if is_long { 32 << 10 } else { u64::MAX };
+    let limit = *rng.pick(&[
+        2 << 10,
+        2 << 10,
+        4 << 10,
+        4 << 10,
+        8 << 10,
+        32 << 10,
+        largest,
+    ]);
     for workload in workloads {
         (**workload).parts(&mut |key, part| {
             if let ("value_size", Part::Number(size, min, _)) = (key, part) {
