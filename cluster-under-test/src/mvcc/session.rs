@@ -155,16 +155,25 @@ impl Sessions {
     }
 
     /// Returns the cached responses for a slot, to send to the slot's new owner.
+    ///
+    /// An entry without content marks the last response that a client has acknowledged. The new
+    /// owner would otherwise take a late duplicate of an acknowledged request for a new request.
     pub(super) fn export_slot(&self, slot: Slot) -> Vec<MovedAnswer> {
         let of_session = |(id, session): (&u64, &Session)| {
             let of_slot = session
                 .responses
                 .iter()
                 .filter(|(_, response)| response.slot == Some(slot));
+            let acknowledged = (session.acknowledged > 1).then(|| internal::SessionAnswer {
+                sequence: session.acknowledged - 1,
+                ..Default::default()
+            });
             of_slot
-                .map(|entry| MovedAnswer {
+                .map(to_wire)
+                .chain(acknowledged)
+                .map(|answer| MovedAnswer {
                     session: *id,
-                    answer: Some(to_wire(entry)),
+                    answer: Some(answer),
                 })
                 .collect::<Vec<_>>()
         };
@@ -178,7 +187,12 @@ impl Sessions {
             answer: response,
         } in responses
         {
-            if let (Some(session), Some(response)) = (self.open.get_mut(session), response) {
+            let (Some(session), Some(response)) = (self.open.get_mut(session), response) else {
+                continue;
+            };
+            if response.applied.is_empty() {
+                session.acknowledged = session.acknowledged.max(response.sequence + 1);
+            } else {
                 session.responses.insert(
                     response.sequence,
                     CachedResponse {

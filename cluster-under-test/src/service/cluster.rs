@@ -203,21 +203,7 @@ impl<E: Env> Members<E> {
         }: &Add,
     ) -> Result<ChangeMembersReply, LeaderError> {
         check_peer_urls(peer_urls)?;
-        let members = self.list();
-        if members
-            .iter()
-            .any(|m| m.peer_ur_ls.iter().any(|url| peer_urls.contains(url)))
-        {
-            return Err(failed_precondition("etcdserver: Peer URLs already exists"));
-        }
-        if members.iter().any(|m| m.id == *id) {
-            return Err(failed_precondition("etcdserver: member ID already exist"));
-        }
-        if *learner && members.iter().filter(|m| m.is_learner).count() >= LEARNERS_MAX {
-            return Err(failed_precondition(
-                "etcdserver: too many learner members in cluster",
-            ));
-        }
+        self.check_add(*id, peer_urls, *learner)?;
         let id = if *id == 0 {
             E::rng().next_u64().max(1)
         } else {
@@ -236,10 +222,31 @@ impl<E: Env> Members<E> {
             .propose_as_leader(Command(command.encode_to_vec().into()))
             .await?;
         let node = PeerUrls::new(peer_urls.join(","));
-        self.apply_change(id, || {
-            self.replica.raft.add_learner(id, node.clone(), false)
-        })
+        self.apply_checked_change(
+            id,
+            Some(&|| self.check_add(id, peer_urls, *learner)),
+            || self.replica.raft.add_learner(id, node.clone(), false),
+        )
         .await
+    }
+
+    fn check_add(&self, id: u64, peer_urls: &[String], learner: bool) -> Result<(), LeaderError> {
+        let members = self.list();
+        if members
+            .iter()
+            .any(|m| m.peer_ur_ls.iter().any(|url| peer_urls.contains(url)))
+        {
+            return Err(failed_precondition("etcdserver: Peer URLs already exists"));
+        }
+        if members.iter().any(|m| m.id == id) {
+            return Err(failed_precondition("etcdserver: member ID already exist"));
+        }
+        if learner && members.iter().filter(|m| m.is_learner).count() >= LEARNERS_MAX {
+            return Err(failed_precondition(
+                "etcdserver: too many learner members in cluster",
+            ));
+        }
+        Ok(())
     }
 
     async fn remove(&self, id: u64) -> Result<ChangeMembersReply, LeaderError> {
@@ -305,18 +312,19 @@ impl<E: Env> Members<E> {
         Update { id, peer_urls }: &Update,
     ) -> Result<ChangeMembersReply, LeaderError> {
         check_peer_urls(peer_urls)?;
-        if !self.voters(*id).1 {
-            return Err(not_found());
-        }
-        if self
-            .list()
-            .iter()
-            .any(|m| m.id != *id && m.peer_ur_ls.iter().any(|url| peer_urls.contains(url)))
-        {
-            return Err(failed_precondition("etcdserver: Peer URLs already exists"));
-        }
+        // openraft adds a member that does not exist, so a concurrent removal must fail the update.
+        let check = || {
+            if !self.voters(*id).1 {
+                return Err(not_found());
+            }
+            let has_url = |m: &Member| m.peer_ur_ls.iter().any(|url| peer_urls.contains(url));
+            if self.list().iter().any(|m| m.id != *id && has_url(m)) {
+                return Err(failed_precondition("etcdserver: Peer URLs already exists"));
+            }
+            Ok(())
+        };
         let nodes: BTreeMap<u64, PeerUrls> = [(*id, PeerUrls::new(peer_urls.join(",")))].into();
-        self.apply_change(*id, || {
+        self.apply_checked_change(*id, Some(&check), || {
             self.replica
                 .raft
                 .change_membership(ChangeMembers::SetNodes(nodes.clone()), true)
@@ -384,10 +392,33 @@ impl<E: Env> Members<E> {
             && wanted.is_none_or(|voters| voters.contains(&self.replica.id))
     }
 
+    /// Returns whether the log has a membership that this node has not applied.
+    fn has_unapplied_membership(&self) -> bool {
+        let logged = *self
+            .replica
+            .raft
+            .metrics()
+            .borrow_watched()
+            .membership_config
+            .log_id();
+        logged > *self.replica.machine.state().membership.log_id()
+    }
+
     /// Runs a membership change, and retries it while another membership change is in progress.
     async fn apply_change<F: Future<Output = ChangeResult<E>>>(
         &self,
         id: u64,
+        change: impl Fn() -> F,
+    ) -> Result<ChangeMembersReply, LeaderError> {
+        self.apply_checked_change(id, None, change).await
+    }
+
+    /// Like [`Self::apply_change`], but runs `check` before each attempt, once the applied
+    /// membership is the one that the change will modify.
+    async fn apply_checked_change<F: Future<Output = ChangeResult<E>>>(
+        &self,
+        id: u64,
+        check: Option<&(dyn Fn() -> Result<(), LeaderError> + Sync)>,
         change: impl Fn() -> F,
     ) -> Result<ChangeMembersReply, LeaderError> {
         loop {
@@ -395,6 +426,14 @@ impl<E: Env> Members<E> {
             // because openraft assumes that the proposer is a member.
             if !self.remains_voter() {
                 return Err(LeaderError::NotLeader(None));
+            }
+            if let Some(check) = check {
+                if self.has_unapplied_membership() {
+                    E::sleep(CHECK_INTERVAL / 10).await;
+                    self.replica.read_barrier_as_leader().await?;
+                    continue;
+                }
+                check()?;
             }
             let error = match change().await {
                 Ok(done) => {

@@ -45,6 +45,7 @@ impl FinalReads for EtcdFinalReads {
         let Some(op) = op.get().map(Op::sent) else {
             return;
         };
+        self.rounds.on_request(op);
         if let Op::Kv(request) = op {
             let keys = request.puts().filter(|put| !put.key.is_empty());
             self.directories

@@ -2,7 +2,7 @@
 
 use squall_etcd_model::ops::{
     LeaseId, Op, Output,
-    call::{Body, Call, Family, PrivateCall, PrivateRequest, queue_key},
+    call::{Body, Call, Family, PrivateCall, PrivateRequest, StoredKey, queue_key},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,8 +19,10 @@ const CLEANUP_TIME: Duration = Duration::from_secs(14);
 struct Round {
     /// The leases that may have keys and are not known to have ended, each with its time to live.
     leases: BTreeMap<LeaseId, i64>,
-    /// The keys of cancelled calls that are not known to be deleted.
+    /// The keys of the calls that were or may have been cancelled.
     cancelled: BTreeSet<String>,
+    /// Whether one of those keys may still be waiting in its queue.
+    has_remains: bool,
 }
 
 impl Round {
@@ -50,6 +52,16 @@ fn op(prefix: &str, request: PrivateRequest) -> Op {
 }
 
 impl FinalRounds {
+    /// Notes that an operation was invoked.
+    pub(crate) fn on_request(&mut self, op: &Op) {
+        if let Some(call) = op.private_call()
+            && let PrivateRequest::Acquire { name, lease, .. } = &call.request
+        {
+            let round = self.0.entry(call.prefix.clone()).or_default();
+            round.cancelled.insert(queue_key(name, *lease));
+        }
+    }
+
     /// Notes that an operation succeeded.
     pub(crate) fn on_response(&mut self, op: &Op, output: &Output) {
         let (Some(call), Some(reply)) = (op.private_call(), output.reply()) else {
@@ -87,11 +99,21 @@ impl FinalRounds {
                 Body::Waiting { .. },
             ) => {
                 round.cancelled.insert(queue_key(name, *lease));
+                round.has_remains = true;
+            }
+            (PrivateRequest::Acquire { name, lease, .. }, _) => {
+                round.cancelled.remove(&queue_key(name, *lease));
             }
             (PrivateRequest::Read, Body::Keys { keys }) => {
-                round
-                    .cancelled
-                    .retain(|key| keys.iter().any(|it| it.key == *key));
+                let is_behind = |entry: &&StoredKey| {
+                    let queue = entry.key.rsplit_once('/').map(|(name, _)| name);
+                    let is_in_queue =
+                        |it: &StoredKey| it.key.rsplit_once('/').map(|(name, _)| name) == queue;
+                    keys.iter()
+                        .any(|it| is_in_queue(it) && it.created < entry.created)
+                };
+                let mut waiting = keys.iter().filter(is_behind);
+                round.has_remains = waiting.any(|it| round.cancelled.contains(&it.key));
             }
             _ => {}
         }
@@ -108,7 +130,7 @@ impl FinalRounds {
     /// Returns the reads to repeat until leases have expired and cancelled calls are cleaned up.
     pub(crate) fn polls(&self) -> impl Iterator<Item = Op> {
         self.0.iter().flat_map(|(prefix, round)| {
-            let is_changing = round.leases(true).next().is_some() || !round.cancelled.is_empty();
+            let is_changing = round.leases(true).next().is_some() || round.has_remains;
             let requests = round
                 .leases(true)
                 .chain(is_changing.then_some(PrivateRequest::Read));
@@ -122,7 +144,7 @@ impl FinalRounds {
         let timeouts = self.0.values().flat_map(|round| {
             let ttls = round.leases.values().filter(|ttl| **ttl <= MAX_AWAITED_TTL);
             let expiries = ttls.map(move |ttl| Duration::from_secs(ttl.unsigned_abs()) + grace);
-            expiries.chain(round.cancelled.first().map(|_| CLEANUP_TIME))
+            expiries.chain(round.has_remains.then_some(CLEANUP_TIME))
         });
         timeouts.max().unwrap_or_default()
     }

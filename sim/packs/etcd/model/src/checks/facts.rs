@@ -2,8 +2,11 @@
 //!
 //! In the built-in cluster, a node's member id is its node id.
 
-use crate::ops::{EntryKind, NodeId, Observation, Role, SimTime, View};
-use std::{collections::BTreeSet, time::Duration};
+use crate::ops::{EntryKind, NodeId, Observation, OpId, Role, SimTime, View};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 #[derive(Default)]
 pub(super) struct Facts {
@@ -24,6 +27,8 @@ pub(super) struct Facts {
     pub(super) roles: Vec<(SimTime, u64, u64, Role)>,
     /// The member ids of the nodes that were ever learners.
     pub(super) learners: BTreeSet<u64>,
+    /// For each operation with an unknown outcome, the member id of its client's current node.
+    pub(super) unknown_targets: BTreeMap<OpId, u64>,
     /// The member ids of the nodes in the last membership, if a node reported one.
     members: Option<BTreeSet<u64>>,
     /// The time and the size of each forward jump of a node's clock.
@@ -38,11 +43,27 @@ impl Facts {
     pub(super) fn of(view: &View<'_>) -> Facts {
         let mut facts = Facts::default();
         let mut elected = SimTime(0);
+        // The current node of each client, and the operation that it is performing.
+        let mut clients: BTreeMap<_, (Option<u64>, Option<OpId>)> = BTreeMap::new();
         for (_, entry) in view.entries() {
             let (at, (node, observation)) = match &entry.what {
                 EntryKind::Node { node, saw } => (entry.t, (member_id(node), saw)),
                 EntryKind::Healed { .. } => {
                     facts.healed = Some(entry.t);
+                    continue;
+                }
+                EntryKind::Asks { client, node } => {
+                    clients.entry(*client).or_default().0 = Some(member_id(node));
+                    continue;
+                }
+                EntryKind::Invoke { client, op, .. } => {
+                    clients.entry(*client).or_default().1 = Some(*op);
+                    continue;
+                }
+                EntryKind::Info { op, .. } => {
+                    let client = clients.values().find(|(_, current)| *current == Some(*op));
+                    let target = client.and_then(|(node, _)| Some((*op, (*node)?)));
+                    facts.unknown_targets.extend(target);
                     continue;
                 }
                 _ => continue,

@@ -88,7 +88,8 @@ impl Script {
             })
             .wait(10);
         let Some(body) = response.into() else {
-            return script;
+            let why = String::new();
+            return script.add(EntryKind::Info { op, why });
         };
         let output = Output::from(Reply { header, body });
         script.add(EntryKind::Ok {

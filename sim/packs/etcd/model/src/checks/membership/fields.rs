@@ -190,6 +190,15 @@ impl History<'_> {
                 Some("that member did not exist")
             }
             AdminRequest::Add { urls, .. } if !is_valid(urls) => Some("its URLs are invalid"),
+            // The built-in cluster has etcd's default limit of one learner.
+            AdminRequest::Add { learner: true, .. }
+                if self.facts.is_built_in
+                    && members
+                        .iter()
+                        .any(|it| it.learner && self.exists_during(it.id, op)) =>
+            {
+                Some("the cluster already had a learner")
+            }
             AdminRequest::Add { learner, .. } => {
                 let is_removal = |it: &CompletedOp| {
                     matches!(it.ask, Op::Member(MemberOp::Remove { .. }))
@@ -454,6 +463,7 @@ mod tests {
             (vec![(promote(LEARNER), at("a"))], wrong),
             (vec![(promote(MemberId(1)), at("a"))], wrong),
             (vec![(add(urls("b")), at("a"))], wrong),
+            (vec![removed(), (add(urls("b")), list(None, false))], wrong),
         ] {
             let first = (add(urls("a")), list(Some("a"), true));
             let script = [first]

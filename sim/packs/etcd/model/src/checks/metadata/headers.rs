@@ -33,7 +33,7 @@ fn freshness(call: &Call) -> Freshness {
             _ => Freshness::Current,
         },
         Call::Admin {
-            request: A::Defragment | A::Snapshot | A::MoveLeader { .. },
+            request: A::Alarm { .. } | A::Defragment | A::Snapshot | A::MoveLeader { .. },
             ..
         } => Freshness::Optional,
         Call::Admin { .. } => Freshness::Stale,

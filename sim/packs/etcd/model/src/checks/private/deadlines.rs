@@ -5,6 +5,7 @@ use super::{Round, reply_of};
 use crate::{
     checks::{
         Witness,
+        facts::Facts,
         lease::{GRACE, MAX_RENEWAL_DELAY},
         witness,
     },
@@ -19,6 +20,9 @@ use std::{collections::BTreeMap, time::Duration};
 /// The time that a healthy cluster has to delete the key of a cancelled call. It covers the call's
 /// deadline, which applies if the cancellation was lost, and one request that times out.
 const CLEANUP_TIME: Duration = Duration::from_secs(12);
+
+/// The time within which a write must become visible to show that its call did not time out.
+const WRITE_TIME: Duration = Duration::from_secs(1);
 
 /// A call is stuck if this many reads in a row find its key at the head of the queue.
 const STUCK_READS: u32 = 5;
@@ -70,57 +74,93 @@ pub(super) fn check_expiry(round: &Round<'_>) -> Option<Witness> {
     })
 }
 
-/// Checks that a call that was cancelled while it waited behind another entry leaves the queue.
+/// Returns the keys that an operation read, and the time of its response.
+fn keys_read(op: &CompletedOp) -> Option<(SimTime, &[StoredKey])> {
+    let (OpEnd::Ok(returned, _), call) = (&op.end, op.ask.private_call()?) else {
+        return None;
+    };
+    match (&call.request, &reply_of(op)?.body) {
+        (PrivateRequest::Read, Body::Keys { keys }) | (_, Body::Waiting { keys, .. }) => {
+            Some((*returned, keys))
+        }
+        _ => None,
+    }
+}
+
+/// Returns whether `member`, which served the call `started`, must delete the call's entry. A read
+/// found the entry at `seen`.
 ///
-/// A server removes the entry only if it is still running, knows that it wrote the entry, and has
-/// not granted the lock. The check therefore needs the entry in front to remain.
+/// A node does so only if it keeps running and knows that it wrote the entry. During faults, a
+/// follower may not learn of its write, and etcd tries to delete the entry only once.
+fn must_clean_up(facts: &Facts, started: &CompletedOp, member: Option<u64>, seen: SimTime) -> bool {
+    let is_reliable_leader = |member| {
+        facts.is_built_in
+            && !facts.is_sharded
+            && facts.led_throughout(member, started.invoked, seen)
+            && facts.runs_since(member, started.invoked)
+    };
+    if started.end == OpEnd::Open {
+        // The call may have been cancelled before its write, in which case etcd leaves the entry.
+        // The read may have come from a node that applied the write before the leader did.
+        let applied = seen + WRITE_TIME;
+        return !facts.has_failpoints
+            && seen <= started.invoked + WRITE_TIME
+            && member.is_some_and(|member| {
+                is_reliable_leader(member) && facts.led_throughout(member, started.invoked, applied)
+            });
+    }
+    match facts.healed.is_some_and(|healed| healed <= started.invoked) {
+        true => facts.stops.iter().all(|(at, _)| *at < started.invoked),
+        false => member.is_some_and(is_reliable_leader),
+    }
+}
+
+/// Checks that a call that was cancelled behind another entry leaves the queue.
+///
+/// The entry of a call that has been granted stays, even if the client never reads the response.
+/// The check therefore needs the entry in front to remain.
 pub(super) fn check_cancelled_calls(round: &Round<'_>) -> Option<Witness> {
-    let facts = round.facts;
-    let calm = facts.calm_since?;
+    let calm = round.facts.calm_since?;
     (0..round.ops.len()).find_map(|position| {
         let (cancel, call) = round.ops[position];
-        let PrivateRequest::Await { cancel: true, .. } = call.request else {
-            return None;
-        };
-        let (OpEnd::Ok(cancelled, _), reply) = (&cancel.end, reply_of(cancel)?) else {
-            return None;
-        };
-        let (Body::Waiting { keys, .. }, member) = (&reply.body, reply.header?.member) else {
-            return None;
+        let member = match (&call.request, &cancel.end) {
+            (PrivateRequest::Await { cancel: true, .. }, _) => {
+                keys_read(cancel)?;
+                reply_of(cancel)?.header.map(|header| header.member)
+            }
+            (PrivateRequest::Acquire { .. }, OpEnd::Open) if call.hop == 0 => {
+                round.facts.unknown_targets.get(&cancel.id).copied()
+            }
+            _ => return None,
         };
         let (started_at, acquire) = round.acquire_of(position)?;
         let started = round.ops[started_at].0;
-        // During faults, a follower may not learn that the leader wrote the entry, and etcd tries
-        // to delete it only once.
-        let is_responsible = if facts.healed.is_some_and(|healed| healed <= started.invoked) {
-            facts.stops.iter().all(|(at, _)| *at < started.invoked)
-        } else {
-            facts.is_built_in
-                && !facts.is_sharded
-                && facts.led_throughout(member, started.invoked, *cancelled)
-                && facts.runs_since(member, started.invoked)
+        let (key, queue) = (
+            queue_key(acquire.name, acquire.lease),
+            format!("{}/", acquire.name),
+        );
+        let reads = || {
+            let later = round.ops[position..].iter();
+            later.filter_map(|(op, _)| Some((*op, keys_read(op)?)))
         };
-        let (key, queue) = (queue_key(acquire.name, acquire.lease), format!("{}/", acquire.name));
-        let entry = keys.iter().find(|it| it.key == key).filter(|_| is_responsible)?;
+        let (seen, keys, entry) = reads()
+            .find_map(|(_, (at, keys))| Some((at, keys, keys.iter().find(|it| it.key == key)?)))
+            .filter(|(seen, ..)| must_clean_up(round.facts, started, member, *seen))?;
         let in_front = keys
             .iter()
             .find(|it| it.key.starts_with(&queue) && it.created < entry.created)?;
         let has = |keys: &[StoredKey], entry: &StoredKey| {
-            keys.iter().any(|it| it.key == entry.key && it.created == entry.created)
+            keys.iter()
+                .any(|it| it.key == entry.key && it.created == entry.created)
         };
-        let due = calm.max(*cancelled) + CLEANUP_TIME;
-        let (read, _) = round.ops[position..].iter().find(|(op, _)| {
-            op.invoked > due
-                && reply_of(op).is_some_and(|reply| {
-                    matches!(&reply.body, Body::Keys { keys } if has(keys, entry) && has(keys, in_front))
-                })
-        })?;
+        let due = calm.max(seen) + CLEANUP_TIME;
+        let (read, _) = reads()
+            .find(|(op, (_, keys))| op.invoked > due && has(keys, entry) && has(keys, in_front))?;
         let summary = format!(
-            "{} cancelled the wait of {} at {cancelled}, but {} still found its key {key} in the \
-             queue at {}",
-            cancel.id, started.id, read.id, read.invoked
+            "{} cancelled {} `{}` before {seen}, but {} still found its key in the queue at {}",
+            started.client, started.id, started.ask, read.id, read.invoked
         );
-        Some(witness("left-behind", &[started, cancel, read], summary))
+        Some(witness("left-behind", &[started, read], summary))
     })
 }
 

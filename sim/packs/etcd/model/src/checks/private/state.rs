@@ -238,7 +238,11 @@ impl State {
                 value,
             } => {
                 if !self.has_entry(leader) {
-                    return rejected(Rejection::NotElected);
+                    // In a sharded cluster, a key outlives its lease for a moment.
+                    let mut reasons = vec![Rejection::NotElected];
+                    let has_lease = self.leases.contains_key(&leader.lease);
+                    reasons.extend((!has_lease).then_some(Rejection::LeaseNotFound));
+                    return Effect::Rejected(reasons);
                 }
                 match self.put(&leader.key, Some(value), Some(leader.lease)) {
                     Effect::Replaced(_) => Effect::Done,

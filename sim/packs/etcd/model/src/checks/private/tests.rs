@@ -2,7 +2,7 @@ use super::check;
 use crate::{
     checks::script::{Script, rejected},
     ops::{
-        LeaseId, Observation, View, WaitQueueKind,
+        ClientId, EntryKind, LeaseId, NodeId, Observation, View, WaitQueueKind,
         call::{
             Body, Call, Family, LeaderKey, PrivateCall, PrivateRequest as R, Rejection,
             SessionMark, StoredKey, queue_key,
@@ -399,6 +399,23 @@ fn a_cancelled_call_leaves_the_queue_unless_its_node_stops() {
         VALID,
     );
     expect(cancelled(leading()).healed().wait(1_000).read(&both), VALID);
+}
+
+#[test]
+fn an_abandoned_call_on_the_leader_leaves_the_queue() {
+    let both = [entry(A, 5), entry(B, 6)];
+    let abandoned = |node| {
+        let (client, node) = (ClientId(1), NodeId(node));
+        let script = leading().add(EntryKind::Asks { client, node });
+        script
+            .send(campaign(B), None)
+            .read(&both)
+            .healed()
+            .wait(13_000)
+    };
+    expect(abandoned(1).read(&both[..1]), VALID);
+    expect(abandoned(1).read(&both), "left-behind");
+    expect(abandoned(2).read(&both), VALID);
 }
 
 #[test]

@@ -83,6 +83,7 @@ impl<C, A> Mixed<C, A> {
         let (factor, min_bits, max_bits) = match op {
             // A wait is abandoned more often, and at any time up to a second.
             Op::Line(WaitQueueOp::Acquire { .. }) => (5, 9, 19),
+            _ if op.sent() != op => return None,
             // These would not leave the client's own state consistent.
             Op::Once { .. } | Op::Line(WaitQueueOp::Observe { .. }) => return None,
             Op::Lease(LeaseOp::Grant { keep: true, .. }) => return None,

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::ops::{
     Answer, LeaseId, Op, Output, SeededStream, WaitQueueKind,
-    call::{Body, Family, LeaderKey, PrivateRequest, queue_key},
+    call::{Body, Call, Family, LeaderKey, PrivateRequest, queue_key},
 };
 use squall_scenario::{values::Span, workloads::OpTiming};
 
@@ -24,6 +24,7 @@ const MAX_CLEANUP_READS: u32 = 4;
 enum Action {
     Grant,
     Acquire,
+    AcquireAndAbandon,
     AcquireAgain,
     AcquireWithEndedLease,
     Await,
@@ -39,9 +40,10 @@ enum Action {
     Read,
 }
 
-const ACTIONS: [(Action, u64); 15] = [
+const ACTIONS: [(Action, u64); 16] = [
     (Action::Grant, 3),
     (Action::Acquire, 14),
+    (Action::AcquireAndAbandon, 4),
     (Action::AcquireAgain, 4),
     (Action::AcquireWithEndedLease, 2),
     (Action::Await, 6),
@@ -86,6 +88,8 @@ pub(in crate::workloads) struct Source {
     kind: WaitQueueKind,
     round: Round,
     known: Known,
+    /// Whether to cancel the next call before it is known to wait.
+    abandons_next: bool,
     think: Span,
     actions: Weights<Action>,
 }
@@ -101,6 +105,7 @@ impl Source {
             kind,
             round: Round::new(seed, Family::Queue, client),
             known: Known::default(),
+            abandons_next: false,
             think,
             actions: Weights::draw(seed, "queue actions", &ACTIONS),
         }
@@ -150,6 +155,7 @@ impl Source {
         match action {
             Action::Grant => idle.len() + waiting.len() + held.len() < MAX_CONTENDERS,
             Action::Acquire => !idle.is_empty(),
+            Action::AcquireAndAbandon => !idle.is_empty() && !held.is_empty(),
             Action::AcquireAgain | Action::Release => !held.is_empty(),
             Action::AcquireWithEndedLease => revoked
                 .iter()
@@ -187,6 +193,10 @@ impl Source {
                 }
             }
             Action::Acquire => self.acquire(self.name(rng), *rng.pick(idle)),
+            Action::AcquireAndAbandon => {
+                self.abandons_next = true;
+                self.acquire(rng.pick(held).name.clone(), *rng.pick(idle))
+            }
             Action::AcquireAgain => {
                 let entry = rng.pick(held);
                 self.acquire(entry.name.clone(), entry.lease)
@@ -284,6 +294,11 @@ impl squall_scenario::workloads::Source for Source {
         let mut rng = self.round.next_stream();
         let timing = pause(self.think.draw(&mut rng));
         let request = self.next_request(&mut rng);
+        if std::mem::take(&mut self.abandons_next) {
+            let least = 1 << rng.in_range(8..=13);
+            let (after_us, op) = (least + rng.below(least), self.round.op(0, None, request));
+            return Some((timing, Call::Abandon { after_us, op }.into()));
+        }
         // Contenders use different nodes more often, so that some wait on the leader.
         let hop = match request {
             PrivateRequest::Acquire { .. } => rng.below(3) as u32,
@@ -361,7 +376,10 @@ impl squall_scenario::workloads::Source for Source {
                 }
             }
             (R::Read, Body::Keys { keys }) => {
-                let remains = |(key, _): &(String, u32)| keys.iter().any(|it| it.key == *key);
+                // The server may write the key of an abandoned call after the first read.
+                let remains = |(key, reads): &(String, u32)| {
+                    *reads == 0 || keys.iter().any(|it| it.key == *key)
+                };
                 known.cancelled = known
                     .cancelled
                     .take()
@@ -378,6 +396,12 @@ impl squall_scenario::workloads::Source for Source {
             return;
         };
         self.round.add_uncertainty();
+        if let R::Acquire { name, lease, .. } = &call.request {
+            let is_behind = |it: &LeaderKey| it.name == *name && it.lease != *lease;
+            if self.known.held.iter().any(is_behind) {
+                self.known.cancelled = Some((queue_key(name, *lease), 0));
+            }
+        }
         match call.request {
             R::Acquire {
                 lease: LeaseId(0), ..
