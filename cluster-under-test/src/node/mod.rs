@@ -174,7 +174,11 @@ impl<E: Env> Node<E> {
                     .cloned()
                     .map(|replica| Box::pin(Group::stopped(replica))),
             ),
-            wait_for_removal(replicas.clone(), transfer_timeout),
+            wait_for_removal(
+                replicas.clone(),
+                config.founding.then_some(others),
+                transfer_timeout,
+            ),
         );
         let service = async move {
             tokio::select! {

@@ -14,18 +14,25 @@ use std::{net::SocketAddr, time::Duration};
 /// requests, including its own removal.
 const GRACE_PERIOD: Duration = Duration::from_secs(1);
 
+/// The number of election timeouts after startup in which a founder without a membership assumes
+/// that the first election is still in progress.
+const BOOTSTRAP_ELECTIONS: u32 = 10;
+
 /// Waits until every Raft group has removed this node, and returns the node's id.
 ///
 /// Group 0 removes the node first, and the leaders of the other groups then do the same. Meanwhile
 /// the node keeps serving those groups, and tries to transfer leadership of any that it leads.
+/// If the node is one of the cluster's initial members, `founders` has the addresses of the others.
 pub(super) async fn wait_for_removal<E: Env>(
     replicas: Vec<Replica<E>>,
+    founders: Option<Vec<SocketAddr>>,
     transfer_timeout: Duration,
 ) -> u64 {
     if E::bug(Bug::RemovedCampaigns) {
         std::future::pending::<()>().await;
     }
-    let id = wait_for_group_removal(replicas[0].clone()).await;
+    let founders = founders.as_deref();
+    let id = wait_for_group_removal(replicas[0].clone(), founders).await;
     join_all(replicas[1..].iter().map(async |replica| {
         let transfer = async {
             loop {
@@ -38,7 +45,7 @@ pub(super) async fn wait_for_removal<E: Env>(
         };
         tokio::select! {
             biased;
-            _ = wait_for_group_removal(replica.clone()) => {}
+            _ = wait_for_group_removal(replica.clone(), founders) => {}
             () = transfer => {}
         }
     }))
@@ -47,11 +54,14 @@ pub(super) async fn wait_for_removal<E: Env>(
 }
 
 /// Waits until one group has removed this node, and then for the grace period.
-async fn wait_for_group_removal<E: Env>(replica: Replica<E>) -> u64 {
+async fn wait_for_group_removal<E: Env>(
+    replica: Replica<E>,
+    founders: Option<&[SocketAddr]>,
+) -> u64 {
     tokio::select! {
         biased;
-        () = removal_applied(&replica) => {}
-        () = removal_reported_by_peers(&replica) => {}
+        () = removal_applied(&replica, founders.is_some()) => {}
+        () = removal_reported_by_peers(&replica, founders.unwrap_or_default()) => {}
     }
     E::sleep(GRACE_PERIOD).await;
     replica.id
@@ -59,17 +69,18 @@ async fn wait_for_group_removal<E: Env>(replica: Replica<E>) -> u64 {
 
 /// Waits until this node applies the log entry that removes it. A removed leader applies that
 /// entry, but a removed follower may never do so.
-async fn removal_applied<E: Env>(replica: &Replica<E>) {
+///
+/// A founder is in the first membership, so it also recognizes a removal that it applied before a
+/// restart. Any other node cannot tell that from a log that has not reached its addition yet.
+async fn removal_applied<E: Env>(replica: &Replica<E>, is_founder: bool) {
     let mut progress = replica.machine.membership_changes();
     let mut was_member = false;
     loop {
-        let is_member = replica
-            .machine
-            .state()
-            .membership
-            .membership()
-            .get_node(&replica.id)
-            .is_some();
+        let is_member = {
+            let applied = &replica.machine.state().membership;
+            was_member |= is_founder && applied.log_id().is_some();
+            applied.membership().get_node(&replica.id).is_some()
+        };
         if was_member && !is_member {
             return;
         }
@@ -86,13 +97,20 @@ async fn removal_applied<E: Env>(replica: &Replica<E>) {
 /// removal entry, especially if it was down. A member without a leader therefore polls its peers.
 /// The peers confirm the membership with a quorum, so a reported membership without this node
 /// proves that it was removed.
-async fn removal_reported_by_peers<E: Env>(replica: &Replica<E>) {
+///
+/// A founder may be removed before it has applied any membership. It then polls `founders`.
+async fn removal_reported_by_peers<E: Env>(replica: &Replica<E>, founders: &[SocketAddr]) {
+    let bootstrap_end = E::now() + BOOTSTRAP_ELECTIONS * replica.election_timeout;
     loop {
         E::sleep(replica.election_timeout).await;
         if replica.reported_leader().is_some() {
             continue;
         }
-        for addr in peer_addrs(replica) {
+        let mut peers = peer_addrs(replica);
+        if peers.is_empty() && E::now() >= bootstrap_end {
+            peers = founders.to_vec();
+        }
+        for addr in peers {
             let members_request = with_deadline(
                 MembersRequest { confirmed: true },
                 2 * replica.election_timeout,

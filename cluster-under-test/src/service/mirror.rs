@@ -1,6 +1,6 @@
 //! Copies the membership of group 0 to the other Raft groups.
 
-use super::{Members, Replica, replica::timed_out};
+use super::{Members, Replica, move_leader, replica::timed_out};
 use crate::{
     mvcc::Store,
     pb::peer::change_members_request::{Add, Change, Update},
@@ -96,6 +96,14 @@ impl<E: Env> Members<E> {
     pub(crate) async fn mirror_membership(self, first: Replica<E>) {
         while self.replica.is_running() {
             E::sleep(CHECK_INTERVAL).await;
+            // A node that group 0 has removed no longer learns of its changes, so another must lead.
+            if self.replica.leader_term().is_some()
+                && applied_members(&first).is_some_and(|members| !members.contains_key(&first.id))
+                && let Some(successor) = self.successor()
+            {
+                // On failure, the next round tries again.
+                let _ = move_leader(&self.replica, successor, self.replica.request_timeout).await;
+            }
             // The local copy of group 0 may be stale. Pay for a read barrier only if there is a
             // difference.
             if self.replica.leader_term().is_none()
