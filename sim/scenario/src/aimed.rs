@@ -9,7 +9,8 @@
 //! ```
 //!
 //! Rare events and failpoints are hard to provoke, so each seed also sets *traps*: faults that wait
-//! for one of them during the whole run.
+//! for one of them during the whole run. One seed in four also degrades all links or disks
+//! throughout.
 //!
 //! A chain consists of ordinary faults with `when` triggers, so plans need nothing new.
 
@@ -65,6 +66,12 @@ pub(crate) fn draw(plan: &Scenario, seed: u64, nodes: u32, limit: usize) -> Vec<
     }
     .draw(&mut rng);
     let mut all = planner.traps(margin, &mut stream(seed, "swarm traps"));
+    if rng.ratio(1, 4) {
+        let fault = planner
+            .strikes
+            .draw_degradation(&mut rng, plan.duration - margin);
+        all.extend(fault.map(|fault| unnamed(When::At(margin), fault)));
+    }
     all.truncate(limit);
     for number in 1.. {
         let chain = planner.chain(
@@ -92,12 +99,6 @@ struct Planner<'p> {
 impl Planner<'_> {
     /// Draws faults that wait for an event or a failpoint from `start` until the end of the run.
     fn traps(&self, start: Duration, rng: &mut SeededStream) -> Vec<ScheduledFault> {
-        let unnamed = |when, fault| ScheduledFault {
-            id: None,
-            bind: None,
-            when,
-            fault,
-        };
         let mut all = Vec::new();
         let last = self.plan.duration - start;
         for _ in 0..*rng.pick(&[0, 0, 1, 1, 2, 3]) {
@@ -166,12 +167,7 @@ impl Planner<'_> {
                 last.bind = Some(name);
             }
             causes = events::caused_by(fault.kind(), target.as_ref());
-            chain.push(ScheduledFault {
-                id: None,
-                bind: None,
-                when,
-                fault,
-            });
+            chain.push(unnamed(when, fault));
         }
         chain
     }
@@ -308,7 +304,7 @@ impl Planner<'_> {
             (Target::Minority, 1),
         ];
         choices.extend(
-            previous.map(|name| (Target::Chosen(PlannedTarget::Bound(name.to_string())), 11)),
+            previous.map(|name| (Target::Chosen(PlannedTarget::Bound(name.to_string())), 20)),
         );
         choices.extend(subject(when).map(|subject| match subject {
             EventSubject::Node => (Target::SUBJECT, 44),
@@ -323,6 +319,15 @@ fn subject(when: When) -> Option<EventSubject> {
     match when {
         When::On(trigger) => trigger.event.subject(),
         _ => None,
+    }
+}
+
+fn unnamed(when: When, fault: Box<dyn Fault>) -> ScheduledFault {
+    ScheduledFault {
+        id: None,
+        bind: None,
+        when,
+        fault,
     }
 }
 

@@ -64,8 +64,10 @@ pub(super) fn caused_by(kind: &str, target: Option<&Target>) -> Vec<Event> {
 /// for other faults.
 pub(super) fn trap_odds(event: Event, custom: u64) -> (u64, u64) {
     match event {
-        LogTruncated | SnapshotInstalled | MembershipTruncated | SpaceExceeded => (2, 3),
-        MembershipProposed | MemberAdded | MemberRemoved | FailpointHit | ShardMoving => (1, 3),
+        LogTruncated | SnapshotInstalled | MembershipTruncated | SpaceExceeded | FailpointHit => {
+            (2, 3)
+        }
+        MembershipProposed | MemberAdded | MemberRemoved | ShardMoving => (1, 3),
         ElectionStarted | LeaderChanged | NodeRestarted | ShardMoved => (1, 6),
         Own(_) => (1, custom + 2),
         _ => (0, 1),

@@ -7,7 +7,7 @@ use crate::{
     language::Part,
     model::Scenario,
     reachability::is_sharded,
-    target::Target,
+    target::{PlannedTarget, Target},
     values::Span,
 };
 use squall_history::{EventSubject, SeededStream};
@@ -27,7 +27,8 @@ pub(super) struct Strike {
 pub(super) struct Strikes<'p> {
     plan: &'p Scenario,
     nodes: u32,
-    /// The swarm's fault kinds, each with the factor by which this seed favours it.
+    /// The swarm's fault kinds, each with the factor by which this seed favours it. A seed that
+    /// nearly omits a kind, such as `kill`, finds the bugs that this kind would hide.
     kinds: Vec<(&'static FaultKind, u64)>,
     failpoints: Vec<Failpoint>,
 }
@@ -50,7 +51,7 @@ fn weight(kind: &FaultKind, position: Position) -> u64 {
         "move-shard" => [30, 12, 4],
         "pause" => [12, 12, 8],
         "disk-io-error" => [16, 24, 8],
-        "transfer-leader" => [10, 12, 12],
+        "transfer-leader" => [16, 20, 24],
         "disk-torn-write" => [6, 6, 16],
         "grow" | "shrink" => [8, 3, 2],
         "disk-full" => [8, 6, 3],
@@ -79,7 +80,7 @@ impl<'p> Strikes<'p> {
         let kinds = swarm
             .flat_map(|swarm| [swarm.candidates(), swarm.additions()].concat())
             .filter(|kind| plan.why_no_effect(kind).is_none())
-            .map(|kind| (kind, *rng.pick(&[1, 1, 4])))
+            .map(|kind| (kind, *rng.pick(&[1, 10, 10, 10, 30, 100])))
             .collect();
         let failpoints = plan.service.failpoints.iter().copied();
         let failpoints = failpoints
@@ -178,10 +179,11 @@ impl<'p> Strikes<'p> {
         } else {
             outage
         };
+        let is_earlier_target = matches!(target, Target::Chosen(PlannedTarget::Bound(_)));
         let (mut aimed, mut restarts, once) = (None, false, rng.ratio(3, 4));
         (*fault).parts(&mut |key, part| match (key, part) {
-            // Leadership moves to a follower, and leaves the target if that is the leader.
-            ("to", _) if kind.name == "transfer-leader" => {}
+            // The leader cannot be its own successor, so only aim at an earlier fault's target.
+            ("to", _) if kind.name == "transfer-leader" && !is_earlier_target => {}
             (_, Part::Target(old)) if aimed.is_none() => {
                 aimed = Some(std::mem::replace(old, target.clone()))
             }
@@ -197,6 +199,33 @@ impl<'p> Strikes<'p> {
             fault,
             target: aimed.map(|_| target.clone()),
         })
+    }
+
+    /// Draws a fault that degrades all links or disks for `duration`, if the swarm has such a kind.
+    pub(super) fn draw_degradation(
+        &self,
+        rng: &mut SeededStream,
+        duration: Duration,
+    ) -> Option<Box<dyn Fault>> {
+        let name = *rng.pick(&[
+            "duplicate",
+            "duplicate",
+            "bandwidth",
+            "reorder",
+            "delay",
+            "loss",
+            "disk-slow",
+        ]);
+        let (kind, _) = self.kinds.iter().find(|(kind, _)| kind.name == name)?;
+        let mut fault = (0..4)
+            .find_map(|_| self.draw_kind(rng, kind, &Target::All))?
+            .fault;
+        (*fault).parts(&mut |key, part| {
+            if let ("for", Part::Span(span)) = (key, part) {
+                *span = Span::fixed(duration);
+            }
+        });
+        Some(fault)
     }
 
     fn uses(&self, kind: &str) -> bool {
