@@ -16,11 +16,9 @@ use std::{
     sync::{Arc, LazyLock, Mutex},
 };
 
-/// The body of each scenario, and its number of seeds.
-const SCENARIOS: &[(&str, u64)] = &[
-    ("duration: 1s\ncluster: { nodes: 1, network: { latency: 1ms } }\nworkloads: [{ kv: { clients: 2, think: 2ms, requests: all, large: 0% } }]", 6),
-    ("duration: 3s\ncluster: { nodes: 1 }\nworkloads: [{ kv: { clients: 1, think: 50ms } }, { watch: { clients: 2 } }]", 2),
-];
+/// The file with the scenarios. Each starts with a line such as `--- 3`, which gives its number of
+/// seeds.
+const SCENARIOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/etcd/api_coverage/scenarios.txt");
 
 /// The number of runs in which a change must go unnoticed for a field to count as unchecked.
 const ATTEMPTS: usize = 3;
@@ -37,10 +35,11 @@ struct Baseline {
 static BASELINES: LazyLock<Vec<Baseline>> = LazyLock::new(|| {
     let vocabulary = Vocabulary { services: vec![Arc::new(squall_run::service(&squall_etcd::Etcd))] };
     let mut all = Vec::new();
-    for (body, seeds) in SCENARIOS {
+    for part in std::fs::read_to_string(SCENARIOS).unwrap().split("--- ").skip(1) {
+ let (seeds, body) = part.split_once('\n').unwrap();
         let source = format!("format: 1\nname: api\n{body}\n");
         let scenario = squall_scenario::parse("api", &source, &vocabulary).unwrap_or_else(|errors| panic!("{errors}"));
-        all.extend((0..*seeds).map(|seed| record(squall_scenario::plan(&scenario, seed))));
+        all.extend((0..seeds.parse().unwrap()).map(|seed| record(squall_scenario::plan(&scenario, seed))));
     }
     all
 });
