@@ -27,8 +27,18 @@ pub(super) struct Draw<'d> {
 }
 
 impl<'d> Draw<'d> {
-    pub(super) fn new(generator: &'d Generator, label: &'d str, rng: &'d mut SeededStream) -> Draw<'d> {
-        Draw { generator, directory: &generator.directories[generator.current], label, values: 0, rng }
+    pub(super) fn new(
+        generator: &'d Generator,
+        label: &'d str,
+        rng: &'d mut SeededStream,
+    ) -> Draw<'d> {
+        Draw {
+            generator,
+            directory: &generator.directories[generator.current],
+            label,
+            values: 0,
+            rng,
+        }
     }
 
     fn uses(&mut self, feature: Feature) -> bool {
@@ -38,9 +48,14 @@ impl<'d> Draw<'d> {
     /// Draws a well-formed request. The server may still reject it because of the store's state.
     pub(super) fn request(&mut self, shape: Shape) -> KvRequest {
         match shape {
-            Shape::Get | Shape::Range if self.rng.ratio(1, 10) => KvRequest::Range(RangeRequest::of(self.directory.all())),
+            Shape::Get | Shape::Range if self.rng.ratio(1, 10) => {
+                KvRequest::Range(RangeRequest::of(self.directory.all()))
+            }
             Shape::Get | Shape::Range => KvRequest::Range(self.range()),
-            Shape::Past => KvRequest::Range(RangeRequest { revision: self.revision(), ..self.range() }),
+            Shape::Past => KvRequest::Range(RangeRequest {
+                revision: self.revision(),
+                ..self.range()
+            }),
             Shape::Put => KvRequest::Put(self.put()),
             Shape::Delete => KvRequest::Delete(self.delete(false)),
             Shape::DeleteRange => KvRequest::Delete(self.delete(true)),
@@ -56,7 +71,12 @@ impl<'d> Draw<'d> {
 
     /// Picks a key in `range` that the client has observed, if there is one.
     fn seen_key(&mut self, range: &KeyRange) -> Option<&'d StoredKey> {
-        let seen: Vec<&StoredKey> = self.directory.seen.values().filter(|kv| range.contains(&kv.key)).collect();
+        let seen: Vec<&StoredKey> = self
+            .directory
+            .seen
+            .values()
+            .filter(|kv| range.contains(&kv.key))
+            .collect();
         (!seen.is_empty()).then(|| *self.rng.pick(&seen))
     }
 
@@ -70,7 +90,10 @@ impl<'d> Draw<'d> {
         let (all, a, b) = (self.directory.all(), self.key(), self.key());
         let (low, high) = if a <= b { (a, b) } else { (b, a) };
         let (key, end) = if self.directory.is_last && self.rng.ratio(2, 3) {
-            (if self.rng.ratio(1, 3) { all.key } else { low }, KeyRange::UNBOUNDED.to_string())
+            (
+                if self.rng.ratio(1, 3) { all.key } else { low },
+                KeyRange::UNBOUNDED.to_string(),
+            )
         } else if self.uses(Feature::OddRanges) {
             match self.rng.below(4) {
                 0 => (high, low),
@@ -90,7 +113,11 @@ impl<'d> Draw<'d> {
     }
 
     fn keys(&mut self, is_range: bool) -> KeyRange {
-        if is_range { self.key_range() } else { KeyRange::single(&self.key()) }
+        if is_range {
+            self.key_range()
+        } else {
+            KeyRange::single(&self.key())
+        }
     }
 
     /// Draws a revision to read, usually next to a compaction, a write or the current revision.
@@ -110,7 +137,9 @@ impl<'d> Draw<'d> {
     /// Sets one of the revision filters, with a bound next to the revision of a key.
     fn add_filter(&mut self, range: &mut RangeRequest) {
         let now = self.directory.revision;
-        let (created, modified) = self.seen_key(&range.keys).map_or((now, now), |kv| (kv.create_revision, kv.mod_revision));
+        let (created, modified) = self
+            .seen_key(&range.keys)
+            .map_or((now, now), |kv| (kv.create_revision, kv.mod_revision));
         match self.rng.below(4) {
             0 => range.min_mod_revision = self.near(modified),
             1 => range.max_mod_revision = self.near(modified),
@@ -121,7 +150,11 @@ impl<'d> Draw<'d> {
 
     /// Returns the number of keys in `range` that the client believes to exist.
     fn seen_count(&self, range: &KeyRange) -> usize {
-        self.directory.seen.keys().filter(|key| range.contains(key)).count()
+        self.directory
+            .seen
+            .keys()
+            .filter(|key| range.contains(key))
+            .count()
     }
 
     pub(super) fn range(&mut self) -> RangeRequest {
@@ -136,9 +169,19 @@ impl<'d> Draw<'d> {
             };
         }
         if self.uses(Feature::Sort) {
-            range.sort_order = *self.rng.pick(&[SortOrder::None, SortOrder::Ascend, SortOrder::Descend, SortOrder::Descend]);
-            range.sort_target =
-                *self.rng.pick(&[SortTarget::Key, SortTarget::Version, SortTarget::Create, SortTarget::Mod, SortTarget::Value]);
+            range.sort_order = *self.rng.pick(&[
+                SortOrder::None,
+                SortOrder::Ascend,
+                SortOrder::Descend,
+                SortOrder::Descend,
+            ]);
+            range.sort_target = *self.rng.pick(&[
+                SortTarget::Key,
+                SortTarget::Version,
+                SortTarget::Create,
+                SortTarget::Mod,
+                SortTarget::Value,
+            ]);
         }
         if self.uses(Feature::RevisionFilters) {
             for _ in 0..*self.rng.pick(&[1, 1, 1, 2, 3]) {
@@ -198,7 +241,11 @@ impl<'d> Draw<'d> {
         }
         if !put.ignore_value {
             // Sometimes write the value that the key already has, which must still count as a write.
-            let same = self.directory.seen.get(&put.key).filter(|_| self.rng.ratio(1, 16));
+            let same = self
+                .directory
+                .seen
+                .get(&put.key)
+                .filter(|_| self.rng.ratio(1, 16));
             put.value = same.map_or_else(|| self.value(), |kv| kv.value.clone());
         }
         if !put.ignore_lease && self.uses(Feature::Leases) {
@@ -212,7 +259,10 @@ impl<'d> Draw<'d> {
         while self.seen_count(&keys) > 2 && self.rng.ratio(5, 6) {
             keys = self.keys(is_range);
         }
-        DeleteRequest { keys, prev_kv: self.uses(Feature::PrevKv) }
+        DeleteRequest {
+            keys,
+            prev_kv: self.uses(Feature::PrevKv),
+        }
     }
 
     /// Draws a comparison. If `should_hold`, it holds for a key as the client last observed it.
@@ -223,7 +273,11 @@ impl<'d> Draw<'d> {
         let kv = self.seen_key(&keys).unwrap_or(&absent);
         let field = self.rng.below(5);
         let mut number = |field: i64, target: fn(i64) -> CompareTarget| {
-            let operand = if self.rng.ratio(1, 8) { 0 } else { self.near(field) };
+            let operand = if self.rng.ratio(1, 8) {
+                0
+            } else {
+                self.near(field)
+            };
             (target(operand), field.cmp(&operand))
         };
         let (target, ordering) = match field {
@@ -233,25 +287,39 @@ impl<'d> Draw<'d> {
             3 => number(kv.lease, CompareTarget::Lease),
             _ => {
                 let other = self.seen_key(&self.directory.all()).unwrap_or(&absent);
-                let value = self.rng.pick(&[kv, kv, kv, other, other, &absent]).value.clone();
+                let value = self
+                    .rng
+                    .pick(&[kv, kv, kv, other, other, &absent])
+                    .value
+                    .clone();
                 let ordering = kv.value.cmp(&value);
                 (CompareTarget::Value(value), ordering)
             }
         };
         let operators: &[CompareOperator] = match ordering {
-            _ if !should_hold => &[CompareOperator::Equal, CompareOperator::Greater, CompareOperator::Less, CompareOperator::NotEqual],
+            _ if !should_hold => &[
+                CompareOperator::Equal,
+                CompareOperator::Greater,
+                CompareOperator::Less,
+                CompareOperator::NotEqual,
+            ],
             Ordering::Equal => &[CompareOperator::Equal],
             Ordering::Greater => &[CompareOperator::Greater, CompareOperator::NotEqual],
             Ordering::Less => &[CompareOperator::Less, CompareOperator::NotEqual],
         };
-        Comparison { keys, operator: *self.rng.pick(operators), target }
+        Comparison {
+            keys,
+            operator: *self.rng.pick(operators),
+            target,
+        }
     }
 
     /// Draws a transaction at nesting level `depth`. It has only reads unless `writes` is true.
     pub(super) fn txn(&mut self, depth: u32, writes: bool) -> TxnRequest {
         let comparisons = *self.rng.pick(&[0, 1, 1, 1, 1, 2, 2, 3]);
         // A comparison matters only if all others hold, so only one of them is left to chance.
-        let mut compare: Vec<Comparison> = (0..comparisons).map(|i| self.comparison(i > 0)).collect();
+        let mut compare: Vec<Comparison> =
+            (0..comparisons).map(|i| self.comparison(i > 0)).collect();
         self.rng.shuffle(&mut compare);
         let mut txn = TxnRequest {
             compare,
@@ -272,13 +340,23 @@ impl<'d> Draw<'d> {
         let mut steps: Vec<KvRequest> = Vec::new();
         for _ in 0..self.rng.in_range(0..=u64::from(5 - depth)) {
             let step = match self.rng.below(10) {
-                _ if depth < DEPTH_MAX && self.uses(Feature::NestedTxns) && self.rng.ratio(1, 3) => {
+                _ if depth < DEPTH_MAX
+                    && self.uses(Feature::NestedTxns)
+                    && self.rng.ratio(1, 3) =>
+                {
                     KvRequest::Txn(self.txn(depth + 1, writes))
                 }
                 0..=3 if writes => KvRequest::Put(self.put()),
                 4 if writes => KvRequest::Delete(self.delete(false)),
                 5 if writes && self.rng.ratio(1, 2) => KvRequest::Delete(self.delete(true)),
-                _ => KvRequest::Range(self.range()),
+                _ => {
+                    // In a transaction, etcd mistakes a negative revision for a compacted one.
+                    let range = self.range();
+                    KvRequest::Range(RangeRequest {
+                        revision: range.revision.max(0),
+                        ..range
+                    })
+                }
             };
             if !steps.iter().any(|earlier| earlier.conflicts_with(&step)) {
                 steps.push(step);
@@ -300,17 +378,29 @@ impl<'d> Draw<'d> {
     }
 
     fn compact(&mut self, revision: i64) -> KvRequest {
-        KvRequest::Compact { revision: revision.max(1), physical: self.rng.ratio(1, 2) }
+        KvRequest::Compact {
+            revision: revision.max(1),
+            physical: self.rng.ratio(1, 2),
+        }
     }
 
     /// Draws a request for a revision next to the client's last compaction.
     pub(super) fn floor_probe(&mut self) -> KvRequest {
         let revision = self.near(self.generator.floor);
-        let read = KvRequest::Range(RangeRequest { revision, ..self.range() });
+        let read = KvRequest::Range(RangeRequest {
+            revision,
+            ..self.range()
+        });
         match self.rng.below(6) {
             0 => self.compact(revision),
-            1 => KvRequest::Txn(TxnRequest { success: vec![read], ..TxnRequest::default() }),
-            2 => KvRequest::Range(RangeRequest { revision, ..RangeRequest::of(self.directory.all()) }),
+            1 => KvRequest::Txn(TxnRequest {
+                success: vec![read],
+                ..TxnRequest::default()
+            }),
+            2 => KvRequest::Range(RangeRequest {
+                revision,
+                ..RangeRequest::of(self.directory.all())
+            }),
             _ => read,
         }
     }
