@@ -1,4 +1,4 @@
-//! What a history shows about the order of requests, and about leases, compactions and terms.
+//! Facts from the history about the order of requests, and about leases, compactions and terms.
 
 use crate::checks::writes;
 use crate::ops::{
@@ -43,7 +43,7 @@ impl<T: Copy> Highest<T> {
     }
 }
 
-/// What is certain about a granted lease.
+/// The known bounds on the lifetime of a granted lease.
 struct Lease {
     /// The time before which the lease has neither expired nor been revoked.
     alive_until: SimTime,

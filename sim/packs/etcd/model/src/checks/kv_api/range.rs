@@ -25,7 +25,10 @@ fn present<'t>(contents: &Contents<'t>) -> Vec<&'t StoredKey> {
 /// Checks a field that counts the keys in `contents`.
 pub(super) fn check_count(field: &str, count: i64, contents: &Contents<'_>) -> Result<(), String> {
     let least = present(contents).len() as i64;
-    let most = contents.iter().filter(|(_, state)| **state != State::Absent).count() as i64;
+    let most = contents
+        .iter()
+        .filter(|(_, state)| **state != State::Absent)
+        .count() as i64;
     match (least..=most).contains(&count) {
         true => Ok(()),
         false if least == most => Err(format!("`{field}` is {count}, expected {least}")),
@@ -34,38 +37,70 @@ pub(super) fn check_count(field: &str, count: i64, contents: &Contents<'_>) -> R
 }
 
 /// Checks that `kv`, which `field` returned, is in `contents`.
-pub(super) fn check_key(field: &str, kv: &StoredKey, contents: &Contents<'_>, keys_only: bool) -> Result<(), String> {
-    let state = contents.iter().find(|(key, _)| *key == kv.key).map(|(_, state)| *state);
+pub(super) fn check_key(
+    field: &str,
+    kv: &StoredKey,
+    contents: &Contents<'_>,
+    keys_only: bool,
+) -> Result<(), String> {
+    let state = contents
+        .iter()
+        .find(|(key, _)| *key == kv.key)
+        .map(|(_, state)| *state);
     match state {
         Some(State::Present(stored)) => {
             let mut expected = stored.clone();
             if keys_only {
                 expected.value.clear();
             }
-            if *kv == expected { Ok(()) } else { Err(format!("`{field}` has {kv}, expected {expected}")) }
+            if *kv == expected {
+                Ok(())
+            } else {
+                Err(format!("`{field}` has {kv}, expected {expected}"))
+            }
         }
         Some(State::Unknown) if keys_only && kv.value.is_empty() => Ok(()),
         // The replay has adopted every returned state that a write can explain.
-        Some(State::Unknown) => Err(format!("`{field}` has {kv}, which no write can have produced")),
+        Some(State::Unknown) => Err(format!(
+            "`{field}` has {kv}, which no write can have produced"
+        )),
         Some(State::Absent) => Err(format!("`{field}` has {kv}, but that key does not exist")),
-        None => Err(format!("`{field}` has {kv}, but the requested range has no such key")),
+        None => Err(format!(
+            "`{field}` has {kv}, but the requested range has no such key"
+        )),
     }
 }
 
 /// Checks that `kvs` are all keys of `contents`, in order.
-pub(super) fn check_all_keys(field: &str, kvs: &[StoredKey], contents: &Contents<'_>) -> Result<(), String> {
-    kvs.iter().try_for_each(|kv| check_key(field, kv, contents, false))?;
+pub(super) fn check_all_keys(
+    field: &str,
+    kvs: &[StoredKey],
+    contents: &Contents<'_>,
+) -> Result<(), String> {
+    kvs.iter()
+        .try_for_each(|kv| check_key(field, kv, contents, false))?;
     let expected = present(contents);
     if kvs.iter().eq(expected.iter().copied()) {
         return Ok(());
     }
-    Err(format!("`{field}` has the keys {}, expected {}", names(kvs), names(expected)))
+    Err(format!(
+        "`{field}` has the keys {}, expected {}",
+        names(kvs),
+        names(expected)
+    ))
 }
 
 fn passes_filters(request: &RangeRequest, kv: &StoredKey) -> bool {
     let between = |n: i64, min: i64, max: i64| n >= min && (max == 0 || n <= max);
-    between(kv.mod_revision, request.min_mod_revision, request.max_mod_revision)
-        && between(kv.create_revision, request.min_create_revision, request.max_create_revision)
+    between(
+        kv.mod_revision,
+        request.min_mod_revision,
+        request.max_mod_revision,
+    ) && between(
+        kv.create_revision,
+        request.min_create_revision,
+        request.max_create_revision,
+    )
 }
 
 /// Compares two keys in the requested order. etcd does not specify the order of equal keys.
@@ -77,7 +112,11 @@ fn compare(request: &RangeRequest, a: &StoredKey, b: &StoredKey) -> Ordering {
         SortTarget::Mod => a.mod_revision.cmp(&b.mod_revision),
         SortTarget::Value => a.value.cmp(&b.value),
     };
-    if request.sort_order == SortOrder::Descend { ascending.reverse() } else { ascending }
+    if request.sort_order == SortOrder::Descend {
+        ascending.reverse()
+    } else {
+        ascending
+    }
 }
 
 /// Checks the result of a read of `contents`.
@@ -92,17 +131,22 @@ pub(super) fn check_result(
             return Err(format!("`kvs` has {} twice", kv.key));
         }
         if !passes_filters(request, kv) {
-            return Err(format!("`kvs` has {kv}, which the revision filters exclude"));
+            return Err(format!(
+                "`kvs` has {kv}, which the revision filters exclude"
+            ));
         }
     }
     check_count("count", count, contents)?;
     let mut matching = present(contents);
-    // If `count` leaves no room for the unknown keys, they are all absent.
+    // If `count` equals the number of known keys, all unknown keys are absent.
     if count > matching.len() as i64 {
         return Ok(());
     }
     matching.retain(|kv| !request.count_only && passes_filters(request, kv));
-    let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
+    let limit = usize::try_from(request.limit)
+        .ok()
+        .filter(|limit| *limit > 0)
+        .unwrap_or(usize::MAX);
     let expected_more = matching.len() > limit;
     let first = |candidates: &[&StoredKey]| {
         let mut sorted: Vec<StoredKey> = candidates.iter().copied().cloned().collect();
@@ -113,14 +157,21 @@ pub(super) fn check_result(
     let agrees = |candidates: &[&StoredKey]| {
         let expected = first(candidates);
         let ranks_equal = |(kv, expected): (&StoredKey, &StoredKey)| {
-            candidates.iter().any(|stored| stored.key == kv.key && compare(request, stored, expected).is_eq())
+            candidates
+                .iter()
+                .any(|stored| stored.key == kv.key && compare(request, stored, expected).is_eq())
         };
         kvs.len() == expected.len() && kvs.iter().zip(&expected).all(ranks_equal)
     };
     // Without an explicit order or a filter, etcd 3.5 sorts only the first `limit + 1` keys.
-    let sorts_prefix = expected_more && request.sort_order == SortOrder::None && !request.has_filters();
+    let sorts_prefix =
+        expected_more && request.sort_order == SortOrder::None && !request.has_filters();
     if !(agrees(&matching) || sorts_prefix && agrees(&matching[..=limit])) {
-        return Err(format!("`kvs` has the keys {}, expected {}", names(kvs), names(&first(&matching))));
+        return Err(format!(
+            "`kvs` has the keys {}, expected {}",
+            names(kvs),
+            names(&first(&matching))
+        ));
     }
     if more != expected_more {
         return Err(format!("`more` is {more}, expected {expected_more}"));

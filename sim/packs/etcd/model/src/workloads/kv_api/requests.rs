@@ -10,7 +10,7 @@ use crate::ops::{
 };
 use std::cmp::Ordering;
 
-/// A lease id that no client asks for, and that a server is very unlikely to assign.
+/// A lease id that no client requests, and that a server is very unlikely to assign.
 const UNKNOWN_LEASE: i64 = 0x6e6f_6e65;
 
 /// The maximum nesting depth of transactions.
