@@ -162,8 +162,14 @@ pub(crate) fn is_plan(scenario: &Scenario) -> bool {
 /// runs planned for the scenario.
 pub fn expectations(scenario: &Scenario, path: &Path, seeds: u64) -> SelectedScenario {
     let listed = scenario.faults.iter().map(|entry| {
-        let id = entry.id.clone();
-        id.unwrap_or_else(|| entry.fault.kind().to_string())
+        let kind = entry.fault.kind().to_string();
+        // Runs report a fault under its planned id, without a trailing number.
+        let id = match (&entry.id, entry.when) {
+            (None, _) => return kind,
+            (Some(id), squall_scenario::When::Every { .. }) => format!("{id}-1"),
+            (Some(id), _) => id.clone(),
+        };
+        squall_history::FaultRef { id, kind }.name().to_string()
     });
     let swarm = scenario.applicable_swarm_kinds();
     let mut faults: Vec<String> = listed

@@ -224,10 +224,17 @@ pub(crate) fn draw_armed(
         _ => &[Kill, PowerLoss, PowerLoss, Pause, Delay, Delay],
     };
     let action = *rng.pick(actions);
-    let times = if action == Delay {
-        *rng.pick(&[1, 1, 20])
-    } else {
-        1
+    let (times, hold) = match action {
+        // Such a failpoint matters only if the cluster has moved on by the end of the delay.
+        Delay if point.only_late => (
+            50,
+            Span {
+                min: hold.max,
+                max: hold.max * 3,
+            },
+        ),
+        Delay => (*rng.pick(&[1, 1, 20]), hold),
+        _ => (1, hold),
     };
     Box::new(FailpointFault {
         point: Point(point),

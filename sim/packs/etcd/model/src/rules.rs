@@ -167,6 +167,7 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("raft", "one-vote-a-term") => {
             "A node must vote for at most one candidate in each term, even across restarts."
         }
+        ("raft", "vote-lost") => "A node must keep its vote across restarts.",
         ("raft", "monotonic-term") => "A node's term must never decrease, even across restarts.",
         ("raft", "monotonic-commit") => "A running node's commit index must never decrease.",
         ("raft", "monotonic-applied") => "A node must apply entries in order, each once.",

@@ -6,17 +6,18 @@ use squall_collections::Lookup;
 use squall_history::NodeId;
 use std::collections::BTreeSet;
 
+/// The term and index of a log's last entry. A more up-to-date log has a greater value.
+type LogEnd = Option<(u64, u64)>;
+
 /// One candidate's election in one term.
+#[derive(Default)]
 struct Campaign {
-    /// The term and index of the candidate's last log entry when it began.
-    last_entry: Option<(u64, u64)>,
-    /// The voter sets of the candidate's latest membership when it began.
-    voters: Vec<Vec<u64>>,
-    /// The nodes that have saved a vote for the candidate and were allowed to grant it.
-    supporters: BTreeSet<u64>,
-    /// The nodes that have saved a vote for the candidate although their log is ahead. This alone
-    /// is no violation: openraft also saves a vote that it has only learned of.
-    ahead: BTreeSet<u64>,
+    /// The end of the candidate's log and the voter sets of its latest membership, when it began.
+    start: Option<(LogEnd, Vec<Vec<u64>>)>,
+    /// The nodes that have saved a vote for the candidate, each with the end of its log. A node
+    /// may do so before the candidate has saved its own vote. It may also do so although its log is
+    /// ahead, because openraft saves a vote that it has only learned of.
+    votes: Vec<(u64, LogEnd)>,
 }
 
 /// The elections that no candidate has won so far, by term and candidate.
@@ -27,35 +28,35 @@ impl Elections {
     /// Records that node `id` has saved a vote for `candidate`.
     pub(super) fn vote(&mut self, id: NodeId, node: &NodeState, term: u64, candidate: NodeId) {
         let last_entry = node.log.last_term_and_index();
+        let campaign = self.0.entry((term, candidate)).or_default();
         // A node that reports its saved vote at startup has not reported its membership yet.
         if let Some(voters) = node.voters().filter(|_| candidate == id) {
-            self.0.entry((term, id)).or_insert_with(|| Campaign {
-                last_entry,
-                voters: voters.to_vec(),
-                supporters: BTreeSet::new(),
-                ahead: BTreeSet::new(),
-            });
+            campaign
+                .start
+                .get_or_insert_with(|| (last_entry, voters.to_vec()));
         }
-        if let Some(campaign) = self.0.get_mut(&(term, candidate)) {
-            if last_entry <= campaign.last_entry {
-                campaign.supporters.insert(id.0.into());
-            } else {
-                campaign.ahead.insert(id.0.into());
-            }
-        }
+        campaign.votes.push((id.0.into(), last_entry));
     }
 
     /// Checks the election that made node `id` the leader of `term`, if its start was reported.
     pub(super) fn check_winner(&mut self, id: NodeId, term: u64) -> Result<(), Violation> {
-        let Some(campaign) = self.0.remove(&(term, id)) else {
+        let Some(Campaign {
+            start: Some((last_entry, voters)),
+            votes,
+        }) = self.0.remove(&(term, id))
+        else {
             return Ok(());
         };
-        for set in &campaign.voters {
+        let valid = votes.iter().filter(|(_, end)| *end <= last_entry);
+        let supporters: BTreeSet<u64> = valid.map(|(voter, _)| *voter).collect();
+        let all: BTreeSet<u64> = votes.iter().map(|(voter, _)| *voter).collect();
+        let ahead = &all - &supporters;
+        for set in &voters {
             let names = |nodes: &BTreeSet<u64>| -> Vec<String> {
                 let voters = set.iter().filter(|voter| nodes.contains(voter));
                 voters.map(|voter| format!("n{voter}")).collect()
             };
-            let (supporters, ahead) = (names(&campaign.supporters), names(&campaign.ahead));
+            let (supporters, ahead) = (names(&supporters), names(&ahead));
             if 2 * supporters.len() > set.len() {
                 continue;
             }

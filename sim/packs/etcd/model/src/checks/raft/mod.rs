@@ -77,11 +77,25 @@ fn check_group(view: &View<'_>, group: u64) -> Option<Verdict> {
             format!("group {group}: {summary}")
         }
     };
+    // The harm that a lost vote does, such as a second leader, makes the better witness.
+    let mut lost_vote = None;
     for (at, node, observation) in view.group_observations(group) {
         raft.now = at;
+        if let Observation::Synced { .. } | Observation::Forgot { .. } = observation
+            && lost_vote.is_none()
+        {
+            let text = raft
+                .nodes
+                .get(&node)
+                .and_then(|state| state.lost_vote(node));
+            lost_vote = text.map(|text| Verdict::invalid("vote-lost", at, named(text)));
+        }
         if let Err((kind, summary)) = raft.observe(node, observation) {
             return Some(Verdict::invalid(kind, at, named(summary)));
         }
+    }
+    if lost_vote.is_some() {
+        return lost_vote;
     }
     let (since, text) = unresolved_truncation(view, &raft)?;
     Some(Verdict::invalid(

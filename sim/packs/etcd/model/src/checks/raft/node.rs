@@ -103,6 +103,8 @@ pub(super) struct NodeState {
     /// The node's latest term, the candidate that it voted for, and the leader of that term if
     /// known. These must survive restarts.
     vote: Option<TermVote>,
+    /// Whether the node has reported a vote since its process started.
+    has_reported_vote: bool,
     /// The latest commit index that the node has reported since its process started.
     committed: Option<u64>,
     pub(super) applied: Option<u64>,
@@ -165,6 +167,19 @@ impl NodeState {
         self.applied = None;
         self.leader_term = None;
         self.starting = true;
+        self.has_reported_vote = false;
+    }
+
+    /// Returns a violation message if a restarted node has recovered no vote, although it had one.
+    /// Call this once the node has reported its log, and before
+    /// [`check_recovery`](Self::check_recovery).
+    pub(super) fn lost_vote(&self, id: NodeId) -> Option<String> {
+        let is_lost =
+            self.starting && !self.has_reported_vote && !self.damaged && !self.has_new_disk;
+        let term = self.vote.filter(|_| is_lost)?.term;
+        Some(format!(
+            "{id} had voted in term {term}, but had no vote after a restart"
+        ))
     }
 
     /// Checks that a restarted node recovered every synced entry, or a snapshot that covers it.
@@ -373,6 +388,7 @@ impl NodeState {
             false => vote.voted_for = candidate,
         }
         self.vote = Some(vote);
+        self.has_reported_vote = true;
         Ok(())
     }
 

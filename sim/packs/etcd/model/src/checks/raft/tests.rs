@@ -167,6 +167,9 @@ fn classifies_raft_histories() {
         ("n1 lead 1; n2 lead 1", "election-safety"),
         ("n1 vote 1>n1; n1 vote 2>n2; n1 boot; n1 vote 2>n2", "valid"),
         ("n1 vote 2>n2; n1 boot; n1 vote 1>n1", "monotonic-term"),
+        ("n1 vote 2>n2; n1 boot; n1 up", "vote-lost"),
+        ("n1 vote 2>n2; n1 boot; n1 vote 2>n2; n1 up", "valid"),
+        ("n1 vote 2>n2; n1 damaged; n1 boot; n1 up", "valid"),
         ("n1 vote 2>n2; n1 boot; n1 vote 2>n3", "one-vote-a-term"),
         (
             "n3 vote 2>n3; n3 vote 2>n5!; n3 boot; n3 vote 2>n5!",
@@ -657,6 +660,8 @@ fn leader_needs_the_votes_of_a_quorum_whose_logs_are_not_ahead() {
         n4 append 0:0";
     for (script, expect) in [
         ("n1 vote 2>n1; n2 vote 2>n1", "valid"),
+        // The candidate's disk is slower than the voter's.
+        ("n2 vote 2>n1; n1 vote 2>n1", "valid"),
         ("n1 vote 2>n1; n3 vote 2>n1; n2 vote 2>n1", "valid"),
         ("n1 vote 2>n1; n3 vote 2>n1", "elected-with-stale-log"),
         ("n1 vote 2>n1", "elected-without-quorum"),
