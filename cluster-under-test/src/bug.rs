@@ -279,6 +279,33 @@ bugs! {
     /// Installing a snapshot does not reset the cache of recent changes, so watches on that node
     /// miss the events that the snapshot covers.
     WatchSkipsSnapshot = "watch-skips-snapshot",
+    /// A watch from a future revision starts at the current revision, so it delivers earlier events
+    /// than requested.
+    FutureWatchStartsNow = "future-watch-starts-now",
+    /// A put with `ignore_lease` detaches the key from its lease instead of keeping the lease.
+    IgnoreLeaseDetaches = "ignore-lease-detaches",
+    /// A transaction's comparison over a key range checks only the first key of the range.
+    RangeCompareFirstKey = "range-compare-first-key",
+    /// Cancelling a watch also stops the events of the stream's other watches on the same key or
+    /// range.
+    CancelSilencesSameKey = "cancel-silences-same-key",
+    /// The Election API's Resign call ignores the leader key's revision, so a key from an earlier
+    /// campaign ends a later campaign with the same lease.
+    StaleResignDeletes = "stale-resign-deletes",
+    /// The previous snapshot is deleted before the new one gets its final name, so a crash in
+    /// between leaves a purged log and no snapshot.
+    OldSnapshotRemovedFirst = "old-snapshot-removed-first",
+    /// A leader uses its applied index as the read index, so a read can miss a write that a
+    /// follower has already applied and returned.
+    ReadIndexFromApplied = "read-index-from-applied",
+    /// A keep-alive succeeds although the leader has already decided to expire the lease.
+    RenewDuringExpiry = "renew-during-expiry",
+    /// A log segment that is enlarged for one large entry records the default size, so recovery
+    /// rejects it as corrupt.
+    LargeEntryBreaksLog = "large-entry-breaks-log",
+    /// Installing a snapshot keeps the node's old membership, so the node misses the membership
+    /// changes that the snapshot covers.
+    SnapshotKeepsMembers = "snapshot-keeps-members",
 }
 
 impl Bug {

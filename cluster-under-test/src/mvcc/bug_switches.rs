@@ -37,6 +37,10 @@ pub(super) struct Bugs {
     pub(super) sessions_stay: bool,
     /// If true, a grant replaces a live lease that has the same id.
     pub(super) grant_replaces: bool,
+    /// If true, a put with `ignore_lease` detaches the key from its lease.
+    pub(super) ignore_lease_detaches: bool,
+    /// If true, a comparison over a key range checks only the first key.
+    pub(super) compare_first_key: bool,
     /// The bugs that affect the range reads of a transaction.
     pub(super) range: RangeBugs,
 }
@@ -82,6 +86,8 @@ impl Bugs {
             expire_in_any_term: E::bug(Bug::ExpiryOutlivesTerm),
             sessions_stay: E::bug(Bug::ShardSessionsStay),
             grant_replaces: E::bug(Bug::GrantReplacesLease),
+            ignore_lease_detaches: E::bug(Bug::IgnoreLeaseDetaches),
+            compare_first_key: E::bug(Bug::RangeCompareFirstKey),
             range: RangeBugs::enabled::<E>(),
         }
     }

@@ -235,6 +235,9 @@ impl WriteBatch<'_> {
         if found.peek().is_none() {
             return compare_one(compare, None);
         }
+        if self.bugs.compare_first_key {
+            return compare_one(compare, found.next().map(|(_, version)| version));
+        }
         found.all(|(_, version)| compare_one(compare, Some(version)))
     }
 }

@@ -76,7 +76,7 @@ impl WriteBatch<'_> {
             None => Some(put.value.clone()),
         };
         let old_lease = before.as_ref().map_or(0, |v| v.lease);
-        let lease = if put.ignore_lease {
+        let lease = if put.ignore_lease && !self.bugs.ignore_lease_detaches {
             old_lease
         } else {
             put.lease

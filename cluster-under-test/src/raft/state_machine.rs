@@ -271,6 +271,9 @@ impl<E: Env> StateMachine<E> {
             })?;
             E::sleep(SPACE_RETRY_INTERVAL).await;
         }
+        if E::bug(Bug::OldSnapshotRemovedFirst) {
+            self.remove_older_than(&name).await?;
+        }
         E::failpoint(Failpoint::DuringSnapshotWrite).await?;
         disk.rename(&temporary, &path).await?;
         sync_dir::<E>(disk, DIR).await?;
@@ -278,11 +281,17 @@ impl<E: Env> StateMachine<E> {
             meta: meta.clone(),
             bytes: content.in_memory(),
         });
+        self.remove_older_than(&name).await
+    }
+
+    /// Deletes the snapshot files that are older than the one with this name.
+    async fn remove_older_than(&self, name: &str) -> io::Result<()> {
+        let disk = &self.shared.disk;
         for old in disk
             .list(DIR)
             .await?
             .into_iter()
-            .filter(|n| n.as_str() < name.as_str())
+            .filter(|n| n.as_str() < name)
         {
             disk.remove(&format!("{DIR}/{old}")).await?;
         }
@@ -467,10 +476,13 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
             store.overwrite_epochs(meta.last_log_id.map_or(0, |id| id.index));
         }
         let chain = store.running_hash();
+        let membership = match E::bug(Bug::SnapshotKeepsMembers) {
+            true => self.state().membership.clone(),
+            false => meta.last_membership.clone(),
+        };
         {
             let mut state = self.state();
-            let installed =
-                AppliedState::new(store, meta.last_log_id, meta.last_membership.clone());
+            let installed = AppliedState::new(store, meta.last_log_id, membership.clone());
             let replaced = std::mem::replace(&mut *state, installed);
             if E::bug(Bug::WatchSkipsSnapshot) {
                 state.recent = replaced.recent;
@@ -483,7 +495,7 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
                 .observer
                 .snapshot_installed(id.index, id.leader_id.term, chain);
         }
-        report_members::<E>(&*self.shared.observer, &meta.last_membership);
+        report_members::<E>(&*self.shared.observer, &membership);
         self.report_effective_membership();
         Ok(())
     }

@@ -281,7 +281,7 @@ impl<E: Env> Lessor<E> {
                 let Some((ttl, grant)) = found else {
                     return Ok(0);
                 };
-                if !deadlines.expiring.contains(&(id, grant)) {
+                if !deadlines.expiring.contains(&(id, grant)) || E::bug(Bug::RenewDuringExpiry) {
                     let end = received_at + padded_ttl(ttl);
                     deadlines
                         .expires_at

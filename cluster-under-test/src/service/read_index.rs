@@ -78,6 +78,7 @@ impl<E: Env> Replica<E> {
         let index = loop {
             let applied = self.machine.state().last_applied;
             match applied.filter(|id| id.leader_id.term == term) {
+                Some(id) if E::bug(Bug::ReadIndexFromApplied) => break id.index,
                 Some(id) => break id.index.max(self.announced_commit.index()),
                 None if self.leader_term() == Some(term) => _ = progress.changed().await,
                 None => return Err(LeaderError::NotLeader(self.leader_hint())),

@@ -351,8 +351,12 @@ impl<E: Env> WaitQueues<E> {
             key: ticket.key.clone(),
             ..Default::default()
         }));
+        let compare = match E::bug(Bug::StaleResignDeletes) {
+            true => vec![],
+            false => vec![created_at(&ticket.key, ticket.revision)],
+        };
         let txn = TxnRequest {
-            compare: vec![created_at(&ticket.key, ticket.revision)],
+            compare,
             success: vec![delete],
             failure: vec![],
         };

@@ -281,7 +281,10 @@ impl<E: Env> Wal<E> {
             vote,
             committed,
             purged,
-            bytes,
+            bytes: match E::bug(Bug::LargeEntryBreaksLog) {
+                true => self.space.segment_bytes,
+                false => bytes,
+            },
             before,
         };
         self.write(&[Record::Head(head)]).await

@@ -1,5 +1,6 @@
 //! Deliberate bugs in the Watch service, which can be enabled to test that Squall detects them.
 
+use super::state::StreamState;
 use crate::Bug;
 use squall_env::Env;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -28,4 +29,17 @@ pub(super) fn shift_start<E: Env>(
         start = start.max(floor);
     }
     start
+}
+
+/// Implements the planted bug `cancel-silences-same-key`: removes every watch that covers the same
+/// keys as watch `id` from the stream's index.
+pub(super) fn unindex_same_range<E: Env>(stream: &mut StreamState<E>, id: i64) {
+    let Some(cancelled) = stream.watches.get(&id) else {
+        return;
+    };
+    for (id, watch) in &stream.watches {
+        if watch.key == cancelled.key && watch.range_end == cancelled.range_end {
+            stream.index.remove(*id, watch);
+        }
+    }
 }

@@ -95,6 +95,7 @@ impl<E: Env> StreamState<E> {
         let next = match create.start_revision {
             0 => now + 1,
             start if start < 0 && start >= floor => now + 1,
+            start if start > now && E::bug(Bug::FutureWatchStartsNow) => now + 1,
             start => start,
         };
         let next = planted::shift_start::<E>(next, create.start_revision, floor, &self.open);
@@ -134,6 +135,9 @@ impl<E: Env> StreamState<E> {
     }
 
     fn cancel(&mut self, watch_id: i64) {
+        if E::bug(Bug::CancelSilencesSameKey) {
+            planted::unindex_same_range(self, watch_id);
+        }
         // As in etcd, cancelling an unknown watch gets no response.
         if self.close(watch_id) {
             self.enqueue(WatchResponse {
