@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Every planted bug is found by the expected checker, and the general swarm finds seven of them unaided.
+# Every planted bug is found by the expected checker, and the general scenarios find a sample of them unaided.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -9,8 +9,7 @@ sweep=("$squall" sweep --reports "$work/reports" --recheck 0% --no-regressions)
 "${sweep[@]}" scenarios/canary --count 100
 "${sweep[@]}" scenarios/classics --sensitivity --count 20
 
-# Exit code 1 is a violation. A timeout, a crash or a usage error has another code and does not count.
-for bug in forget-vote stale-read txn-not-atomic truncate-one-too-many heartbeat-abandoned minority-leader full-leader-stays; do
-  expect_exit 1 "${sweep[@]}" scenarios/nightly/swarm-kv.yaml --bug "$bug" --count 100 --max-fail 1
-  echo "the swarm found $bug"
-done
+# The sample has bugs in Raft, storage, availability, rarely used fields and abandoned calls.
+sample=(forget-vote stale-read truncate-one-too-many no-dir-sync heartbeat-abandoned minority-leader full-leader-stays
+  count-stops-at-limit abandoned-waiter-stays watch-skips-snapshot)
+"$squall" score --strict --bases 1 --budget 120s --reports "$work/reports" "${sample[@]/#/--bug=}"
