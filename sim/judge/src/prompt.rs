@@ -37,6 +37,8 @@ struct Tracker {
     up: BTreeSet<NodeId>,
     /// The latest membership, as (log index, voters, all members).
     members: Option<(u64, BTreeSet<NodeId>, BTreeSet<NodeId>)>,
+    /// The clients with operations that the bound applies to. Waiting for other clients, such as
+    /// one that only follows a stream, could suspend checking for the whole period.
     clients: BTreeSet<ClientId>,
     /// Each client's target node, if the client reports it.
     targets: Lookup<ClientId, NodeId>,
@@ -87,9 +89,11 @@ impl Tracker {
                 }
             }
             EntryKind::Invoke { client, op, ask } => {
-                self.clients.insert(*client);
                 self.pending.insert(*op, *client);
                 let is_quick = ask.max_duration().is_zero() && !ask.may_change_members();
+                if is_quick {
+                    self.clients.insert(*client);
+                }
                 if is_quick && self.unserved.is_empty() && self.targets_running_member(*client) {
                     self.checked.insert(*op, entry.t);
                 }
@@ -455,6 +459,22 @@ mod tests {
                 "{then:?}"
             );
         }
+    }
+
+    #[test]
+    fn a_client_that_only_listens_does_not_suspend_checking() {
+        let script = [
+            (10, "listen 2"),
+            (20, "calm"),
+            (30, "put 1"),
+            (40, "boot 3"),
+            (50, "ok 1"),
+            (51, "put 1"),
+            (52, "ok 1"),
+            (53, "put 1"),
+            (200, "ok 1"),
+        ];
+        assert_eq!(verdict(&script), "invalid");
     }
 
     #[test]

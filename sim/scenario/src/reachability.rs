@@ -358,6 +358,8 @@ pub(crate) fn check_reachability(
         if let Some(reason) = faults::targets(&*fault.fault)
             .iter()
             .find_map(|target| possible.why_unmatched(target))
+            // A swarm draws roles for any system, and its plans must load.
+            .filter(|_| !is_plan)
         {
             report(
                 place,

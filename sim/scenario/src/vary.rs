@@ -4,7 +4,9 @@
 mod load;
 
 use crate::{
-    model::{ClientOptions, Heal, KindCount, Scenario, Sticky, Vary},
+    effect::Party,
+    faults,
+    model::{ClientOptions, Heal, KindCount, Scenario, Sticky, Vary, When},
     values::{Number, SampledSpan, Span},
     workloads,
 };
@@ -22,8 +24,24 @@ pub(crate) fn draw_settings(plan: &mut Scenario, nodes: &mut u32, seed: u64) {
     settings.sort_by_key(|setting| (*setting >= Vary::ClientTimeout).then_some(*setting));
     for setting in settings {
         let mut rng = stream(seed, &format!("swarm varies {}", setting.name()));
+        let workloads = plan.workloads.clone();
         setting.draw(plan, nodes, is_short, &mut rng);
+        if matches!(setting, Vary::Clients | Vary::Workloads) && !supports_faults(plan) {
+            plan.workloads = workloads;
+        }
     }
+}
+
+/// Returns whether the workloads provide the clients and events that the scenario's faults name.
+fn supports_faults(plan: &Scenario) -> bool {
+    let events = plan.possible_events();
+    plan.faults.iter().all(|entry| {
+        let is_missing =
+            |party: &Party| matches!(party, Party::Client(id) if id.0 > plan.clients());
+        let waits_in_vain =
+            matches!(entry.when, When::On(trigger) if !events.contains(&trigger.event));
+        !waits_in_vain && !faults::named(&*entry.fault).iter().any(is_missing)
+    })
 }
 
 /// Makes the run short and small if `swarm.short_runs` selects this seed, and returns whether it

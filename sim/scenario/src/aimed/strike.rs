@@ -172,7 +172,7 @@ impl<'p> Strikes<'p> {
         let mut fault = (kind.draw)(rng, &self.plan.service);
         let mut has_duration = false;
         (*fault).parts(&mut |key, _| has_duration |= key == "for");
-        // A node that dies stays down long enough for an election only if nothing else does so.
+        // If the fault has its own duration, keep the restart delay short.
         let outage = self.outage(rng, *target != Target::All);
         let downtime = if has_duration {
             self.outage(rng, false)
@@ -187,6 +187,7 @@ impl<'p> Strikes<'p> {
             (_, Part::Target(old)) if aimed.is_none() => {
                 aimed = Some(std::mem::replace(old, target.clone()))
             }
+            (_, Part::Target(other)) if !self.plan.service.gives.leaders => *other = Target::One,
             ("for", Part::Span(span)) => *span = outage,
             ("restart_after", Part::Span(span)) => (*span, restarts) = (downtime, true),
             ("once", Part::Flag(flag)) => *flag = once,

@@ -1,6 +1,6 @@
 use crate::{Plan, PlannedTarget, Scenario, Target, When, faults, plan, testing::parse};
 use squall_history::Event;
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 fn scenario(swarm: &str) -> Scenario {
     let text = format!(
@@ -128,7 +128,31 @@ fn fault_free_time_removes_faults() {
             .map(|plan| plan.faults.len())
             .sum::<usize>()
     };
-    assert_eq!(count("{ kinds: [pause], fault_free: 100% }"), 0);
     let half = count("{ kinds: [pause], fault_free: 50% }");
     assert!(0 < half && half < count("{ kinds: [pause] }"));
+}
+
+#[test]
+fn chains_name_no_roles_if_the_system_has_no_leaders() {
+    let mut scenario = scenario("{ kinds: [partition, kill, pause], aimed: {} }");
+    Arc::make_mut(&mut scenario.service).gives.leaders = false;
+    let chains = (0..40).flat_map(|seed| super::draw(&scenario, seed, 5, 100));
+    let targets: Vec<Target> = chains.flat_map(|it| faults::targets(&*it.fault)).collect();
+    assert!(targets.contains(&Target::One));
+    assert!(!targets.contains(&Target::LEADER) && !targets.contains(&Target::OneFollower));
+}
+
+#[test]
+fn varied_workloads_keep_what_the_written_faults_need() {
+    for swarm in [
+        "{ vary: [clients] }\nfaults: [{ id: mine, at: 1s, pause: { target: c3, for: 1s } }]",
+        "{ vary: [workloads] }\n\
+         faults: [{ id: mine, when: { event: note-kept }, pause: { target: n1, for: 1s } }]",
+    ] {
+        for plan in plans(swarm, 20) {
+            let text = plan.to_yaml_text();
+            assert!(text.contains("id: mine"), "{text}");
+            parse("plan", &text).unwrap_or_else(|e| panic!("{e}\n{text}"));
+        }
+    }
 }

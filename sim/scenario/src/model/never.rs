@@ -74,6 +74,12 @@ impl Value for Window {
 pub struct Never(NeverArguments);
 
 impl Never {
+    /// Returns the latest time that the limit names, or zero if it names none.
+    pub(super) fn last_time(&self) -> Duration {
+        let end = self.0.within.map(|window| window.0.max);
+        end.or(self.0.after).unwrap_or_default()
+    }
+
     fn at_all(event: Event) -> Never {
         Never(NeverArguments {
             event,
@@ -163,7 +169,7 @@ pub(super) fn check(d: &mut Decoder, document: &Document, tree: &Node, end: Opti
         let from = limit.from.since(SimTime(0));
         if let Some(end) = end.filter(|end| from > *end) {
             let text = format!(
-                "the run may be over before this period: it starts at {}, but faults end at {}",
+                "this period starts at {}, after the faults end at {}",
                 format_duration(from),
                 format_duration(end)
             );

@@ -47,9 +47,12 @@ pub(super) fn check(
     let late_script = scripts
         .any(|last| last >= end)
         .then_some((swarm, "a script"));
+    let late_never = scenario.never.iter().any(|never| never.last_time() > end);
+    let late_never = late_never.then_some((swarm, "a period of `never`"));
     for (place, what) in late_faults
         .map(|(_, place)| (*place, "this fault"))
         .chain(late_script)
+        .chain(late_never)
     {
         let text = format!(
             "{what} does not fit into a short run, which may end at {}",

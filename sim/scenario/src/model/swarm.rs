@@ -50,7 +50,7 @@ arguments! {
     pub(crate) struct SwarmShape, "`swarm`" {
         /// chains of faults that are triggered by events and aimed at their subjects
         aimed: Option<Aimed>,
-        /// the seeds that make a short run on the smallest cluster
+        /// the share and length of short runs, which use the smallest cluster
         short_runs: Option<ShortRuns>,
         /// the share of each run in which none of the picked kinds disrupts the network, a process
         /// or a disk, so that the cluster serves requests. Faults are left out to achieve it. It
@@ -63,6 +63,16 @@ arguments! {
         /// longer than `quorum_writes.within`, or than `liveness.within` if the former is not set
         conditions: UniqueList<Condition>,
     }
+    check |args, check| {
+        if args.fault_free.exceeds_90_percent() {
+            check.error("fault_free", "`fault_free` must be at most 90%");
+        }
+        let is_always = |short: &ShortRuns| short.share.numerator == short.share.denominator;
+        if args.short_runs.as_ref().is_some_and(is_always) && !args.conditions.0.is_empty() {
+            check.error("conditions", "`conditions` have no effect if every run is short").help =
+                Some("lower `short_runs.share`".to_string());
+        }
+    }
 }
 
 impl Default for SwarmShape {
@@ -72,8 +82,8 @@ impl Default for SwarmShape {
 }
 
 arguments! {
-    /// Chains of faults. An event or a fault starts each chain. Every further fault follows an
-    /// event that the previous one causes, and targets that event's subject or the same nodes.
+    /// Chains of faults. A chain starts at a random time or on an event. A further fault usually
+    /// follows an event that the previous one causes, and targets its subject or the same nodes.
     pub(crate) struct Aimed, "`aimed`" {
         /// the time from the start of one chain to the start of the next
         every: SampledSpan = SampledSpan(Span::millis(500, 2_000)),

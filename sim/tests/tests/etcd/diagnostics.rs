@@ -952,6 +952,11 @@ const CASES: &[(&str, &str)] = &[
     ("pick: 1..2", "short_runs: { duration: 11s }"),
     ("pick: 1..2", "short_runs: { duration: 2s..4s }"),
     ("pick: 1..2", "vary: [sticky]"),
+    ("pick: 1..2", "fault_free: 100%"),
+    (
+        "pick: 1..2",
+        "short_runs: { share: 100%, duration: 5s }, conditions: [wan]",
+    ),
     ("pick: 1..2", "vary: size"),
     ("pick: 1..2", "vary: [seize]"),
     ("swarm: {", "swarm: [] #"),

@@ -148,7 +148,15 @@ impl Groups {
         let is_target = |member: &&Member| matches!(member, Member::Target(_));
         let others = self.members().filter(|member| !is_target(member)).count() as u32;
         let has_target = self.members().any(|member| is_target(&member));
-        others + u32::from(has_target) + u32::from(self.0.len() == 1)
+        let outside = others + u32::from(self.0.len() == 1);
+        if self
+            .members()
+            .any(|member| matches!(member, Member::Target(Target::Majority)))
+        {
+            2 * outside + 1
+        } else {
+            outside + u32::from(has_target)
+        }
     }
 
     /// Calls `visit` with each target.

@@ -51,7 +51,7 @@ pub(super) fn cost(trial: &Trial) -> String {
 }
 
 fn table(report: &ScoreReport, escape: fn(&str) -> String) -> Table {
-    let mut header = vec!["bug", "found", "runs", "worst", "CPU-s", "worst"];
+    let mut header = vec!["bug", "found", "runs", "worst runs", "CPU-s", "worst CPU-s"];
     if report.against.is_some() {
         header.extend(["against: found", "runs", "CPU-s", "ratio"]);
     }
