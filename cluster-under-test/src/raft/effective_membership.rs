@@ -1,9 +1,11 @@
 //! Reports the membership that Raft uses for elections and quorums to an [`Observer`].
 
-use super::{handle::Raft, types::Types};
+use super::types::Types;
 use crate::observe::{EffectiveMembership, Observer};
 use openraft::{
+    Raft,
     metrics::{RaftDataMetrics, RaftServerMetrics},
+    storage::RaftStateMachine,
     type_config::alias::WatchReceiverOf,
 };
 use openraft_rt::WatchReceiver as _;
@@ -29,7 +31,7 @@ struct Trigger {
 }
 
 impl<E: Env> MembershipReporter<E> {
-    pub(crate) fn new(raft: &Raft<E>) -> Self {
+    pub(crate) fn new<M: RaftStateMachine<Types<E>>>(raft: &Raft<Types<E>, M>) -> Self {
         MembershipReporter {
             data: raft.data_metrics(),
             server: raft.server_metrics(),

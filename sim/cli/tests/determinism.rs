@@ -5,14 +5,16 @@ use crate::support::{in_parallel, parse};
 use squall_history::{Entry, EntryKind, SimTime, digest_of};
 use squall_run::{Destination, Overrides, run, run_to, run_traced, run_with_overrides};
 use squall_scenario::{Plan, Scenario, plan};
-use std::{path::Path, process::Command, sync::Arc};
+use std::{process::Command, sync::Arc};
 
+/// A swarm of faults under a steady load.
 fn scenario() -> Scenario {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios/nightly/swarm-kv.yaml");
-    let source = std::fs::read_to_string(path)
-        .unwrap()
-        .replace("duration: 15s", "duration: 6s");
-    parse("swarm-kv.yaml", &source).unwrap()
+    let source = "format: 1\nname: swarm-kv\nduration: 6s\n\
+        cluster: { nodes: [3, 5, 7], snapshot_every: 200, disk: { sync: 1ms..25ms } }\n\
+        workloads: [kv: { clients: 5, keys: 6, think: 5ms..40ms }]\n\
+        swarm: { pick: 2..6, extra_families: [http2], conditions: [wan, idle, long-fault] }\n\
+        quorum_writes: { within: 8s }\nliveness: { within: 20s }\n";
+    parse("swarm-kv.yaml", source).unwrap()
 }
 
 fn digest(plan: &Plan) -> String {

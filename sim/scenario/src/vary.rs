@@ -145,7 +145,7 @@ impl Vary {
             }
             Vary::Elections => {
                 cluster.prompt_elections = rng.ratio(2, 3);
-                // As in etcd, such an election timeout must span at least five heartbeats.
+                // Such an election timeout should span at least five heartbeats.
                 let shortest = cluster.heartbeat * 5;
                 if cluster.prompt_elections && cluster.election_timeout.0.min < shortest {
                     cluster.election_timeout = SampledSpan(Span {

@@ -1,3 +1,5 @@
+//! Tests of the plans that aimed swarms, short runs and varied settings produce.
+
 use crate::{Plan, PlannedTarget, Scenario, Target, When, faults, plan, testing::parse};
 use squall_history::Event;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};

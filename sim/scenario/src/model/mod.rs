@@ -9,6 +9,7 @@ mod growth;
 mod limits;
 mod names;
 mod never;
+mod never_checks;
 mod phases;
 mod properties;
 mod read;

@@ -8,7 +8,7 @@ use super::{
     growth::last_possible_node,
     limits::DURATION_MAX,
     names::{Located, UniqueList},
-    never, phases,
+    never_checks, phases,
     renamed::with_current_system,
     scenario::Scenario,
     schedule::ScheduledFault,
@@ -215,7 +215,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     let end = Some(duration)
         .filter(|end| (!end.is_zero() || document.duration.is_some()) && *end <= DURATION_MAX);
     fault_checks::check(d, &document.faults.0, RunBounds { end, ..bounds });
-    never::check(d, &document, tree, end);
+    never_checks::check(d, &document, tree, end);
     let never_places: Vec<SourceLocation> = document.never.0.iter().map(|it| it.place).collect();
     let own = document
         .faults

@@ -243,7 +243,7 @@ words! {
         Heal = "heal",
         /// The timeout of a client's operation.
         ClientTimeout = "client-timeout",
-        /// Whether elections are eager, as in etcd, or wait for the old leader's lease to expire.
+        /// Whether `cluster.eager_elections` is set.
         Elections = "elections",
         /// Whether each client stays with one node.
         Sticky = "sticky",

@@ -1245,6 +1245,7 @@ fn corpus_covers_every_diagnostic_message() {
                 "compat.rs",
                 "plan.rs",
                 "conditions.rs",
+                "vary.rs",
                 "testing.rs",
                 "tests.rs",
                 "patterns.rs",

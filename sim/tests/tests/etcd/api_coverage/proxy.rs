@@ -6,11 +6,15 @@ use squall_env::{Env, Listener, Net};
 use squall_etcd::Etcd;
 use squall_history::Codec;
 use squall_run::{
-    BoxFuture, Checker, Client, ClientContext, EventInfo, FinalReads, HolderTarget, NodeContext, Pack,
-    ServiceEvents, SimEnv, SimNet,
+    BoxFuture, Checker, Client, ClientContext, EventInfo, FinalReads, HolderTarget, NodeContext,
+    Pack, ServiceEvents, SimEnv, SimNet,
 };
 use squall_scenario::workloads::WorkloadKind;
-use std::{future::{pending, poll_fn}, net::SocketAddr, sync::Arc};
+use std::{
+    future::{pending, poll_fn},
+    net::SocketAddr,
+    sync::Arc,
+};
 
 /// The direction of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,7 +86,10 @@ impl Pack for Proxied {
     }
 
     fn client(&self, mut client: ClientContext) -> Box<dyn Client> {
-        client.members.values_mut().for_each(|addr| *addr = proxy_of(*addr));
+        client
+            .members
+            .values_mut()
+            .for_each(|addr| *addr = proxy_of(*addr));
         Etcd.client(client)
     }
 }
@@ -90,17 +97,32 @@ impl Pack for Proxied {
 async fn listen(net: SimNet, node: SocketAddr, intercept: Intercept) {
     let mut listener = net.listen(proxy_of(node)).await.unwrap();
     while let Ok((client, _)) = listener.accept().await {
-        drop(SimEnv::spawn(connect(client, net.clone(), node, intercept.clone())));
+        drop(SimEnv::spawn(connect(
+            client,
+            net.clone(),
+            node,
+            intercept.clone(),
+        )));
     }
 }
 
 /// Forwards the calls of one connection until either side closes it.
-async fn connect(client: <SimNet as Net>::Stream, net: SimNet, node: SocketAddr, intercept: Intercept) -> Outcome {
+async fn connect(
+    client: <SimNet as Net>::Stream,
+    net: SimNet,
+    node: SocketAddr,
+    intercept: Intercept,
+) -> Outcome {
     let (sender, connection) = h2::client::handshake(net.connect(node).await?).await?;
     let mut calls = h2::server::handshake(client).await?;
     let accept = async {
         while let Some(Ok((request, respond))) = calls.accept().await {
-            drop(SimEnv::spawn(forward(request, respond, sender.clone(), intercept.clone())));
+            drop(SimEnv::spawn(forward(
+                request,
+                respond,
+                sender.clone(),
+                intercept.clone(),
+            )));
         }
     };
     tokio::select! {
@@ -119,10 +141,16 @@ async fn forward(
 ) -> Outcome {
     let (head, body) = request.into_parts();
     let path = head.uri.path().to_string();
-    let (response, mut to_node) = sender.ready().await?.send_request(http::Request::from_parts(head, ()), false)?;
+    let (response, mut to_node) = sender
+        .ready()
+        .await?
+        .send_request(http::Request::from_parts(head, ()), false)?;
     let upload = async {
         // The node may end the call before it has read the request, and its response still counts.
-        _ = copy(body, &mut to_node, |message| intercept(&path, Direction::Request, message)).await;
+        _ = copy(body, &mut to_node, |message| {
+            intercept(&path, Direction::Request, message)
+        })
+        .await;
         pending().await
     };
     let download = async {
@@ -133,11 +161,15 @@ async fn forward(
         };
         let (head, body) = response.into_parts();
         let is_complete = head.headers.contains_key("grpc-status");
-        let mut to_client = respond.send_response(http::Response::from_parts(head, ()), is_complete)?;
+        let mut to_client =
+            respond.send_response(http::Response::from_parts(head, ()), is_complete)?;
         if is_complete {
             return Ok(());
         }
-        copy(body, &mut to_client, |message| intercept(&path, Direction::Response, message)).await
+        copy(body, &mut to_client, |message| {
+            intercept(&path, Direction::Response, message)
+        })
+        .await
     };
     tokio::select! {
         biased;
@@ -147,7 +179,11 @@ async fn forward(
 }
 
 /// Copies a body and its trailers, and passes each gRPC message through `change`.
-async fn copy(mut from: RecvStream, to: &mut SendStream<Bytes>, change: impl Fn(Bytes) -> Bytes) -> Outcome {
+async fn copy(
+    mut from: RecvStream,
+    to: &mut SendStream<Bytes>,
+    change: impl Fn(Bytes) -> Bytes,
+) -> Outcome {
     let mut buffer = BytesMut::new();
     loop {
         let data = tokio::select! {

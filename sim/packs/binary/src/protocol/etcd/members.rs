@@ -100,10 +100,10 @@ impl MemberMonitor {
     }
 
     /// Waits until the node is ready, has it promoted if it is a learner, and then polls its list
-    /// of members until its process ends.
-    pub(super) async fn run(self, ready: Readiness) {
+    /// of members until its process ends. `joins` is true if the node joined a running cluster.
+    pub(super) async fn run(self, ready: Readiness, joins: bool) {
         ready.wait().await;
-        self.promote().await;
+        self.promote(joins).await;
         loop {
             self.refresh().await;
             SimEnv::sleep(POLL_INTERVAL).await;
@@ -112,12 +112,23 @@ impl MemberMonitor {
 
     /// Requests the node's promotion until it is a voter. The request goes to the other nodes,
     /// because a learner cannot serve it.
-    async fn promote(&self) {
+    async fn promote(&self, joins: bool) {
         let api = &self.api;
         for via in other_nodes(api) {
             if let Ok(status) = api.status(api.node).await {
                 let id = status.header.map_or(0, |header| header.member_id);
-                if !status.is_learner || api.promote(via, id).await.is_ok() {
+                let is_done = if status.is_learner {
+                    api.promote(via, id).await.is_ok()
+                } else {
+                    // A new member may be ready before it has learned that it is a learner.
+                    let is_learner = |member: &pb::Member| member.id == id && member.is_learner;
+                    !joins
+                        || api
+                            .members(via)
+                            .await
+                            .is_ok_and(|members| !members.iter().any(is_learner))
+                };
+                if is_done {
                     return;
                 }
             }

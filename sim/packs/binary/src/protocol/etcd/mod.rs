@@ -98,7 +98,9 @@ impl Protocol for EtcdProtocol {
         let api = Api::new(node, ports);
         let monitor = node.lifecycle.may_change_members().then(|| {
             let monitor = MemberMonitor::new(api.clone(), node.reporter.clone());
-            drop(SimEnv::spawn(monitor.clone().run(ready.clone())));
+            drop(SimEnv::spawn(
+                monitor.clone().run(ready.clone(), node.joins),
+            ));
             monitor
         });
         let (query_api, query_monitor) = (api.clone(), monitor.clone());

@@ -52,7 +52,9 @@ pub(crate) fn acknowledged(op: &CompletedOp) -> Vec<Write> {
         }
         (Op::Kv(request), Output::Kv { response, .. }) => {
             let changes = response.known_changes(request).into_iter();
-            changes.map(|(key, value)| (key.to_string(), value.map(str::to_string))).collect()
+            changes
+                .map(|(key, value)| (key.to_string(), value.map(str::to_string)))
+                .collect()
         }
         (request, output) => request
             .changes(Some(output))
@@ -80,7 +82,8 @@ pub(crate) fn possible(op: &CompletedOp) -> Vec<(String, String)> {
         }) => vec![(ticket.key.clone(), value.clone())],
         Op::Kv(request) => {
             let puts = request.puts().filter(|put| !put.ignore_value);
-            puts.map(|put| (put.key.clone(), put.value.clone())).collect()
+            puts.map(|put| (put.key.clone(), put.value.clone()))
+                .collect()
         }
         request => request
             .changes(op.output())

@@ -26,7 +26,9 @@ pub fn padded(label: &str, size: usize) -> String {
 fn parse(value: &str) -> Option<(&str, usize)> {
     let (label, size) = value.strip_suffix(" bytes]")?.split_once("~[")?;
     let size = size.parse().ok()?;
-    (label.len() + 17..=PADDED_BYTES_MAX).contains(&size).then_some((label, size))
+    (label.len() + 17..=PADDED_BYTES_MAX)
+        .contains(&size)
+        .then_some((label, size))
 }
 
 /// Returns the number of bytes that a client sends for a value.
@@ -56,7 +58,10 @@ pub fn collapse(bytes: &[u8]) -> String {
         }
         if bytes.len() > VERBATIM_BYTES_MAX {
             let checksum = crc32c::crc32c(bytes);
-            return format!("{label}~[damaged, {} bytes, CRC {checksum:08x}]", bytes.len());
+            return format!(
+                "{label}~[damaged, {} bytes, CRC {checksum:08x}]",
+                bytes.len()
+            );
         }
     }
     String::from_utf8_lossy(bytes).into_owned()
@@ -69,7 +74,8 @@ const PADDING_START: u8 = b'[';
 /// offset, so a misplaced or stale sector is detected.
 fn pad(label: &[u8], size: usize) -> Vec<u8> {
     const BLOCK: usize = 256;
-    let letters = |n: u32| u64::from_le_bytes(std::array::from_fn(|i| b'a' + (n >> (4 * i) & 15) as u8));
+    let letters =
+        |n: u32| u64::from_le_bytes(std::array::from_fn(|i| b'a' + (n >> (4 * i) & 15) as u8));
     let mut state = crc32c::crc32c(label);
     let mut block = Vec::with_capacity(BLOCK);
     while block.len() < BLOCK.min(size) {
@@ -118,7 +124,13 @@ mod tests {
 
     #[test]
     fn other_text_is_unchanged() {
-        for text in ["", "~kv/x/1", "c1-7~0.1.2.3.4.5.6.7.8.9.a.b.", "a~[3 bytes]", "a~[99999999999 bytes]"] {
+        for text in [
+            "",
+            "~kv/x/1",
+            "c1-7~0.1.2.3.4.5.6.7.8.9.a.b.",
+            "a~[3 bytes]",
+            "a~[99999999999 bytes]",
+        ] {
             assert_eq!(collapse(&expand(text)), text);
         }
     }

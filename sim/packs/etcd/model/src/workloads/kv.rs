@@ -5,7 +5,11 @@
 //! unique, and some are large. Historical reads favour revisions near the last compaction. With
 //! `requests: all`, [`kv_api`] replaces most of the operations.
 
-use super::{Requests, kv_api::{self, Generator, Shape}, values::{ValueSize, ValueSizes}};
+use super::{
+    Requests,
+    kv_api::{self, Generator, Shape},
+    values::{PREFIX, ValueSize, ValueSizes},
+};
 use crate::ops::{Answer, Compare, Op, Output, Put, Read, SeededStream, TxnStep, stream};
 use squall_scenario::{
     language::arguments,
@@ -70,7 +74,10 @@ arguments! {
 
 impl PlannedValueOptions {
     fn sizes(&self) -> ValueSizes {
-        ValueSizes { value_size: self.value_size, large: self.large }
+        ValueSizes {
+            value_size: self.value_size,
+            large: self.large,
+        }
     }
 }
 
@@ -91,9 +98,6 @@ impl MixOperations for Ops {
         "compact",
     ];
 }
-
-/// The prefix of every key.
-pub(super) const PREFIX: &str = "kv/";
 
 /// The maximum age of a historical read, in revisions.
 const MAX_LOOKBACK: u64 = 300;
@@ -232,7 +236,13 @@ impl Source {
             revision: 0,
             compacted: None,
             api: (writes.requests == Requests::All).then(|| {
-                Generator::new(writes.seed, prefix, load.keys.0, writes.sizes(), &mix.used(Shape::ALL))
+                Generator::new(
+                    writes.seed,
+                    prefix,
+                    load.keys.0,
+                    writes.sizes(),
+                    &mix.used(Shape::ALL),
+                )
             }),
         }
     }
@@ -434,7 +444,10 @@ impl squall_scenario::workloads::Source for Source {
         );
         let key = self.key(&mut rng);
         let shape = Shape::ALL[self.mix.choose(&mut rng)];
-        let replacement = self.api.as_mut().and_then(|api| api.next(shape, &format!("{}-{}", self.name, self.ordinal), &mut rng));
+        let replacement = self
+            .api
+            .as_mut()
+            .and_then(|api| api.next(shape, &format!("{}-{}", self.name, self.ordinal), &mut rng));
         let op = replacement.unwrap_or_else(|| self.common_op(shape, key, &mut rng));
         Some((self.load.pace.pace(&mut rng, self.load.clients.0), op))
     }

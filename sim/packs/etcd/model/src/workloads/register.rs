@@ -97,7 +97,13 @@ impl squall_scenario::workloads::Source for Source {
         );
         let key = format!("k{}", rng.in_range(1..=self.workload.keys.0));
         let kind = self.workload.mix.choose(&mut rng);
-        let mut value = || sized(&format!("{}-{}", self.name, self.ordinal), self.workload.value_size, &mut rng);
+        let mut value = || {
+            sized(
+                &format!("{}-{}", self.name, self.ordinal),
+                self.workload.value_size,
+                &mut rng,
+            )
+        };
         let op = match kind {
             0 => Op::Get { key },
             1 => Op::Put {

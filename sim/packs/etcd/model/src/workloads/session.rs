@@ -2,7 +2,7 @@
 //!
 //! Clients resend a request until they get a response, and sometimes resend it after that too.
 
-use super::{Requests, calls, kv::PREFIX};
+use super::{Requests, calls, values::PREFIX};
 use crate::ops::{Answer, Compare, Op, Output, SeededStream, TxnStep, call::Family, stream};
 use squall_collections::Lookup;
 use squall_scenario::{

@@ -1,8 +1,14 @@
-//! Draws the sizes of written values.
+//! The key prefix and the value sizes that the key-value workloads share.
 
-use crate::ops::{SeededStream, padding::{PADDED_BYTES_MAX, padded}};
+use crate::ops::{
+    SeededStream,
+    padding::{PADDED_BYTES_MAX, padded},
+};
 use squall_scenario::values::{ByteRange, Probability};
 use std::{ops::RangeInclusive, sync::LazyLock};
+
+/// The prefix of every key.
+pub(super) const PREFIX: &str = "kv/";
 
 /// The type of the `value_size` key.
 pub(crate) type ValueSize = ByteRange<{ PADDED_BYTES_MAX as u64 }>;
@@ -31,12 +37,17 @@ impl ValueSizes {
         if self.value_size != ValueSize::ZERO {
             return sized(&label, self.value_size, rng);
         }
-        if rng.ratio(u64::from(self.large.numerator), u64::from(self.large.denominator)) {
+        if rng.ratio(
+            u64::from(self.large.numerator),
+            u64::from(self.large.denominator),
+        ) {
             let length = rng.in_range(LARGE_VALUE_LEN) as usize;
             label.push('~');
             // Extend the padding to the next dot.
             if let Some(last) = length.checked_sub(label.len() + 1) {
-                let dot = FILLER[last..].find('.').expect("`FILLER` must have a dot after every number");
+                let dot = FILLER[last..]
+                    .find('.')
+                    .expect("`FILLER` must have a dot after every number");
                 label.push_str(&FILLER[..=last + dot]);
             }
         }

@@ -1,6 +1,7 @@
 //! Sends the requests of `requests: all`, and records every field of their responses.
 
 mod admin;
+mod keys;
 mod private;
 mod queue;
 mod rejection;

@@ -1,18 +1,19 @@
 //! Sends the requests of a client's private rounds.
 
 use super::{
+    keys::{read, to_stored_key},
     queue::{self, WaitingCall},
     reply,
 };
-use crate::client::{bytes, prefix_range, text, to_unsigned};
+use crate::client::{bytes, prefix_range, text};
 use squall_client::request_with_timeout;
 use squall_cluster::{
     pb::{
         KeyValue,
         etcdserverpb::{
             DeleteRangeRequest, LeaseGrantRequest, LeaseKeepAliveRequest, LeaseLeasesRequest,
-            LeaseRevokeRequest, LeaseTimeToLiveRequest, PutRequest, RangeRequest, ResponseHeader,
-            kv_client::KvClient, lease_client::LeaseClient,
+            LeaseRevokeRequest, LeaseTimeToLiveRequest, PutRequest, kv_client::KvClient,
+            lease_client::LeaseClient,
         },
         session::{OpenRequest, session_client::SessionClient},
         v3electionpb::{
@@ -25,22 +26,11 @@ use squall_cluster::{
 use squall_env::{Env, timeout};
 use squall_etcd_model::ops::{
     LeaseId,
-    call::{Body, LeaderKey, PrivateCall, PrivateRequest, Reply, StoredKey, queue_key},
+    call::{Body, LeaderKey, PrivateCall, PrivateRequest, Reply, queue_key},
 };
 use squall_rpc::Channel;
 use std::{collections::BTreeMap, time::Duration};
 use tonic::{Request, Status};
-
-fn to_stored_key(kv: &KeyValue) -> StoredKey {
-    StoredKey {
-        key: text(&kv.key),
-        value: text(&kv.value),
-        lease: LeaseId(kv.lease),
-        created: to_unsigned(kv.create_revision),
-        modified: to_unsigned(kv.mod_revision),
-        version: to_unsigned(kv.version),
-    }
-}
 
 fn keys<'k>(kvs: impl IntoIterator<Item = &'k KeyValue>) -> Body {
     Body::Keys {
@@ -65,26 +55,6 @@ fn request<T>(call: &PrivateCall, time_left: Duration, message: T) -> Request<T>
         request.metadata_mut().insert(name, value);
     }
     request
-}
-
-/// Reads all keys that start with `prefix`.
-pub(super) async fn read<E: Env>(
-    node: Channel<E>,
-    prefix: &str,
-    time_left: Duration,
-) -> Result<(Option<ResponseHeader>, Vec<StoredKey>), Status> {
-    let (key, range_end) = prefix_range(prefix);
-    let range = RangeRequest {
-        key,
-        range_end,
-        ..Default::default()
-    };
-    let response = KvClient::new(node)
-        .range(request_with_timeout(time_left, range))
-        .await?
-        .into_inner();
-    let keys = response.kvs.iter().map(to_stored_key).collect();
-    Ok((response.header, keys))
 }
 
 /// Sends all keep-alives on one stream before it reads their responses.

@@ -1,6 +1,6 @@
 //! `Lock` and `Campaign` calls that stay open while their client sends other requests.
 
-use super::{private::read, rejection::rejection, reply};
+use super::{keys::read, rejection::rejection, reply};
 use crate::client::{bytes, text, to_unsigned};
 use squall_client::request_with_timeout;
 use squall_cluster::pb::{

@@ -8,7 +8,10 @@ use super::{
 };
 use crate::ops::{
     OpId,
-    kv::{Header, KeyRange, KvRequest, KvResponse, KvResult, PutRequest, RangeRequest, Rejection, StoredKey},
+    kv::{
+        Header, KeyRange, KvRequest, KvResponse, KvResult, PutRequest, RangeRequest, Rejection,
+        StoredKey,
+    },
 };
 use std::collections::BTreeMap;
 
@@ -20,10 +23,17 @@ pub(super) struct Mismatch {
     pub(super) others: Vec<OpId>,
 }
 
-fn not_rejected(reason: Rejection, because: String, others: impl IntoIterator<Item = OpId>) -> Mismatch {
+fn not_rejected(
+    reason: Rejection,
+    because: String,
+    others: impl IntoIterator<Item = OpId>,
+) -> Mismatch {
     Mismatch {
         kind: "not-rejected",
-        problem: format!("succeeded, although {because}; expected `{}`", reason.status()),
+        problem: format!(
+            "succeeded, although {because}; expected `{}`",
+            reason.status()
+        ),
         others: others.into_iter().collect(),
     }
 }
@@ -97,7 +107,9 @@ impl<'e> Execution<'e> {
 
     /// Returns the state of `key`, including the effects of earlier steps.
     fn current(&self, key: &str) -> &State {
-        self.changes.get(key).unwrap_or_else(|| self.timeline.get(key, self.before))
+        self.changes
+            .get(key)
+            .unwrap_or_else(|| self.timeline.get(key, self.before))
     }
 
     /// Checks `keys` with `check`, at `revision` or else in their current states.
@@ -107,39 +119,63 @@ impl<'e> Execution<'e> {
         revision: Option<i64>,
         check: impl FnOnce(&Contents<'_>) -> Result<(), String>,
     ) -> Result<(), Mismatch> {
-        let state = |key| (key, revision.map_or_else(|| self.current(key), |at| self.timeline.get(key, at)));
-        let contents: Vec<(&str, &State)> = self.timeline.keys_in(keys).into_iter().map(state).collect();
+        let state = |key| {
+            (
+                key,
+                revision.map_or_else(|| self.current(key), |at| self.timeline.get(key, at)),
+            )
+        };
+        let contents: Vec<(&str, &State)> =
+            self.timeline.keys_in(keys).into_iter().map(state).collect();
         check(&contents).map_err(|problem| {
             // If the message names one of the keys, only its last write is relevant.
             let at = revision.unwrap_or(self.before);
-            let named = contents.iter().find(|(key, _)| problem.contains(&format!("has {key} ")));
+            let named = contents
+                .iter()
+                .find(|(key, _)| problem.contains(&format!("has {key} ")));
             let relevant = named.map_or(&contents[..], std::slice::from_ref);
-            let others = relevant.iter().filter_map(|(key, _)| self.timeline.source(key, at)).collect();
-            Mismatch { others, ..self.wrong(&problem) }
+            let others = relevant
+                .iter()
+                .filter_map(|(key, _)| self.timeline.source(key, at))
+                .collect();
+            Mismatch {
+                others,
+                ..self.wrong(&problem)
+            }
         })
     }
 
     fn wrong(&self, problem: &str) -> Mismatch {
         let path: Vec<String> = self.path.iter().map(usize::to_string).collect();
-        let step = if path.is_empty() { String::new() } else { format!(" in step {}", path.join(".")) };
+        let step = if path.is_empty() {
+            String::new()
+        } else {
+            format!(" in step {}", path.join("."))
+        };
         Mismatch {
             kind: "wrong-field",
-            problem: format!("got a wrong response at revision {}{step}: {problem}", self.header.revision),
+            problem: format!(
+                "got a wrong response at revision {}{step}: {problem}",
+                self.header.revision
+            ),
             others: vec![],
         }
     }
 
     fn step(&mut self, request: &KvRequest, response: &KvResponse) -> Result<(), Mismatch> {
         match (request, &response.result) {
-            (KvRequest::Range(range), KvResult::Range { kvs, more, count }) => self.range(range, (kvs, *more, *count)),
+            (KvRequest::Range(range), KvResult::Range { kvs, more, count }) => {
+                self.range(range, (kvs, *more, *count))
+            }
             (KvRequest::Put(put), KvResult::Put { prev_kv }) => self.put(put, prev_kv.as_ref()),
             (KvRequest::Delete(delete), KvResult::Delete { deleted, prev_kvs }) => {
                 self.inspect(&delete.keys, None, |contents| {
                     range::check_count("deleted", *deleted, contents)?;
                     match delete.prev_kv {
-                        true if prev_kvs.len() as i64 != *deleted => {
-                            Err(format!("`prev_kvs` has {} keys, but `deleted` is {deleted}", prev_kvs.len()))
-                        }
+                        true if prev_kvs.len() as i64 != *deleted => Err(format!(
+                            "`prev_kvs` has {} keys, but `deleted` is {deleted}",
+                            prev_kvs.len()
+                        )),
                         true => range::check_all_keys("prev_kvs", prev_kvs, contents),
                         false if prev_kvs.is_empty() => Ok(()),
                         false => Err("`prev_kvs` is set, but was not requested".to_string()),
@@ -147,27 +183,51 @@ impl<'e> Execution<'e> {
                 })?;
                 self.changed |= *deleted > 0;
                 let keys = self.timeline.keys_in(&delete.keys);
-                self.changes.extend(keys.into_iter().map(|key| (key.to_string(), State::Absent)));
+                self.changes
+                    .extend(keys.into_iter().map(|key| (key.to_string(), State::Absent)));
                 Ok(())
             }
-            (KvRequest::Txn(txn), KvResult::Txn { succeeded, responses }) => {
+            (
+                KvRequest::Txn(txn),
+                KvResult::Txn {
+                    succeeded,
+                    responses,
+                },
+            ) => {
                 if self.timeline.all_hold(&txn.compare, self.before) == Some(!succeeded) {
-                    let keys = txn.compare.iter().flat_map(|c| self.timeline.keys_in(&c.keys));
+                    let keys = txn
+                        .compare
+                        .iter()
+                        .flat_map(|c| self.timeline.keys_in(&c.keys));
                     return Err(Mismatch {
-                        others: keys.filter_map(|key| self.timeline.source(key, self.before)).collect(),
-                        ..self.wrong(&format!("`succeeded` is {succeeded}, expected {}", !succeeded))
+                        others: keys
+                            .filter_map(|key| self.timeline.source(key, self.before))
+                            .collect(),
+                        ..self.wrong(&format!(
+                            "`succeeded` is {succeeded}, expected {}",
+                            !succeeded
+                        ))
                     });
                 }
                 self.branch(txn.branch(*succeeded), responses)
             }
-            (KvRequest::Compact { revision, .. }, KvResult::Compact) => self.check_revision(*revision, revision - 1),
-            _ => Err(self.wrong(&format!("`{response}` is not a response to a {}", request.verb()))),
+            (KvRequest::Compact { revision, .. }, KvResult::Compact) => {
+                self.check_revision(*revision, revision - 1)
+            }
+            _ => Err(self.wrong(&format!(
+                "`{response}` is not a response to a {}",
+                request.verb()
+            ))),
         }
     }
 
     fn branch(&mut self, steps: &[KvRequest], responses: &[KvResponse]) -> Result<(), Mismatch> {
         if steps.len() != responses.len() {
-            return Err(self.wrong(&format!("it has {} responses for {} steps", responses.len(), steps.len())));
+            return Err(self.wrong(&format!(
+                "it has {} responses for {} steps",
+                responses.len(),
+                steps.len()
+            )));
         }
         for (i, (step, response)) in (1..).zip(steps.iter().zip(responses)) {
             self.path.push(i);
@@ -182,8 +242,13 @@ impl<'e> Execution<'e> {
     /// transaction.
     fn check_step_header(&self, step: &KvRequest, header: Header) -> Result<(), Mismatch> {
         let revision = self.before + i64::from(self.changed);
-        if header.revision != revision && !(header.revision == 0 && matches!(step, KvRequest::Txn(_))) {
-            return Err(self.wrong(&format!("`header.revision` is {}, expected {revision}", header.revision)));
+        if header.revision != revision
+            && !(header.revision == 0 && matches!(step, KvRequest::Txn(_)))
+        {
+            return Err(self.wrong(&format!(
+                "`header.revision` is {}, expected {revision}",
+                header.revision
+            )));
         }
         for (field, inner, outer) in [
             ("cluster_id", header.cluster_id, self.header.cluster_id),
@@ -191,7 +256,9 @@ impl<'e> Execution<'e> {
             ("raft_term", header.raft_term, self.header.raft_term),
         ] {
             if inner != 0 && inner != outer {
-                return Err(self.wrong(&format!("`header.{field}` is {inner}, expected 0 or {outer}")));
+                return Err(self.wrong(&format!(
+                    "`header.{field}` is {inner}, expected 0 or {outer}"
+                )));
             }
         }
         Ok(())
@@ -200,24 +267,35 @@ impl<'e> Execution<'e> {
     /// Checks that the store has reached revision `newest`, and has not compacted revision `oldest`.
     fn check_revision(&self, newest: i64, oldest: i64) -> Result<(), Mismatch> {
         if newest > self.before {
-            let because = format!("it names revision {newest} and the store was at revision {}", self.before);
+            let because = format!(
+                "it names revision {newest} and the store was at revision {}",
+                self.before
+            );
             return Err(not_rejected(Rejection::FutureRevision, because, None));
         }
         match self.context.compaction_before(self.call.op, self.before) {
             Some((floor, by)) if oldest < floor => {
-                let because = format!("it names revision {newest} and {by} had compacted up to revision {floor}");
+                let because = format!(
+                    "it names revision {newest} and {by} had compacted up to revision {floor}"
+                );
                 Err(not_rejected(Rejection::Compacted, because, Some(by)))
             }
             _ => Ok(()),
         }
     }
 
-    fn range(&mut self, request: &RangeRequest, result: (&[StoredKey], bool, i64)) -> Result<(), Mismatch> {
+    fn range(
+        &mut self,
+        request: &RangeRequest,
+        result: (&[StoredKey], bool, i64),
+    ) -> Result<(), Mismatch> {
         let revision = Some(request.revision).filter(|revision| *revision > 0);
         if let Some(revision) = revision {
             self.check_revision(revision, revision)?;
         }
-        self.inspect(&request.keys, revision, |contents| range::check_result(request, result, contents))?;
+        self.inspect(&request.keys, revision, |contents| {
+            range::check_result(request, result, contents)
+        })?;
         // A read that lists every existing key reveals that the other keys are absent.
         let (kvs, _, count) = result;
         if revision.is_none() && kvs.len() as i64 == count {
@@ -235,21 +313,40 @@ impl<'e> Execution<'e> {
             let because = format!("lease {:x} did not exist", put.lease);
             return Err(not_rejected(Rejection::LeaseNotFound, because, None));
         }
-        self.inspect(&KeyRange::single(&put.key), None, |contents| match (put.prev_kv, prev_kv) {
-            (true, _) => range::check_all_keys("prev_kv", prev_kv.map_or(&[], std::slice::from_ref), contents),
-            (false, Some(_)) => Err("`prev_kv` is set, but was not requested".to_string()),
-            (false, None) => Ok(()),
+        self.inspect(&KeyRange::single(&put.key), None, |contents| {
+            match (put.prev_kv, prev_kv) {
+                (true, _) => range::check_all_keys(
+                    "prev_kv",
+                    prev_kv.map_or(&[], std::slice::from_ref),
+                    contents,
+                ),
+                (false, Some(_)) => Err("`prev_kv` is set, but was not requested".to_string()),
+                (false, None) => Ok(()),
+            }
         })?;
-        let old = if put.prev_kv && prev_kv.is_none() { &State::Absent } else { self.current(&put.key) };
+        let old = if put.prev_kv && prev_kv.is_none() {
+            &State::Absent
+        } else {
+            self.current(&put.key)
+        };
         let revision = self.header.revision;
         let new = match old {
-            State::Unknown => self.sightings.written_at(&put.key, revision).filter(|kv| old.can_become(kv, put)).cloned(),
+            State::Unknown => self
+                .sightings
+                .written_at(&put.key, revision)
+                .filter(|kv| old.can_become(kv, put))
+                .cloned(),
             known => Some(known.after(put, revision).ok_or_else(|| {
                 let because = format!("{} did not exist", put.key);
-                not_rejected(Rejection::KeyNotFound, because, self.timeline.source(&put.key, self.before))
+                not_rejected(
+                    Rejection::KeyNotFound,
+                    because,
+                    self.timeline.source(&put.key, self.before),
+                )
             })?),
         };
-        self.changes.insert(put.key.clone(), new.map_or(State::Unknown, State::Present));
+        self.changes
+            .insert(put.key.clone(), new.map_or(State::Unknown, State::Present));
         self.changed = true;
         Ok(())
     }

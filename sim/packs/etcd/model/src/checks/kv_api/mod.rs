@@ -34,7 +34,11 @@ pub(crate) const CHECKER: Checker = Checker {
     prefix: true,
     about: "with `requests: all`, every field of a KV response is right, and exactly the invalid \
         requests are rejected",
-    applies: &|view| applies(view, |view| view.requests().any(|op| matches!(op, Op::Kv(_)))),
+    applies: &|view| {
+        applies(view, |view| {
+            view.requests().any(|op| matches!(op, Op::Kv(_)))
+        })
+    },
     check: &|view| check_each_shard(view, check),
 };
 
@@ -44,7 +48,10 @@ type Checked = Result<(), Box<Witness>>;
 /// Builds the witness of a violation by `op`. `others` are the operations that contradict it.
 fn violation(kind: &'static str, op: &CompletedOp, others: &[OpId], problem: &str) -> Box<Witness> {
     let mut details = vec![format!("{} is {}", op.id, op.ask)];
-    details.extend(op.output().map(|output| format!("its response is {output}")));
+    details.extend(
+        op.output()
+            .map(|output| format!("its response is {output}")),
+    );
     let mut ops = [others, &[op.id]].concat();
     ops.sort();
     ops.dedup();

@@ -16,19 +16,29 @@ const ENCODING_BYTES_MAX: usize = 64 << 10;
 
 pub(super) fn check(context: &Context<'_>, timeline: &Timeline) -> Checked {
     for call in &context.calls {
-        let Some(status) = call.rejected_with else { continue };
+        let Some(status) = call.rejected_with else {
+            continue;
+        };
         let defects = call.request.defects();
         let reason = Rejection::from_status(status);
         let is_right = match reason {
             None => false,
-            Some(Rejection::TooLarge) => call.request.value_bytes() + call.request.operand_bytes() + ENCODING_BYTES_MAX > REQUEST_BYTES_MAX,
+            Some(Rejection::TooLarge) => {
+                call.request.value_bytes() + call.request.operand_bytes() + ENCODING_BYTES_MAX
+                    > REQUEST_BYTES_MAX
+            }
             Some(reason) if !defects.is_empty() => defects.contains(&reason),
             Some(reason) => was_possible(context, timeline, call, reason),
         };
         if !is_right {
             let problem = match defects.first() {
-                Some(defect) => format!("was rejected with `{status}`, expected `{}`", defect.status()),
-                None => format!("was rejected with `{status}`, which was not true at any time while it ran"),
+                Some(defect) => format!(
+                    "was rejected with `{status}`, expected `{}`",
+                    defect.status()
+                ),
+                None => format!(
+                    "was rejected with `{status}`, which was not true at any time while it ran"
+                ),
             };
             return Err(violation("wrongly-rejected", call.op, &[], &problem));
         }
@@ -36,13 +46,25 @@ pub(super) fn check(context: &Context<'_>, timeline: &Timeline) -> Checked {
     Ok(())
 }
 
-fn was_possible(context: &Context<'_>, timeline: &Timeline, call: &Call<'_>, reason: Rejection) -> bool {
+fn was_possible(
+    context: &Context<'_>,
+    timeline: &Timeline,
+    call: &Call<'_>,
+    reason: Rejection,
+) -> bool {
     let Some(last) = context.revision_after(call.op) else {
         return true;
     };
-    let floor = context.revision_before(call.op).filter(|_| !call.request.is_serializable());
+    let floor = context
+        .revision_before(call.op)
+        .filter(|_| !call.request.is_serializable());
     let first = floor.map_or(1, |(revision, _)| revision);
-    let attempt = Attempt { context, timeline, call, reason };
+    let attempt = Attempt {
+        context,
+        timeline,
+        call,
+        reason,
+    };
     let mut revisions = std::iter::once(first).chain(timeline.changes_between(first, last));
     revisions.any(|revision| attempt.may_fail(call.request, revision))
 }
@@ -61,17 +83,28 @@ impl Attempt<'_> {
         match (step, self.reason) {
             (KvRequest::Txn(txn), _) => {
                 let holds = self.timeline.all_hold(&txn.compare, now);
-                let branches = [true, false].into_iter().filter(|taken| holds != Some(!taken));
-                branches.flat_map(|taken| txn.branch(taken)).any(|step| self.may_fail(step, now))
+                let branches = [true, false]
+                    .into_iter()
+                    .filter(|taken| holds != Some(!taken));
+                branches
+                    .flat_map(|taken| txn.branch(taken))
+                    .any(|step| self.may_fail(step, now))
             }
             (KvRequest::Put(put), Rejection::KeyNotFound) => {
-                (put.ignore_value || put.ignore_lease) && !matches!(self.timeline.get(&put.key, now), State::Present(_))
+                (put.ignore_value || put.ignore_lease)
+                    && !matches!(self.timeline.get(&put.key, now), State::Present(_))
             }
-            (KvRequest::Put(put), Rejection::LeaseNotFound) => self.context.lease_may_be_gone(put.lease, self.call.op),
+            (KvRequest::Put(put), Rejection::LeaseNotFound) => {
+                self.context.lease_may_be_gone(put.lease, self.call.op)
+            }
             (KvRequest::Range(range), Rejection::FutureRevision) => range.revision > now,
             (KvRequest::Compact { revision, .. }, Rejection::FutureRevision) => *revision > now,
-            (KvRequest::Range(range), Rejection::Compacted) => range.revision > 0 && self.may_be_compacted(range.revision),
-            (KvRequest::Compact { revision, .. }, Rejection::Compacted) => self.may_be_compacted(revision - 1),
+            (KvRequest::Range(range), Rejection::Compacted) => {
+                range.revision > 0 && self.may_be_compacted(range.revision)
+            }
+            (KvRequest::Compact { revision, .. }, Rejection::Compacted) => {
+                self.may_be_compacted(revision - 1)
+            }
             _ => false,
         }
     }
@@ -79,7 +112,10 @@ impl Attempt<'_> {
     /// Returns whether `revision` may have been compacted. A server can compact by itself, so this
     /// is known only if nodes report their compactions.
     fn may_be_compacted(&self, revision: i64) -> bool {
-        let reported = self.context.reported_compactions.before(self.call.op.ended_at);
+        let reported = self
+            .context
+            .reported_compactions
+            .before(self.call.op.ended_at);
         reported.is_none_or(|(floor, ())| revision < floor)
     }
 }

@@ -15,20 +15,30 @@ impl<'h> Sightings<'h> {
     pub(super) fn of(calls: &[Call<'h>]) -> Sightings<'h> {
         let mut sightings = Sightings::default();
         for call in calls {
-            let Some(response) = call.response else { continue };
-            let before = response.header.revision - i64::from(response.created_revision(call.request));
+            let Some(response) = call.response else {
+                continue;
+            };
+            let before =
+                response.header.revision - i64::from(response.created_revision(call.request));
             for step in response.steps(call.request) {
                 let (kvs, at) = match step {
-                    (KvRequest::Range(range), KvResult::Range { kvs, .. }) if !range.keys_only => {
-                        (&kvs[..], if range.revision > 0 { range.revision } else { before })
-                    }
+                    (KvRequest::Range(range), KvResult::Range { kvs, .. }) if !range.keys_only => (
+                        &kvs[..],
+                        if range.revision > 0 {
+                            range.revision
+                        } else {
+                            before
+                        },
+                    ),
                     (_, KvResult::Put { prev_kv }) => (prev_kv.as_slice(), before),
                     (_, KvResult::Delete { prev_kvs, .. }) => (&prev_kvs[..], before),
                     _ => continue,
                 };
                 for kv in kvs {
                     let of_key = sightings.states.entry(&kv.key).or_default();
-                    let (_, last) = of_key.entry(kv.mod_revision).or_insert((kv, kv.mod_revision));
+                    let (_, last) = of_key
+                        .entry(kv.mod_revision)
+                        .or_insert((kv, kv.mod_revision));
                     *last = at.max(*last);
                 }
             }
@@ -49,6 +59,7 @@ impl<'h> Sightings<'h> {
 
     /// Returns the state of `key` that `revision` wrote, if a response shows it.
     pub(super) fn written_at(&self, key: &str, revision: i64) -> Option<&'h StoredKey> {
-        self.at(key, revision).filter(|kv| kv.mod_revision == revision)
+        self.at(key, revision)
+            .filter(|kv| kv.mod_revision == revision)
     }
 }

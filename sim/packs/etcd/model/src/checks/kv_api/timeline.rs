@@ -19,7 +19,11 @@ impl State {
     /// Returns the key after `put` has written it at `revision`, or `None` if this state is unknown
     /// or the put needs an existing key.
     pub(super) fn after(&self, put: &PutRequest, revision: i64) -> Option<StoredKey> {
-        let created = StoredKey { key: put.key.clone(), create_revision: revision, ..StoredKey::default() };
+        let created = StoredKey {
+            key: put.key.clone(),
+            create_revision: revision,
+            ..StoredKey::default()
+        };
         let old = match self {
             State::Present(old) => old,
             State::Absent if !put.ignore_value && !put.ignore_lease => &created,
@@ -27,11 +31,20 @@ impl State {
         };
         Some(StoredKey {
             key: put.key.clone(),
-            value: if put.ignore_value { &old.value } else { &put.value }.clone(),
+            value: if put.ignore_value {
+                &old.value
+            } else {
+                &put.value
+            }
+            .clone(),
             create_revision: old.create_revision,
             mod_revision: revision,
             version: old.version.saturating_add(1),
-            lease: if put.ignore_lease { old.lease } else { put.lease },
+            lease: if put.ignore_lease {
+                old.lease
+            } else {
+                put.lease
+            },
         })
     }
 
@@ -41,7 +54,8 @@ impl State {
             return self.after(put, result.mod_revision).as_ref() == Some(result);
         }
         let is_new = result.version == 1 && result.create_revision == result.mod_revision;
-        let is_update = result.version > 1 && (2..result.mod_revision).contains(&result.create_revision);
+        let is_update =
+            result.version > 1 && (2..result.mod_revision).contains(&result.create_revision);
         put.key == result.key
             && (put.ignore_value || put.value == result.value)
             && (put.ignore_lease || put.lease == result.lease)
@@ -65,7 +79,12 @@ pub(super) struct Timeline {
 impl Timeline {
     /// Creates a timeline in which each of `keys` is absent.
     pub(super) fn new<'k>(keys: impl IntoIterator<Item = &'k str>) -> Timeline {
-        Timeline { keys: keys.into_iter().map(|key| (key.to_string(), vec![])).collect() }
+        Timeline {
+            keys: keys
+                .into_iter()
+                .map(|key| (key.to_string(), vec![]))
+                .collect(),
+        }
     }
 
     /// Records the state of `key` from `revision` onwards. Revisions must not decrease.
@@ -73,7 +92,11 @@ impl Timeline {
         if let Some(changes) = self.keys.get_mut(key)
             && changes.last().is_none_or(|last| last.state != state)
         {
-            changes.push(Change { revision, state, by });
+            changes.push(Change {
+                revision,
+                state,
+                by,
+            });
         }
     }
 
@@ -84,7 +107,8 @@ impl Timeline {
 
     /// Returns the state of `key` at `revision`.
     pub(super) fn get(&self, key: &str, revision: i64) -> &State {
-        self.change(key, revision).map_or(&State::Absent, |change| &change.state)
+        self.change(key, revision)
+            .map_or(&State::Absent, |change| &change.state)
     }
 
     /// Returns the operation that wrote or revealed the state of `key` at `revision`.
@@ -106,7 +130,10 @@ impl Timeline {
     pub(super) fn changes_between(&self, from: i64, to: i64) -> impl Iterator<Item = i64> {
         self.keys.values().flat_map(move |changes| {
             let first = changes.partition_point(|change| change.revision <= from);
-            changes[first..].iter().map(|change| change.revision).take_while(move |revision| *revision <= to)
+            changes[first..]
+                .iter()
+                .map(|change| change.revision)
+                .take_while(move |revision| *revision <= to)
         })
     }
 

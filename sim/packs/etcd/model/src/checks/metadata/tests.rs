@@ -1,3 +1,5 @@
+//! Tests of the `metadata` checker, with histories that violate each rule.
+
 use super::check;
 use crate::{
     checks::{

@@ -1,3 +1,5 @@
+//! Tests of the model of private rounds, with histories that violate each rule.
+
 use super::check;
 use crate::{
     checks::script::{Script, rejected},

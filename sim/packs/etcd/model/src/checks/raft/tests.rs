@@ -564,8 +564,8 @@ fn stale_log_tail_is_valid_but_does_not_count_towards_quorum() {
         ),
         // n3 restarts with the stale entries.
         (
-            "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 boot; n3 append 0:1 1:1 2:1 3:1; \
-             n3 sync 3; n3 commit 1:1",
+            "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 boot; n3 vote 2>n1!; \
+             n3 append 0:1 1:1 2:1 3:1; n3 sync 3; n3 commit 1:1",
             "valid",
         ),
         (

@@ -2,16 +2,18 @@
 //! responses.
 
 mod admin;
+mod header;
 mod private;
 mod reply;
 mod watch;
 
 pub use admin::{AdminRequest, Member, NodeStatus};
+pub use header::Header;
 pub use private::{
     Family, LeaderKey, PRIVATE_PREFIX, PrivateCall, PrivateRequest, SessionMark, StoredKey,
     queue_key,
 };
-pub use reply::{Body, Header, Rejection, Reply};
+pub use reply::{Body, Rejection, Reply};
 pub use watch::{
     Envelope, WatchCreate, WatchMessage, WatchProgress, WatchRequest, WatchStep, WatchStream,
 };

@@ -1,6 +1,6 @@
 //! The response to a [`Call`](super::Call).
 
-use super::{LeaderKey, Member, NodeStatus, StoredKey, WatchProgress, list};
+use super::{Header, LeaderKey, Member, NodeStatus, StoredKey, WatchProgress, list};
 use crate::ops::{LeaseId, MemberId};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -13,19 +13,6 @@ pub struct Reply {
     pub header: Option<Header>,
     /// The other fields.
     pub body: Body,
-}
-
-/// etcd's `ResponseHeader`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Header {
-    /// The cluster's id.
-    pub cluster: u64,
-    /// The id of the member that responded.
-    pub member: u64,
-    /// The store's revision.
-    pub revision: u64,
-    /// The Raft term.
-    pub term: u64,
 }
 
 /// The fields of a response other than its header.

@@ -25,9 +25,19 @@ fn visible(text: &str) -> String {
 }
 
 /// Writes the options that are set, in parentheses.
-fn write_options(f: &mut Formatter<'_>, numbers: &[(&str, i64)], flags: &[(&str, bool)]) -> fmt::Result {
-    let numbers = numbers.iter().filter(|(_, n)| *n != 0).map(|(name, n)| format!("{name} {n}"));
-    let flags = flags.iter().filter(|(_, set)| *set).map(|(name, _)| name.to_string());
+fn write_options(
+    f: &mut Formatter<'_>,
+    numbers: &[(&str, i64)],
+    flags: &[(&str, bool)],
+) -> fmt::Result {
+    let numbers = numbers
+        .iter()
+        .filter(|(_, n)| *n != 0)
+        .map(|(name, n)| format!("{name} {n}"));
+    let flags = flags
+        .iter()
+        .filter(|(_, set)| *set)
+        .map(|(name, _)| name.to_string());
     let all: Vec<String> = numbers.chain(flags).collect();
     if all.is_empty() {
         return Ok(());
@@ -120,7 +130,12 @@ impl Display for KvRequest {
                 if !txn.compare.is_empty() {
                     write!(f, "if {} ", list(&txn.compare, " and "))?;
                 }
-                write!(f, "then [{}] else [{}]", list(&txn.success, ", "), list(&txn.failure, ", "))
+                write!(
+                    f,
+                    "then [{}] else [{}]",
+                    list(&txn.success, ", "),
+                    list(&txn.failure, ", ")
+                )
             }
             KvRequest::Compact { revision, physical } => {
                 write!(f, "compact up to revision {revision}")?;
@@ -135,7 +150,11 @@ impl Display for StoredKey {
         write!(f, "{} = {}", visible(&self.key), visible(&self.value))?;
         write_options(
             f,
-            &[("create", self.create_revision), ("mod", self.mod_revision), ("version", self.version)],
+            &[
+                ("create", self.create_revision),
+                ("mod", self.mod_revision),
+                ("version", self.version),
+            ],
             &[(&format!("lease {:x}", self.lease), self.lease != 0)],
         )
     }
@@ -149,10 +168,19 @@ impl Display for KvResponse {
                 write!(f, "{{{}}} (count {count}{more})", list(kvs, ", "))
             }
             KvResult::Put { prev_kv: None } => f.write_str("ok"),
-            KvResult::Put { prev_kv: Some(previous) } => write!(f, "replaced {previous}"),
-            KvResult::Delete { deleted, prev_kvs } if prev_kvs.is_empty() => write!(f, "{deleted} deleted"),
-            KvResult::Delete { deleted, prev_kvs } => write!(f, "{deleted} deleted: {{{}}}", list(prev_kvs, ", ")),
-            KvResult::Txn { succeeded, responses } => {
+            KvResult::Put {
+                prev_kv: Some(previous),
+            } => write!(f, "replaced {previous}"),
+            KvResult::Delete { deleted, prev_kvs } if prev_kvs.is_empty() => {
+                write!(f, "{deleted} deleted")
+            }
+            KvResult::Delete { deleted, prev_kvs } => {
+                write!(f, "{deleted} deleted: {{{}}}", list(prev_kvs, ", "))
+            }
+            KvResult::Txn {
+                succeeded,
+                responses,
+            } => {
                 let branch = if *succeeded { "then" } else { "else" };
                 write!(f, "{branch} [{}]", list(responses, ", "))
             }

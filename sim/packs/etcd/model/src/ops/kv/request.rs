@@ -41,14 +41,20 @@ impl KeyRange {
 
     /// Returns the range that selects only `key`.
     pub fn single(key: &str) -> KeyRange {
-        KeyRange { key: key.to_string(), end: String::new() }
+        KeyRange {
+            key: key.to_string(),
+            end: String::new(),
+        }
     }
 
     /// Returns the range of all keys in the same directory as `key`, which is its prefix up to the
     /// last `/`.
     pub fn directory_of(key: &str) -> KeyRange {
         let name = key.rsplit_once('/').map_or(key, |(name, _)| name);
-        KeyRange { key: format!("{name}/"), end: format!("{name}0") }
+        KeyRange {
+            key: format!("{name}/"),
+            end: format!("{name}0"),
+        }
     }
 
     /// Returns whether the range selects `key`.
@@ -104,12 +110,20 @@ pub struct RangeRequest {
 impl RangeRequest {
     /// Returns a linearizable read of the current contents of `keys`.
     pub fn of(keys: KeyRange) -> RangeRequest {
-        RangeRequest { keys, ..RangeRequest::default() }
+        RangeRequest {
+            keys,
+            ..RangeRequest::default()
+        }
     }
 
     /// Returns whether the request filters keys by their revisions.
     pub(crate) fn has_filters(&self) -> bool {
-        [self.min_mod_revision, self.max_mod_revision, self.min_create_revision, self.max_create_revision] != [0; 4]
+        [
+            self.min_mod_revision,
+            self.max_mod_revision,
+            self.min_create_revision,
+            self.max_create_revision,
+        ] != [0; 4]
     }
 }
 
@@ -192,7 +206,11 @@ pub struct TxnRequest {
 impl TxnRequest {
     /// Returns the steps that run if the comparisons have this result.
     pub fn branch(&self, succeeded: bool) -> &[KvRequest] {
-        if succeeded { &self.success } else { &self.failure }
+        if succeeded {
+            &self.success
+        } else {
+            &self.failure
+        }
     }
 
     /// Returns the steps of both branches.
@@ -277,7 +295,8 @@ impl KvRequest {
     /// Returns every key range that the request reads, writes or compares.
     pub fn key_ranges(&self) -> Vec<KeyRange> {
         let ranges = |step: &KvRequest| match step {
-            KvRequest::Range(RangeRequest { keys, .. }) | KvRequest::Delete(DeleteRequest { keys, .. }) => vec![keys.clone()],
+            KvRequest::Range(RangeRequest { keys, .. })
+            | KvRequest::Delete(DeleteRequest { keys, .. }) => vec![keys.clone()],
             KvRequest::Put(put) => vec![KeyRange::single(&put.key)],
             KvRequest::Txn(txn) => txn.compare.iter().map(|c| c.keys.clone()).collect(),
             KvRequest::Compact { .. } => vec![],
@@ -297,7 +316,8 @@ impl KvRequest {
     /// Returns whether a node may respond from its local state. This is true of a transaction whose
     /// steps are all serializable reads, including one without steps.
     pub fn is_serializable(&self) -> bool {
-        let is_local = |step: &KvRequest| matches!(step, KvRequest::Range(range) if range.serializable);
+        let is_local =
+            |step: &KvRequest| matches!(step, KvRequest::Range(range) if range.serializable);
         match self {
             KvRequest::Txn(txn) => txn.steps().all(is_local),
             other => is_local(other),

@@ -100,9 +100,17 @@ impl KvResponse {
     /// order.
     pub(crate) fn steps<'o>(&'o self, request: &'o KvRequest) -> Vec<Step<'o>> {
         match (request, &self.result) {
-            (KvRequest::Txn(txn), KvResult::Txn { succeeded, responses }) => {
+            (
+                KvRequest::Txn(txn),
+                KvResult::Txn {
+                    succeeded,
+                    responses,
+                },
+            ) => {
                 let pairs = txn.branch(*succeeded).iter().zip(responses);
-                pairs.flat_map(|(step, response)| response.steps(step)).collect()
+                pairs
+                    .flat_map(|(step, response)| response.steps(step))
+                    .collect()
             }
             step => vec![step],
         }
@@ -111,21 +119,35 @@ impl KvResponse {
     /// Returns whether `request` changed a key, and so created a revision, according to this
     /// response.
     pub(crate) fn created_revision(&self, request: &KvRequest) -> bool {
-        let changed = |(_, result): Step<'_>| matches!(result, KvResult::Put { .. } | KvResult::Delete { deleted: 1.., .. });
+        let changed = |(_, result): Step<'_>| {
+            matches!(
+                result,
+                KvResult::Put { .. } | KvResult::Delete { deleted: 1.., .. }
+            )
+        };
         self.steps(request).into_iter().any(changed)
     }
 
     /// Returns the keys and new values that `request` wrote, as far as this response reveals them.
     /// A deleted key has no value.
-    pub(crate) fn known_changes<'o>(&'o self, request: &'o KvRequest) -> Vec<(&'o str, Option<&'o str>)> {
+    pub(crate) fn known_changes<'o>(
+        &'o self,
+        request: &'o KvRequest,
+    ) -> Vec<(&'o str, Option<&'o str>)> {
         let mut changes = Vec::new();
         for step in self.steps(request) {
             match step {
-                (KvRequest::Put(put), _) if !put.ignore_value => changes.push((put.key.as_str(), Some(put.value.as_str()))),
-                (KvRequest::Delete(delete), KvResult::Delete { deleted: 1, .. }) if delete.keys.end.is_empty() => {
+                (KvRequest::Put(put), _) if !put.ignore_value => {
+                    changes.push((put.key.as_str(), Some(put.value.as_str())))
+                }
+                (KvRequest::Delete(delete), KvResult::Delete { deleted: 1, .. })
+                    if delete.keys.end.is_empty() =>
+                {
                     changes.push((delete.keys.key.as_str(), None));
                 }
-                (_, KvResult::Delete { prev_kvs, .. }) => changes.extend(prev_kvs.iter().map(|kv| (kv.key.as_str(), None))),
+                (_, KvResult::Delete { prev_kvs, .. }) => {
+                    changes.extend(prev_kvs.iter().map(|kv| (kv.key.as_str(), None)))
+                }
                 _ => {}
             }
         }

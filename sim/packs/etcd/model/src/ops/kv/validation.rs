@@ -29,16 +29,46 @@ impl Rejection {
     /// Each reason with its gRPC code and message, as a history records them. They are part of
     /// etcd's API (`api/v3rpc/rpctypes`), and its clients match on both.
     const STATUSES: [(Rejection, &str); 10] = [
-        (Rejection::EmptyKey, "InvalidArgument: etcdserver: key is not provided"),
-        (Rejection::ValueProvided, "InvalidArgument: etcdserver: value is provided"),
-        (Rejection::LeaseProvided, "InvalidArgument: etcdserver: lease is provided"),
-        (Rejection::DuplicateKey, "InvalidArgument: etcdserver: duplicate key given in txn request"),
-        (Rejection::TooManySteps, "InvalidArgument: etcdserver: too many operations in txn request"),
-        (Rejection::TooLarge, "InvalidArgument: etcdserver: request is too large"),
-        (Rejection::KeyNotFound, "InvalidArgument: etcdserver: key not found"),
-        (Rejection::LeaseNotFound, "NotFound: etcdserver: requested lease not found"),
-        (Rejection::Compacted, "OutOfRange: etcdserver: mvcc: required revision has been compacted"),
-        (Rejection::FutureRevision, "OutOfRange: etcdserver: mvcc: required revision is a future revision"),
+        (
+            Rejection::EmptyKey,
+            "InvalidArgument: etcdserver: key is not provided",
+        ),
+        (
+            Rejection::ValueProvided,
+            "InvalidArgument: etcdserver: value is provided",
+        ),
+        (
+            Rejection::LeaseProvided,
+            "InvalidArgument: etcdserver: lease is provided",
+        ),
+        (
+            Rejection::DuplicateKey,
+            "InvalidArgument: etcdserver: duplicate key given in txn request",
+        ),
+        (
+            Rejection::TooManySteps,
+            "InvalidArgument: etcdserver: too many operations in txn request",
+        ),
+        (
+            Rejection::TooLarge,
+            "InvalidArgument: etcdserver: request is too large",
+        ),
+        (
+            Rejection::KeyNotFound,
+            "InvalidArgument: etcdserver: key not found",
+        ),
+        (
+            Rejection::LeaseNotFound,
+            "NotFound: etcdserver: requested lease not found",
+        ),
+        (
+            Rejection::Compacted,
+            "OutOfRange: etcdserver: mvcc: required revision has been compacted",
+        ),
+        (
+            Rejection::FutureRevision,
+            "OutOfRange: etcdserver: mvcc: required revision is a future revision",
+        ),
     ];
 
     /// Returns the reason that a status stands for, if it is one of etcd's.
@@ -49,7 +79,9 @@ impl Rejection {
 
     /// Returns the gRPC code and the message.
     pub(crate) fn status(self) -> &'static str {
-        let found = Rejection::STATUSES.iter().find(|(reason, _)| *reason == self);
+        let found = Rejection::STATUSES
+            .iter()
+            .find(|(reason, _)| *reason == self);
         found.expect("every rejection has a status").1
     }
 }
@@ -57,18 +89,34 @@ impl Rejection {
 impl KvRequest {
     /// Returns the reasons for which the request is invalid, whatever the store contains.
     pub(crate) fn defects(&self) -> Vec<Rejection> {
-        let has_duplicates = |step: &KvRequest| {
-            matches!(step, KvRequest::Txn(txn) if writes_twice(&txn.success) || writes_twice(&txn.failure))
-        };
+        let has_duplicates = |step: &KvRequest| matches!(step, KvRequest::Txn(txn) if writes_twice(&txn.success) || writes_twice(&txn.failure));
         let all = [
-            (Rejection::EmptyKey, self.key_ranges().iter().any(|range| range.key.is_empty())),
-            (Rejection::ValueProvided, self.puts().any(|put| put.ignore_value && !put.value.is_empty())),
-            (Rejection::LeaseProvided, self.puts().any(|put| put.ignore_lease && put.lease != 0)),
-            (Rejection::DuplicateKey, self.flatten().into_iter().any(has_duplicates)),
-            (Rejection::TooManySteps, matches!(self, KvRequest::Txn(txn) if longest_path(txn) > TXN_STEPS_MAX)),
+            (
+                Rejection::EmptyKey,
+                self.key_ranges().iter().any(|range| range.key.is_empty()),
+            ),
+            (
+                Rejection::ValueProvided,
+                self.puts()
+                    .any(|put| put.ignore_value && !put.value.is_empty()),
+            ),
+            (
+                Rejection::LeaseProvided,
+                self.puts().any(|put| put.ignore_lease && put.lease != 0),
+            ),
+            (
+                Rejection::DuplicateKey,
+                self.flatten().into_iter().any(has_duplicates),
+            ),
+            (
+                Rejection::TooManySteps,
+                matches!(self, KvRequest::Txn(txn) if longest_path(txn) > TXN_STEPS_MAX),
+            ),
             (Rejection::TooLarge, self.value_bytes() > REQUEST_BYTES_MAX),
         ];
-        all.into_iter().filter_map(|(reason, applies)| applies.then_some(reason)).collect()
+        all.into_iter()
+            .filter_map(|(reason, applies)| applies.then_some(reason))
+            .collect()
     }
 
     /// Returns the total size of the values that the request's puts contain.
@@ -79,10 +127,13 @@ impl KvRequest {
     /// Returns the total size of the values that the request's comparisons contain.
     pub(crate) fn operand_bytes(&self) -> usize {
         let KvRequest::Txn(txn) = self else { return 0 };
-        let own = txn.compare.iter().map(|comparison| match &comparison.target {
-            CompareTarget::Value(value) => wire_len(value),
-            _ => 0,
-        });
+        let own = txn
+            .compare
+            .iter()
+            .map(|comparison| match &comparison.target {
+                CompareTarget::Value(value) => wire_len(value),
+                _ => 0,
+            });
         own.chain(txn.steps().map(KvRequest::operand_bytes)).sum()
     }
 
@@ -91,7 +142,8 @@ impl KvRequest {
     pub(crate) fn conflicts_with(&self, other: &KvRequest) -> bool {
         let overwrites = |a: &KvRequest, b: &KvRequest| {
             a.puts().any(|put| {
-                b.puts().any(|other| other.key == put.key) || b.deletes().any(|delete| delete.keys.contains(&put.key))
+                b.puts().any(|other| other.key == put.key)
+                    || b.deletes().any(|delete| delete.keys.contains(&put.key))
             })
         };
         overwrites(self, other) || overwrites(other, self)
@@ -100,7 +152,11 @@ impl KvRequest {
 
 fn writes_twice(branch: &[KvRequest]) -> bool {
     let writes: Vec<&KvRequest> = branch.iter().filter(|step| step.may_write()).collect();
-    (0..writes.len()).any(|i| writes[..i].iter().any(|earlier| earlier.conflicts_with(writes[i])))
+    (0..writes.len()).any(|i| {
+        writes[..i]
+            .iter()
+            .any(|earlier| earlier.conflicts_with(writes[i]))
+    })
 }
 
 /// Returns the number of steps that count against [`TXN_STEPS_MAX`].
@@ -109,5 +165,9 @@ fn longest_path(txn: &TxnRequest) -> usize {
         KvRequest::Txn(inner) => longest_path(inner),
         _ => 0,
     });
-    txn.compare.len().max(txn.success.len()).max(txn.failure.len()) + nested.max().unwrap_or(0)
+    txn.compare
+        .len()
+        .max(txn.success.len())
+        .max(txn.failure.len())
+        + nested.max().unwrap_or(0)
 }

@@ -8,7 +8,7 @@ mod features;
 mod invalid;
 mod requests;
 
-use super::{kv::PREFIX, values::ValueSizes};
+use super::values::{PREFIX, ValueSizes};
 use crate::ops::{
     Answer, LeaseId, LeaseOp, LeaseOutput, Op, Output, SeededStream,
     kv::{KeyRange, KvRequest, KvResult, PutRequest, RangeRequest, StoredKey},
@@ -18,7 +18,9 @@ use requests::Draw;
 use std::collections::BTreeMap;
 
 /// The names of the keys in a directory. Some are prefixes of others.
-const NAMES: [&str; 12] = ["1", "2", "10", "3", "2a", "4", "5", "50", "6", "7", "8", "9"];
+const NAMES: [&str; 12] = [
+    "1", "2", "10", "3", "2a", "4", "5", "50", "6", "7", "8", "9",
+];
 
 /// The kind of request that an operation of a workload's `mix` stands for.
 #[derive(Clone, Copy, PartialEq)]
@@ -56,11 +58,20 @@ impl Shape {
 /// Returns one example of each kind of operation that `requests: all` adds to a mix of `shapes`.
 pub(super) fn sample_ops(prefix: &str, shapes: &[Shape]) -> Vec<Op> {
     let key = format!("{prefix}x/1");
-    let mut ops = vec![Op::from(KvRequest::Range(RangeRequest::of(KeyRange::single(&key))))];
+    let mut ops = vec![Op::from(KvRequest::Range(RangeRequest::of(
+        KeyRange::single(&key),
+    )))];
     if shapes.iter().any(|shape| shape.puts()) {
         ops.extend([
-            KvRequest::Put(PutRequest { key, ..PutRequest::default() }).into(),
-            Op::Lease(LeaseOp::Grant { ttl: 2, keep: false }),
+            KvRequest::Put(PutRequest {
+                key,
+                ..PutRequest::default()
+            })
+            .into(),
+            Op::Lease(LeaseOp::Grant {
+                ttl: 2,
+                keep: false,
+            }),
             Op::Lease(LeaseOp::Revoke { lease: LeaseId(1) }),
         ]);
     }
@@ -81,7 +92,12 @@ struct Directory {
 impl Directory {
     fn new(prefix: &str, keys: u64, is_last: bool) -> Directory {
         let names = NAMES.iter().take(keys.max(4) as usize);
-        Directory { keys: names.map(|name| format!("{prefix}x/{name}")).collect(), is_last, seen: BTreeMap::new(), revision: 1 }
+        Directory {
+            keys: names.map(|name| format!("{prefix}x/{name}")).collect(),
+            is_last,
+            seen: BTreeMap::new(),
+            revision: 1,
+        }
     }
 
     fn all(&self) -> KeyRange {
@@ -91,14 +107,21 @@ impl Directory {
     /// Updates `seen` with the result of one executed step.
     fn observe(&mut self, step: &KvRequest, result: &KvResult, revision: i64) {
         match (step, result) {
-            (KvRequest::Range(range), KvResult::Range { kvs, count, .. }) if range.revision <= 0 && !range.keys_only => {
+            (KvRequest::Range(range), KvResult::Range { kvs, count, .. })
+                if range.revision <= 0 && !range.keys_only =>
+            {
                 if kvs.len() as i64 == *count {
                     self.seen.retain(|key, _| !range.keys.contains(key));
                 }
-                self.seen.extend(kvs.iter().map(|kv| (kv.key.clone(), kv.clone())));
+                self.seen
+                    .extend(kvs.iter().map(|kv| (kv.key.clone(), kv.clone())));
             }
             (KvRequest::Put(put), _) => {
-                let created = || StoredKey { key: put.key.clone(), create_revision: revision, ..StoredKey::default() };
+                let created = || StoredKey {
+                    key: put.key.clone(),
+                    create_revision: revision,
+                    ..StoredKey::default()
+                };
                 let kv = self.seen.entry(put.key.clone()).or_insert_with(created);
                 (kv.mod_revision, kv.version) = (revision, kv.version.saturating_add(1));
                 if !put.ignore_value {
@@ -149,7 +172,13 @@ pub(super) struct Generator {
 
 impl Generator {
     /// Creates a generator for a workload whose keys start with `prefix` and whose mix has `shapes`.
-    pub(super) fn new(seed: u64, prefix: &str, keys: u64, sizes: ValueSizes, shapes: &[Shape]) -> Generator {
+    pub(super) fn new(
+        seed: u64,
+        prefix: &str,
+        keys: u64,
+        sizes: ValueSizes,
+        shapes: &[Shape],
+    ) -> Generator {
         let features = Features::draw(seed);
         let mut directories = vec![Directory::new(prefix, keys, false)];
         if prefix == PREFIX && features.has(Feature::FromKey) {
@@ -172,18 +201,24 @@ impl Generator {
     /// the common one. `label` is unique to the operation.
     pub(super) fn next(&mut self, shape: Shape, label: &str, rng: &mut SeededStream) -> Option<Op> {
         if std::mem::take(&mut self.must_read) {
-            return Some(KvRequest::Range(RangeRequest::of(self.directories[self.current].all())).into());
+            return Some(
+                KvRequest::Range(RangeRequest::of(self.directories[self.current].all())).into(),
+            );
         }
         let probes_floor = self.floor_probes > 0;
         self.floor_probes = self.floor_probes.saturating_sub(1);
         if !probes_floor && !self.features.replaces(rng) {
             return None;
         }
-        if shape.puts() && let Some(op) = self.lease_op(rng) {
+        if shape.puts()
+            && let Some(op) = self.lease_op(rng)
+        {
             return Some(Op::Lease(op));
         }
-        self.current = usize::from(self.directories.len() > 1 && self.features.uses(Feature::FromKey, rng));
-        let compacts = self.compacts && self.features.uses(Feature::Compaction, rng) && rng.ratio(1, 32);
+        self.current =
+            usize::from(self.directories.len() > 1 && self.features.uses(Feature::FromKey, rng));
+        let compacts =
+            self.compacts && self.features.uses(Feature::Compaction, rng) && rng.ratio(1, 32);
         // Transactions and puts can be invalid in many more ways than the other requests.
         let rarity = match shape {
             Shape::Txn | Shape::Reads => 3,
@@ -204,12 +239,17 @@ impl Generator {
         if !self.features.has(Feature::Leases) {
             return None;
         }
-        let grant = LeaseOp::Grant { ttl: rng.in_range(2..=3), keep: false };
+        let grant = LeaseOp::Grant {
+            ttl: rng.in_range(2..=3),
+            keep: false,
+        };
         match self.leases.current {
             None => rng.ratio(1, 3).then_some(grant),
             Some(lease) if rng.ratio(1, 16) => {
                 self.leases.replace(None);
-                Some(LeaseOp::Revoke { lease: LeaseId(lease) })
+                Some(LeaseOp::Revoke {
+                    lease: LeaseId(lease),
+                })
             }
             Some(_) => rng.ratio(1, 32).then_some(grant),
         }
@@ -218,7 +258,9 @@ impl Generator {
     /// Records the response to any operation of the client.
     pub(super) fn answered(&mut self, op: &Op, answer: &Answer) {
         match (op, &answer.output) {
-            (_, Output::Lease(LeaseOutput::Granted { lease, .. })) => self.leases.replace(Some(lease.0)),
+            (_, Output::Lease(LeaseOutput::Granted { lease, .. })) => {
+                self.leases.replace(Some(lease.0))
+            }
             (Op::Lease(_), _) => self.must_read = true,
             (Op::Compact { revision }, _) => self.compacted(*revision as i64),
             (Op::Kv(request), Output::Kv { response, .. }) => {
@@ -245,7 +287,10 @@ impl Generator {
     pub(super) fn unanswered(&mut self, op: &Op) {
         let Op::Kv(request) = op else { return };
         self.must_read = request.may_write();
-        if request.leases().any(|lease| Some(lease) == self.leases.current) {
+        if request
+            .leases()
+            .any(|lease| Some(lease) == self.leases.current)
+        {
             self.leases.replace(None);
         }
     }
