@@ -11,7 +11,7 @@ workloads:
   - watch: { clients: 2, requests: all }
   - lease: { clients: 2, ttl: 2, requests: all }
   - lock: { clients: 2, ttl: 1, requests: all }
-  - election: { clients: 2, ttl: 1, requests: all }
+  - election: { clients: 5, ttl: 1 }
   - membership: { clients: 2, requests: all }
 duration: 10s
 swarm:

@@ -13,7 +13,7 @@ faults:
     transfer-leader: {}
 swarm:
   kinds: [transfer-leader, grow, shrink, replace, snapshot, failpoint, bandwidth, pause]
-  aimed: { every: 700ms..2s }
+  aimed: { every: 700ms..2s, failpoints: [before-lease-end, before-apply, before-reply, during-snapshot-install] }
   short_runs: { share: 75%, duration: 4s..6s }
   fault_free: 30%
   vary: [elections, client-timeout, load]

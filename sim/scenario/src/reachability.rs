@@ -420,6 +420,13 @@ pub(crate) fn check_reachability(
                 report(&place, what, reason);
             }
         }
+        let mut aimed = scenario.swarm_shape.aimed.iter();
+        if aimed.any(|aimed| !aimed.failpoints.0.is_empty())
+            && !scenario.applicable_swarm_kinds().contains(&"failpoint")
+        {
+            let what = "`failpoints` has no effect here".to_string();
+            report(&place, what, "the swarm does not draw the kind `failpoint`");
+        }
         for vary in &swarm.vary.0 {
             if let Some(reason) = why_constant(*vary, scenario) {
                 let what = format!("`vary: [{}]` has no effect here", vary.name());

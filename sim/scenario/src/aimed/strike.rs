@@ -82,10 +82,15 @@ impl<'p> Strikes<'p> {
             .filter(|kind| plan.why_no_effect(kind).is_none())
             .map(|kind| (kind, *rng.pick(&[1, 10, 10, 10, 30, 100])))
             .collect();
-        let failpoints = plan.service.failpoints.iter().copied();
-        let failpoints = failpoints
-            .filter(|point| !point.only_moves || is_sharded(plan))
+        let aimed = plan.swarm_shape.aimed.iter();
+        let mut failpoints: Vec<Failpoint> = aimed
+            .flat_map(|aimed| &aimed.failpoints.0)
+            .map(|point| point.0)
             .collect();
+        if failpoints.is_empty() {
+            let all = plan.service.failpoints.iter();
+            failpoints.extend(all.filter(|point| !point.only_moves || is_sharded(plan)));
+        }
         Strikes {
             plan,
             nodes,

@@ -158,3 +158,19 @@ fn varied_workloads_keep_what_the_written_faults_need() {
         }
     }
 }
+
+#[test]
+fn chains_arm_only_the_listed_failpoints() {
+    let armed = |swarm: &str| -> BTreeSet<String> {
+        let scenario = scenario(swarm);
+        let faults = (0..20).flat_map(|seed| super::draw(&scenario, seed, 3, 100));
+        let point =
+            |fault: &dyn faults::Fault| Some(fault.to_yaml().get("point")?.as_str()?.to_string());
+        faults.filter_map(|it| point(&*it.fault)).collect()
+    };
+    assert!(armed("{ aimed: {} }").len() > 1);
+    assert_eq!(
+        armed("{ aimed: { failpoints: [before-sync] } }"),
+        ["before-sync".to_string()].into()
+    );
+}

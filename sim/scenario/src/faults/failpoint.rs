@@ -17,7 +17,7 @@ use std::time::Duration;
 
 /// The value of the `point` key: one of the system's failpoints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Point(Failpoint);
+pub(crate) struct Point(pub(crate) Failpoint);
 
 impl Value for Point {
     as_written!();

@@ -26,7 +26,7 @@ mod rolling;
 mod shards;
 mod stop;
 
-pub(crate) use failpoint::draw_armed;
+pub(crate) use failpoint::{Point, draw_armed};
 pub use fault::{Fault, PlannedAction, named, targets};
 pub use kind::Family;
 use kind::{Kind, PlannedEffects, effects_for_each};

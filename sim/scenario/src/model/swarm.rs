@@ -2,7 +2,7 @@
 
 use crate::{
     Decoder, Vocabulary,
-    faults::{self, Family},
+    faults::{self, Family, Point},
     language::{Value, arguments, as_written, default_arguments, word_value, words},
     model::names::UniqueList,
     values::{Probability, SampledSpan, Span, integer_range_schema, parse_integer_range},
@@ -91,6 +91,8 @@ arguments! {
         length: KindCount = KindCount(2, 3),
         /// the events that may trigger a fault. If omitted, all that can occur in the scenario
         events: UniqueList<Event>,
+        /// the failpoints that chains and traps may arm. If omitted, all of the system's
+        failpoints: UniqueList<Point>,
     }
     check |args, check| {
         if args.every.0.min < CHAIN_GAP_MIN {

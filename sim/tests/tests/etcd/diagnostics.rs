@@ -951,6 +951,7 @@ const CASES: &[(&str, &str)] = &[
     ("pick: 1..2", "short_runs: { duration: 0s..1s }"),
     ("pick: 1..2", "short_runs: { duration: 11s }"),
     ("pick: 1..2", "short_runs: { duration: 2s..4s }"),
+    ("pick: 1..2", "aimed: { failpoints: [before-vote] }"),
     ("pick: 1..2", "vary: [sticky]"),
     ("pick: 1..2", "fault_free: 100%"),
     (
