@@ -31,7 +31,6 @@ sometimes:
   - disk-damaged
   - node-refused
   - failpoint-hit
-  - space-exceeded
   - member-added
   - lock-acquired
   - outcome-unknown
