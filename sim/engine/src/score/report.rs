@@ -100,7 +100,7 @@ pub struct Comparison {
 pub struct Ratio {
     /// The bug's name.
     pub bug: String,
-    /// The ratio. The budget stands in for the CPU time of a set that missed the bug.
+    /// The ratio. The budget is used as the CPU time of a set that missed the bug.
     pub value: f64,
     /// The relation of the true ratio to `value`.
     pub bound: Bound,

@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 const PAGE: &str = "docs/reference/api-coverage.md";
 
 /// Asserts that the section `heading` of the page gives the number of covered items, and lists
-/// exactly the others. A name that ends in `*` stands for all items that start with it.
+/// exactly the others. A name that ends in `*` matches all items that start with it.
 fn assert_section(heading: &str, items: impl IntoIterator<Item = (String, bool)>) {
     let page =
         std::fs::read_to_string(format!("{}/../../{PAGE}", env!("CARGO_MANIFEST_DIR"))).unwrap();

@@ -1,4 +1,4 @@
-//! What nodes reported about a run, in the form that checks of responses need.
+//! The nodes' observations of a run, indexed for the checks of responses.
 //!
 //! In the built-in cluster, a node's member id is its node id.
 

@@ -1,6 +1,6 @@
 //! The short form in which histories record large values.
 //!
-//! `c1-7~[4096 bytes]` stands for a value of 4096 bytes: the label `c1-7`, a `~`, and letters that
+//! `c1-7~[4096 bytes]` represents a value of 4096 bytes: the label `c1-7`, a `~`, and letters that
 //! depend on the label. A client expands the short form when it sends a value, and restores it only
 //! if every received byte is right. Short forms with different labels sort like their values.
 

@@ -3,7 +3,7 @@
 use squall_scenario::language::words;
 
 words! {
-    /// How much of the API a workload's clients use.
+    /// The part of the API that a workload's clients use.
     pub enum Requests, "a set of requests" {
         /// The requests that most applications send.
         Common = "common",

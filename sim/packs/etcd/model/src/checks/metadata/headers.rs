@@ -9,7 +9,7 @@ use crate::{
 };
 use squall_collections::Lookup;
 
-/// What a response's header must be.
+/// The requirements for a response's header.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Freshness {
     /// The header is optional.
@@ -61,7 +61,7 @@ struct Pending<'h> {
     floor: Option<(u64, OpId)>,
 }
 
-/// What the headers so far have shown.
+/// The values observed in earlier headers.
 #[derive(Default)]
 struct Seen {
     cluster: Option<u64>,

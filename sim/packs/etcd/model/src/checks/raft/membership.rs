@@ -119,7 +119,7 @@ impl MembershipHistory {
     }
 
     /// Checks the membership in the state machine of node `id`, whose last applied entry has this
-    /// index and term. `source` says how the node got the membership.
+    /// index and term. `source` describes how the node got the membership.
     pub(super) fn check_applied(
         &self,
         id: NodeId,

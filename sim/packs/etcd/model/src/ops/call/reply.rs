@@ -5,7 +5,7 @@ use crate::ops::{LeaseId, MemberId};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A response with all of its fields, or a rejection that says something about the service's state.
+/// A response with all of its fields, or a rejection that depends on the service's state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Reply {
     /// The response header. A rejection has none.

@@ -71,7 +71,7 @@ impl Rejection {
         ),
     ];
 
-    /// Returns the reason that a status stands for, if it is one of etcd's.
+    /// Returns the reason that a status represents, if it is one of etcd's.
     pub(crate) fn from_status(status: &str) -> Option<Rejection> {
         let found = Rejection::STATUSES.iter().find(|(_, text)| *text == status);
         found.map(|(reason, _)| *reason)

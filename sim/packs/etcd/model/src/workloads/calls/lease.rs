@@ -222,7 +222,7 @@ impl Source {
             occurs(Variation::Acknowledge),
             occurs(Variation::OutOfOrder),
         );
-        // One more than the newest stands for a session that was never opened.
+        // One more than the newest represents a session that was never opened.
         let position = if is_old {
             rng.below(newest as u64 + 2) as usize
         } else {

@@ -30,7 +30,7 @@ pub(super) enum Feature {
 
 const COUNT: usize = Feature::Invalid as usize + 1;
 
-/// How often one workload uses each feature.
+/// The frequency of each feature in one workload.
 pub(super) struct Features {
     /// The probability of each feature, in sixteenths.
     rates: [u64; COUNT],

@@ -22,7 +22,7 @@ const NAMES: [&str; 12] = [
     "1", "2", "10", "3", "2a", "4", "5", "50", "6", "7", "8", "9",
 ];
 
-/// The kind of request that an operation of a workload's `mix` stands for.
+/// The kind of request that an operation of a workload's `mix` maps to.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Shape {
     Get,
