@@ -3,8 +3,8 @@
 use crate::signal_state::Signals;
 use squall_history::SeededStream;
 use std::sync::{
-    Mutex, OnceLock,
-    atomic::{AtomicBool, Ordering},
+    Arc, Mutex,
+    atomic::{AtomicBool, AtomicU32, Ordering},
 };
 
 /// A change to a host that matters to a process which holds state outside the machine, such as
@@ -23,7 +23,7 @@ pub enum HostEvent {
 }
 
 /// A function that receives the [`HostEvent`]s of a process.
-pub(crate) type HostListener = Box<dyn Fn(HostEvent) + Send + Sync>;
+pub(crate) type HostListener = Arc<dyn Fn(HostEvent) + Send + Sync>;
 
 /// The state of a process from its boot until it ends.
 pub(crate) struct Boot {
@@ -33,7 +33,9 @@ pub(crate) struct Boot {
     pub(crate) node: madsim::runtime::NodeHandle,
     /// The signals that the process has received or listens for.
     pub(crate) signals: Signals,
-    pub(crate) listener: OnceLock<HostListener>,
+    listener: Mutex<Option<HostListener>>,
+    /// The number of external programs that the process has started.
+    pub(crate) programs: AtomicU32,
     alive: AtomicBool,
     rng: Mutex<SeededStream>,
 }
@@ -48,7 +50,8 @@ impl Boot {
             incarnation,
             node,
             signals: Signals::default(),
-            listener: OnceLock::new(),
+            listener: Mutex::new(None),
+            programs: AtomicU32::new(0),
             alive: AtomicBool::new(true),
             rng: Mutex::new(rng),
         }
@@ -63,6 +66,15 @@ impl Boot {
     /// Marks the process as dead, so that its handles have no further effect.
     pub(crate) fn mark_dead(&self) {
         self.alive.store(false, Ordering::Relaxed);
+    }
+
+    pub(crate) fn listener(&self) -> Option<HostListener> {
+        let listener = self.listener.lock().expect("this mutex is never poisoned");
+        listener.clone()
+    }
+
+    pub(crate) fn set_listener(&self, listener: HostListener) {
+        *self.listener.lock().expect("this mutex is never poisoned") = Some(listener);
     }
 
     /// Replaces the process's random stream.

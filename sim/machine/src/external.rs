@@ -36,13 +36,14 @@ impl Process {
     }
 
     /// Registers the function that receives the [`HostEvent`]s of this process. It is called
-    /// outside any task, while the machine is unlocked.
-    ///
-    /// # Panics
-    /// If the process already has a listener.
+    /// outside any task, while the machine is unlocked, and replaces any earlier listener.
     pub fn on_host_event(&self, listener: impl Fn(HostEvent) + Send + Sync + 'static) {
-        let is_first = self.boot.listener.set(Box::new(listener)).is_ok();
-        assert!(is_first, "a process can have only one host event listener");
+        self.boot.set_listener(Arc::new(listener));
+    }
+
+    /// Counts the start of an external program, and returns how many this process started before.
+    pub fn count_program(&self) -> u32 {
+        self.boot.programs.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Returns whether a fault has made an operation of this process fail, with an injected error

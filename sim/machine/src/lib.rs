@@ -88,7 +88,7 @@ mod watcher;
 
 pub use abort::{Abort, AbortKind, take_abort};
 pub use boot::HostEvent;
-pub use clock::SimSleep;
+pub use clock::{SimSleep, WALL_START};
 pub use compat::*;
 pub use disk::{
     BlockingSync, DiskGuarantees, DiskProfile, FileAttributes, FileStatus, SECTOR, SimDir, SimDisk,

@@ -376,7 +376,7 @@ impl Machine {
     pub(crate) fn notify(&self, host: HostId, event: HostEvent) {
         let boot = self.lock().1.hosts[host.0].boot.clone();
         let alive = boot.as_ref().filter(|boot| boot.is_alive());
-        if let Some(listener) = alive.and_then(|boot| boot.listener.get()) {
+        if let Some(listener) = alive.and_then(|boot| boot.listener()) {
             listener(event);
         }
     }

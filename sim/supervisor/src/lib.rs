@@ -41,7 +41,7 @@ mod unavailable;
 
 pub use fingerprint::fingerprint;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use linux::{check_requirements, cpu_profile, run};
+pub use linux::{check_requirements, cpu_profile, run, run_with_input};
 pub use program::{CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, Program, Requirement};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-pub use unavailable::{check_requirements, cpu_profile, run};
+pub use unavailable::{check_requirements, cpu_profile, run, run_with_input};

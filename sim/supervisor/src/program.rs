@@ -1,7 +1,7 @@
 //! The description of a program to run, and of how it ended.
 
 use squall_machine::DiskGuarantees;
-use std::{fmt, path::PathBuf};
+use std::{fmt, path::PathBuf, time::SystemTime};
 
 /// The path at which a program sees its node's simulated disk. It is also the program's working
 /// directory, and the only place where it can write.
@@ -34,6 +34,9 @@ pub struct Program {
     pub cpu: CpuModel,
     /// The guarantees of the node's disk.
     pub disk: DiskGuarantees,
+    /// The wall time that the program sees at the start of the simulation, from 1970 to 2199.
+    /// `None` means 2026-01-01 00:00:00 UTC. Clock faults apply on top of it.
+    pub date: Option<SystemTime>,
 }
 
 impl Program {
@@ -48,6 +51,7 @@ impl Program {
             cpus: 1,
             cpu: CpuModel::Portable,
             disk: DiskGuarantees::default(),
+            date: None,
         }
     }
 }

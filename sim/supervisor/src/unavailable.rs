@@ -2,6 +2,7 @@
 
 use crate::program::{CpuModel, Exit, OutputStream, Program, Requirement};
 use squall_machine::Process;
+use tokio::sync::mpsc::UnboundedReceiver;
 
 const PROBLEM: &str = "unmodified binaries run only on Linux on x86-64: use such a computer, or \
                        a virtual machine";
@@ -13,6 +14,15 @@ pub async fn run(
 ) -> Exit {
     Process::unsupported(PROBLEM);
     std::future::pending().await
+}
+
+/// Aborts the run as unsupported, because this platform cannot run programs.
+pub async fn run_with_input(
+    program: Program,
+    _input: UnboundedReceiver<Vec<u8>>,
+    on_output: impl FnMut(OutputStream, &str) + Send + 'static,
+) -> Exit {
+    run(program, on_output).await
 }
 
 /// Reports that this platform cannot run programs.

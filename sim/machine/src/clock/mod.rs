@@ -19,7 +19,7 @@ pub const PERFECT_RATE_PPM: u64 = 1_000_000;
 
 /// The initial time of every wall clock, 2026-01-01 00:00:00 UTC, in nanoseconds since the Unix
 /// epoch.
-const WALL_START: i64 = 1_767_225_600_000_000_000;
+pub const WALL_START: i64 = 1_767_225_600_000_000_000;
 
 /// The clocks of a host.
 #[derive(Clone, Debug)]

@@ -29,6 +29,7 @@ use kernel::{Kernel, OutputFn};
 use scheduler::Scheduler;
 use squall_machine::{AbortKind, Process};
 use std::{future::poll_fn, sync::Arc};
+use tokio::sync::mpsc::UnboundedReceiver;
 
 /// Runs `program` as the current simulated process, and returns how it ended.
 ///
@@ -39,13 +40,37 @@ use std::{future::poll_fn, sync::Arc};
 /// aborted (see [`take_abort`](squall_machine::take_abort)) and the future never completes.
 ///
 /// # Panics
-/// If called outside a simulated process, or twice in the same one.
+/// If called outside a simulated process.
 pub async fn run(
     program: Program,
     on_output: impl FnMut(OutputStream, &str) + Send + 'static,
 ) -> Exit {
+    run_or_abort(program, None, Box::new(on_output)).await
+}
+
+/// Like [`run`], but the program's standard input is a pipe that carries the bytes of `input`. It
+/// reaches its end when all senders are dropped.
+///
+/// Dropping the future kills the program. A simulated process can run one program at a time, and
+/// each gets its own random numbers.
+///
+/// # Panics
+/// If called outside a simulated process.
+pub async fn run_with_input(
+    program: Program,
+    input: UnboundedReceiver<Vec<u8>>,
+    on_output: impl FnMut(OutputStream, &str) + Send + 'static,
+) -> Exit {
+    run_or_abort(program, Some(input), Box::new(on_output)).await
+}
+
+async fn run_or_abort(
+    program: Program,
+    input: Option<UnboundedReceiver<Vec<u8>>>,
+    on_output: OutputFn,
+) -> Exit {
     let process = Process::running().expect("a program must run inside a simulated process");
-    let (kind, reason) = match supervise(&program, process.clone(), Box::new(on_output)).await {
+    let (kind, reason) = match supervise(&program, process.clone(), input, on_output).await {
         End::Exited(exit) => return exit,
         End::Unsupported(reason) => (AbortKind::Unsupported, reason),
         End::Stuck(reason) => (AbortKind::NoProgress, reason),
@@ -54,9 +79,14 @@ pub async fn run(
     std::future::pending().await
 }
 
-async fn supervise(program: &Program, process: Arc<Process>, on_output: OutputFn) -> End {
+async fn supervise(
+    program: &Program,
+    process: Arc<Process>,
+    input: Option<UnboundedReceiver<Vec<u8>>>,
+    on_output: OutputFn,
+) -> End {
     let started =
-        tracee::prepare_thread().and_then(|()| Kernel::start(program, process, on_output));
+        tracee::prepare_thread().and_then(|()| Kernel::start(program, process, input, on_output));
     let mut scheduler = match started {
         Ok(kernel) => Scheduler::new(kernel),
         Err(end) => return end,

@@ -66,7 +66,13 @@ impl Scheduler {
         self.kernel.wakeups.task.register(cx.waker());
         self.kernel.clock.synchronize();
         self.receive_signals()?;
+        if let Some(input) = &mut self.kernel.input {
+            input.receive(cx);
+        }
         loop {
+            if let Some(input) = &mut self.kernel.input {
+                input.feed();
+            }
             let next_deadline = self.end_waits();
             if self.kernel.clock.is_too_far_ahead() {
                 self.sleep_until(Some(self.kernel.clock.now()), cx);

@@ -5,6 +5,7 @@
 mod conformance;
 mod determinism;
 mod faults;
+mod input;
 mod permissions;
 mod programs;
 mod reexecute;

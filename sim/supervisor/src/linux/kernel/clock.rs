@@ -8,8 +8,8 @@ use crate::linux::sys::{
     vdso_code::READING_NANOS,
 };
 use squall_env::Env;
-use squall_machine::SimEnv;
-use std::sync::atomic::Ordering::Relaxed;
+use squall_machine::{SimEnv, WALL_START};
+use std::{sync::atomic::Ordering::Relaxed, time::SystemTime};
 
 pub(crate) const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
@@ -18,6 +18,9 @@ const LEAD_MAX: u64 = 50_000;
 
 /// The number of times that a thread may read the clock before it must make a system call.
 const READINGS_MAX: u64 = 1_000;
+
+/// The first second after the latest supported date: 2200-01-01.
+const DATE_END: u64 = 7_258_118_400;
 
 /// A point in time, in nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,15 +38,27 @@ pub(crate) struct Clock {
     host_now: u64,
     /// The wall time minus the monotonic time.
     wall_offset: i64,
+    /// The program's wall time minus its host's.
+    date_offset: i64,
     /// The virtual time that the program has spent computing.
     busy: u64,
 }
 
 impl Clock {
+    /// Returns a clock whose wall time was `date` at the start of the simulation, or `None` if that
+    /// date is out of range.
+    pub(super) fn starting_at(date: SystemTime) -> Option<Clock> {
+        let since_epoch = date.duration_since(SystemTime::UNIX_EPOCH).ok()?;
+        (since_epoch.as_secs() < DATE_END).then(|| Clock {
+            date_offset: since_epoch.as_nanos() as i64 - WALL_START,
+            ..Clock::default()
+        })
+    }
+
     /// Catches up with the host's clocks.
     pub(crate) fn synchronize(&mut self) {
         self.host_now = SimEnv::now().0;
-        self.wall_offset = SimEnv::wall_now().0 - self.host_now as i64;
+        self.wall_offset = SimEnv::wall_now().0 + self.date_offset - self.host_now as i64;
         self.now = self.now.max(self.host_now);
     }
 

@@ -1,6 +1,7 @@
 //! The state of one running program, which its system calls share.
 
 mod clock;
+mod input;
 mod output;
 mod reply;
 mod signals;

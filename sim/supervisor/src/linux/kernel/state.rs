@@ -2,6 +2,7 @@
 
 use super::{
     clock::{Clock, Deadline},
+    input::Input,
     output::{Output, OutputFn},
     reply::Reply,
     signals::Signals,
@@ -12,7 +13,7 @@ use crate::{
     linux::{
         end::End,
         fs::{FileSystem, Locks, Mappings, Outside},
-        objects::{Device, Edges, FileTable, Object, Wakeups},
+        objects::{Device, Edges, FileTable, Object, Pipe, Wakeups},
         tracee::{Launch, Memory, PROCESS_ID, Tracee},
     },
     program::{CpuModel, DATA_DIR, Program},
@@ -23,6 +24,7 @@ use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard},
 };
+use tokio::sync::mpsc::UnboundedReceiver;
 
 const DEFAULT_ENV: [(&str, &str); 4] = [
     ("HOME", DATA_DIR),
@@ -55,6 +57,7 @@ pub(crate) struct Kernel {
     /// The soft and hard resource limits that the program has set.
     pub(crate) limits: BTreeMap<u32, [u64; 2]>,
     pub(crate) net: SimNet,
+    pub(crate) input: Option<Input>,
     pub(crate) output: Output,
     pub(crate) wakeups: Arc<Wakeups>,
 }
@@ -73,6 +76,7 @@ impl Kernel {
     pub(crate) fn start(
         program: &Program,
         process: Arc<Process>,
+        input: Option<UnboundedReceiver<Vec<u8>>>,
         on_line: OutputFn,
     ) -> Result<Kernel, End> {
         let failed = |error: std::io::Error| {
@@ -85,10 +89,28 @@ impl Kernel {
             let message = format!("it must have 1 to 64 CPUs, not {}", program.cpus);
             return Err(failed(std::io::Error::other(message)));
         }
+        let clock = program
+            .date
+            .map_or(Some(Clock::default()), Clock::starting_at);
+        let clock = clock
+            .ok_or_else(|| failed(std::io::Error::other("its date must be from 1970 to 2199")))?;
+        let wakeups = Arc::default();
+        let (stdin, input) = match input {
+            None => (Object::Device(Device::Null), None),
+            Some(source) => {
+                let [reader, writer] = Pipe::pair([(); 2].map(|()| Edges::new(&wakeups)), false);
+                (Object::Pipe(reader), Some(Input::new(source, writer)))
+            }
+        };
+        let earlier_programs = process.count_program();
+        let stream = |label: &str| match earlier_programs {
+            0 => process.stream(label),
+            count => process.stream(&format!("{label} {count}")),
+        };
         let disk = SimDisk::current();
         disk.set_guarantees(program.disk).map_err(failed)?;
         let outside = Outside::new(program, &process);
-        let mut entropy = process.stream("entropy");
+        let mut entropy = stream("entropy");
         let mut env = BTreeMap::from(DEFAULT_ENV);
         env.extend(
             program
@@ -118,18 +140,19 @@ impl Kernel {
             last_thread_id: PROCESS_ID,
             cpus: program.cpus,
             cpu: program.cpu,
-            clock: Clock::default(),
-            timing: Timing::new(process.stream("threads")),
+            clock,
+            timing: Timing::new(stream("threads")),
             entropy,
             signals: Signals::new(),
-            files: FileTable::new(Object::Device(Device::Null)),
+            files: FileTable::new(stdin),
             fs: FileSystem::new(disk, outside).map_err(failed)?,
             locks: Locks::default(),
             mappings: Arc::default(),
             limits: BTreeMap::new(),
             net: SimNet::current(),
+            input,
             output: Output::new(process.clone(), on_line),
-            wakeups: Arc::default(),
+            wakeups,
             process,
         };
         kernel.listen_to_host();
@@ -224,5 +247,7 @@ impl Kernel {
 impl Drop for Kernel {
     fn drop(&mut self) {
         self.process.add_cpu_time(self.tracee.kill());
+        // The host outlives a program whose future is dropped. This fails if the host has died.
+        _ = self.mappings().write_back_all();
     }
 }
