@@ -1,6 +1,11 @@
 //! Identifies the files, the CPU and the kernel on which a program's behavior depends.
 
-use crate::{cpu_profile, layout::Layout, program::Program};
+use crate::{
+    cpu_profile,
+    layout::Layout,
+    program::Program,
+    script::{Entry, SCRIPT_PATH},
+};
 use elf::{ElfStream, abi, endian::AnyEndian, string_table::StringTable};
 use sha2::{Digest, Sha256};
 use std::{
@@ -28,13 +33,14 @@ const DEFAULT_LIBRARY_DIRS: [&str; 7] = [
 /// | Key | Value |
 /// | --- | --- |
 /// | `executable` | `sha256:` and the file's hash |
+/// | `script interpreter` | the same for the program that runs a script, also through `env` |
 /// | `interpreter` | the same for the dynamic loader, if there is one |
 /// | `library NAME` | the same for each shared library, or `not found` |
 /// | `cpu` | the result of [`cpu_profile`] |
 /// | `kernel` | the kernel's release, which determines memory addresses |
 ///
 /// The result does not depend on where the program is installed. It omits libraries that the
-/// program loads with `dlopen`.
+/// program loads with `dlopen`, and other programs that it executes.
 ///
 /// ```
 /// use squall_supervisor::{Program, fingerprint};
@@ -51,7 +57,14 @@ pub fn fingerprint(program: &Program) -> BTreeMap<String, String> {
         ("cpu".to_string(), cpu_profile(program.cpu)),
         ("kernel".to_string(), kernel.to_string()),
     ]);
-    let loader = Loader::new(program);
+    let mut loader = Loader::new(program);
+    if let Some(path) = loader.script_interpreter() {
+        parts.insert(
+            "script interpreter".into(),
+            hash(&loader.host_path(Path::new(&path))),
+        );
+        loader.layout.executable = path;
+    }
     let Some(mut executable) = loader.open(loader.executable()) else {
         return parts;
     };
@@ -127,6 +140,23 @@ impl<'a> Loader<'a> {
     /// Returns the executable's path as the program sees it.
     fn executable(&self) -> &Path {
         Path::new(&self.layout.executable)
+    }
+
+    /// Returns the path of the program that runs the executable, if that is a script.
+    fn script_interpreter(&self) -> Option<String> {
+        let entry = Entry::find(self.program, &self.layout).ok();
+        let entry = entry.filter(Entry::is_interpreter)?;
+        let started_by_env = || {
+            let mut words = entry.args[1].split_whitespace();
+            let name = words.find(|word| !word.starts_with('-') && !word.contains('='))?;
+            let dirs = Some(self.variable("PATH")).filter(|dirs| !dirs.is_empty());
+            let dirs = dirs.unwrap_or(SCRIPT_PATH).split(':');
+            let mut paths = dirs.map(|dir| Path::new(dir).join(name));
+            let found = paths.find(|path| self.host_path(path).is_file())?;
+            Some(self.layout.canonical(found.to_str()?))
+        };
+        let found = entry.args[0].ends_with("/env").then(started_by_env);
+        found.flatten().or(Some(entry.path))
     }
 
     /// Returns the value of one of the program's environment variables, or an empty string.
@@ -293,6 +323,22 @@ mod tests {
         program.mounts = vec![("/extra".into(), dir.path().join("other"))];
         program.env = vec![("LD_LIBRARY_PATH".into(), "/extra".into())];
         assert_eq!(fingerprint(&program)["library liba.so"], hash(&other));
+    }
+
+    #[test]
+    fn covers_a_script_and_its_interpreter() {
+        let dir = tempfile::tempdir().unwrap();
+        let server = install(dir.path(), abi::DT_RPATH).executable;
+        let mut script = Program::new(dir.path().join("bin/script"));
+        script.mounts = vec![("/usr/bin/env".into(), server.with_file_name("env"))];
+        write_elf(&script.mounts[0].1, &[]);
+        for line in ["/usr/bin/env server", server.to_str().unwrap()] {
+            fs::write(&script.executable, format!("#!{line}\n")).unwrap();
+            let parts = fingerprint(&script);
+            assert_eq!(parts["executable"], hash(&script.executable));
+            assert_eq!(parts["script interpreter"], hash(&server));
+            assert!(parts["library libb.so"].starts_with("sha256:"));
+        }
     }
 
     #[test]

@@ -12,13 +12,16 @@ const SYSTEM_DIRS: [&str; 5] = ["/bin", "/lib", "/lib64", "/sbin", "/usr"];
 pub(crate) struct Layout {
     /// The path at which the program sees its executable.
     pub(crate) executable: String,
+    /// Like `executable`, but with the name of the link through which it was given, if any. Some
+    /// programs choose their mode by this name.
+    pub(crate) command: String,
     /// The host's path for each mount point. Mount points have no trailing slash.
     pub(crate) mounts: BTreeMap<String, PathBuf>,
 }
 
 impl Layout {
     pub(crate) fn new(program: &Program) -> Layout {
-        let real = program.executable.canonicalize();
+        let real = installed_path(&program.executable);
         let real = real.as_deref().unwrap_or(&program.executable);
         let dir = real.parent().unwrap_or(Path::new("/"));
         let (installation, bin) =
@@ -33,10 +36,61 @@ impl Layout {
         let own = own.map(|(at, path)| (at.trim_end_matches('/').to_string(), path.as_path()));
         let mounts = system.into_iter().chain([installation]).chain(own);
         let name = real.file_name().unwrap_or_default().to_string_lossy();
-        Layout {
-            executable: format!("{INSTALL_DIR}/{bin}/{name}"),
+        let executable = format!("{INSTALL_DIR}/{bin}/{name}");
+        let mut layout = Layout {
+            command: executable.clone(),
+            executable,
             mounts: mounts.map(|(at, path)| (at, path.to_path_buf())).collect(),
+        };
+        let link = program.executable.file_name().unwrap_or_default();
+        let command = format!("{INSTALL_DIR}/{bin}/{}", link.to_string_lossy());
+        match dir.join(link).canonicalize() {
+            Ok(target) if target != real => return layout,
+            Ok(_) => {}
+            Err(_) => _ = layout.mounts.insert(command.clone(), real.to_path_buf()),
         }
+        Layout { command, ..layout }
+    }
+
+    /// Returns the path at which the program sees the host's canonical path `real`. The mount that
+    /// contains the path `near` is preferred.
+    fn visible_path(&self, real: &Path, near: &str) -> Option<String> {
+        let mounts = || self.mounts.iter().rev();
+        let preferred = mounts().find(|(at, _)| below(near, at).is_some());
+        preferred
+            .into_iter()
+            .chain(mounts())
+            .find_map(|(at, root)| {
+                let rest = real
+                    .strip_prefix(root.canonicalize().ok()?)
+                    .ok()?
+                    .to_str()?;
+                Some(format!("{at}/{rest}").trim_end_matches('/').to_string())
+            })
+    }
+
+    /// Returns `path` with the host's symbolic links resolved, if the program can see their target.
+    pub(crate) fn canonical(&self, path: &str) -> String {
+        let real = self
+            .host_path(path)
+            .and_then(|path| path.canonicalize().ok());
+        let visible = real.and_then(|real| self.visible_path(&real, path));
+        visible.unwrap_or_else(|| path.to_string())
+    }
+
+    /// Returns the path at which the program sees the interpreter that a `#!` line names.
+    /// Installers such as pip write the host's path there, which may be mounted elsewhere.
+    pub(crate) fn interpreter(&self, name: &str) -> String {
+        let translated = || {
+            let path = Some(Path::new(name)).filter(|path| path.is_absolute())?;
+            let real = path.parent()?.canonicalize().ok()?.join(path.file_name()?);
+            self.visible_path(&real, &self.command)
+        };
+        match self.host_path(name) {
+            Some(file) if file.exists() => None,
+            _ => translated(),
+        }
+        .unwrap_or_else(|| name.to_string())
     }
 
     /// Returns the host's path for a normalized, absolute `path`, unless no mount contains it.
@@ -47,6 +101,17 @@ impl Layout {
             "" => Some(root.clone()),
             rest => Some(root.join(rest)),
         })
+    }
+}
+
+/// Returns the canonical path of `executable`. The interpreter of a Python virtual environment is a
+/// link that must stay in its environment, so that it finds the packages there.
+fn installed_path(executable: &Path) -> Option<PathBuf> {
+    let absolute = std::path::absolute(executable).ok()?;
+    let dir = absolute.parent()?.canonicalize().ok()?;
+    match dir.with_file_name("pyvenv.cfg").exists() {
+        true => Some(dir.join(absolute.file_name()?)),
+        false => absolute.canonicalize().ok(),
     }
 }
 

@@ -2,7 +2,8 @@
 //!
 //! [`run`] starts the program under `ptrace` and a seccomp filter. One of its threads runs at a
 //! time, chosen from a labelled random stream. Its clocks, randomness, ids, sockets and files are
-//! simulated, so the machine's faults apply to it and the same seed gives the same run.
+//! simulated, so the machine's faults apply to it and the same seed gives the same run. The same
+//! holds for every process that it starts.
 //!
 //! # Example
 //!
@@ -36,6 +37,7 @@ mod layout;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
 mod program;
+mod script;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unavailable;
 

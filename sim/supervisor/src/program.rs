@@ -17,7 +17,8 @@ pub const INSTALL_DIR: &str = "/opt/service";
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Program {
-    /// The path of the ELF executable on the host. `PATH` is not searched.
+    /// The path on the host of an ELF executable, or of a script with a `#!` line. `PATH` is not
+    /// searched.
     pub executable: PathBuf,
     /// The arguments that follow the program's name.
     pub args: Vec<String>,

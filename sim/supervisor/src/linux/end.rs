@@ -6,7 +6,8 @@ use std::fmt::Display;
 /// The reason why a program cannot continue.
 #[derive(Debug)]
 pub(crate) enum End {
-    /// The program exited, or a signal terminated it.
+    /// The program exited, or a signal terminated it. While a thread runs or its call is handled,
+    /// this refers only to its process.
     Exited(Exit),
     /// The program did something that is not simulated, or this computer cannot supervise it.
     Unsupported(String),

@@ -6,7 +6,7 @@
 //! | `tracee` | The real process: start, traps, memory and death |
 //! | `objects` | Descriptors, sockets, pipes and `epoll` |
 //! | `fs` | Paths, read-only files, locks and mappings |
-//! | `kernel` | Threads, clocks, signals and the rest of a program's state |
+//! | `kernel` | Processes, threads, clocks, signals and the rest of a program's state |
 //! | `calls` | The table of system calls, and one module per family |
 //! | `scheduler` | The choice of the thread to run |
 
@@ -34,7 +34,12 @@ use tokio::sync::mpsc::UnboundedReceiver;
 /// Runs `program` as the current simulated process, and returns how it ended.
 ///
 /// `on_output` receives each line that the program prints. When a fault ends the process, the
-/// future is dropped and the real process is killed with SIGKILL.
+/// future is dropped and all real processes of the program are killed with SIGKILL.
+///
+/// The program ends with its last process, or when a *main* process fails. At first, that is the
+/// process that was started. If a main process exits with code 0, as when it starts a daemon, the
+/// orphans become main processes. A fault's SIGTERM or SIGINT goes to every process, after which
+/// the program ends only with the last one.
 ///
 /// If the program cannot be started, makes an unsupported system call or spins, the whole run is
 /// aborted (see [`take_abort`](squall_machine::take_abort)) and the future never completes.
@@ -49,7 +54,8 @@ pub async fn run(
 }
 
 /// Like [`run`], but the program's standard input is a pipe that carries the bytes of `input`. It
-/// reaches its end when all senders are dropped.
+/// reaches its end when all senders are dropped. A line of standard output is split only after
+/// 16 MiB, instead of 64 KiB.
 ///
 /// Dropping the future kills the program. A simulated process can run one program at a time, and
 /// each gets its own random numbers.

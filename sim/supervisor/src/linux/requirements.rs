@@ -6,13 +6,17 @@ use super::{
     tracee::{Launch, fixed_addresses_problem},
 };
 use crate::program::Requirement;
-use std::path::Path;
+use std::fs::File;
 
 /// Starts this program as a traced child, maps a file in it and kills it. None of its code runs.
 fn try_supervision() -> Result<(), End> {
+    const NAME: &str = "/proc/self/exe";
+    let failed = |error| End::Unsupported(format!("cannot start {NAME}: {error}"));
     let launch = Launch {
-        executable: Path::new("/proc/self/exe"),
-        args: vec!["squall".to_string()],
+        name: NAME,
+        executable: &File::open(NAME).map_err(failed)?,
+        args: vec![c"squall".into()],
+        ignored_signals: 0,
         env: Vec::new(),
         random: [0; 16],
         fixed_addresses: false,

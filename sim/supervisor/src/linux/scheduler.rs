@@ -6,10 +6,11 @@
 use super::{
     calls,
     end::End,
-    kernel::{Args, Call, Kernel, NANOS_PER_SECOND, OnSignal, Stop, Wait},
+    kernel::{Args, Call, INIT, Kernel, NANOS_PER_SECOND, OnSignal, Signal, Stop, Thread, Wait},
     objects::Edges,
     tracee::{Instruction, Trap, cpuid, prepare_thread},
 };
+use crate::program::Exit;
 use futures_util::FutureExt;
 use nix::errno::Errno;
 use squall_env::{Env, LocalInstant};
@@ -73,7 +74,11 @@ impl Scheduler {
             if let Some(input) = &mut self.kernel.input {
                 input.feed();
             }
-            let next_deadline = self.end_waits();
+            let next_timer = self.kernel.fire_timers()?;
+            while let Some(pid) = self.kernel.killed.pop_front() {
+                calls::end_process(&mut self.kernel, pid, Exit::Signal(libc::SIGKILL))?;
+            }
+            let next_deadline = self.end_waits().into_iter().chain(next_timer).min();
             if self.kernel.clock.is_too_far_ahead() {
                 self.sleep_until(Some(self.kernel.clock.now()), cx);
                 return Ok(());
@@ -83,13 +88,29 @@ impl Scheduler {
                 self.sleep_until(next_deadline, cx);
                 return Ok(());
             }
-            if self.complete_call()? {
-                self.run_thread()?;
+            let pid = self.kernel.thread().pid;
+            self.kernel.enter(pid);
+            match self.step() {
+                Err(End::Exited(exit)) => calls::end_process(&mut self.kernel, pid, exit)?,
+                result => result?,
             }
         }
     }
 
-    /// Passes the signals that faults have sent to the program.
+    /// Advances the current thread to its next trap, if it need not wait. Fails with
+    /// [`End::Exited`] if its process exits.
+    fn step(&mut self) -> Result<(), End> {
+        if self.complete_call()?
+            && self.kernel.killed.is_empty()
+            && self.kernel.thread().is_runnable()
+        {
+            self.run_thread()?;
+        }
+        Ok(())
+    }
+
+    /// Passes the signals that faults have sent to every process, as systemd does by default. A
+    /// server therefore gets them even if the script that started it does not forward them.
     fn receive_signals(&mut self) -> Result<(), End> {
         let (edges, seen) = &mut self.signal_edges;
         if seen.replace(edges.count()) == Some(edges.count()) {
@@ -98,7 +119,14 @@ impl Scheduler {
         let (kernel, cx) = (&mut self.kernel, &mut Context::from_waker(edges.waker()));
         for (signal, listener) in HOST_SIGNALS.into_iter().zip(&mut self.listeners) {
             while listener.poll_recv(cx).is_ready() {
-                kernel.signals.send(&mut kernel.threads, signal)?;
+                kernel.is_stopping = true;
+                for pid in Vec::from_iter(kernel.processes.keys().copied()) {
+                    kernel.send_signal(
+                        pid,
+                        None,
+                        Signal::from_process(signal, libc::SI_USER, INIT),
+                    )?;
+                }
             }
         }
         Ok(())
@@ -148,10 +176,8 @@ impl Scheduler {
             timing,
             ..
         } = &mut self.kernel;
-        let mut runnable = (0..threads.len()).filter(|index| threads[*index].wait.is_none());
-        let can_continue = threads
-            .get(*current)
-            .is_some_and(|thread| thread.wait.is_none());
+        let mut runnable = (0..threads.len()).filter(|index| threads[*index].is_runnable());
+        let can_continue = threads.get(*current).is_some_and(Thread::is_runnable);
         let chosen = match runnable.clone().count() {
             0 | 1 => runnable.next(),
             _ if can_continue && !timing.preempts() => Some(*current),
@@ -169,9 +195,13 @@ impl Scheduler {
             return Ok(true);
         }
         let (number, args) = kernel.thread().traced.call();
-        if self.call_line.is_some() {
-            kernel.memory().start_recording();
+        // `execve` replaces the process's memory.
+        let recorded = self.call_line.is_some().then(|| kernel.tracee.clone());
+        if let Some(tracee) = &recorded {
+            tracee.memory.start_recording();
         }
+        let pending = kernel.pending_signals();
+        kernel.signal_board.show(pending);
         // `None` means that the call is repeated after a signal handler.
         let result = match calls::dispatch(kernel, number, Args(args)) {
             Ok(value) => Some(value),
@@ -191,8 +221,8 @@ impl Scheduler {
             Err(Stop::End(end)) => return Err(end),
         };
         let kernel = &mut self.kernel;
-        if let Some(line) = &mut self.call_line {
-            let (thread, accesses) = (kernel.thread().id, kernel.memory().finish_recording());
+        if let Some((line, tracee)) = self.call_line.as_mut().zip(recorded) {
+            let (thread, accesses) = (kernel.thread().id, tracee.memory.finish_recording());
             let call = calls::CompletedCall {
                 thread,
                 number,
@@ -219,24 +249,23 @@ impl Scheduler {
     /// Makes the current thread wait, unless a signal interrupts its call. In that case this
     /// returns the call's result, or `None` if the call must be repeated.
     fn block(&mut self, wait: Wait) -> Result<Poll<Option<i64>>, End> {
+        let handled = match wait.on_signal {
+            OnSignal::Defer => None,
+            OnSignal::Fail | OnSignal::Restart => self.kernel.deliver_signal()?,
+        };
         let Kernel {
             threads,
             current,
-            signals,
             tracee,
             clock,
             ..
         } = &mut self.kernel;
         let thread = &mut threads[*current];
-        let handled = match wait.on_signal {
-            OnSignal::Defer => None,
-            OnSignal::Fail | OnSignal::Restart => signals.take_handled(thread)?,
-        };
         let call = thread
             .call
             .as_mut()
             .expect("the thread must be in a system call");
-        let Some((signal, action)) = handled else {
+        let Some(action) = handled else {
             (call.has_waited, thread.wait) = (true, Some(wait));
             return Ok(Poll::Pending);
         };
@@ -253,16 +282,17 @@ impl Scheduler {
             0 => (!restarts).then_some(-(Errno::EINTR as i64)),
             transferred => Some(transferred as i64),
         };
-        tracee.send_signal(&thread.traced, signal)?;
         Ok(Poll::Ready(result))
     }
 
     /// Lets the current thread run until its next trap.
     fn run_thread(&mut self) -> Result<(), End> {
+        while self.kernel.deliver_signal()?.is_some() {}
+        // The return of a handler may unblock these signals.
+        let has_pending = self.kernel.pending_signals() != 0;
         let Kernel {
             threads,
             current,
-            signals,
             tracee,
             clock,
             timing,
@@ -270,12 +300,7 @@ impl Scheduler {
             ..
         } = &mut self.kernel;
         let thread = &mut threads[*current];
-        while let Some((signal, _)) = signals.take_handled(thread)? {
-            tracee.send_signal(&thread.traced, signal)?;
-        }
         thread.blocked_by_handlers = 0;
-        // The return of a handler may unblock these signals.
-        let has_pending = thread.pending_signals | signals.pending != 0;
         clock.publish(&tracee.pages);
         let trap = tracee
             .run(&mut thread.traced, self.cpu_limit, has_pending)

@@ -111,7 +111,7 @@ CASE(idle) {
     for (;;) sleep(1);
 }
 
-CASE(forking) { SHOW(fork()); }
+CASE(tracing) { SHOW(syscall(SYS_ptrace, 0, 0, 0, 0)); }
 
 CASE(unknown_call) { SHOW(syscall(9999)); }
 

@@ -102,3 +102,17 @@ cases! { "threads":
     clocks,
     identity,
 }
+
+cases! { "processes":
+    forking,
+    waiting,
+    groups_and_orphans,
+    executing => Exit::Code(5),
+    spawning,
+    shared_memory,
+    locks_between_processes,
+    shared_listener,
+    queued_signals,
+    signal_descriptors,
+    timers => Exit::Signal(libc::SIGALRM),
+}

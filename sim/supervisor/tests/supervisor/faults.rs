@@ -13,7 +13,7 @@ use std::{collections::BTreeSet, time::Duration};
 const SECOND: Duration = Duration::from_secs(1);
 
 /// Ends `writer` once it is ready, and returns the contents of `files` that a range of seeds leave.
-fn contents_after_crash(writer: &Program, power_loss: bool, files: &str) -> BTreeSet<String> {
+pub fn contents_after_crash(writer: &Program, power_loss: bool, files: &str) -> BTreeSet<String> {
     let crash = |seed| {
         let (writer, reader) = (writer.clone(), program("faults", &format!("print {files}")));
         simulate(seed, async move |node| {
@@ -25,7 +25,7 @@ fn contents_after_crash(writer: &Program, power_loss: bool, files: &str) -> BTre
     (0..if power_loss { 12 } else { 2 }).map(crash).collect()
 }
 
-fn set(texts: &[&str]) -> BTreeSet<String> {
+pub fn set(texts: &[&str]) -> BTreeSet<String> {
     texts.iter().map(|text| text.to_string()).collect()
 }
 

@@ -36,7 +36,11 @@ fn client_host_runs_programs_one_after_another() {
             let random = command("/usr/bin/od", &["-N8", "/dev/urandom"]);
             _ = report.send([
                 pipe_through(command("/usr/bin/wc", &["-c"]), vec![0; 200_000]).await,
-                pipe_through(command("/usr/bin/tee", &["file"]), b"a\nb\n".to_vec()).await,
+                pipe_through(
+                    command("/usr/bin/tee", &["file"]),
+                    format!("a\n{}\n", "b".repeat(100_000)).into(),
+                )
+                .await,
                 pipe_through(command("/bin/cat", &["file"]), Vec::new()).await,
                 pipe_through(random.clone(), Vec::new()).await,
                 pipe_through(random, Vec::new()).await,
@@ -47,7 +51,7 @@ fn client_host_runs_programs_one_after_another() {
     });
     let [count, echo, file, first_random, second_random] = outputs.unwrap();
     assert_eq!(count, ["200000"]);
-    assert_eq!([echo, file], [["a", "b"]; 2]);
+    assert_eq!([echo, file], [["a", &"b".repeat(100_000)]; 2]);
     assert_ne!(first_random, second_random);
 }
 

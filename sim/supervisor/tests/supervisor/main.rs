@@ -7,6 +7,7 @@ mod determinism;
 mod faults;
 mod input;
 mod permissions;
+mod processes;
 mod programs;
 mod reexecute;
 mod safety;

@@ -201,8 +201,8 @@ fn assert_unsupported(program: Program, expected: &str) {
 
 #[test]
 fn unsupported_call_is_named() {
-    let expected = "`clone`, but Squall does not simulate child processes";
-    assert_unsupported(program("isolation", "forking"), expected);
+    let expected = "`ptrace`, but Squall does not simulate debugging";
+    assert_unsupported(program("isolation", "tracing"), expected);
     assert_unsupported(program("isolation", "unknown_call"), "`syscall_9999`");
 }
 
@@ -210,12 +210,15 @@ fn unsupported_call_is_named() {
 fn file_that_cannot_run_is_explained() {
     let dir = tempfile::tempdir().unwrap();
     let path = |name| dir.path().join(name);
-    fs::write(path("script"), "#!/bin/sh\n").unwrap();
+    fs::write(path("script"), "#!/missing/sh\n").unwrap();
     fs::write(path("text"), "text").unwrap();
     crate::programs::copy(&crate::programs::executable("isolation"), &path("plain"));
     fs::set_permissions(path("plain"), fs::Permissions::from_mode(0o644)).unwrap();
     for (name, reason) in [
-        ("script", "it is a script"),
+        (
+            "script",
+            "the program cannot see its interpreter \"/missing/sh\"",
+        ),
         ("text", "it is not a Linux program"),
         ("missing", "No such file or directory"),
         (

@@ -10,12 +10,15 @@ use nix::errno::Errno;
 /// The flags that every call accepts for the descriptors that it creates.
 pub(super) const CREATION_FLAGS: i32 = libc::O_CLOEXEC | libc::O_NONBLOCK;
 
-fn close_descriptor(k: &mut Kernel, fd: i32) -> Result<(), Errno> {
+pub(super) fn close_descriptor(k: &mut Kernel, fd: i32) -> Result<(), Errno> {
     let id = k.files.id(fd)?;
     let status = k.files.get(fd)?.status(id)?;
     let was_last = k.files.close(fd)?;
-    k.locks
-        .on_close((status.is_on_disk, status.inode), was_last.then_some(id));
+    k.locks.on_close(
+        k.pid(),
+        (status.is_on_disk, status.inode),
+        was_last.then_some(id),
+    );
     k.wakeups.note_change();
     Ok(())
 }
@@ -30,13 +33,18 @@ pub(super) fn close_range(k: &mut Kernel, a: Args) -> Reply {
     if range.is_empty() {
         return Err(Errno::EINVAL.into());
     }
+    // A process with one thread shares its descriptors with no other.
+    let flags = match k.own_threads().count() {
+        1 => a[2] as u32 & !libc::CLOSE_RANGE_UNSHARE,
+        _ => a[2] as u32,
+    };
     for fd in k
         .files
         .all()
         .into_iter()
         .filter(|fd| range.contains(&(*fd as u32)))
     {
-        match a[2] as u32 {
+        match flags {
             0 => close_descriptor(k, fd)?,
             libc::CLOSE_RANGE_CLOEXEC => *k.files.closes_on_exec(fd)? = true,
             _ => return Err(unsupported("threads with their own descriptors")),

@@ -1,25 +1,67 @@
 //! Futexes.
 
 use super::time::{TIMESPEC, read_duration};
-use crate::linux::kernel::{
-    Args, Deadline, FutexWait, Kernel, OnSignal, Reply, Thread, Wait, unsupported,
+use crate::linux::{
+    kernel::{Args, Deadline, FutexWait, Kernel, OnSignal, Reply, Thread, Wait, unsupported},
+    sys::pages::PAGE,
 };
 use nix::errno::Errno;
 
 const ALL_BITS: u32 = u32::MAX;
 
-/// Returns up to `count` threads that wait on the futex for any of `bits`, longest waiting first.
-fn waiters(k: &mut Kernel, address: u64, bits: u32, count: i32) -> Vec<&mut Thread> {
-    let wait_of = |thread: &Thread| thread.call.as_ref()?.futex;
-    let matches =
-        |wait: FutexWait| wait.address == address && wait.bits & bits != 0 && !wait.is_woken;
-    let threads = k.threads.iter_mut();
-    let mut found: Vec<_> = threads
-        .filter(|thread| wait_of(thread).is_some_and(matches))
-        .collect();
-    found.sort_by_key(|thread| wait_of(thread).map(|wait| wait.since));
-    found.truncate(count.max(0) as usize);
+/// A futex in the memory of the current process.
+#[derive(Clone, Copy)]
+struct Futex {
+    address: u64,
+    /// True if it may also be mapped at another address or by another process.
+    is_shared: bool,
+}
+
+impl Futex {
+    /// Returns the futex whose address is the argument `index` of a call.
+    fn argument(a: Args, index: usize) -> Futex {
+        Futex {
+            address: a[index],
+            is_shared: a.int(1) & libc::FUTEX_PRIVATE_FLAG == 0,
+        }
+    }
+}
+
+/// Returns the file and the offset that the process `pid` maps at `address`, if the mapping is
+/// shared. Anonymous shared memory also has an inode.
+fn shared_position(k: &Kernel, pid: u32, address: u64) -> Option<(u64, u64)> {
+    let regions = k.processes.get(&pid)?.tracee.memory.regions().ok()?;
+    let region = regions
+        .iter()
+        .find(|region| (region.start..region.end).contains(&address))?;
+    let position = (region.inode, region.offset + address - region.start);
+    region.permissions.ends_with('s').then_some(position)
+}
+
+/// Returns the indices of up to `count` threads that wait on the futex for any of `bits`, longest
+/// waiting first.
+fn waiters(k: &Kernel, futex: Futex, bits: u32, count: i32) -> Vec<usize> {
+    let own_position = std::cell::LazyCell::new(|| shared_position(k, k.pid(), futex.address));
+    let is_same = |pid: u32, wait: FutexWait| {
+        (pid, wait.address) == (k.pid(), futex.address)
+            || (futex.is_shared
+                && wait.is_shared
+                && wait.address % PAGE == futex.address % PAGE
+                && own_position.is_some()
+                && *own_position == shared_position(k, pid, wait.address))
+    };
+    let waits = k.threads.iter().enumerate().filter_map(|(index, thread)| {
+        let wait = thread.call.as_ref()?.futex?;
+        (wait.bits & bits != 0 && !wait.is_woken && is_same(thread.pid, wait))
+            .then_some((wait.since, index))
+    });
+    let mut found: Vec<_> = waits.collect();
+    found.sort_unstable();
     found
+        .into_iter()
+        .take(count.max(0) as usize)
+        .map(|(_, index)| index)
+        .collect()
 }
 
 fn futex_wait(thread: &mut Thread) -> &mut FutexWait {
@@ -27,18 +69,27 @@ fn futex_wait(thread: &mut Thread) -> &mut FutexWait {
     wait.expect("the thread must wait on a futex")
 }
 
-fn wake_bits(k: &mut Kernel, address: u64, bits: u32, count: i32) -> i64 {
-    let mut woken = waiters(k, address, bits, count);
-    for thread in &mut woken {
+fn wake_bits(k: &mut Kernel, futex: Futex, bits: u32, count: i32) -> i64 {
+    let woken = waiters(k, futex, bits, count);
+    for index in &woken {
+        let thread = &mut k.threads[*index];
         futex_wait(thread).is_woken = true;
         thread.wait = None;
     }
     woken.len() as i64
 }
 
-/// Wakes up to `count` waiters of a futex, and returns their number.
-pub(super) fn wake(k: &mut Kernel, address: u64, count: i32) -> i64 {
-    wake_bits(k, address, ALL_BITS, count)
+/// Wakes up to `count` waiters of a futex, in any process.
+pub(super) fn wake(k: &mut Kernel, address: u64, count: i32) {
+    wake_bits(
+        k,
+        Futex {
+            address,
+            is_shared: true,
+        },
+        ALL_BITS,
+        count,
+    );
 }
 
 fn wait(k: &mut Kernel, a: Args, bits: u32, is_absolute: bool) -> Reply {
@@ -59,6 +110,7 @@ fn wait(k: &mut Kernel, a: Args, bits: u32, is_absolute: bool) -> Reply {
         None => {
             k.call().futex = Some(FutexWait {
                 address: a[0],
+                is_shared: Futex::argument(a, 0).is_shared,
                 bits,
                 since: k.clock.now(),
                 is_woken: false,
@@ -76,11 +128,18 @@ fn requeue(k: &mut Kernel, a: Args) -> Reply {
     if a.int(2) < 0 || a.int(3) < 0 {
         return Err(Errno::EINVAL.into());
     }
-    let woken = wake(k, a[0], a.int(2));
-    let mut moved = waiters(k, a[0], ALL_BITS, a.int(3));
-    moved
-        .iter_mut()
-        .for_each(|thread| futex_wait(thread).address = a[4]);
+    let (source, pid) = (Futex::argument(a, 0), k.pid());
+    let woken = wake_bits(k, source, ALL_BITS, a.int(2));
+    let moved = waiters(k, source, ALL_BITS, a.int(3));
+    for index in &moved {
+        let thread = &mut k.threads[*index];
+        // The target may have another address in another process, which gets a spurious wake-up.
+        if thread.pid == pid {
+            futex_wait(thread).address = a[4];
+        } else {
+            (futex_wait(thread).is_woken, thread.wait) = (true, None);
+        }
+    }
     Ok(woken + moved.len() as i64)
 }
 
@@ -91,8 +150,13 @@ pub(super) fn futex(k: &mut Kernel, a: Args) -> Reply {
         libc::FUTEX_WAIT_BITSET | libc::FUTEX_WAKE_BITSET if bits == 0 => Err(Errno::EINVAL.into()),
         libc::FUTEX_WAIT => wait(k, a, ALL_BITS, false),
         libc::FUTEX_WAIT_BITSET => wait(k, a, bits, true),
-        libc::FUTEX_WAKE => Ok(wake(k, a[0], a.int(2).max(1))),
-        libc::FUTEX_WAKE_BITSET => Ok(wake_bits(k, a[0], bits, a.int(2).max(1))),
+        libc::FUTEX_WAKE => Ok(wake_bits(
+            k,
+            Futex::argument(a, 0),
+            ALL_BITS,
+            a.int(2).max(1),
+        )),
+        libc::FUTEX_WAKE_BITSET => Ok(wake_bits(k, Futex::argument(a, 0), bits, a.int(2).max(1))),
         libc::FUTEX_CMP_REQUEUE if k.memory().read_u32(a[0])? != a[5] as u32 => {
             Err(Errno::EAGAIN.into())
         }

@@ -5,7 +5,7 @@ use crate::linux::{
     kernel::{Args, Kernel, NANOS_PER_SECOND, Reply, unsupported},
     objects::FileTable,
     sys::spawn::STACK_LIMIT,
-    tracee::{PROCESS_ID, USER_ID},
+    tracee::USER_ID,
 };
 use nix::errno::Errno;
 
@@ -25,6 +25,28 @@ pub(super) fn set_ids(ids: &[u64]) -> Reply {
         true => Ok(0),
         false => Err(Errno::EPERM.into()),
     }
+}
+
+/// Reports that the process has no capabilities.
+pub(super) fn capget(k: &mut Kernel, a: Args) -> Reply {
+    const VERSIONS: [u32; 3] = [0x1998_0330, 0x2007_1026, 0x2008_0522];
+    let version = k.memory().read_u32(a[0])?;
+    if !VERSIONS.contains(&version) {
+        // Libraries find the kernel's version in this way.
+        k.memory().write_u32(a[0], VERSIONS[2])?;
+        return if a[1] == 0 {
+            Ok(0)
+        } else {
+            Err(Errno::EINVAL.into())
+        };
+    }
+    if a[1] != 0 {
+        k.memory().write(
+            a[1],
+            &[0; 24][..if version == VERSIONS[0] { 12 } else { 24 }],
+        )?;
+    }
+    Ok(0)
 }
 
 pub(super) fn uname(k: &mut Kernel, a: Args) -> Reply {
@@ -52,7 +74,7 @@ pub(super) fn sysinfo(k: &mut Kernel, a: Args) -> Reply {
         MEMORY_SIZE / 2,
     );
     // The number of processes, and the unit of the sizes.
-    (info[10], info[13]) = (1, 1);
+    (info[10], info[13]) = (k.processes.len() as u64, 1);
     k.memory().write_words(a[0], &info)?;
     Ok(0)
 }
@@ -68,10 +90,25 @@ pub(super) fn getrandom(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn prlimit(k: &mut Kernel, a: Args) -> Reply {
-    if ![0, PROCESS_ID].contains(&(a[0] as u32)) {
+    let (own, pid) = (k.pid(), if a.int(0) == 0 { k.pid() } else { a[0] as u32 });
+    if !k.processes.contains_key(&pid) {
         return Err(Errno::ESRCH.into());
     }
-    let resource = a[1] as u32;
+    let new = (a[2] != 0)
+        .then(|| k.memory().read_words(a[2]))
+        .transpose()?;
+    k.enter(pid);
+    let old = change_limit(k, a[1] as u32, new);
+    k.enter(own);
+    let old = old?;
+    if a[3] != 0 {
+        k.memory().write_words(a[3], &old)?;
+    }
+    Ok(0)
+}
+
+/// Sets a soft and a hard limit of the current process to `new`, if given. Returns the old ones.
+fn change_limit(k: &mut Kernel, resource: u32, new: Option<[u64; 2]>) -> Reply<[u64; 2]> {
     let initial = match resource as _ {
         libc::RLIMIT_NOFILE => FileTable::LIMIT_MAX,
         libc::RLIMIT_STACK => STACK_LIMIT,
@@ -79,9 +116,13 @@ pub(super) fn prlimit(k: &mut Kernel, a: Args) -> Reply {
         ..=libc::RLIMIT_RTTIME => libc::RLIM_INFINITY,
         _ => return Err(Errno::EINVAL.into()),
     };
-    let old = k.limits.get(&resource).copied().unwrap_or([initial; 2]);
-    if a[2] != 0 {
-        let [soft, hard] = k.memory().read_words(a[2])?;
+    let old = k
+        .own_process()
+        .limits
+        .get(&resource)
+        .copied()
+        .unwrap_or([initial; 2]);
+    if let Some([soft, hard]) = new {
         match resource as _ {
             _ if soft > hard => return Err(Errno::EINVAL.into()),
             _ if hard > old[1] => return Err(Errno::EPERM.into()),
@@ -93,10 +134,7 @@ pub(super) fn prlimit(k: &mut Kernel, a: Args) -> Reply {
             }
             _ => {}
         }
-        k.limits.insert(resource, [soft, hard]);
+        k.own_process().limits.insert(resource, [soft, hard]);
     }
-    if a[3] != 0 {
-        k.memory().write_words(a[3], &old)?;
-    }
-    Ok(0)
+    Ok(old)
 }

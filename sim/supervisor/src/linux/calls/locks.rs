@@ -3,14 +3,32 @@
 use crate::linux::{
     fs::{Lock, LockOwner},
     kernel::{Args, Kernel, OnSignal, Reply, Wait},
-    tracee::PROCESS_ID,
 };
 use nix::errno::Errno;
+
+/// Returns whether the process that holds `lock` waits, directly or through others, for the process
+/// that wants it.
+fn would_deadlock(k: &Kernel, lock: &Lock) -> bool {
+    let holder = |wanted: &Lock| Some(k.locks.conflict(wanted)?.owner);
+    let awaited_by = |owner: &LockOwner| {
+        let calls = k.threads.iter().filter_map(|thread| thread.call.as_ref());
+        let mut wanted = calls.filter_map(|call| call.wanted_lock.as_ref());
+        holder(wanted.find(|wanted| wanted.owner == *owner)?)
+    };
+    std::iter::successors(holder(lock), awaited_by)
+        .take(k.processes.len())
+        .take_while(|owner| matches!(owner, LockOwner::Process(_)))
+        .any(|owner| owner == lock.owner)
+}
 
 /// Takes `lock`, waiting for conflicting locks if `may_wait` is true.
 fn take(k: &mut Kernel, lock: Lock, may_wait: bool) -> Reply {
     match k.locks.conflict(&lock) {
-        Some(_) if may_wait => return Err(Wait::io(None, OnSignal::Restart).into()),
+        Some(_) if may_wait && would_deadlock(k, &lock) => return Err(Errno::EDEADLK.into()),
+        Some(_) if may_wait => {
+            k.call().wanted_lock = Some(lock);
+            return Err(Wait::io(None, OnSignal::Restart).into());
+        }
         Some(_) => return Err(Errno::EAGAIN.into()),
         None => k.locks.take(lock),
     }
@@ -35,7 +53,13 @@ pub(super) fn flock(k: &mut Kernel, a: Args) -> Reply {
         is_exclusive: operation == libc::LOCK_EX,
     };
     match operation {
-        libc::LOCK_SH | libc::LOCK_EX => take(k, lock, operation == a.int(1)),
+        libc::LOCK_SH | libc::LOCK_EX => {
+            // A conversion gives up the old lock first, so two holders can both upgrade.
+            if !k.call().has_waited {
+                release(k, &lock)?;
+            }
+            take(k, lock, operation == a.int(1))
+        }
         libc::LOCK_UN => release(k, &lock),
         _ => Err(Errno::EINVAL.into()),
     }
@@ -58,10 +82,9 @@ fn report_conflict(k: &Kernel, address: u64, wanted: &Lock) -> Reply {
     } else {
         held.range.end - held.range.start
     };
-    let holder = if held.owner == LockOwner::Process {
-        PROCESS_ID
-    } else {
-        u32::MAX
+    let holder = match held.owner {
+        LockOwner::Process(pid) => pid,
+        _ => u32::MAX,
     };
     k.memory().write_words(
         address,
@@ -71,7 +94,7 @@ fn report_conflict(k: &Kernel, address: u64, wanted: &Lock) -> Reply {
 }
 
 pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
-    let (id, command) = (k.files.id(a.int(0))?, a.int(1));
+    let (id, command, pid) = (k.files.id(a.int(0))?, a.int(1), k.pid());
     let [kind_and_origin, start, len] = k.memory().read_words(a[2])?.map(|word| word as i64);
     let (kind, origin) = (
         i32::from(kind_and_origin as i16),
@@ -91,7 +114,7 @@ pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
         owner: if command >= libc::F_OFD_GETLK {
             LockOwner::OpenFile(id)
         } else {
-            LockOwner::Process
+            LockOwner::Process(pid)
         },
         range: first..if len == 0 {
             u64::MAX

@@ -14,7 +14,10 @@ fn update_mappings(k: &mut Kernel) -> Result<(), End> {
     if k.mappings().is_empty() {
         return Ok(());
     }
-    let regions = k.memory().regions().map_err(End::lost)?;
+    let mut regions = Vec::new();
+    for process in k.processes.values() {
+        regions.extend(process.tracee.memory.regions().map_err(End::lost)?);
+    }
     k.mappings().update(&regions).map_err(End::lost)
 }
 
@@ -65,8 +68,13 @@ pub(super) fn madvise(k: &mut Kernel, a: Args) -> Reply {
         libc::MADV_DONTNEED | libc::MADV_FREE => {
             k.execute(libc::SYS_madvise, a.insert(2, libc::MADV_DONTNEED).0)
         }
-        // These change only speed, core dumps or what a child process would inherit.
-        libc::MADV_NORMAL..=libc::MADV_WILLNEED | libc::MADV_DONTFORK..=libc::MADV_PAGEOUT => Ok(0),
+        libc::MADV_DONTFORK | libc::MADV_DOFORK | libc::MADV_WIPEONFORK | libc::MADV_KEEPONFORK => {
+            k.execute(libc::SYS_madvise, a.0)
+        }
+        // These change only speed or core dumps.
+        libc::MADV_NORMAL..=libc::MADV_WILLNEED | libc::MADV_MERGEABLE..=libc::MADV_PAGEOUT => {
+            Ok(0)
+        }
         libc::MADV_REMOVE => Err(unsupported("holes in mapped files")),
         _ => Err(Errno::EINVAL.into()),
     }

@@ -3,6 +3,8 @@
 mod describe;
 mod descriptors;
 mod epoll;
+mod exec;
+mod exit;
 mod files;
 mod futex;
 mod identity;
@@ -12,13 +14,18 @@ mod metadata;
 mod names;
 mod paths;
 mod poll;
+mod processes;
+mod robust;
+mod signal_fd;
 mod signals;
 mod socket_options;
 mod sockets;
 mod table;
 mod threads;
 mod time;
+mod timers;
 mod transfer;
 
 pub(super) use describe::{CompletedCall, name};
+pub(super) use exit::end_process;
 pub(super) use table::dispatch;

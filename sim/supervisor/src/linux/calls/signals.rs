@@ -1,9 +1,8 @@
-//! Sending signals and waiting for them. A program can signal only itself.
+//! Sending signals and waiting for them.
 
 use super::time::{TIMESPEC, timeout_at};
-use crate::linux::{
-    kernel::{Action, Args, Kernel, OnSignal, Reply, Wait, signal_bit},
-    tracee::{PROCESS_ID, USER_ID},
+use crate::linux::kernel::{
+    Action, Args, INIT, Kernel, Member, OnSignal, Reply, Signal, Wait, signal_bit,
 };
 use nix::errno::Errno;
 
@@ -37,7 +36,7 @@ pub(super) fn rt_sigaction(k: &mut Kernel, a: Args) -> Reply {
             flags,
             mask,
         };
-        k.signals.set_action(&mut k.threads, a.int(0), action);
+        k.set_action(a.int(0), action);
     }
     Ok(result)
 }
@@ -47,7 +46,7 @@ pub(super) fn rt_sigprocmask(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn rt_sigpending(k: &mut Kernel, a: Args) -> Reply {
-    let pending = k.thread().pending_signals | k.signals.pending;
+    let pending = k.pending_signals();
     let blocked = k.thread().traced.signal_mask()?;
     k.memory().write_words(a[0], &[pending & blocked])?;
     Ok(0)
@@ -65,46 +64,102 @@ pub(super) fn rt_sigsuspend(k: &mut Kernel, a: Args) -> Reply {
 pub(super) fn rt_sigtimedwait(k: &mut Kernel, a: Args) -> Reply {
     let deadline = timeout_at(k, a[2], TIMESPEC)?;
     let [set] = k.memory().read_words(a[0])?;
-    let Some(signal) = k.signals.take(&mut k.threads[k.current], set) else {
+    let Some(signal) = k.take_signal(set) else {
         return match k.has_passed(deadline) {
             true => Err(Errno::EAGAIN.into()),
             false => Err(Wait::sleep(deadline, OnSignal::Fail).into()),
         };
     };
     if a[1] != 0 {
-        let mut info = [0; 16];
-        (info[0], info[2]) = (
-            signal as u64,
-            u64::from(USER_ID) << 32 | u64::from(PROCESS_ID),
-        );
-        k.memory().write_words(a[1], &info)?;
+        k.memory().write(a[1], &signal.to_bytes())?;
     }
-    Ok(signal.into())
+    Ok(signal.number.into())
 }
 
 pub(super) fn kill(k: &mut Kernel, a: Args) -> Reply {
-    let signal = signal_argument(a.int(1))?;
-    // 0 and the negated id name the program's process group.
-    if ![0, PROCESS_ID].contains(&a.int(0).unsigned_abs()) {
-        return Err(Errno::ESRCH.into());
+    let (number, own, own_group) = (signal_argument(a.int(1))?, k.pid(), k.own_member().group);
+    // The id of any thread stands for its process.
+    let named = k.threads.iter().find(|thread| thread.id as i32 == a.int(0));
+    let named = named.map_or(a.int(0) as u32, |thread| thread.pid);
+    let is_target = |(pid, member): &(&u32, &Member)| match a.int(0) {
+        1.. => **pid == named,
+        0 => member.group == own_group,
+        -1 => **pid != own,
+        group => member.group == group.unsigned_abs(),
+    };
+    let targets: Vec<u32> = k
+        .family
+        .iter()
+        .filter(is_target)
+        .map(|(pid, _)| *pid)
+        .collect();
+    if targets.is_empty() {
+        return Err(if named == INIT {
+            Errno::EPERM
+        } else {
+            Errno::ESRCH
+        }
+        .into());
     }
-    if let Some(signal) = signal {
-        k.signals.send(&mut k.threads, signal)?;
+    if let Some(number) = number {
+        for pid in targets {
+            k.send_signal(pid, None, Signal::from_process(number, libc::SI_USER, own))?;
+        }
     }
     Ok(0)
 }
 
-pub(super) fn tgkill(k: &mut Kernel, a: Args) -> Reply {
-    let signal = signal_argument(a.int(2))?;
-    let is_target = |id: u32| (a.int(0), a.int(1)) == (PROCESS_ID as i32, id as i32);
-    let thread = k
-        .threads
-        .iter_mut()
-        .find(|thread| is_target(thread.id))
-        .ok_or(Errno::ESRCH)?;
-    if let Some(signal) = signal {
-        thread.pending_signals |= signal_bit(signal);
-        thread.wake_for_signal();
+/// Sends `signal`, unless its number is 0, to a process or to one of its threads.
+fn send_to(k: &mut Kernel, pid: i32, thread: Option<i32>, signal: Signal) -> Reply {
+    let number = signal_argument(signal.number)?;
+    let (pid, thread) = (pid as u32, thread.map(|id| id as u32));
+    let exists = match thread {
+        Some(id) => k
+            .threads
+            .iter()
+            .any(|thread| (thread.pid, thread.id) == (pid, id)),
+        None => k.family.contains_key(&pid),
+    };
+    match number {
+        _ if !exists => Err(Errno::ESRCH.into()),
+        Some(_) if !k.send_signal(pid, thread, signal)? => Err(Errno::EAGAIN.into()),
+        _ => Ok(0),
     }
-    Ok(0)
+}
+
+pub(super) fn tgkill(k: &mut Kernel, a: Args) -> Reply {
+    let signal = Signal::from_process(a.int(2), libc::SI_TKILL, k.pid());
+    send_to(k, a.int(0), Some(a.int(1)), signal)
+}
+
+pub(super) fn tkill(k: &mut Kernel, a: Args) -> Reply {
+    let thread = k.threads.iter().find(|thread| thread.id as i32 == a.int(0));
+    let pid = thread.ok_or(Errno::ESRCH)?.pid;
+    tgkill(k, a.insert(0, pid as i32))
+}
+
+/// Reads the `siginfo_t` at `address` that the program wants to send to the process `pid`.
+fn read_signal(k: &Kernel, pid: i32, number: i32, address: u64) -> Result<Signal, Errno> {
+    let bytes = k.memory().read(address, 48)?;
+    let word = |index: usize| i32::from_le_bytes(bytes.as_chunks().0[index]);
+    let (code, fields) = (word(2), std::array::from_fn(|index| word(4 + index)));
+    // A process cannot pose as the kernel or as `kill` towards another one.
+    match (code >= 0 || code == libc::SI_TKILL) && pid as u32 != k.pid() {
+        true => Err(Errno::EPERM),
+        false => Ok(Signal {
+            number,
+            code,
+            fields,
+        }),
+    }
+}
+
+pub(super) fn rt_sigqueueinfo(k: &mut Kernel, a: Args) -> Reply {
+    let signal = read_signal(k, a.int(0), a.int(1), a[2])?;
+    send_to(k, a.int(0), None, signal)
+}
+
+pub(super) fn rt_tgsigqueueinfo(k: &mut Kernel, a: Args) -> Reply {
+    let signal = read_signal(k, a.int(0), a.int(2), a[3])?;
+    send_to(k, a.int(0), Some(a.int(1)), signal)
 }

@@ -4,9 +4,10 @@ use super::{
     descriptors, epoll, files, futex, identity, locks, memory, metadata, names, poll, signals,
     socket_options, sockets, threads, time, transfer,
 };
+use super::{exec, exit, processes, signal_fd, timers};
 use crate::linux::{
     kernel::{Args, Kernel, Reply, unsupported},
-    tracee::{PROCESS_ID, USER_ID},
+    tracee::USER_ID,
 };
 use nix::errno::Errno;
 use syscalls::Sysno;
@@ -60,6 +61,22 @@ fn classify(call: Sysno) -> Class {
         S::sched_get_priority_max | S::sched_get_priority_min => Constant(0),
         S::getpriority => Constant(20),
 
+        // Processes.
+        S::fork => Simulated(processes::fork),
+        S::vfork => Simulated(processes::vfork),
+        S::execve => Simulated(|k, a| exec::execveat(k, a.at().insert(4, 0))),
+        S::execveat => Simulated(exec::execveat),
+        S::wait4 => Simulated(exit::wait4),
+        S::waitid => Simulated(exit::waitid),
+        S::getpid => Simulated(|k, _| Ok(k.pid().into())),
+        S::getppid => Simulated(|k, _| Ok(k.own_member().parent.into())),
+        S::getpgrp => Simulated(|k, _| Ok(k.own_member().group.into())),
+        S::getpgid => Simulated(processes::getpgid),
+        S::setpgid => Simulated(processes::setpgid),
+        S::getsid => Simulated(processes::getsid),
+        S::setsid => Simulated(processes::setsid),
+        S::pidfd_send_signal | S::pidfd_getfd | S::kcmp => Unavailable(Errno::ENOSYS),
+
         // Signals.
         S::rt_sigaction => Simulated(signals::rt_sigaction),
         S::rt_sigprocmask => Simulated(signals::rt_sigprocmask),
@@ -69,7 +86,11 @@ fn classify(call: Sysno) -> Class {
         S::pause => Simulated(signals::pause),
         S::kill => Simulated(signals::kill),
         S::tgkill => Simulated(signals::tgkill),
-        S::tkill => Simulated(|k, a| signals::tgkill(k, a.insert(0, PROCESS_ID as i32))),
+        S::tkill => Simulated(signals::tkill),
+        S::rt_sigqueueinfo => Simulated(signals::rt_sigqueueinfo),
+        S::rt_tgsigqueueinfo => Simulated(signals::rt_tgsigqueueinfo),
+        S::signalfd => Simulated(|k, a| signal_fd::signalfd4(k, a.insert(3, 0))),
+        S::signalfd4 => Simulated(signal_fd::signalfd4),
 
         // Time.
         S::clock_gettime => Simulated(time::clock_gettime),
@@ -80,12 +101,16 @@ fn classify(call: Sysno) -> Class {
         S::getrusage => Simulated(time::getrusage),
         S::nanosleep => Simulated(|k, a| time::clock_nanosleep(k, a.insert(0, 1).insert(1, 0))),
         S::clock_nanosleep => Simulated(time::clock_nanosleep),
-        S::alarm => Simulated(time::alarm),
-        S::setitimer => Simulated(time::setitimer),
+        S::alarm => Simulated(timers::alarm),
+        S::setitimer => Simulated(timers::setitimer),
+        S::getitimer => Simulated(timers::getitimer),
+        S::timer_create => Simulated(timers::timer_create),
+        S::timer_settime => Simulated(timers::timer_settime),
+        S::timer_gettime => Simulated(timers::timer_gettime),
+        S::timer_getoverrun => Simulated(timers::timer_getoverrun),
+        S::timer_delete => Simulated(timers::timer_delete),
 
         // Identity and limits.
-        S::getpid | S::getpgrp | S::getpgid | S::getsid => Constant(PROCESS_ID),
-        S::getppid => Constant(1),
         S::getuid | S::geteuid | S::getgid | S::getegid => Constant(USER_ID),
         S::getgroups => Constant(0),
         S::getresuid | S::getresgid => Simulated(identity::getresuid),
@@ -98,7 +123,8 @@ fn classify(call: Sysno) -> Class {
         S::prlimit64 => Simulated(identity::prlimit),
         S::getrlimit => Simulated(|k, a| identity::prlimit(k, a.insert(0, 0).insert(2, 0))),
         S::setrlimit => Simulated(|k, a| identity::prlimit(k, a.insert(0, 0).insert(3, 0))),
-        S::wait4 | S::waitid => Unavailable(Errno::ECHILD),
+        S::capget => Simulated(identity::capget),
+        S::capset => Unavailable(Errno::EPERM),
 
         // Descriptors.
         S::close => Simulated(descriptors::close),
@@ -217,14 +243,12 @@ fn classify(call: Sysno) -> Class {
         S::acct | S::adjtimex | S::bpf | S::chroot | S::clock_adjtime | S::clock_settime
         | S::delete_module | S::finit_module | S::init_module | S::ioperm | S::iopl | S::kexec_load
         | S::mount | S::pivot_root | S::reboot | S::sched_setscheduler | S::setdomainname
-        | S::setgroups | S::sethostname | S::setns | S::setsid | S::settimeofday | S::swapoff
+        | S::setgroups | S::sethostname | S::setns | S::settimeofday | S::swapoff
         | S::swapon | S::umount2 | S::unshare => Unavailable(Errno::EPERM),
 
-        S::fork | S::vfork | S::execve | S::execveat => Unsupported("child processes"),
         S::symlink | S::symlinkat => Unsupported("symbolic links"),
         S::mknod | S::mknodat => Unsupported("named pipes and devices"),
-        S::timerfd_create | S::timer_create => Unsupported("kernel timers"),
-        S::signalfd | S::signalfd4 => Unsupported("signal descriptors"),
+        S::timerfd_create => Unsupported("kernel timers"),
         S::inotify_init | S::inotify_init1 | S::fanotify_init => Unsupported("file notifications"),
         S::splice | S::tee | S::vmsplice => Unsupported("copies inside the kernel"),
         S::sync | S::syncfs => Unsupported("syncs of a whole file system"),

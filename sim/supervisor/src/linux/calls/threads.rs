@@ -1,6 +1,6 @@
 //! The creation, settings and exit of threads. The program sees only simulated thread ids.
 
-use super::futex;
+use super::{futex, processes, robust};
 use crate::{
     linux::{
         end::End,
@@ -28,12 +28,12 @@ pub(super) fn clone(k: &mut Kernel, a: Args) -> Reply {
         libc::CLONE_PARENT_SETTID | libc::CLONE_CHILD_SETTID | libc::CLONE_CHILD_CLEARTID;
     let flags = a.int(0);
     if flags & libc::CLONE_THREAD == 0 {
-        return Err(unsupported("child processes"));
+        return processes::clone(k, a);
     }
     if flags & !(OPTIONAL | IDS) != THREAD {
         return Err(unsupported(format!("threads with the flags {flags:#x}")));
     }
-    if k.threads.len() == THREADS_MAX {
+    if k.threads.len() >= THREADS_MAX {
         return Err(Errno::EAGAIN.into());
     }
     let args = [(flags & !IDS) as u64, a[1], a[2], a[3], a[4], a[5]];
@@ -41,7 +41,7 @@ pub(super) fn clone(k: &mut Kernel, a: Args) -> Reply {
         .tracee
         .clone_thread(&mut k.threads[k.current].traced, args)?;
     k.last_thread_id += 1;
-    let mut thread = Thread::new(k.last_thread_id, traced);
+    let mut thread = Thread::new(k.last_thread_id, k.pid(), traced);
     for (flag, address) in [
         (libc::CLONE_PARENT_SETTID, a[2]),
         (libc::CLONE_CHILD_SETTID, a[3]),
@@ -59,20 +59,12 @@ pub(super) fn clone(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn exit(k: &mut Kernel, a: Args) -> Reply {
-    if k.threads.len() == 1 {
+    if k.own_threads().count() == 1 {
         return exit_group(k, a);
     }
-    let head = k.thread().robust_list;
-    if head != 0
-        && k.memory()
-            .read_words(head)
-            .is_ok_and(|[first]| first & !1 != head)
-    {
-        return Err(unsupported(
-            "the exit of a thread that holds a robust mutex",
-        ));
-    }
     let thread = k.threads.remove(k.current);
+    // Linux also ignores a damaged list.
+    _ = robust::release(k, thread.id, thread.robust_list);
     k.tracee.exit_thread(&thread.traced)?;
     if thread.exit_futex != 0 && k.memory().write_u32(thread.exit_futex, 0).is_ok() {
         futex::wake(k, thread.exit_futex, 1);
@@ -107,8 +99,27 @@ pub(super) fn prctl(k: &mut Kernel, a: Args) -> Reply {
         libc::PR_SET_NAME | libc::PR_GET_NAME | libc::PR_SET_THP_DISABLE => {
             k.execute(libc::SYS_prctl, a.0)
         }
-        // The parent never exits first, timers have their own slack, and nothing can gain privileges.
-        libc::PR_SET_PDEATHSIG | libc::PR_SET_TIMERSLACK | libc::PR_SET_NO_NEW_PRIVS => Ok(0),
+        libc::PR_SET_PDEATHSIG if a[1] <= 64 => {
+            k.own_process().parent_death_signal = a.int(1);
+            Ok(0)
+        }
+        libc::PR_SET_CHILD_SUBREAPER => {
+            k.own_process().is_subreaper = a[1] != 0;
+            Ok(0)
+        }
+        option @ (libc::PR_GET_PDEATHSIG | libc::PR_GET_CHILD_SUBREAPER) => {
+            let value = match option {
+                libc::PR_GET_PDEATHSIG => k.own_process().parent_death_signal as u32,
+                _ => k.own_process().is_subreaper.into(),
+            };
+            k.memory().write_u32(a[1], value)?;
+            Ok(0)
+        }
+        // Timers have their own slack, nothing can gain privileges, and no core is ever dumped.
+        libc::PR_SET_TIMERSLACK
+        | libc::PR_SET_NO_NEW_PRIVS
+        | libc::PR_SET_KEEPCAPS
+        | libc::PR_SET_DUMPABLE => Ok(0),
         _ => Err(Errno::EINVAL.into()),
     }
 }

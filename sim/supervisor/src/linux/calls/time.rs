@@ -1,16 +1,13 @@
 //! Clocks and sleeping. Times are in nanoseconds.
 
 use crate::linux::kernel::{
-    Args, Deadline, Kernel, NANOS_PER_SECOND, OnSignal, Reply, Wait, unsupported,
+    Args, Deadline, Kernel, NANOS_PER_SECOND, OnSignal, Reply, TICK, Wait, unsupported,
 };
 use nix::errno::Errno;
 
 /// The nanoseconds in one unit of the second field of a `timespec` and of a `timeval`.
 pub(super) const TIMESPEC: u64 = 1;
 pub(super) const TIMEVAL: u64 = 1_000;
-
-/// The length of a clock tick, as `times` counts them.
-const TICK: u64 = 10_000_000;
 
 /// Reads a `timespec` or a `timeval`. Returns `None` for a null pointer.
 pub(super) fn read_duration(k: &Kernel, address: u64, unit: u64) -> Result<Option<u64>, Errno> {
@@ -51,13 +48,13 @@ pub(super) fn timeout_in_millis(k: &mut Kernel, millis: i32) -> Reply<Option<Dea
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum ClockKind {
+pub(super) enum ClockKind {
     Wall,
     Monotonic,
     CpuTime,
 }
 
-fn clock_kind(id: i32) -> Result<ClockKind, Errno> {
+pub(super) fn clock_kind(id: i32) -> Result<ClockKind, Errno> {
     match id {
         libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => Ok(ClockKind::Wall),
         libc::CLOCK_MONOTONIC
@@ -110,20 +107,26 @@ pub(super) fn time(k: &mut Kernel, a: Args) -> Reply {
 
 pub(super) fn times(k: &mut Kernel, a: Args) -> Reply {
     if a[0] != 0 {
+        let children = k.own_member().finished_busy;
         k.memory()
-            .write_words(a[0], &[k.clock.busy() / TICK, 0, 0, 0])?;
+            .write_words(a[0], &[k.clock.busy() / TICK, 0, children / TICK, 0])?;
     }
     Ok((k.clock.now() / TICK) as i64)
+}
+
+/// Writes an `rusage` that reports `busy` as its user time.
+pub(super) fn write_usage(k: &Kernel, address: u64, busy: u64) -> Result<(), Errno> {
+    k.memory().write(address, &[0; size_of::<libc::rusage>()])?;
+    write_duration(k, address, TIMEVAL, busy)
 }
 
 pub(super) fn getrusage(k: &mut Kernel, a: Args) -> Reply {
     let busy = match a.int(0) {
         libc::RUSAGE_SELF | libc::RUSAGE_THREAD => k.clock.busy(),
-        libc::RUSAGE_CHILDREN => 0,
+        libc::RUSAGE_CHILDREN => k.own_member().finished_busy,
         _ => return Err(Errno::EINVAL.into()),
     };
-    k.memory().write(a[1], &[0; size_of::<libc::rusage>()])?;
-    write_duration(k, a[1], TIMEVAL, busy)?;
+    write_usage(k, a[1], busy)?;
     Ok(0)
 }
 
@@ -145,23 +148,4 @@ pub(super) fn clock_nanosleep(k: &mut Kernel, a: Args) -> Reply {
         true => Ok(0),
         false => Err(Wait::sleep(deadline, OnSignal::Fail).into()),
     }
-}
-
-/// Supports only cancelling the timer, which does nothing because it can never be set.
-pub(super) fn alarm(_: &mut Kernel, a: Args) -> Reply {
-    match a.int(0) {
-        0 => Ok(0),
-        _ => Err(unsupported("kernel timers")),
-    }
-}
-
-/// Supports only cancelling a timer, which does nothing because none can be set.
-pub(super) fn setitimer(k: &mut Kernel, a: Args) -> Reply {
-    if a[1] != 0 && k.memory().read_words::<4>(a[1])?[2..] != [0, 0] {
-        return Err(unsupported("kernel timers"));
-    }
-    if a[2] != 0 {
-        k.memory().write_words(a[2], &[0; 4])?;
-    }
-    Ok(0)
 }

@@ -5,7 +5,7 @@ use super::{
     sockets::{require_tcp, would_block},
 };
 use crate::linux::{
-    kernel::{Args, Kernel, Reply, Stop, signal_bit, unsupported},
+    kernel::{Args, Kernel, Reply, Stop, unsupported},
     objects::{DataFile, Device, Object, flags::RDHUP},
     tracee::Buffers,
 };
@@ -117,6 +117,9 @@ fn receive(k: &mut Kernel, mut request: Request) -> Reply {
     match k.files.get(request.fd)? {
         open if !open.is_readable() => return Err(Errno::EBADF.into()),
         open if open.is_seekable() => return read_file(k, &request),
+        open if matches!(open.object, Object::SignalFd(_)) => {
+            return super::signal_fd::read(k, request.fd, &request.buffers);
+        }
         _ => request.buffers.advance(k.call().transferred),
     }
     let peek = request.has_flag(libc::MSG_PEEK);
@@ -234,7 +237,7 @@ fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize>
         && k.call().transferred == 0
         && !request.has_flag(libc::MSG_NOSIGNAL)
     {
-        k.thread().pending_signals |= signal_bit(libc::SIGPIPE);
+        k.raise(libc::SIGPIPE);
     }
     Ok(sent?)
 }

@@ -1,4 +1,4 @@
-//! Advisory file locks. A node runs one process, but locks of different open files still conflict.
+//! Advisory file locks.
 
 use crate::linux::objects::FileId;
 use std::ops::Range;
@@ -6,8 +6,8 @@ use std::ops::Range;
 /// The holder of a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LockOwner {
-    /// The process, for `F_SETLK`.
-    Process,
+    /// The process with this id, for `F_SETLK`.
+    Process(u32),
     /// An open file, for `F_OFD_SETLK`.
     OpenFile(FileId),
     /// An open file, for `flock`. These locks are independent of the other two kinds.
@@ -66,11 +66,11 @@ impl Locks {
         self.0.push(lock);
     }
 
-    /// Releases the locks that end when a descriptor of `file` is closed. `closed` is its open file,
-    /// if that was its last descriptor.
-    pub(crate) fn on_close(&mut self, file: (bool, u64), closed: Option<FileId>) {
+    /// Releases the locks that end when the process `pid` closes a descriptor of `file`. `closed`
+    /// is its open file, if that was its last descriptor.
+    pub(crate) fn on_close(&mut self, pid: u32, file: (bool, u64), closed: Option<FileId>) {
         self.0.retain(|held| match held.owner {
-            LockOwner::Process => held.file != file,
+            LockOwner::Process(holder) => holder != pid || held.file != file,
             LockOwner::OpenFile(id) | LockOwner::Flock(id) => Some(id) != closed,
         });
     }

@@ -13,6 +13,9 @@ use std::{sync::atomic::Ordering::Relaxed, time::SystemTime};
 
 pub(crate) const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
+/// The length of a clock tick in nanoseconds, as `times` counts them.
+pub(crate) const TICK: u64 = 10_000_000;
+
 /// The lead over the host's clock, in nanoseconds, at which the program sleeps.
 const LEAD_MAX: u64 = 50_000;
 
@@ -40,8 +43,8 @@ pub(crate) struct Clock {
     wall_offset: i64,
     /// The program's wall time minus its host's.
     date_offset: i64,
-    /// The virtual time that the program has spent computing.
-    busy: u64,
+    /// The virtual time that the current process has spent computing.
+    pub(super) busy: u64,
 }
 
 impl Clock {

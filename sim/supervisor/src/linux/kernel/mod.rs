@@ -1,17 +1,24 @@
-//! The state of one running program, which its system calls share.
+//! The state of one running program and its processes, which its system calls share.
 
 mod clock;
+mod delivery;
+mod family;
 mod input;
 mod output;
+mod process;
 mod reply;
 mod signals;
+mod start;
 mod state;
 mod thread;
+mod timers;
 mod timing;
 
-pub(crate) use clock::{Deadline, NANOS_PER_SECOND};
+pub(crate) use clock::{Deadline, NANOS_PER_SECOND, TICK};
+pub(crate) use family::{Change, INIT, Member};
 pub(crate) use output::OutputFn;
 pub(crate) use reply::{Args, Reply, Stop, unsupported};
-pub(crate) use signals::{Action, signal_bit};
+pub(crate) use signals::{Action, Signal, signal_bit};
 pub(crate) use state::Kernel;
 pub(crate) use thread::{Call, FutexWait, OnSignal, Thread, Wait};
+pub(crate) use timers::{Expiry, Timer, TimerId};

@@ -7,6 +7,9 @@ use std::sync::Arc;
 /// The length in bytes at which a line is split.
 const LINE_MAX: usize = 64 << 10;
 
+/// The same for the standard output of a program with input, whose lines are responses.
+const RESPONSE_MAX: usize = 16 << 20;
+
 /// A function that receives each line of output.
 pub(crate) type OutputFn = Box<dyn FnMut(OutputStream, &str) + Send>;
 
@@ -15,14 +18,17 @@ pub(crate) struct Output {
     on_line: OutputFn,
     /// The unfinished line of each stream.
     partial: [Vec<u8>; 2],
+    /// The length at which a line of each stream is split.
+    limits: [usize; 2],
 }
 
 impl Output {
-    pub(super) fn new(process: Arc<Process>, on_line: OutputFn) -> Output {
+    pub(super) fn new(process: Arc<Process>, on_line: OutputFn, has_input: bool) -> Output {
         Output {
             process,
             on_line,
             partial: Default::default(),
+            limits: [if has_input { RESPONSE_MAX } else { LINE_MAX }, LINE_MAX],
         }
     }
 
@@ -31,7 +37,7 @@ impl Output {
             for piece in piece.chunks(LINE_MAX) {
                 let line = &mut self.partial[stream as usize];
                 line.extend_from_slice(piece);
-                if line.ends_with(b"\n") || line.len() >= LINE_MAX {
+                if line.ends_with(b"\n") || line.len() >= self.limits[stream as usize] {
                     self.emit(stream);
                 }
             }

@@ -4,11 +4,110 @@
 //! the real signal sent, so the kernel builds the handler's frame at a repeatable point.
 
 use super::thread::Thread;
-use crate::{linux::end::End, program::Exit};
+use crate::{
+    linux::{
+        end::End,
+        sys::trace::SignalInfo,
+        tracee::{FIRST_REALTIME_SIGNAL, USER_ID},
+    },
+    program::Exit,
+};
+use std::collections::BTreeMap;
+
+/// The most signals that can be queued for a process or a thread.
+const QUEUE_MAX: usize = 4_096;
+
+/// The signals that stop a process by default.
+pub(super) const STOP_SIGNALS: [i32; 4] =
+    [libc::SIGSTOP, libc::SIGTSTP, libc::SIGTTIN, libc::SIGTTOU];
 
 /// Returns the bit of `signal` in a signal set.
 pub(crate) fn signal_bit(signal: i32) -> u64 {
     1 << (signal - 1)
+}
+
+/// A signal and its origin.
+#[derive(Clone, Copy)]
+pub(crate) struct Signal {
+    pub(crate) number: i32,
+    /// The `si_code`, which determines the meaning of `fields`.
+    pub(crate) code: i32,
+    /// The start of the union in `siginfo_t`.
+    pub(crate) fields: [i32; 8],
+}
+
+impl Signal {
+    pub(crate) fn new(number: i32, code: i32) -> Signal {
+        Signal {
+            number,
+            code,
+            fields: [0; 8],
+        }
+    }
+
+    pub(crate) fn from_process(number: i32, code: i32, pid: u32) -> Signal {
+        let mut signal = Signal::new(number, code);
+        (signal.fields[0], signal.fields[1]) = (pid as i32, USER_ID as i32);
+        signal
+    }
+
+    pub(crate) fn info(self) -> SignalInfo {
+        let mut info = [0; 32];
+        (info[0], info[2]) = (self.number, self.code);
+        info[4..12].copy_from_slice(&self.fields);
+        info
+    }
+
+    /// Returns the bytes of the `siginfo_t`.
+    pub(crate) fn to_bytes(self) -> Vec<u8> {
+        self.info().map(i32::to_le_bytes).as_flattened().to_vec()
+    }
+}
+
+/// Signals that have been sent and not yet delivered, oldest first.
+#[derive(Default)]
+pub(crate) struct Pending(Vec<Signal>);
+
+impl Pending {
+    /// Returns the signals as a set.
+    pub(crate) fn set(&self) -> u64 {
+        self.0
+            .iter()
+            .fold(0, |set, signal| set | signal_bit(signal.number))
+    }
+
+    /// Adds a signal, unless it merges with one that is pending. Returns false if the queue is full.
+    pub(super) fn add(&mut self, signal: Signal) -> bool {
+        let is_same_timer = |other: &&mut Signal| {
+            (other.code, other.fields[0]) == (libc::SI_TIMER, signal.fields[0])
+        };
+        if signal.code == libc::SI_TIMER
+            && let Some(other) = self.0.iter_mut().find(is_same_timer)
+        {
+            // The second field counts the expirations that had no signal of their own.
+            other.fields[1] = other.fields[1]
+                .saturating_add(signal.fields[1])
+                .saturating_add(1);
+        } else if signal.number >= FIRST_REALTIME_SIGNAL && self.0.len() >= QUEUE_MAX {
+            return false;
+        } else if signal.number >= FIRST_REALTIME_SIGNAL
+            || self.set() & signal_bit(signal.number) == 0
+        {
+            self.0.push(signal);
+        }
+        true
+    }
+
+    /// Removes and returns the oldest instance of the lowest signal in `set`.
+    fn take(&mut self, set: u64) -> Option<Signal> {
+        let lowest = (self.set() & set).trailing_zeros() as i32 + 1;
+        let index = self.0.iter().position(|signal| signal.number == lowest)?;
+        Some(self.0.remove(index))
+    }
+
+    pub(super) fn discard(&mut self, number: i32) {
+        self.0.retain(|signal| signal.number != number);
+    }
 }
 
 /// The disposition of a signal, from `sigaction`.
@@ -25,7 +124,7 @@ impl Action {
         self.flags & u64::from(flag as u32) != 0
     }
 
-    fn ignores(self, signal: i32) -> bool {
+    pub(super) fn ignores(self, signal: i32) -> bool {
         const IGNORED_BY_DEFAULT: [i32; 4] =
             [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH];
         match self.handler as usize {
@@ -35,60 +134,64 @@ impl Action {
     }
 }
 
+/// The signal state that the threads of a process share.
 pub(crate) struct Signals {
     /// The dispositions, indexed by signal number.
-    actions: [Action; 65],
+    pub(super) actions: [Action; 65],
     /// The signals that were sent to the process while its first thread blocked them.
-    pub(crate) pending: u64,
+    pub(crate) pending: Pending,
+    /// The id and the overrun count of each timer whose signal has been delivered.
+    pub(crate) overruns: BTreeMap<i32, i32>,
 }
 
 impl Signals {
     pub(super) fn new() -> Signals {
         Signals {
             actions: [Action::default(); 65],
-            pending: 0,
+            pending: Pending::default(),
+            overruns: BTreeMap::new(),
         }
     }
 
-    /// Sets the disposition of `signal`. Ignoring a signal discards it wherever it is pending.
-    pub(crate) fn set_action(&mut self, threads: &mut [Thread], signal: i32, action: Action) {
-        self.actions[signal as usize] = action;
-        if action.ignores(signal) {
-            self.pending &= !signal_bit(signal);
-            for thread in threads {
-                thread.pending_signals &= !signal_bit(signal);
+    /// Returns the state of a forked process.
+    pub(super) fn inherit(&self) -> Signals {
+        Signals {
+            actions: self.actions,
+            ..Signals::new()
+        }
+    }
+
+    /// Removes all handlers, as `execve` does. Returns the set of signals that stay ignored.
+    pub(crate) fn reset_handlers(&mut self) -> u64 {
+        let mut ignored = 0;
+        for (number, action) in (0..).zip(&mut self.actions) {
+            if std::mem::take(action).handler as usize == libc::SIG_IGN {
+                action.handler = libc::SIG_IGN as u64;
+                ignored |= signal_bit(number);
             }
         }
-    }
-
-    /// Sends a signal to the process. As on Linux, the main thread gets it if it can.
-    pub(crate) fn send(&mut self, threads: &mut [Thread], signal: i32) -> Result<(), End> {
-        if threads[0].traced.signal_mask()? & signal_bit(signal) == 0 {
-            threads[0].pending_signals |= signal_bit(signal);
-            threads[0].wake_for_signal();
-        } else {
-            self.pending |= signal_bit(signal);
-            threads.iter_mut().for_each(Thread::wake_for_signal);
-        }
-        Ok(())
+        ignored
     }
 
     /// Removes and returns the lowest signal in `set` that is pending for `thread`.
-    pub(crate) fn take(&mut self, thread: &mut Thread, set: u64) -> Option<i32> {
-        let mut candidates = [&mut thread.pending_signals, &mut self.pending].into_iter();
-        let pending = candidates.find(|pending| **pending & set != 0)?;
-        let signal = (*pending & set).trailing_zeros() as i32 + 1;
-        *pending &= !signal_bit(signal);
+    pub(crate) fn take(&mut self, thread: &mut Thread, set: u64) -> Option<Signal> {
+        let signal = thread
+            .pending_signals
+            .take(set)
+            .or_else(|| self.pending.take(set))?;
+        if signal.code == libc::SI_TIMER {
+            self.overruns.insert(signal.fields[0], signal.fields[1]);
+        }
         Some(signal)
     }
 
     /// Removes and returns the next signal whose handler `thread` must run. Discards ignored
-    /// signals, and ends the program for one that it does not handle.
+    /// signals, and ends the process for one that it does not handle.
     pub(crate) fn take_handled(
         &mut self,
         thread: &mut Thread,
-    ) -> Result<Option<(i32, Action)>, End> {
-        if thread.pending_signals | self.pending == 0 {
+    ) -> Result<Option<(Signal, Action)>, End> {
+        if thread.pending_signals.set() | self.pending.set() == 0 {
             return Ok(None);
         }
         let mask = match thread.call.as_ref().and_then(|call| call.signal_mask) {
@@ -96,21 +199,19 @@ impl Signals {
             None => thread.traced.signal_mask()?,
         };
         while let Some(signal) = self.take(thread, !(mask | thread.blocked_by_handlers)) {
-            let action = self.actions[signal as usize];
-            match (action.handler as usize, signal) {
-                _ if action.ignores(signal) => {}
-                (libc::SIG_DFL, libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU) => {
-                    let reason = format!("the program stopped itself with signal {signal}");
-                    return Err(End::Unsupported(reason));
-                }
-                (libc::SIG_DFL, _) => return Err(End::Exited(Exit::Signal(signal))),
+            let (number, action) = (signal.number, self.actions[signal.number as usize]);
+            match action.handler as usize {
+                _ if action.ignores(number) => {}
+                // A process stops when the signal is sent, or not at all.
+                libc::SIG_DFL if STOP_SIGNALS.contains(&number) => {}
+                libc::SIG_DFL => return Err(End::Exited(Exit::Signal(number))),
                 _ => {
                     if action.has_flag(libc::SA_RESETHAND) {
-                        self.actions[signal as usize] = Action::default();
+                        self.actions[number as usize] = Action::default();
                     }
                     thread.blocked_by_handlers |= action.mask & !signal_bit(libc::SIGKILL);
                     if !action.has_flag(libc::SA_NODEFER) {
-                        thread.blocked_by_handlers |= signal_bit(signal);
+                        thread.blocked_by_handlers |= signal_bit(number);
                     }
                     return Ok(Some((signal, action)));
                 }

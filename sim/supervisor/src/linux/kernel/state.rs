@@ -1,43 +1,48 @@
-//! The [`Kernel`] type, and the start of a program.
+//! The [`Kernel`] type.
 
 use super::{
     clock::{Clock, Deadline},
+    family::Member,
     input::Input,
-    output::{Output, OutputFn},
+    output::Output,
+    process::UserProcess,
     reply::Reply,
-    signals::Signals,
     thread::{Call, Thread, Wait},
     timing::Timing,
 };
 use crate::{
     linux::{
-        end::End,
-        fs::{FileSystem, Locks, Mappings, Outside},
-        objects::{Device, Edges, FileTable, Object, Pipe, Wakeups},
-        tracee::{Launch, Memory, PROCESS_ID, Tracee},
+        fs::{FileSystem, Locks, Mappings},
+        objects::{Edges, FileTable, SignalBoard, Wakeups},
+        tracee::{Memory, Tracee},
     },
-    program::{CpuModel, DATA_DIR, Program},
+    program::CpuModel,
 };
 use squall_history::SeededStream;
-use squall_machine::{HostEvent, Process, SimDisk, SimNet};
+use squall_machine::{Process, SimNet};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, VecDeque},
     sync::{Arc, Mutex, MutexGuard},
 };
-use tokio::sync::mpsc::UnboundedReceiver;
-
-const DEFAULT_ENV: [(&str, &str); 4] = [
-    ("HOME", DATA_DIR),
-    ("PATH", "/usr/bin:/bin"),
-    ("TMPDIR", DATA_DIR),
-    ("TZ", "UTC"),
-];
 
 /// A running program, and everything that the supervisor simulates for it.
+///
+/// One of the program's processes is the *current* one: that of the thread that runs. `tracee`, the
+/// descriptors in `files` and the working directory in `fs` are those of the current process.
 pub(crate) struct Kernel {
+    /// The machine's process, which stands for the whole program.
     pub(crate) process: Arc<Process>,
-    pub(crate) tracee: Tracee,
-    /// The live threads, oldest first.
+    /// The live processes by id.
+    pub(crate) processes: BTreeMap<u32, UserProcess>,
+    /// The live processes and the zombies by id.
+    pub(crate) family: BTreeMap<u32, Member>,
+    /// The processes that have been sent `SIGKILL`. They end before any thread runs.
+    pub(crate) killed: VecDeque<u32>,
+    /// True once a fault has requested that the program stop.
+    pub(crate) is_stopping: bool,
+    pub(super) pid: u32,
+    pub(crate) tracee: Arc<Tracee>,
+    /// The live threads of all processes, oldest first.
     pub(crate) threads: Vec<Thread>,
     /// The index in `threads` of the thread that runs.
     pub(crate) current: usize,
@@ -47,140 +52,29 @@ pub(crate) struct Kernel {
     pub(crate) clock: Clock,
     pub(crate) timing: Timing,
     /// The source of the program's own random numbers.
-    entropy: SeededStream,
-    pub(crate) signals: Signals,
+    pub(super) entropy: SeededStream,
+    pub(crate) signal_board: SignalBoard,
     pub(crate) files: FileTable,
     pub(crate) fs: FileSystem,
     pub(crate) locks: Locks,
     /// Shared with the host event listener, which flushes them before the process ends.
-    mappings: Arc<Mutex<Mappings>>,
-    /// The soft and hard resource limits that the program has set.
-    pub(crate) limits: BTreeMap<u32, [u64; 2]>,
+    pub(super) mappings: Arc<Mutex<Mappings>>,
     pub(crate) net: SimNet,
     pub(crate) input: Option<Input>,
     pub(crate) output: Output,
     pub(crate) wakeups: Arc<Wakeups>,
 }
 
-fn lock(mappings: &Mutex<Mappings>) -> MutexGuard<'_, Mappings> {
+pub(super) fn lock(mappings: &Mutex<Mappings>) -> MutexGuard<'_, Mappings> {
     mappings.lock().expect("this mutex is never poisoned")
 }
 
-fn random_bytes(rng: &mut SeededStream, len: usize) -> Vec<u8> {
+pub(super) fn random_bytes(rng: &mut SeededStream, len: usize) -> Vec<u8> {
     let words = std::iter::repeat_with(|| rng.bits().to_le_bytes());
     words.flatten().take(len).collect()
 }
 
 impl Kernel {
-    /// Starts `program` as the simulated process `process`, which must be the current one.
-    pub(crate) fn start(
-        program: &Program,
-        process: Arc<Process>,
-        input: Option<UnboundedReceiver<Vec<u8>>>,
-        on_line: OutputFn,
-    ) -> Result<Kernel, End> {
-        let failed = |error: std::io::Error| {
-            End::Unsupported(format!(
-                "cannot start {}: {error}",
-                program.executable.display()
-            ))
-        };
-        if !(1..=64).contains(&program.cpus) {
-            let message = format!("it must have 1 to 64 CPUs, not {}", program.cpus);
-            return Err(failed(std::io::Error::other(message)));
-        }
-        let clock = program
-            .date
-            .map_or(Some(Clock::default()), Clock::starting_at);
-        let clock = clock
-            .ok_or_else(|| failed(std::io::Error::other("its date must be from 1970 to 2199")))?;
-        let wakeups = Arc::default();
-        let (stdin, input) = match input {
-            None => (Object::Device(Device::Null), None),
-            Some(source) => {
-                let [reader, writer] = Pipe::pair([(); 2].map(|()| Edges::new(&wakeups)), false);
-                (Object::Pipe(reader), Some(Input::new(source, writer)))
-            }
-        };
-        let earlier_programs = process.count_program();
-        let stream = |label: &str| match earlier_programs {
-            0 => process.stream(label),
-            count => process.stream(&format!("{label} {count}")),
-        };
-        let disk = SimDisk::current();
-        disk.set_guarantees(program.disk).map_err(failed)?;
-        let outside = Outside::new(program, &process);
-        let mut entropy = stream("entropy");
-        let mut env = BTreeMap::from(DEFAULT_ENV);
-        env.extend(
-            program
-                .env
-                .iter()
-                .map(|(name, value)| (name.as_str(), value.as_str())),
-        );
-        let launch = Launch {
-            executable: &program.executable,
-            args: [&outside.layout.executable]
-                .into_iter()
-                .chain(&program.args)
-                .cloned()
-                .collect(),
-            env: env
-                .iter()
-                .map(|(name, value)| format!("{name}={value}"))
-                .collect(),
-            random: random_bytes(&mut entropy, 16).as_chunks().0[0],
-            fixed_addresses: true,
-        };
-        let (tracee, main) = launch.start()?;
-        let mut kernel = Kernel {
-            tracee,
-            threads: vec![Thread::new(PROCESS_ID, main)],
-            current: 0,
-            last_thread_id: PROCESS_ID,
-            cpus: program.cpus,
-            cpu: program.cpu,
-            clock,
-            timing: Timing::new(stream("threads")),
-            entropy,
-            signals: Signals::new(),
-            files: FileTable::new(stdin),
-            fs: FileSystem::new(disk, outside).map_err(failed)?,
-            locks: Locks::default(),
-            mappings: Arc::default(),
-            limits: BTreeMap::new(),
-            net: SimNet::current(),
-            input,
-            output: Output::new(process.clone(), on_line),
-            wakeups,
-            process,
-        };
-        kernel.listen_to_host();
-        kernel.clock.synchronize();
-        let started = kernel.clock.after(kernel.timing.start_delay());
-        kernel.threads[0].wait = Some(Wait::delay(started));
-        Ok(kernel)
-    }
-
-    fn listen_to_host(&self) {
-        // Avoid a reference cycle: the mappings hold files, which hold the process, which holds
-        // this listener.
-        let (mappings, wakeups) = (Arc::downgrade(&self.mappings), self.wakeups.clone());
-        self.process.on_host_event(move |event| {
-            let Some(mappings) = mappings.upgrade() else {
-                return;
-            };
-            let result = match event {
-                HostEvent::BeforeEnd | HostEvent::BeforeDiskDamage => {
-                    lock(&mappings).write_back_all()
-                }
-                HostEvent::AfterDiskDamage => lock(&mappings).reload_all(),
-                _ => return wakeups.task.wake(),
-            };
-            result.expect("failed to copy a memory-mapped file");
-        });
-    }
-
     pub(crate) fn memory(&self) -> &Memory {
         &self.tracee.memory
     }
@@ -246,7 +140,9 @@ impl Kernel {
 
 impl Drop for Kernel {
     fn drop(&mut self) {
-        self.process.add_cpu_time(self.tracee.kill());
+        for process in self.processes.values() {
+            self.process.add_cpu_time(process.tracee.kill());
+        }
         // The host outlives a program whose future is dropped. This fails if the host has died.
         _ = self.mappings().write_back_all();
     }

@@ -1,7 +1,7 @@
 //! A thread of the program, its system call in progress, and what it waits for.
 
-use super::clock::Deadline;
-use crate::linux::tracee::TracedThread;
+use super::{clock::Deadline, signals::Pending};
+use crate::linux::{fs::Lock, tracee::TracedThread};
 use futures_util::future::BoxFuture;
 use std::io;
 
@@ -57,6 +57,8 @@ impl Wait {
 #[derive(Clone, Copy)]
 pub(crate) struct FutexWait {
     pub(crate) address: u64,
+    /// True if other processes can wake the thread, provided that they map the same memory.
+    pub(crate) is_shared: bool,
     pub(crate) bits: u32,
     /// The time at which the wait began. Earlier waiters are woken first.
     pub(crate) since: u64,
@@ -77,18 +79,28 @@ pub(crate) struct Call {
     pub(crate) signal_mask: Option<u64>,
     /// The address at which an interrupted sleep reports the time left, or 0.
     pub(crate) remaining_address: u64,
+    /// The file lock that the call waits for.
+    pub(crate) wanted_lock: Option<Lock>,
+    /// The process that the call has created.
+    pub(crate) child: Option<u32>,
 }
 
 pub(crate) struct Thread {
     /// The thread id that the program sees.
     pub(crate) id: u32,
+    /// The id of the thread's process.
+    pub(crate) pid: u32,
     pub(crate) traced: TracedThread,
     /// The system call at which the thread is stopped, if any.
     pub(crate) call: Option<Call>,
     /// The condition that the thread waits for, or `None` if it can run.
     pub(crate) wait: Option<Wait>,
+    /// True while a signal has stopped the thread's process.
+    pub(crate) is_stopped: bool,
+    /// The child that uses this thread's memory after `vfork`, until it executes a program or exits.
+    pub(crate) vfork_child: Option<u32>,
     /// The signals that were sent to this thread and not yet delivered.
-    pub(crate) pending_signals: u64,
+    pub(crate) pending_signals: Pending,
     /// The signals that will be blocked by the handlers that start when the thread is resumed.
     pub(crate) blocked_by_handlers: u64,
     /// The futex to clear and wake when the thread exits, or 0.
@@ -100,18 +112,25 @@ pub(crate) struct Thread {
 }
 
 impl Thread {
-    pub(crate) fn new(id: u32, traced: TracedThread) -> Thread {
+    pub(crate) fn new(id: u32, pid: u32, traced: TracedThread) -> Thread {
         Thread {
             id,
+            pid,
             traced,
             call: None,
             wait: None,
-            pending_signals: 0,
+            is_stopped: false,
+            vfork_child: None,
+            pending_signals: Pending::default(),
             blocked_by_handlers: 0,
             exit_futex: 0,
             robust_list: 0,
             yields: 0,
         }
+    }
+
+    pub(crate) fn is_runnable(&self) -> bool {
+        self.wait.is_none() && !self.is_stopped
     }
 
     /// Ends the thread's wait if a signal can interrupt it.

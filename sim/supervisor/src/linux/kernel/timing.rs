@@ -37,6 +37,11 @@ impl Timing {
         self.rng.in_range(MILLISECOND..=10 * MILLISECOND)
     }
 
+    /// Returns the time that `execve` takes.
+    pub(crate) fn exec_delay(&mut self) -> u64 {
+        self.rng.in_range(200 * MICROSECOND..=2 * MILLISECOND)
+    }
+
     /// Decides whether the running thread is preempted.
     pub(crate) fn preempts(&mut self) -> bool {
         self.rng.below(self.slice) == 0

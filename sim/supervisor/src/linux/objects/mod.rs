@@ -8,6 +8,7 @@ mod events;
 mod file;
 mod open_file;
 mod pipe;
+mod signal_fd;
 mod socket;
 mod table;
 
@@ -17,5 +18,6 @@ pub(crate) use events::{Edges, Wakeups, flags};
 pub(crate) use file::{DataFile, Device, DirEntry, Directory, ReadOnlyFile, Status};
 pub(crate) use open_file::{EventFd, Object};
 pub(crate) use pipe::Pipe;
+pub(crate) use signal_fd::SignalBoard;
 pub(crate) use socket::{Protocol, Socket};
-pub(crate) use table::{FileId, FileTable};
+pub(crate) use table::{Descriptors, FileId, FileTable};

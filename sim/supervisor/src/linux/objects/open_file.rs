@@ -8,6 +8,7 @@ use super::{
     },
     file::{DataFile, Device, DirEntry, Directory, ReadOnlyFile, Status},
     pipe::Pipe,
+    signal_fd::SignalFd,
     socket::Socket,
 };
 use crate::program::OutputStream;
@@ -57,6 +58,7 @@ pub(crate) enum Object {
     Directory(Directory, Vec<DirEntry>),
     Device(Device),
     Output(OutputStream),
+    SignalFd(SignalFd),
     Pipe(Pipe),
     EventFd(EventFd),
     Epoll(Epoll),
@@ -135,6 +137,7 @@ impl OpenFile {
                 when(event.count > 0, IN) | when(event.count < u64::MAX - 1, OUT)
             }
             Object::Output(_) => OUT,
+            Object::SignalFd(signals) => signals.readiness(),
             _ => IN | OUT,
         }
     }
@@ -145,6 +148,7 @@ impl OpenFile {
             Object::Socket(socket) => socket.edges.count(),
             Object::Pipe(pipe) => pipe.edges.count(),
             Object::EventFd(event) => event.edges.count(),
+            Object::SignalFd(signals) => signals.board.edges.count(),
             _ => 0,
         }
     }

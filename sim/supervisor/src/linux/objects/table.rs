@@ -1,4 +1,4 @@
-//! A process's descriptors and open files.
+//! The open files of a program, and the descriptors of its current process.
 
 use super::{
     epoll::Epoll,
@@ -18,9 +18,17 @@ struct Descriptor {
     closes_on_exec: bool,
 }
 
+/// The descriptors of a process that is not the current one.
+pub(crate) struct Descriptors {
+    slots: Vec<Option<Descriptor>>,
+    limit: u64,
+}
+
 pub(crate) struct FileTable {
     descriptors: Vec<Option<Descriptor>>,
     files: BTreeMap<FileId, OpenFile>,
+    /// The number of references to each open file, from all processes.
+    references: BTreeMap<FileId, u32>,
     last_id: FileId,
     /// The soft limit `RLIMIT_NOFILE`.
     pub(crate) limit: u64,
@@ -35,6 +43,7 @@ impl FileTable {
         let mut table = FileTable {
             descriptors: Vec::new(),
             files: BTreeMap::new(),
+            references: BTreeMap::new(),
             last_id: 0,
             limit: FileTable::LIMIT_MAX,
         };
@@ -49,6 +58,24 @@ impl FileTable {
                 .expect("a new table has free descriptors");
         }
         table
+    }
+
+    /// Returns a copy of the current descriptors for a new process.
+    pub(crate) fn inherit(&mut self) -> Descriptors {
+        let slots = self.descriptors.clone();
+        for descriptor in slots.iter().flatten() {
+            self.retain(descriptor.file);
+        }
+        Descriptors {
+            slots,
+            limit: self.limit,
+        }
+    }
+
+    /// Exchanges the current descriptors with those of another process.
+    pub(crate) fn swap(&mut self, other: &mut Descriptors) {
+        std::mem::swap(&mut self.descriptors, &mut other.slots);
+        std::mem::swap(&mut self.limit, &mut other.limit);
     }
 
     /// Returns the lowest free descriptor that is at least `first`.
@@ -74,6 +101,7 @@ impl FileTable {
 
     /// Makes the free descriptor `fd` refer to an open file.
     pub(crate) fn assign(&mut self, fd: i32, file: FileId, closes_on_exec: bool) {
+        self.retain(file);
         let fd = fd as usize;
         self.descriptors
             .resize(self.descriptors.len().max(fd + 1), None);
@@ -116,21 +144,29 @@ impl FileTable {
     pub(crate) fn close(&mut self, fd: i32) -> Result<bool, Errno> {
         let id = self.id(fd)?;
         self.descriptors[fd as usize] = None;
-        if self
-            .descriptors
-            .iter()
-            .flatten()
-            .any(|other| other.file == id)
-        {
-            return Ok(false);
+        Ok(self.release(id))
+    }
+
+    /// Adds a reference that keeps an open file alive.
+    pub(crate) fn retain(&mut self, id: FileId) {
+        *self.references.entry(id).or_default() += 1;
+    }
+
+    /// Removes a reference to an open file. Returns true if it was the last, so that the file closed.
+    pub(crate) fn release(&mut self, id: FileId) -> bool {
+        let count = self.references.get_mut(&id).expect("the file must be open");
+        *count -= 1;
+        if *count > 0 {
+            return false;
         }
+        self.references.remove(&id);
         self.files.remove(&id);
         for file in self.files.values_mut() {
             if let Object::Epoll(epoll) = &mut file.object {
                 epoll.interests.retain(|(file, _), _| *file != id);
             }
         }
-        Ok(true)
+        true
     }
 
     pub(crate) fn epoll(&mut self, id: FileId) -> Option<&mut Epoll> {

@@ -55,6 +55,8 @@ pub(crate) struct Child<'a> {
     pub(crate) filter: &'a [sock_filter],
     pub(crate) pages: &'a SharedPages,
     pub(crate) fixed_addresses: bool,
+    /// The signals that the program starts out ignoring. Bit 0 is signal 1.
+    pub(crate) ignored_signals: u64,
     /// The child continues when it can read a byte from this pipe, and exits if the pipe closes.
     /// The parent must trace it by then.
     pub(crate) gate: &'a PipeReader,
@@ -98,9 +100,10 @@ impl Child<'_> {
         unsafe {
             // A new session keeps the terminal's signals away.
             libc::setsid();
-            let default_action = [0u64; 4];
             for signal in 1..=64 {
-                libc::syscall(libc::SYS_rt_sigaction, signal, &default_action, 0, 8);
+                // `SIG_DFL` is 0, and `SIG_IGN` is 1.
+                let action = [self.ignored_signals >> (signal - 1) & 1, 0, 0, 0];
+                libc::syscall(libc::SYS_rt_sigaction, signal, &action, 0, 8);
             }
             libc::syscall(libc::SYS_rt_sigprocmask, libc::SIG_SETMASK, &0u64, 0, 8);
 

@@ -17,7 +17,7 @@ pub(crate) enum Event {
     SyscallBoundary,
     /// The thread is about to receive this signal.
     Signal(i32),
-    /// The thread has created another thread.
+    /// The thread has created another thread or a process.
     Clone,
     /// The thread has loaded a new program.
     Exec,

@@ -7,8 +7,8 @@ use nix::{
     unistd::Pid,
 };
 use std::{
-    cell::RefCell,
     io::{self, IoSlice, IoSliceMut},
+    sync::{Mutex, MutexGuard},
 };
 
 /// The most bytes that one call transfers, as on Linux.
@@ -46,6 +46,8 @@ pub(crate) struct Region {
     pub(crate) end: u64,
     /// Four characters, such as `rw-p`.
     pub(crate) permissions: String,
+    /// The position of the first byte in the mapped file.
+    pub(crate) offset: u64,
     pub(crate) inode: u64,
     pub(crate) name: String,
 }
@@ -58,7 +60,8 @@ impl Region {
             start: u64::from_str_radix(start, 16).ok()?,
             end: u64::from_str_radix(end, 16).ok()?,
             permissions: fields.next()?.to_string(),
-            inode: fields.nth(2)?.parse().ok()?,
+            offset: u64::from_str_radix(fields.next()?, 16).ok()?,
+            inode: fields.nth(1)?.parse().ok()?,
             name: fields.next().unwrap_or_default().to_string(),
         })
     }
@@ -80,27 +83,31 @@ pub(crate) struct Accesses {
 pub(crate) struct Memory {
     pid: Pid,
     /// The accesses since [`Memory::start_recording`], if it was called.
-    accesses: RefCell<Option<Accesses>>,
+    accesses: Mutex<Option<Accesses>>,
 }
 
 impl Memory {
     pub(super) fn new(pid: Pid) -> Memory {
         Memory {
             pid,
-            accesses: RefCell::new(None),
+            accesses: Mutex::new(None),
         }
     }
 
+    fn accesses(&self) -> MutexGuard<'_, Option<Accesses>> {
+        self.accesses.lock().expect("this mutex is never poisoned")
+    }
+
     pub(crate) fn start_recording(&self) {
-        self.accesses.replace(Some(Accesses::default()));
+        *self.accesses() = Some(Accesses::default());
     }
 
     pub(crate) fn finish_recording(&self) -> Accesses {
-        self.accesses.take().unwrap_or_default()
+        self.accesses().take().unwrap_or_default()
     }
 
     fn add_to_checksum(&self, bytes: &[u8]) {
-        if let Some(accesses) = &mut *self.accesses.borrow_mut() {
+        if let Some(accesses) = &mut *self.accesses() {
             accesses.checksum = crc32c::crc32c_append(accesses.checksum, bytes);
         }
     }
@@ -174,13 +181,21 @@ impl Memory {
             let end = chunk.iter().position(|byte| *byte == 0);
             text.extend_from_slice(&chunk[..end.unwrap_or(len)]);
             if end.is_some() {
-                if let Some(accesses) = &mut *self.accesses.borrow_mut() {
+                if let Some(accesses) = &mut *self.accesses() {
                     accesses.strings.push(text.clone());
                 }
                 return Ok(text);
             }
         }
         Err(Errno::ENAMETOOLONG)
+    }
+
+    /// Like [`Memory::read_string`], for a string that is not a path.
+    pub(crate) fn read_text(&self, address: u64, limit: usize) -> Result<Vec<u8>, Errno> {
+        let recorded = self.accesses().take();
+        let text = self.read_string(address, limit);
+        *self.accesses() = recorded;
+        text.inspect(|text| self.add_to_checksum(text))
     }
 
     /// Reads an array of `count` `iovec` structures.

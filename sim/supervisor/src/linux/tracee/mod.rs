@@ -17,12 +17,15 @@ pub(crate) use cpuid::cpuid;
 pub(crate) use memory::{Accesses, Buffers, Memory, Region};
 pub(crate) use process::Tracee;
 pub(crate) use running::{Instruction, Trap};
-pub(crate) use startup::{Launch, fixed_addresses_problem};
+pub(crate) use startup::{Launch, fixed_addresses_problem, is_native_executable};
 pub(crate) use thread::TracedThread;
 pub(crate) use tracer::prepare_thread;
 
-/// The process id that every program sees. Thread ids count up from it.
+/// The id of a program's first process. The ids of later threads and processes count up from it.
 pub(crate) const PROCESS_ID: u32 = 100;
 
 /// The user id and group id that every program sees.
 pub(crate) const USER_ID: u32 = 1000;
+
+/// The lowest signal of which several instances can be pending.
+pub(crate) const FIRST_REALTIME_SIGNAL: i32 = 32;

@@ -1,6 +1,7 @@
 //! The real process: its threads, its shared pages, and its death.
 
 use super::{
+    FIRST_REALTIME_SIGNAL,
     memory::Memory,
     thread::{TracedThread, next_event},
 };
@@ -8,7 +9,7 @@ use crate::linux::{
     end::End,
     sys::{
         pages::SharedPages,
-        trace::{self, Event, Resume},
+        trace::{self, Event, Resume, SignalInfo},
     },
 };
 use nix::{
@@ -19,71 +20,114 @@ use nix::{
     },
     unistd::Pid,
 };
-use std::{fs::File, os::fd::AsRawFd, time::Duration};
+use std::{
+    fs::File,
+    os::fd::AsRawFd,
+    sync::{Arc, Mutex, MutexGuard},
+    time::Duration,
+};
 
 /// A traced process. Dropping it kills the process.
 pub(crate) struct Tracee {
     pub(super) pid: Pid,
-    /// The threads other than the main thread.
-    others: Vec<Pid>,
+    /// The threads that have not been reaped, starting with the main thread.
+    threads: Mutex<Vec<Pid>>,
     pub(crate) memory: Memory,
-    pub(crate) pages: SharedPages,
+    /// The pages, which a forked process shares with its parent.
+    pub(crate) pages: Arc<SharedPages>,
+}
+
+/// Executes `clone` in `parent`, and passes the new thread's id to `adopt`, which must see to it
+/// that the thread is reaped. The thread has not run yet.
+fn clone<T>(
+    parent: &mut TracedThread,
+    args: [u64; 6],
+    adopt: impl FnOnce(Pid) -> T,
+) -> Result<(T, TracedThread), End> {
+    let result = parent.execute(libc::SYS_clone, args);
+    let child = parent.child.take().map(|tid| (tid, adopt(tid)));
+    result?;
+    let Some((tid, owner)) = child else {
+        return Err(End::Unsupported(
+            "the host cannot create another thread or process: raise `ulimit -u` or the \
+             container's limit on processes, or use fewer jobs"
+                .to_string(),
+        ));
+    };
+    next_event(tid)?;
+    let mut child = TracedThread::new(tid)?;
+    // The child inherits the arguments that the program passed, not those that were executed.
+    let regs = &mut child.regs;
+    [regs.rdi, regs.rsi, regs.rdx, regs.r10, regs.r8, regs.r9] = parent.call().1;
+    child.store_registers()?;
+    child.hidden_mask = parent.hidden_mask;
+    Ok((owner, child))
 }
 
 impl Tracee {
-    pub(super) fn new(pid: Pid, pages: SharedPages) -> Tracee {
+    pub(super) fn new(pid: Pid, pages: Arc<SharedPages>) -> Tracee {
         Tracee {
             pid,
-            others: Vec::new(),
+            threads: Mutex::new(vec![pid]),
             memory: Memory::new(pid),
             pages,
         }
     }
 
-    /// Executes `clone` in `parent`, and returns the new thread, which has not run yet.
+    fn threads(&self) -> MutexGuard<'_, Vec<Pid>> {
+        self.threads.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Executes `clone` in `parent`, and returns the new thread.
     pub(crate) fn clone_thread(
-        &mut self,
+        &self,
         parent: &mut TracedThread,
         args: [u64; 6],
     ) -> Result<TracedThread, End> {
-        let result = parent.execute(libc::SYS_clone, args);
-        let child = parent.child.take();
-        self.others.extend(child);
-        result?;
-        let Some(tid) = child else {
-            return Err(End::Unsupported(
-                "the host cannot create another thread: raise `ulimit -u` or the container's \
-                 limit on processes, or use fewer jobs"
-                    .to_string(),
-            ));
-        };
-        next_event(tid)?;
-        let mut child = TracedThread::new(tid)?;
-        // The child inherits the arguments that the program passed, not those that were executed.
-        child.regs.rdi = parent.regs.rdi;
-        child.store_registers()?;
-        child.hidden_mask = parent.hidden_mask;
-        Ok(child)
+        clone(parent, args, |tid| self.threads().push(tid)).map(|((), thread)| thread)
+    }
+
+    /// Like [`Tracee::clone_thread`], but for flags that create a process, without an exit signal.
+    ///
+    /// The new process is a child of the supervisor, which therefore reaps it. The program gets no
+    /// real `SIGCHLD`, and no process depends on the life of another.
+    pub(crate) fn fork(
+        &self,
+        parent: &mut TracedThread,
+        mut args: [u64; 6],
+    ) -> Result<(Tracee, TracedThread), End> {
+        args[0] |= libc::CLONE_PARENT as u64;
+        clone(parent, args, |pid| Tracee::new(pid, self.pages.clone()))
     }
 
     /// Lets a thread that is stopped before `exit` execute it. The main thread stays stopped
     /// instead, because the process's memory is accessed through it.
-    pub(crate) fn exit_thread(&mut self, thread: &TracedThread) -> Result<(), End> {
+    pub(crate) fn exit_thread(&self, thread: &TracedThread) -> Result<(), End> {
         if thread.tid == self.pid {
             return Ok(());
         }
         loop {
             thread.resume(Resume::Continue, 0)?;
             if let Event::Gone(_) = next_event(thread.tid)? {
-                self.others.retain(|tid| *tid != thread.tid);
+                self.threads().retain(|tid| *tid != thread.tid);
                 return Ok(());
             }
         }
     }
 
-    /// Makes `signal` pending for a thread, which receives it when it is resumed.
-    pub(crate) fn send_signal(&self, thread: &TracedThread, signal: i32) -> Result<(), End> {
-        trace::send_signal(self.pid, thread.tid, signal).map_err(End::lost)
+    /// Makes a signal pending for a thread, which receives it when it is resumed.
+    pub(crate) fn send_signal(
+        &self,
+        thread: &mut TracedThread,
+        info: SignalInfo,
+    ) -> Result<(), End> {
+        // The kernel merges a standard signal with one that is already pending.
+        if info[0] >= FIRST_REALTIME_SIGNAL
+            || thread.sent_signals.iter().all(|sent| sent[0] != info[0])
+        {
+            thread.sent_signals.push(info);
+        }
+        trace::send_signal(self.pid, thread.tid, info[0]).map_err(End::lost)
     }
 
     /// Executes `mmap` in `thread` with the given arguments, but on the supervisor's `file`, and
@@ -121,18 +165,19 @@ impl Tracee {
 
     /// Kills the process with SIGKILL and reaps it. Returns the CPU time that it used, or zero if
     /// it was already reaped.
-    pub(crate) fn kill(&mut self) -> Duration {
+    pub(crate) fn kill(&self) -> Duration {
+        let threads = std::mem::take(&mut *self.threads());
         // The id of a reaped process may already belong to another one.
         let peek = WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT;
-        if self.pid.as_raw() == 0 || waitid(Id::Pid(self.pid), peek) == Err(Errno::ECHILD) {
+        if threads.is_empty() || waitid(Id::Pid(self.pid), peek) == Err(Errno::ECHILD) {
             return Duration::ZERO;
         }
         _ = kill(self.pid, Signal::SIGKILL);
         // The main thread can be reaped only after all others.
-        for tid in self.others.drain(..) {
-            trace::reap(tid);
+        for tid in &threads[1..] {
+            trace::reap(*tid);
         }
-        trace::reap(std::mem::replace(&mut self.pid, Pid::from_raw(0)))
+        trace::reap(self.pid)
     }
 }
 

@@ -1,7 +1,6 @@
 //! Lets one thread run until it needs the supervisor.
 
 use super::{
-    PROCESS_ID, USER_ID,
     process::Tracee,
     spin::{Probe, probe},
     thread::{TracedThread, next_event, next_event_or_tick},
@@ -216,8 +215,14 @@ impl Tracee {
                 false => Err(End::Exited(Exit::Signal(signal))),
             };
         }
-        let mut info = *info;
-        (info[4], info[5]) = (PROCESS_ID as i32, USER_ID as i32);
+        let Some(index) = thread
+            .sent_signals
+            .iter()
+            .position(|sent| sent[0] == signal)
+        else {
+            return Ok(0);
+        };
+        let info = thread.sent_signals.remove(index);
         trace::set_signal_info(thread.tid, &info).map_err(End::lost)?;
         let Some(mask) = thread.mask_after_handler.take() else {
             return Ok(signal);

@@ -25,8 +25,12 @@ use nix::{
     },
 };
 use std::{
-    ffi::CString, fmt::Display, fs::File, io::Write, os::unix::fs::FileExt, path::Path,
-    sync::atomic::Ordering,
+    ffi::CString,
+    fmt::Display,
+    fs::File,
+    io::Write,
+    os::unix::fs::FileExt,
+    sync::{Arc, atomic::Ordering},
 };
 
 const CONTAINER_ADVICE: &str = "In a container, use `--security-opt seccomp=unconfined` with \
@@ -34,11 +38,15 @@ const CONTAINER_ADVICE: &str = "In a container, use `--security-opt seccomp=unco
 
 /// A program to start.
 pub(crate) struct Launch<'a> {
-    pub(crate) executable: &'a Path,
+    /// The program's name in error messages.
+    pub(crate) name: &'a str,
+    pub(crate) executable: &'a File,
     /// The command line, starting with the program's name.
-    pub(crate) args: Vec<String>,
+    pub(crate) args: Vec<CString>,
     /// The environment, as `NAME=value`.
-    pub(crate) env: Vec<String>,
+    pub(crate) env: Vec<CString>,
+    /// The signals that the program starts out ignoring. Bit 0 is signal 1.
+    pub(crate) ignored_signals: u64,
     /// The bytes from which the C library and language runtimes seed themselves.
     pub(crate) random: [u8; 16],
     pub(crate) fixed_addresses: bool,
@@ -95,11 +103,9 @@ pub(crate) fn fixed_addresses_problem() -> Option<String> {
         .map(|errno| describe(Step::FixedAddresses, errno))
 }
 
-fn c_strings(strings: &[String]) -> Result<Vec<CString>, String> {
-    let convert = |text: &String| {
-        CString::new(text.as_str()).map_err(|_| format!("{text:?} contains a zero byte"))
-    };
-    strings.iter().map(convert).collect()
+/// Returns whether a file that starts with `header` is an executable for this platform.
+pub(crate) fn is_native_executable(header: &[u8]) -> bool {
+    header.starts_with(b"\x7fELF\x02") && header.get(18..20) == Some(&libc::EM_X86_64.to_le_bytes())
 }
 
 impl Launch<'_> {
@@ -136,41 +142,33 @@ impl Launch<'_> {
     }
 
     fn error(&self, reason: impl Display) -> End {
-        End::Unsupported(format!(
-            "cannot start {}: {reason}",
-            self.executable.display()
-        ))
-    }
-
-    fn open_executable(&self) -> Result<File, String> {
-        let file = File::open(self.executable).map_err(|error| error.to_string())?;
-        let mut header = [0; 20];
-        _ = file.read_exact_at(&mut header, 0);
-        if header.starts_with(b"#!") {
-            return Err("it is a script: name the program that the script starts".to_string());
-        }
-        if !header.starts_with(b"\x7fELF\x02") || header[18..] != libc::EM_X86_64.to_le_bytes() {
-            return Err("it is not a Linux program for x86-64".to_string());
-        }
-        Ok(file)
+        End::Unsupported(format!("cannot start {}: {reason}", self.name))
     }
 
     /// Forks the child and traces it. The kernel kills the child when the tracing thread exits.
     fn spawn(&self) -> Result<Tracee, String> {
         let failed = |error: std::io::Error| format!("cannot create a child process ({error})");
+        let mut header = [0; 20];
+        _ = self.executable.read_exact_at(&mut header, 0);
+        if !is_native_executable(&header) {
+            return Err(
+                "it is not a Linux program for x86-64, or a script with a `#!` line".to_string(),
+            );
+        }
         let pages = SharedPages::new(&vdso::image()).map_err(failed)?;
         let (gate, mut opener) = std::io::pipe().map_err(failed)?;
         let child = Child {
-            executable: &self.open_executable()?,
-            args: &c_strings(&self.args)?,
-            env: &c_strings(&self.env)?,
+            executable: self.executable,
+            args: &self.args,
+            env: &self.env,
             filter: &FILTER,
             pages: &pages,
             fixed_addresses: self.fixed_addresses,
+            ignored_signals: self.ignored_signals,
             gate: &gate,
         };
         let pid = child.spawn().map_err(|errno| failed(errno.into()))?;
-        let tracee = Tracee::new(pid, pages);
+        let tracee = Tracee::new(pid, Arc::new(pages));
         let options = Options::PTRACE_O_EXITKILL
             | Options::PTRACE_O_TRACECLONE
             | Options::PTRACE_O_TRACEEXEC

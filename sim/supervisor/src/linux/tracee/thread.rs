@@ -3,7 +3,7 @@
 use super::vdso;
 use crate::linux::{
     end::End,
-    sys::trace::{self, Event, Resume},
+    sys::trace::{self, Event, Resume, SignalInfo},
 };
 use libc::user_regs_struct;
 use nix::{sys::ptrace, unistd::Pid};
@@ -34,6 +34,8 @@ pub(crate) struct TracedThread {
     pub(super) mask_after_handler: Option<u64>,
     /// The [`TRAP_SIGNALS`] that the program has blocked, but that the real mask leaves out.
     pub(super) hidden_mask: u64,
+    /// The simulated details of the real signals that the thread has yet to receive.
+    pub(super) sent_signals: Vec<SignalInfo>,
 }
 
 /// Waits for the next event of a thread, which may be [`Event::Tick`].
@@ -73,6 +75,7 @@ impl TracedThread {
             child: None,
             mask_after_handler: None,
             hidden_mask: 0,
+            sent_signals: Vec::new(),
         })
     }
 
@@ -156,6 +159,12 @@ impl TracedThread {
     /// Returns the signals that the thread blocks. Bit 0 is signal 1.
     pub(crate) fn signal_mask(&self) -> Result<u64, End> {
         Ok(self.real_signal_mask()? | self.hidden_mask)
+    }
+
+    /// Sets the signals that a thread blocks when it starts a program.
+    pub(crate) fn set_signal_mask(&mut self, mask: u64) -> Result<(), End> {
+        self.hidden_mask = mask & TRAP_SIGNALS;
+        trace::set_signal_mask(self.tid, mask & !TRAP_SIGNALS).map_err(End::lost)
     }
 
     fn real_signal_mask(&self) -> Result<u64, End> {

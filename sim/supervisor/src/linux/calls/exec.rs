@@ -1,0 +1,202 @@
+//! `execve`.
+//!
+//! The real process never executes anything. The supervisor starts a new one, exactly as it starts
+//! a program, and gives it the identity and descriptors of the old one. No path or descriptor of the
+//! host passes through the program, and a failure leaves the caller intact.
+
+use super::{
+    descriptors::close_descriptor,
+    files::{open_data, read_data},
+    paths::{read_path, resolve},
+    robust,
+};
+use crate::{
+    linux::{
+        end::End,
+        fs::{EXECUTABLE_LINK, Location},
+        kernel::{Args, Kernel, Reply, Thread, TimerId, Wait},
+        objects::{DataFile, Object, Status},
+        tracee::{Launch, is_native_executable},
+    },
+    program::DATA_DIR,
+    script::{HEADER_LEN, SCRIPTS_MAX, Shebang},
+};
+use nix::{
+    errno::Errno,
+    sys::memfd::{MFdFlags, memfd_create},
+};
+use squall_env::OpenMode;
+use std::{ffi::CString, fs::File, io::Write, os::unix::fs::FileExt, sync::Arc};
+
+/// The longest argument or environment variable in bytes.
+const STRING_MAX: usize = 128 << 10;
+
+/// The most bytes that the arguments and environment may take, with their pointers. Linux allows a
+/// quarter of the stack, of which `#!` lines may need a little.
+const STRINGS_MAX: usize = (2 << 20) - 8192;
+
+/// An executable file.
+struct Image {
+    /// The file itself, or a copy of one on the node's disk.
+    file: File,
+    /// The path that `/proc/self/exe` names.
+    path: String,
+}
+
+fn require_executable(status: Status) -> Result<(), Errno> {
+    match status.mode & libc::S_IFMT == libc::S_IFREG && status.mode & 0o100 != 0 {
+        true => Ok(()),
+        false => Err(Errno::EACCES),
+    }
+}
+
+fn copy_to_host(k: &Kernel, source: &DataFile) -> Reply<File> {
+    let bytes = read_data(k, source, 0, source.status()?.len as usize)?;
+    let mut file = File::from(memfd_create("squall-executable", MFdFlags::MFD_CLOEXEC)?);
+    file.write_all(&bytes).map_err(End::lost)?;
+    Ok(file)
+}
+
+fn open_path(k: &mut Kernel, dir: i32, path: &str) -> Reply<Image> {
+    let own = (path == EXECUTABLE_LINK).then(|| k.fs.outside.layout.executable.clone());
+    let location = resolve(k, dir, own.as_deref().unwrap_or(path))?;
+    require_executable(k.fs.status(&location)?)?;
+    Ok(match location {
+        Location::Data(path) => Image {
+            file: copy_to_host(k, &open_data(k, &path, OpenMode::Existing)?)?,
+            path: format!("{DATA_DIR}/{path}"),
+        },
+        Location::Outside(path) => match k.fs.outside.open(&path, &k.tracee.memory)? {
+            Object::ReadOnlyFile(open) => Image {
+                file: open.file,
+                path: k.fs.outside.layout.canonical(&path),
+            },
+            _ => return Err(Errno::EACCES.into()),
+        },
+    })
+}
+
+fn open_descriptor(k: &mut Kernel, fd: i32) -> Reply<Image> {
+    let id = k.files.id(fd)?;
+    require_executable(k.files.get(fd)?.status(id)?)?;
+    let file = match &k.files.get(fd)?.object {
+        Object::ReadOnlyFile(open) => open.file.try_clone().map_err(End::lost)?,
+        Object::DataFile(file) => {
+            let file = file.clone();
+            copy_to_host(k, &file)?
+        }
+        _ => return Err(Errno::EACCES.into()),
+    };
+    Ok(Image {
+        file,
+        path: format!("/dev/fd/{fd}"),
+    })
+}
+
+fn c_string(bytes: impl Into<Vec<u8>>) -> CString {
+    CString::new(bytes).expect("the string ended at its first zero byte")
+}
+
+/// Reads a null-terminated array of strings, and subtracts their size from `space`.
+fn read_strings(k: &Kernel, address: u64, space: &mut usize) -> Result<Vec<CString>, Errno> {
+    let mut strings = Vec::new();
+    while address != 0
+        && let [pointer @ 1..=u64::MAX] =
+            k.memory().read_words(address + 8 * strings.len() as u64)?
+    {
+        let text = match k.memory().read_text(pointer, STRING_MAX) {
+            Err(Errno::ENAMETOOLONG) => return Err(Errno::E2BIG),
+            text => text?,
+        };
+        *space = space.checked_sub(text.len() + 9).ok_or(Errno::E2BIG)?;
+        strings.push(c_string(text));
+    }
+    Ok(strings)
+}
+
+/// Follows `#!` lines from `image`, which the caller named `name`, and adds them to `args`.
+fn find_interpreter(
+    k: &mut Kernel,
+    mut image: Image,
+    mut name: String,
+    args: &mut Vec<CString>,
+) -> Reply<Image> {
+    for _ in 0..=SCRIPTS_MAX {
+        let mut header = [0; HEADER_LEN];
+        image.file.read_at(&mut header, 0).map_err(End::lost)?;
+        if is_native_executable(&header) {
+            return Ok(image);
+        }
+        let shebang = Shebang::parse(&header).ok_or(Errno::ENOEXEC)?;
+        let interpreter = k.fs.outside.layout.interpreter(&shebang.interpreter);
+        image = open_path(k, libc::AT_FDCWD, &interpreter)?;
+        let script = std::mem::replace(&mut name, interpreter.clone());
+        let words = [interpreter]
+            .into_iter()
+            .chain(shebang.argument)
+            .chain([script]);
+        args.splice(..1, words.map(c_string));
+    }
+    Err(Errno::ELOOP.into())
+}
+
+pub(super) fn execveat(k: &mut Kernel, a: Args) -> Reply {
+    let (dir, path, flags) = (a.int(0), read_path(k, a[1])?, a.int(4));
+    if flags & !(libc::AT_EMPTY_PATH | libc::AT_SYMLINK_NOFOLLOW) != 0 {
+        return Err(Errno::EINVAL.into());
+    }
+    let image = match path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
+        true => open_descriptor(k, dir)?,
+        false => open_path(k, dir, &path)?,
+    };
+    let mut space = STRINGS_MAX;
+    let mut args = read_strings(k, a[2], &mut space)?;
+    let env = read_strings(k, a[3], &mut space)?;
+    if args.is_empty() {
+        args.push(CString::default());
+    }
+    let name = match dir == libc::AT_FDCWD || path.starts_with('/') {
+        true => path,
+        false => image.path.clone(),
+    };
+    let image = find_interpreter(k, image, name, &mut args)?;
+    if !k.call().has_waited {
+        return Err(Wait::delay(k.clock.after(k.timing.exec_delay())).into());
+    }
+    replace_program(k, image, args, env)
+}
+
+/// Replaces the current process's threads and memory with a new program.
+fn replace_program(k: &mut Kernel, image: Image, args: Vec<CString>, env: Vec<CString>) -> Reply {
+    let launch = Launch {
+        name: &image.path,
+        executable: &image.file,
+        args,
+        env,
+        ignored_signals: k.own_process().signals.reset_handlers(),
+        random: k.random_bytes(16).as_chunks().0[0],
+        fixed_addresses: true,
+    };
+    let (tracee, mut traced) = launch.start()?;
+    traced.set_signal_mask(k.thread().traced.signal_mask()?)?;
+    let mut main = Thread::new(k.pid(), k.pid(), traced);
+    main.pending_signals = std::mem::take(&mut k.thread().pending_signals);
+    robust::release_all(k);
+    k.end_threads();
+    k.current = k.threads.len();
+    k.threads.push(main);
+    k.tracee = Arc::new(tracee);
+    k.own_process().tracee = k.tracee.clone();
+    k.fs.outside.layout.executable = image.path;
+    let process = k.own_process();
+    process.has_executed = true;
+    process
+        .timers
+        .retain(|timer| matches!(timer.id, TimerId::Interval(_)));
+    for fd in k.files.all() {
+        if *k.files.closes_on_exec(fd)? {
+            close_descriptor(k, fd)?;
+        }
+    }
+    Ok(0)
+}

@@ -1,0 +1,191 @@
+//! The end of a process, and waiting for children.
+
+use super::{descriptors::close_descriptor, robust, time::write_usage};
+use crate::{
+    linux::{
+        end::End,
+        kernel::{Args, Change, INIT, Kernel, Member, OnSignal, Reply, Signal, Wait},
+    },
+    program::Exit,
+};
+use nix::errno::Errno;
+
+/// The options of the `wait` calls that concern kinds of children which do not exist here.
+const THREAD_OPTIONS: i32 = libc::__WALL | libc::__WNOTHREAD;
+
+/// Ends the process `pid`, if it is alive. Fails with [`End::Exited`] if that ends the program.
+pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), End> {
+    let Some(is_main) = k.processes.get(&pid).map(|process| process.is_main) else {
+        return Ok(());
+    };
+    if k.processes.len() == 1 || (is_main && exit != Exit::Code(0) && !k.is_stopping) {
+        return Err(End::Exited(exit));
+    }
+    k.enter(pid);
+    robust::release_all(k);
+    k.end_threads();
+    for fd in k.files.all() {
+        _ = close_descriptor(k, fd);
+    }
+    k.own_member().finished_busy += k.clock.busy();
+    k.processes.remove(&pid);
+    hand_over_children(k, pid)?;
+    if is_main {
+        for (pid, process) in &mut k.processes {
+            process.is_main |= k.family[pid].parent == INIT;
+        }
+    }
+    k.report_change(pid, Change::Exited(exit))
+}
+
+/// Gives the children of the process `pid`, which has exited, to their new parent.
+fn hand_over_children(k: &mut Kernel, pid: u32) -> Result<(), End> {
+    let parent_of = |pid: &u32| Some(k.family.get(pid)?.parent);
+    let heir = std::iter::successors(parent_of(&pid), parent_of)
+        .find(|ancestor| {
+            k.processes
+                .get(ancestor)
+                .is_some_and(|process| process.is_subreaper)
+        })
+        .unwrap_or(INIT);
+    let mut orphans = Vec::new();
+    for (child, member) in k
+        .family
+        .iter_mut()
+        .filter(|(_, member)| member.parent == pid)
+    {
+        member.parent = heir;
+        orphans.push((*child, member.change));
+    }
+    for (child, change) in orphans {
+        match (
+            change,
+            k.processes
+                .get(&child)
+                .map(|process| process.parent_death_signal),
+        ) {
+            (Some(change @ Change::Exited(_)), _) => k.report_change(child, change)?,
+            (_, Some(number @ 1..)) => {
+                k.send_signal(
+                    child,
+                    None,
+                    Signal::from_process(number, libc::SI_USER, pid),
+                )?;
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// The children that a call waits for.
+#[derive(Clone, Copy)]
+enum Children {
+    All,
+    Process(u32),
+    Group(u32),
+}
+
+/// A change that a parent has collected.
+struct Report {
+    pid: u32,
+    change: Change,
+    /// The CPU time of the child and its reaped descendants, in nanoseconds.
+    busy: u64,
+}
+
+/// Collects a change of a child, with the `options` of `waitid`. Returns `None` if there is none and
+/// the call must not wait.
+fn collect(k: &mut Kernel, children: Children, options: i32) -> Reply<Option<Report>> {
+    let is_selected = |(pid, member): &(&u32, &Member)| match children {
+        _ if member.parent != k.pid() => false,
+        Children::All => true,
+        Children::Process(wanted) => **pid == wanted,
+        Children::Group(group) => member.group == group,
+    };
+    let mut selected = k.family.iter().filter(is_selected).peekable();
+    selected.peek().ok_or(Errno::ECHILD)?;
+    let found = selected.find_map(|(pid, member)| {
+        let (change, busy) = (member.change?, member.finished_busy);
+        let option = match change {
+            Change::Exited(_) => libc::WEXITED,
+            Change::Stopped(_) => libc::WSTOPPED,
+            Change::Continued => libc::WCONTINUED,
+        };
+        (options & option != 0).then_some(Report {
+            pid: *pid,
+            change,
+            busy,
+        })
+    });
+    match &found {
+        None if options & libc::WNOHANG != 0 => {}
+        None => return Err(Wait::io(None, OnSignal::Restart).into()),
+        Some(_) if options & libc::WNOWAIT != 0 => {}
+        Some(Report {
+            pid,
+            change: Change::Exited(_),
+            busy,
+        }) => {
+            k.family.remove(pid);
+            k.own_member().finished_busy += busy;
+        }
+        Some(Report { pid, .. }) => {
+            _ = k.family.entry(*pid).and_modify(|child| child.change = None)
+        }
+    }
+    Ok(found)
+}
+
+pub(super) fn wait4(k: &mut Kernel, a: Args) -> Reply {
+    if a.int(2) & !(libc::WNOHANG | libc::WUNTRACED | libc::WCONTINUED | THREAD_OPTIONS) != 0 {
+        return Err(Errno::EINVAL.into());
+    }
+    let children = match a.int(0) {
+        -1 => Children::All,
+        0 => Children::Group(k.own_member().group),
+        pid @ 1.. => Children::Process(pid as u32),
+        group => Children::Group(group.unsigned_abs()),
+    };
+    let Some(report) = collect(k, children, a.int(2) | libc::WEXITED)? else {
+        return Ok(0);
+    };
+    if a[1] != 0 {
+        k.memory().write_u32(a[1], report.change.wait_status())?;
+    }
+    if a[3] != 0 {
+        write_usage(k, a[3], report.busy)?;
+    }
+    Ok(report.pid.into())
+}
+
+pub(super) fn waitid(k: &mut Kernel, a: Args) -> Reply {
+    const CHANGES: i32 = libc::WEXITED | libc::WSTOPPED | libc::WCONTINUED;
+    /// The size of the part of `siginfo_t` that the call fills in.
+    const INFO_LEN: usize = 28;
+    let options = a.int(3);
+    if options & CHANGES == 0
+        || options & !(CHANGES | libc::WNOHANG | libc::WNOWAIT | THREAD_OPTIONS) != 0
+    {
+        return Err(Errno::EINVAL.into());
+    }
+    let children = match (a[0] as libc::idtype_t, a.int(1)) {
+        (libc::P_ALL, _) => Children::All,
+        (libc::P_PID, pid @ 1..) => Children::Process(pid as u32),
+        (libc::P_PGID, 0) => Children::Group(k.own_member().group),
+        (libc::P_PGID, group @ 1..) => Children::Group(group as u32),
+        _ => return Err(Errno::EINVAL.into()),
+    };
+    let report = collect(k, children, options)?;
+    if a[2] != 0 {
+        let signal = report
+            .as_ref()
+            .map(|report| report.change.signal(report.pid, report.busy));
+        let bytes = signal.unwrap_or(Signal::new(0, 0)).to_bytes();
+        k.memory().write(a[2], &bytes[..INFO_LEN])?;
+    }
+    if let Some(report) = report.filter(|_| a[4] != 0) {
+        write_usage(k, a[4], report.busy)?;
+    }
+    Ok(0)
+}

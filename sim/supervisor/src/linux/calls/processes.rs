@@ -1,0 +1,129 @@
+//! Creating processes, and their groups and sessions.
+
+use crate::linux::kernel::{Args, Kernel, Member, OnSignal, Reply, Wait, unsupported};
+use nix::errno::Errno;
+
+/// The most processes that a program may have at once, including zombies.
+const PROCESSES_MAX: usize = 256;
+
+const VFORK: i32 = libc::CLONE_VM | libc::CLONE_VFORK;
+
+pub(super) fn fork(k: &mut Kernel, _: Args) -> Reply {
+    clone(k, Args([libc::SIGCHLD as u64, 0, 0, 0, 0, 0]))
+}
+
+pub(super) fn vfork(k: &mut Kernel, _: Args) -> Reply {
+    clone(k, Args([(VFORK | libc::SIGCHLD) as u64, 0, 0, 0, 0, 0]))
+}
+
+/// Handles a `clone` without `CLONE_THREAD`.
+pub(super) fn clone(k: &mut Kernel, a: Args) -> Reply {
+    let child = match k.call().child {
+        Some(child) => child,
+        None => create(k, a)?,
+    };
+    k.call().child = Some(child);
+    match k.thread().vfork_child {
+        Some(_) => Err(Wait::sleep(None, OnSignal::Defer).into()),
+        None => Ok(child.into()),
+    }
+}
+
+fn create(k: &mut Kernel, a: Args) -> Reply<u32> {
+    const NAMESPACES: i32 = libc::CLONE_NEWNS
+        | libc::CLONE_NEWCGROUP
+        | libc::CLONE_NEWUTS
+        | libc::CLONE_NEWIPC
+        | libc::CLONE_NEWUSER
+        | libc::CLONE_NEWPID
+        | libc::CLONE_NEWNET;
+    const IDS: i32 =
+        libc::CLONE_PARENT_SETTID | libc::CLONE_CHILD_SETTID | libc::CLONE_CHILD_CLEARTID;
+    const OPTIONAL: i32 = libc::CLONE_VFORK | libc::CLONE_SETTLS | libc::CLONE_SYSVSEM;
+    let (flags, has) = (a.int(0), |flag: i32| a.int(0) & flag != 0);
+    if has(NAMESPACES) {
+        return Err(Errno::EPERM.into());
+    }
+    if has(libc::CLONE_PIDFD) {
+        return Err(Errno::EINVAL.into());
+    }
+    let optional = if has(libc::CLONE_VFORK) {
+        OPTIONAL | VFORK
+    } else {
+        OPTIONAL
+    };
+    if flags & !(optional | IDS) != libc::SIGCHLD {
+        return Err(unsupported(format!("processes with the flags {flags:#x}")));
+    }
+    if k.family.len() >= PROCESSES_MAX {
+        return Err(Errno::EAGAIN.into());
+    }
+    // The supervisor writes the ids and suspends the parent itself.
+    let real_flags = flags & (libc::CLONE_VM | libc::CLONE_SETTLS);
+    let args = [real_flags as u64, a[1], 0, 0, a[4], 0];
+    let (tracee, main) = k.tracee.fork(&mut k.threads[k.current].traced, args)?;
+    let child = k.add_child(tracee, main);
+    // Linux also ignores bad addresses here.
+    if has(libc::CLONE_PARENT_SETTID) {
+        _ = k.memory().write_u32(a[2], child);
+    }
+    if has(libc::CLONE_CHILD_SETTID) {
+        _ = k.processes[&child].tracee.memory.write_u32(a[3], child);
+    }
+    if let Some(main) = k
+        .threads
+        .last_mut()
+        .filter(|_| has(libc::CLONE_CHILD_CLEARTID))
+    {
+        main.exit_futex = a[3];
+    }
+    k.thread().vfork_child = has(libc::CLONE_VFORK).then_some(child);
+    Ok(child)
+}
+
+/// Returns the id and relations of the process `pid`, where 0 means the current one.
+fn member(k: &Kernel, pid: i32) -> Result<(u32, Member), Errno> {
+    let pid = if pid == 0 { k.pid() } else { pid as u32 };
+    Ok((pid, *k.family.get(&pid).ok_or(Errno::ESRCH)?))
+}
+
+pub(super) fn getpgid(k: &mut Kernel, a: Args) -> Reply {
+    Ok(member(k, a.int(0))?.1.group.into())
+}
+
+pub(super) fn getsid(k: &mut Kernel, a: Args) -> Reply {
+    Ok(member(k, a.int(0))?.1.session.into())
+}
+
+pub(super) fn setpgid(k: &mut Kernel, a: Args) -> Reply {
+    let group = u32::try_from(a.int(1)).map_err(|_| Errno::EINVAL)?;
+    let ((pid, target), session) = (member(k, a.int(0))?, k.own_member().session);
+    let group = if group == 0 { pid } else { group };
+    let is_in_group = |other: &Member| (other.group, other.session) == (group, session);
+    let has_executed = k
+        .processes
+        .get(&pid)
+        .is_some_and(|child| child.has_executed);
+    Err(match pid == k.pid() {
+        false if target.parent != k.pid() => Errno::ESRCH,
+        false if target.session != session => Errno::EPERM,
+        false if has_executed => Errno::EACCES,
+        _ if target.session == pid => Errno::EPERM,
+        _ if group != pid && !k.family.values().any(is_in_group) => Errno::EPERM,
+        _ => {
+            k.family.insert(pid, Member { group, ..target });
+            return Ok(0);
+        }
+    }
+    .into())
+}
+
+pub(super) fn setsid(k: &mut Kernel, _: Args) -> Reply {
+    let pid = k.pid();
+    if k.family.values().any(|member| member.group == pid) {
+        return Err(Errno::EPERM.into());
+    }
+    let own = k.own_member();
+    (own.group, own.session) = (pid, pid);
+    Ok(pid.into())
+}

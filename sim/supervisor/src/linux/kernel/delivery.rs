@@ -1,0 +1,178 @@
+//! Sends signals to processes and threads, and reports a process's changes to its parent.
+
+use super::{
+    family::Change,
+    signals::{Action, STOP_SIGNALS, Signal, signal_bit},
+    state::Kernel,
+    thread::Thread,
+};
+use crate::linux::end::End;
+
+fn threads_of(threads: &mut [Thread], pid: u32) -> impl Iterator<Item = &mut Thread> {
+    threads.iter_mut().filter(move |thread| thread.pid == pid)
+}
+
+impl Kernel {
+    /// Sets a disposition of the current process. Ignoring a signal discards it wherever it is
+    /// pending.
+    pub(crate) fn set_action(&mut self, number: i32, action: Action) {
+        self.own_process().signals.actions[number as usize] = action;
+        if action.ignores(number) {
+            self.discard(self.pid, number);
+        }
+    }
+
+    fn discard(&mut self, pid: u32, number: i32) {
+        if let Some(process) = self.processes.get_mut(&pid) {
+            process.signals.pending.discard(number);
+        }
+        threads_of(&mut self.threads, pid)
+            .for_each(|thread| thread.pending_signals.discard(number));
+    }
+
+    /// Sends a signal to the current thread, as the result of its own system call.
+    pub(crate) fn raise(&mut self, number: i32) {
+        let signal = Signal::from_process(number, libc::SI_USER, self.pid);
+        self.thread().pending_signals.add(signal);
+    }
+
+    /// Returns the signals that are pending for the current thread or its process.
+    pub(crate) fn pending_signals(&mut self) -> u64 {
+        self.thread().pending_signals.set() | self.own_process().signals.pending.set()
+    }
+
+    /// Removes and returns the lowest signal in `set` that is pending for the current thread.
+    pub(crate) fn take_signal(&mut self, set: u64) -> Option<Signal> {
+        let process = self.processes.get_mut(&self.pid)?;
+        process.signals.take(&mut self.threads[self.current], set)
+    }
+
+    /// Starts the handler of the next signal that the current thread must handle, and returns its
+    /// disposition. Fails with [`End::Exited`] for a signal that ends the process.
+    pub(crate) fn deliver_signal(&mut self) -> Result<Option<Action>, End> {
+        let process = self
+            .processes
+            .get_mut(&self.pid)
+            .expect("the current process must be alive");
+        let thread = &mut self.threads[self.current];
+        let Some((signal, action)) = process.signals.take_handled(thread)? else {
+            return Ok(None);
+        };
+        self.tracee.send_signal(&mut thread.traced, signal.info())?;
+        Ok(Some(action))
+    }
+
+    /// Sends a signal to the process `pid`, or to its thread `target`. As on Linux, the main thread
+    /// gets a signal for the process if it can. Returns false if too many signals are queued.
+    pub(crate) fn send_signal(
+        &mut self,
+        pid: u32,
+        target: Option<u32>,
+        signal: Signal,
+    ) -> Result<bool, End> {
+        if !self.control_process(pid, signal.number)? {
+            return Ok(true);
+        }
+        let is_target = |thread: &&mut Thread| target.is_none_or(|id| id == thread.id);
+        let thread = threads_of(&mut self.threads, pid).find(is_target);
+        let (Some(thread), Some(process)) = (thread, self.processes.get_mut(&pid)) else {
+            return Ok(true);
+        };
+        let is_blocked = thread.traced.signal_mask()? & signal_bit(signal.number) != 0;
+        if is_blocked {
+            self.signal_board.note_signal();
+        } else if target.is_none()
+            && process.signals.actions[signal.number as usize].ignores(signal.number)
+        {
+            return Ok(true);
+        }
+        if target.is_some() || !is_blocked {
+            thread.wake_for_signal();
+            return Ok(thread.pending_signals.add(signal));
+        }
+        threads_of(&mut self.threads, pid).for_each(Thread::wake_for_signal);
+        Ok(process.signals.pending.add(signal))
+    }
+
+    /// Kills, stops or continues a process, if `number` does that. Returns whether the signal must
+    /// also be made pending.
+    fn control_process(&mut self, pid: u32, number: i32) -> Result<bool, End> {
+        let Some(process) = self.processes.get(&pid) else {
+            return Ok(false);
+        };
+        let has_default_action = process.signals.actions[number as usize].handler == 0;
+        match number {
+            libc::SIGKILL => {
+                self.killed.push_back(pid);
+                return Ok(false);
+            }
+            libc::SIGCONT => {
+                STOP_SIGNALS
+                    .into_iter()
+                    .for_each(|stop| self.discard(pid, stop));
+                self.set_stopped(pid, Change::Continued)?;
+            }
+            _ if STOP_SIGNALS.contains(&number) => {
+                self.discard(pid, libc::SIGCONT);
+                let main = threads_of(&mut self.threads, pid).next();
+                let mask = main.map_or(Ok(0), |main| main.traced.signal_mask())?;
+                let can_stop = has_default_action && mask & signal_bit(number) == 0;
+                if number == libc::SIGSTOP || (can_stop && !self.is_group_orphaned(pid)) {
+                    self.set_stopped(pid, Change::Stopped(number))?;
+                    return Ok(false);
+                }
+            }
+            _ => {}
+        }
+        Ok(true)
+    }
+
+    /// Returns whether no process could act as the shell of the group that `pid` is in. Only
+    /// `SIGSTOP` stops such a group.
+    fn is_group_orphaned(&self, pid: u32) -> bool {
+        let own = self.family[&pid];
+        let members = self
+            .family
+            .values()
+            .filter(|member| member.group == own.group);
+        !members
+            .filter_map(|member| self.family.get(&member.parent))
+            .any(|parent| parent.group != own.group && parent.session == own.session)
+    }
+
+    fn set_stopped(&mut self, pid: u32, change: Change) -> Result<(), End> {
+        let (is_stopped, mut has_changed) = (change != Change::Continued, false);
+        for thread in threads_of(&mut self.threads, pid) {
+            has_changed |= std::mem::replace(&mut thread.is_stopped, is_stopped) != is_stopped;
+        }
+        match has_changed {
+            true => self.report_change(pid, change),
+            false => Ok(()),
+        }
+    }
+
+    /// Records a change of the process `pid` for its parent, and sends `SIGCHLD`. A process that has
+    /// exited is reaped at once if its parent does not collect results.
+    pub(crate) fn report_change(&mut self, pid: u32, change: Change) -> Result<(), End> {
+        let member = self
+            .family
+            .get_mut(&pid)
+            .expect("the process has not been reaped");
+        member.change = Some(change);
+        let (parent, signal) = (member.parent, change.signal(pid, member.finished_busy));
+        let action = self
+            .processes
+            .get(&parent)
+            .map(|parent| parent.signals.actions[libc::SIGCHLD as usize]);
+        let action = action.filter(|action| action.handler as usize != libc::SIG_IGN);
+        let has_exited = matches!(change, Change::Exited(_));
+        if has_exited && action.is_none_or(|action| action.has_flag(libc::SA_NOCLDWAIT)) {
+            self.family.remove(&pid);
+        }
+        if action.is_some_and(|action| has_exited || !action.has_flag(libc::SA_NOCLDSTOP)) {
+            self.send_signal(parent, None, signal)?;
+        }
+        self.wakeups.note_change();
+        Ok(())
+    }
+}

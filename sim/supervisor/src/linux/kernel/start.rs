@@ -1,0 +1,179 @@
+//! The start of a program's first process.
+
+use super::{
+    clock::Clock,
+    family::{INIT, Member},
+    input::Input,
+    output::{Output, OutputFn},
+    process::UserProcess,
+    state::{Kernel, lock, random_bytes},
+    thread::{Thread, Wait},
+    timing::Timing,
+};
+use crate::{
+    layout::Layout,
+    linux::{
+        end::End,
+        fs::{FileSystem, Locks, Outside},
+        objects::{Device, Edges, FileTable, Object, Pipe, SignalBoard},
+        tracee::{Launch, PROCESS_ID, TracedThread, Tracee},
+    },
+    program::{DATA_DIR, Program},
+    script::{Entry, SCRIPT_PATH},
+};
+use squall_machine::{HostEvent, Process, SimDisk, SimNet};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    ffi::CString,
+    fmt::Display,
+    fs::File,
+    sync::Arc,
+};
+use tokio::sync::mpsc::UnboundedReceiver;
+
+const DEFAULT_ENV: [(&str, &str); 4] = [
+    ("HOME", DATA_DIR),
+    ("PATH", "/usr/bin:/bin"),
+    ("TMPDIR", DATA_DIR),
+    ("TZ", "UTC"),
+];
+
+fn cannot_start(program: &Program, reason: impl Display) -> End {
+    End::Unsupported(format!(
+        "cannot start {}: {reason}",
+        program.executable.display()
+    ))
+}
+
+/// Starts the real process, and sets the executable in `layout` to the one that it runs.
+fn launch(
+    program: &Program,
+    layout: &mut Layout,
+    random: [u8; 16],
+) -> Result<(Tracee, TracedThread), End> {
+    let entry = Entry::find(program, layout).map_err(|reason| cannot_start(program, reason))?;
+    let mut env = BTreeMap::from(DEFAULT_ENV);
+    if entry.is_interpreter() {
+        env.insert("PATH", SCRIPT_PATH);
+    }
+    env.extend(
+        program
+            .env
+            .iter()
+            .map(|(name, value)| (name.as_str(), value.as_str())),
+    );
+    let c_string = |text: &str| {
+        CString::new(text)
+            .map_err(|_| cannot_start(program, format_args!("{text:?} contains a zero byte")))
+    };
+    let args = entry
+        .args
+        .iter()
+        .chain(&program.args)
+        .map(|arg| c_string(arg));
+    let env = env
+        .iter()
+        .map(|(name, value)| c_string(&format!("{name}={value}")));
+    let launch = Launch {
+        name: &program.executable.to_string_lossy(),
+        executable: &File::open(&entry.file).map_err(|error| cannot_start(program, error))?,
+        args: args.collect::<Result<_, _>>()?,
+        env: env.collect::<Result<_, _>>()?,
+        ignored_signals: 0,
+        random,
+        fixed_addresses: true,
+    };
+    layout.executable = entry.path;
+    launch.start()
+}
+
+impl Kernel {
+    /// Starts `program` as the simulated process `process`, which must be the current one.
+    pub(crate) fn start(
+        program: &Program,
+        process: Arc<Process>,
+        input: Option<UnboundedReceiver<Vec<u8>>>,
+        on_line: OutputFn,
+    ) -> Result<Kernel, End> {
+        let failed = |error: std::io::Error| cannot_start(program, error);
+        if !(1..=64).contains(&program.cpus) {
+            let reason = format!("it must have 1 to 64 CPUs, not {}", program.cpus);
+            return Err(cannot_start(program, reason));
+        }
+        let clock = program
+            .date
+            .map_or(Some(Clock::default()), Clock::starting_at);
+        let clock =
+            clock.ok_or_else(|| cannot_start(program, "its date must be from 1970 to 2199"))?;
+        let wakeups = Arc::default();
+        let (stdin, input) = match input {
+            None => (Object::Device(Device::Null), None),
+            Some(source) => {
+                let [reader, writer] = Pipe::pair([(); 2].map(|()| Edges::new(&wakeups)), false);
+                (Object::Pipe(reader), Some(Input::new(source, writer)))
+            }
+        };
+        let earlier_programs = process.count_program();
+        let stream = |label: &str| match earlier_programs {
+            0 => process.stream(label),
+            count => process.stream(&format!("{label} {count}")),
+        };
+        let disk = SimDisk::current();
+        disk.set_guarantees(program.disk).map_err(failed)?;
+        let mut outside = Outside::new(program, &process);
+        let mut entropy = stream("entropy");
+        let random = random_bytes(&mut entropy, 16).as_chunks().0[0];
+        let (tracee, main) = launch(program, &mut outside.layout, random)?;
+        let tracee = Arc::new(tracee);
+        let mut kernel = Kernel {
+            processes: BTreeMap::from([(PROCESS_ID, UserProcess::first(tracee.clone()))]),
+            family: BTreeMap::from([(PROCESS_ID, Member::new(INIT, PROCESS_ID, PROCESS_ID))]),
+            killed: VecDeque::new(),
+            is_stopping: false,
+            pid: PROCESS_ID,
+            tracee,
+            threads: vec![Thread::new(PROCESS_ID, PROCESS_ID, main)],
+            current: 0,
+            last_thread_id: PROCESS_ID,
+            cpus: program.cpus,
+            cpu: program.cpu,
+            clock,
+            timing: Timing::new(stream("threads")),
+            entropy,
+            signal_board: SignalBoard::new(Edges::new(&wakeups)),
+            files: FileTable::new(stdin),
+            fs: FileSystem::new(disk, outside).map_err(failed)?,
+            locks: Locks::default(),
+            mappings: Arc::default(),
+            net: SimNet::current(),
+            output: Output::new(process.clone(), on_line, input.is_some()),
+            input,
+            wakeups,
+            process,
+        };
+        kernel.listen_to_host();
+        kernel.clock.synchronize();
+        let started = kernel.clock.after(kernel.timing.start_delay());
+        kernel.threads[0].wait = Some(Wait::delay(started));
+        Ok(kernel)
+    }
+
+    fn listen_to_host(&self) {
+        // Avoid a reference cycle: the mappings hold files, which hold the process, which holds
+        // this listener.
+        let (mappings, wakeups) = (Arc::downgrade(&self.mappings), self.wakeups.clone());
+        self.process.on_host_event(move |event| {
+            let Some(mappings) = mappings.upgrade() else {
+                return;
+            };
+            let result = match event {
+                HostEvent::BeforeEnd | HostEvent::BeforeDiskDamage => {
+                    lock(&mappings).write_back_all()
+                }
+                HostEvent::AfterDiskDamage => lock(&mappings).reload_all(),
+                _ => return wakeups.task.wake(),
+            };
+            result.expect("failed to copy a memory-mapped file");
+        });
+    }
+}

@@ -1,0 +1,103 @@
+//! The timers that send signals to a process. Times are in nanoseconds.
+
+use super::{
+    clock::{Clock, Deadline},
+    signals::Signal,
+    state::Kernel,
+};
+use crate::linux::end::End;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TimerId {
+    /// One of the three timers of `setitimer`, which survive `execve`.
+    Interval(i32),
+    /// A timer of `timer_create`, and the id of its clock.
+    Posix { id: i32, clock: i32 },
+}
+
+/// The time at which a timer expires.
+#[derive(Clone, Copy)]
+pub(crate) enum Expiry {
+    At(Deadline),
+    /// The process has used this much CPU time.
+    Busy(u64),
+}
+
+impl Expiry {
+    /// Returns the time left for the current process, which is negative after the expiry.
+    pub(crate) fn time_left(self, clock: &Clock) -> i128 {
+        match self {
+            Expiry::At(deadline) => i128::from(clock.monotonic(deadline)) - i128::from(clock.now()),
+            Expiry::Busy(time) => i128::from(time) - i128::from(clock.busy()),
+        }
+    }
+
+    fn later_by(self, nanos: u64) -> Expiry {
+        match self {
+            Expiry::At(Deadline::Wall(time)) => {
+                Expiry::At(Deadline::Wall(time.saturating_add(nanos)))
+            }
+            Expiry::At(Deadline::Monotonic(time)) => {
+                Expiry::At(Deadline::Monotonic(time.saturating_add(nanos)))
+            }
+            Expiry::Busy(time) => Expiry::Busy(time.saturating_add(nanos)),
+        }
+    }
+}
+
+pub(crate) struct Timer {
+    pub(crate) id: TimerId,
+    /// `None` while the timer is disarmed.
+    pub(crate) expiry: Option<Expiry>,
+    /// The time between expirations, or 0 for a single one.
+    pub(crate) interval: u64,
+    pub(crate) signal: Option<Signal>,
+    /// The thread that gets the signal, if it is not for the whole process.
+    pub(crate) thread: Option<u32>,
+}
+
+impl Timer {
+    /// Advances the timer past the present. Returns its signal if it has expired.
+    fn poll(&mut self, clock: &Clock) -> Option<Signal> {
+        let expiry = self.expiry?;
+        let late = u64::try_from(-expiry.time_left(clock)).ok()?;
+        let missed = late.checked_div(self.interval);
+        self.expiry =
+            missed.map(|missed| expiry.later_by((missed + 1).saturating_mul(self.interval)));
+        let mut signal = self.signal?;
+        if signal.code == libc::SI_TIMER {
+            signal.fields[1] = missed.unwrap_or(0).try_into().unwrap_or(i32::MAX);
+        }
+        Some(signal)
+    }
+}
+
+impl Kernel {
+    /// Sends the signals of the timers that have expired. Returns the monotonic time of the next
+    /// expiration.
+    pub(crate) fn fire_timers(&mut self) -> Result<Option<u64>, End> {
+        let (mut expired, mut next) = (Vec::new(), None::<u64>);
+        for (pid, process) in &mut self.processes {
+            for timer in &mut process.timers {
+                // Only the current process has used CPU time since the last check.
+                if *pid == self.pid || matches!(timer.expiry, Some(Expiry::At(_))) {
+                    expired.extend(
+                        timer
+                            .poll(&self.clock)
+                            .map(|signal| (*pid, timer.thread, signal)),
+                    );
+                }
+                if let Some(Expiry::At(deadline)) = timer.expiry {
+                    next = next
+                        .into_iter()
+                        .chain([self.clock.monotonic(deadline)])
+                        .min();
+                }
+            }
+        }
+        for (pid, thread, signal) in expired {
+            self.send_signal(pid, thread, signal)?;
+        }
+        Ok(next)
+    }
+}
