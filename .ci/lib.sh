@@ -61,29 +61,38 @@ build_debug() {
   cargo test --workspace --locked --no-run --quiet
 }
 
+# install_debian PACKAGE...: installs packages, unless all of them are installed.
+install_debian() {
+  local install=(apt-get install -y --no-install-recommends "$@")
+  dpkg -s "$@" >/dev/null 2>&1 || { "${install[@]}" || { apt-get update && "${install[@]}"; }; } >/dev/null || skip "cannot install $*"
+}
+
 # Sets SQUALL_ETCD_34 and SQUALL_ETCD_35 to directories with the etcd of two Debian releases.
 fetch_etcd() {
-  unpack_etcd bookworm "$tools/etcd34"
-  unpack_etcd trixie "$tools/etcd35"
+  unpack_debian bookworm "$tools/etcd34" usr/bin/etcd etcd-server etcd-client
+  unpack_debian trixie "$tools/etcd35" usr/bin/etcd etcd-server etcd-client
   export SQUALL_ETCD_34=$tools/etcd34/usr/bin SQUALL_ETCD_35=$tools/etcd35/usr/bin
 }
 
-# unpack_etcd RELEASE DIR: downloads from the mirror that this machine uses, without installing anything.
-unpack_etcd() {
-  local release=$1 dir=$2 mirror package
-  [ ! -x "$dir/usr/bin/etcd" ] || return 0
-  mirror=$(etcd_mirror)
-  [ -n "$mirror" ] || { apt-get update >/dev/null && mirror=$(etcd_mirror); } || true
-  [ -n "$mirror" ] || skip "apt does not offer etcd-server"
+# unpack_debian RELEASE DIR PROGRAM PACKAGE...: unless DIR/PROGRAM exists, unpacks packages of a Debian release into DIR. It downloads
+# them from the configured mirror, and installs nothing.
+unpack_debian() {
+  local release=$1 dir=$2 program=$3 mirror package
+  shift 3
+  [ ! -x "$dir/$program" ] || return 0
+  mirror=$(debian_mirror)
+  [ -n "$mirror" ] || { apt-get update >/dev/null && mirror=$(debian_mirror); } || true
+  [ -n "$mirror" ] || skip "apt has no Debian mirror"
   mkdir -p "$dir/apt/lists/partial" "$dir/apt/cache/archives/partial"
   echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $release main" >"$dir/apt/sources"
   local apt=(apt-get -o Dir::Etc::SourceList="$dir/apt/sources" -o Dir::Etc::SourceParts=/dev/null -o Dir::State::Lists="$dir/apt/lists"
     -o Dir::Cache="$dir/apt/cache" -o APT::Sandbox::User=root)
-  (cd "$dir" && "${apt[@]}" update >/dev/null && "${apt[@]}" download etcd-client etcd-server >/dev/null) ||
-    skip "cannot download etcd from Debian $release"
+  (cd "$dir" && "${apt[@]}" update >/dev/null && "${apt[@]}" download "$@" >/dev/null) ||
+    skip "cannot download $* from Debian $release"
   for package in "$dir"/*.deb; do dpkg -x "$package" "$dir"; done
 }
 
-etcd_mirror() {
-  { apt-cache policy etcd-server || true; } | sed -n 's/.* \(http[^ ]*\) .*/\1/p' | sed -n 1p
+# Prints the URL of the main archive, as opposed to that of security updates.
+debian_mirror() {
+  { apt-cache policy etcd-server || true; } | sed -n '/-security/!s/.* \(http[^ ]*\) .*/\1/p' | sed -n 1p
 }

@@ -1,4 +1,4 @@
-//! Bundles the example scenarios and system files.
+//! Bundles the example scenarios, and the system files with their scripts.
 
 use std::{
     env,
@@ -12,6 +12,9 @@ use walkdir::WalkDir;
 const EXAMPLES: &[&str] = &[
     "tutorial", "smoke", "nightly", "classics", "canary", "record", "binaries",
 ];
+
+/// The extensions of the files to bundle.
+const EXTENSIONS: &[&str] = &["yaml", "edn", "py", "sh", "txt"];
 
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-changed=build.rs");
@@ -31,10 +34,14 @@ fn bundle(root: &Path, folders: &[&str], table_name: &str) -> io::Result<()> {
     let mut files = Vec::new();
     for folder in folders {
         println!("cargo::rerun-if-changed={}", root.join(folder).display());
-        for entry in WalkDir::new(root.join(folder)) {
+        let entries = WalkDir::new(root.join(folder)).into_iter();
+        // A checkout may have the libraries of a Python client installed next to it.
+        for entry in entries.filter_entry(|entry| entry.file_name() != "site-packages") {
             let path = entry?.into_path();
             let extension = path.extension().unwrap_or_default();
-            if extension == "yaml" || extension == "edn" || path == root.join("schema.json") {
+            if EXTENSIONS.iter().any(|known| extension == *known)
+                || path == root.join("schema.json")
+            {
                 files.push(path);
             }
         }

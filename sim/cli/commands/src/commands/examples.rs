@@ -4,13 +4,15 @@
 use squall_engine::{Error, Exit, Systems, reference};
 use std::{
     fs, io,
+    os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
 };
 
 /// The path and contents of each bundled scenario. The build script generates this table.
 const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/examples.rs"));
 
-/// The path and contents of each bundled system file, and of their schema.
+/// The path and contents of each bundled system file, of its scripts and scenarios, and of the
+/// schema.
 const SYSTEM_FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/systems.rs"));
 
 #[derive(clap::Args)]
@@ -57,6 +59,10 @@ fn write_missing(dir: &Path, files: &[(&str, &str)]) -> Result<(), Error> {
                 let parent = path.parent().unwrap_or(dir);
                 fs::create_dir_all(parent).map_err(Error::io(parent))?;
                 fs::write(&path, contents).map_err(Error::io(&path))?;
+                if contents.starts_with("#!") {
+                    let executable = fs::Permissions::from_mode(0o755);
+                    fs::set_permissions(&path, executable).map_err(Error::io(&path))?;
+                }
                 written += 1;
             }
             Err(error) => return Err(Error::io(&path)(error)),

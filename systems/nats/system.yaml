@@ -1,0 +1,25 @@
+# yaml-language-server: $schema=../schema.json
+# Both files in this directory have the same `name`, so a plan runs with either.
+format: 1
+name: nats
+about: NATS 2.10 or later with JetStream, which by default syncs every two minutes.
+binary: nats-server
+args: [--config, nats.conf]
+ports: { client: 4222, peer: 6222 }
+peers: { each: '"nats://{ip}:{peer_port}"' }
+files:
+  nats.conf: |
+    server_name: {name}
+    listen: "{ip}:{client_port}"
+    cluster { name: squall, listen: "{ip}:{peer_port}", routes: [{other_peers}] }
+    jetstream { store_dir: "{data_dir}" }
+ready: Server is ready
+events:
+  stream-leader-elected: JetStream cluster new stream leader
+protocol: json-lines
+client:
+  binary: ./client.py
+  workloads: [set]
+  # pip install --target site-packages --requirement requirements.txt
+  mounts: { /opt/site-packages: site-packages }
+  env: { PYTHONPATH: /opt/site-packages }

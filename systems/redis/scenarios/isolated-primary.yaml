@@ -1,0 +1,10 @@
+# Fails: see docs/findings/redis-sentinel-lost-writes/README.md.
+format: 1
+name: redis-isolated-primary
+about: The primary loses contact with the replicas and sentinels, but not with its clients.
+workloads:
+  - set: { clients: 1, keys: 1, think: 100ms..200ms, consistency: eventual, settle: 3s }
+duration: 8s
+faults:
+  - { at: 4s, partition: { isolate: { role: primary }, for: 4s } }
+sometimes: [failover]

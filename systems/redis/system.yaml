@@ -1,0 +1,49 @@
+# yaml-language-server: $schema=../schema.json
+format: 1
+name: redis
+about: A Redis primary, two replicas and three sentinels, unmodified.
+binary: redis-server
+args: [redis.conf]
+ports: { client: 6379 }
+ready: Ready to accept connections
+files:
+  # Every write is synced before it is acknowledged, and a child process saves a snapshot every 2 s.
+  common.conf: |
+    bind {ip}
+    protected-mode no
+    appendonly yes
+    appendfsync always
+    save 2 1
+    repl-diskless-sync-delay 0
+nodes:
+  # These are the roles at the start. A failover changes the primary.
+  primary:
+    count: 1
+    files:
+      redis.conf: |
+        include common.conf
+  replica:
+    count: 2
+    files:
+      redis.conf: |
+        include common.conf
+        replicaof {primary.ip} 6379
+  sentinel:
+    count: 3
+    binary: ./start-sentinel.sh
+    args: ["{primary.ip}"]
+    ports: { client: 26379 }
+    ready: Sentinel ID is
+    files:
+      sentinel.conf: |
+        bind {ip}
+        sentinel monitor main {primary.ip} 6379 2
+        sentinel down-after-milliseconds main 1000
+        sentinel failover-timeout main 2000
+events:
+  background-save: Background saving terminated with success
+  failover: \+switch-master
+protocol: json-lines
+client:
+  binary: ./client.py
+  workloads: [set]
