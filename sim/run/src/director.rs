@@ -31,7 +31,7 @@ use squall_history::{ClientId, EntryKind, History, ProbedState, SimTime, digest_
 use squall_machine::{
     DiskProfile, LinkProfile, Machine, MachineConfig, SimEnv, SimNet, Tap, cpu_clock,
 };
-use squall_scenario::{ClientOptions, Number, Plan, faults::Family, yaml::suggest};
+use squall_scenario::{ClientOptions, Number, Plan, Sticky, faults::Family, yaml::suggest};
 use squall_wire::{PacketCapture, TraceEvent};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::Notify;
@@ -477,6 +477,7 @@ impl Director {
                 .with_restarts(self.after_the_heal(&healer, driver, healed))
                 .await;
         };
+        let play = with_background(play, membership.restart_on_request());
         match clients_leave {
             None => play.await,
             Some(at) => with_background(play, self.clients_leave(at)).await,
@@ -542,11 +543,10 @@ impl Director {
     /// Returns a function that creates a client. The returned function must be called on that
     /// client's host.
     fn connect(&self) -> Connect {
-        let (pack, hosts) = (
-            self.pack.clone(),
-            self.interpreter.membership.hosts().clone(),
-        );
-        let ([options, healed], nodes) = (self.client_options(), self.context.plan.nodes());
+        let (pack, hosts) = (self.pack.clone(), self.interpreter.membership.contacts());
+        let [options, healed] = self.client_options();
+        let mut initial = self.interpreter.membership.founders();
+        initial.retain(|id| hosts.contains_key(id));
         Arc::new(
             move |NewClient {
                       ordinal,
@@ -555,7 +555,11 @@ impl Director {
                   }| {
                 let options = if is_healed { &healed } else { &options };
                 let mut members = hosts.clone();
-                if let Some(node) = options.sticky_node(ordinal, nodes) {
+                if let Some(sticky) = options.sticky {
+                    let node = match sticky {
+                        Sticky::To(node) => node,
+                        Sticky::Each => initial[(ordinal as usize - 1) % initial.len()],
+                    };
                     members.retain(|id, _| *id == node);
                 }
                 let retries = options.retries.map(Number::to_u32);

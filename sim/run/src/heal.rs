@@ -58,11 +58,8 @@ impl<'r> Healer<'r> {
         client_processes.start_all();
         // Learners are not part of any quorum, so they are always restarted.
         let voters = membership.voters();
-        let mut may_stay_dead = match context.plan.liveness.heal {
-            Heal::All => 0,
-            Heal::Quorum if membership.is_changing() => 0,
-            Heal::Quorum => damage.may_stay_dead(),
-        };
+        let leaves_minority_down =
+            context.plan.liveness.heal == Heal::Quorum && !membership.is_changing();
         // Power on the hosts of removed members, so that clients are refused instead of timing out.
         for id in membership
             .started()
@@ -95,11 +92,12 @@ impl<'r> Healer<'r> {
         if failed.iter().any(|id| membership.started().contains(id)) {
             context.sleep(EXIT_WAIT).await;
         }
-        let mut running = Vec::new();
+        let (mut running, mut down) = (Vec::new(), Vec::new());
         for id in membership.members() {
             let is_dead = !machine.is_running(machine.node(id));
-            if is_dead && may_stay_dead > 0 && voters.contains(&id) && !damage.was_damaged(id) {
-                may_stay_dead -= 1;
+            let is_spare = leaves_minority_down && voters.contains(&id) && !damage.was_damaged(id);
+            if is_dead && is_spare && damage.may_stay_dead(id, &down) {
+                down.push(id);
                 continue;
             }
             membership.boot(id);

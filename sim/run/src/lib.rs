@@ -114,6 +114,7 @@ mod pack;
 mod progress;
 mod quorum;
 mod recorder;
+mod restarts;
 pub mod retry;
 mod service_events;
 mod session;

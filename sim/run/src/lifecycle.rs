@@ -1,8 +1,11 @@
 //! The state that a run tracks for each node across its boots: readiness, upgrades and disk faults.
 
-use crate::context::RunContext;
+use crate::{context::RunContext, restarts::RestartQueue};
 use squall_history::{DiskHealth, NodeId};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::{
+    sync::{Arc, Mutex, MutexGuard},
+    time::Duration,
+};
 
 /// The number of restarts that a node can request in one run. Each extends the recovery deadline,
 /// so without a limit a run might never end.
@@ -24,7 +27,7 @@ pub(crate) struct NodeState {
     pub(crate) is_leaving: bool,
     /// True if faults may start the node even after its removal from the cluster.
     pub(crate) may_return: bool,
-    boots: u32,
+    pub(crate) boots: u32,
     requested_restarts: u32,
     /// True while a fault makes the disk return errors or, for a binary, makes it full.
     is_failing: bool,
@@ -68,6 +71,7 @@ pub struct Lifecycle {
     pub(crate) context: Arc<RunContext>,
     pub(crate) node: NodeId,
     pub(crate) state: SharedState,
+    pub(crate) restarts: Arc<RestartQueue>,
 }
 
 impl Lifecycle {
@@ -123,6 +127,30 @@ impl Lifecycle {
     /// has been active since the node's last boot. It need not have made any operation fail.
     pub fn has_disk_failed(&self) -> bool {
         self.state.lock().has_failed
+    }
+
+    /// Returns whether this node is the one that most recently reported that it is the leader.
+    pub fn is_leader(&self) -> bool {
+        self.context.recorder.leader() == Some(self.node)
+    }
+
+    /// Returns the time since the faults ended, or since the start of a run that has none.
+    pub fn time_without_faults(&self) -> Duration {
+        let (plan, elapsed) = (
+            &self.context.plan,
+            Duration::from_nanos(self.context.now().0),
+        );
+        match plan.planned_faults() {
+            [] => elapsed,
+            _ => elapsed.saturating_sub(plan.duration),
+        }
+    }
+
+    /// Requests that the node be restarted one second after the exit that is about to happen, even
+    /// while faults are active.
+    pub fn restart_soon(&self) {
+        let boot = self.state.lock().boots;
+        self.restarts.push(self.context.now(), self.node, boot);
     }
 
     /// Returns whether the plan has faults that can change the cluster's membership.

@@ -5,6 +5,7 @@ use crate::{
     context::RunContext,
     lifecycle::{Lifecycle, NodeState, SharedState},
     pack::{NodeContext, NodeHooks, Pack, Reporter},
+    restarts::RestartQueue,
 };
 use squall_effect::{Admin, Party, budget::Voters};
 use squall_history::{
@@ -62,6 +63,7 @@ pub(crate) struct Membership {
     leaving: Mutex<BTreeSet<NodeId>>,
     hooks: BTreeMap<NodeId, Arc<Mutex<NodeHooks>>>,
     states: BTreeMap<NodeId, SharedState>,
+    restarts: Arc<RestartQueue>,
 }
 
 impl Membership {
@@ -88,6 +90,7 @@ impl Membership {
             leaving: Mutex::default(),
             hooks,
             states,
+            restarts: Arc::default(),
         }
     }
 
@@ -162,10 +165,32 @@ impl Membership {
                     context: self.context.clone(),
                     node: id,
                     state: self.states[&id].clone(),
+                    restarts: self.restarts.clone(),
                 },
                 hooks,
             })
         });
+    }
+
+    /// Performs the restarts that nodes request, until this future is dropped.
+    pub(crate) async fn restart_on_request(&self) {
+        loop {
+            let restart = self.restarts.next().await;
+            self.context.machine.sleep_until(restart.at).await;
+            let is_current = self.state(restart.node).boots == restart.boot;
+            if is_current && self.may_boot(restart.node) {
+                self.boot(restart.node);
+            }
+        }
+    }
+
+    /// Returns the nodes that clients may contact, with their addresses.
+    pub(crate) fn contacts(&self) -> BTreeMap<NodeId, SocketAddr> {
+        let (plan, mut contacts) = (&self.context.plan, self.hosts.clone());
+        for (role, nodes) in plan.roles(plan.nodes()) {
+            contacts.retain(|id, _| role.serves_clients || !nodes.contains(id));
+        }
+        contacts
     }
 
     /// Returns every node that has been started.

@@ -257,7 +257,12 @@ impl QuorumMonitor {
             .iter()
             .map(|node| incarnation(Party::Node(*node)))
             .collect();
-        (2 * quorum.len() > voters.len()).then(|| Snapshot {
+        let has_majority = |set: &Voters| {
+            let members = quorum.iter().filter(|node| set.contains(&node.0.into()));
+            2 * members.count() > set.len()
+        };
+        let roles = context.plan.replica_sets(context.plan.nodes());
+        (has_majority(voters) && roles.iter().all(has_majority)).then(|| Snapshot {
             changes: faults.changes,
             incarnations,
             voters: voters.clone(),

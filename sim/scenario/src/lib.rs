@@ -23,6 +23,7 @@ mod model;
 mod plan;
 mod reachability;
 pub mod shrink;
+mod swarm_fit;
 mod target;
 #[doc(hidden)]
 pub mod testing;
@@ -43,11 +44,11 @@ pub use model::{
     ScheduledFault, Sensitivity, Sticky, Swarm, Trigger, Vary, When, Zones,
 };
 pub use plan::{NotAPlan, Plan, plan};
-pub use target::{PlannedTarget, TARGET_WORDS, Target};
+pub use target::{PlannedTarget, RoleTarget, TARGET_WORDS, Target};
 pub use values::{Number, Probability, SampledSpan, Span, format_duration, parse_duration};
 pub use vocabulary::{
-    BinarySystem, Capabilities, Decoder, EventInfo, Failpoint, HolderTarget, NamedItem, Service,
-    Vocabulary,
+    BinarySystem, Capabilities, Decoder, EventInfo, Failpoint, HolderTarget, NamedItem, NodeRole,
+    Service, Vocabulary,
 };
 pub use yaml::{Diagnostic, Diagnostics, as_written};
 
@@ -84,11 +85,27 @@ pub fn parse_for_binaries(
 /// # Errors
 /// Returns all errors in the file, each with its location.
 pub fn parse_value<V: language::Value>(name: &str, source: &str) -> Result<V, Diagnostics> {
+    parse_value_with(name, source, |_| Vec::new())
+}
+
+/// Like [`parse_value`], but passes a valid value to `complete`, which may change it and returns
+/// any further errors.
+///
+/// # Errors
+/// Returns all errors in the file, each with its location.
+pub fn parse_value_with<V: language::Value>(
+    name: &str,
+    source: &str,
+    complete: impl FnOnce(&mut V) -> Vec<yaml::Diagnostic>,
+) -> Result<V, Diagnostics> {
     let source = &*squall_input::normalize(source);
     let tree = model::document_tree(name, source)?;
     let mut decoder = Decoder::default();
     match V::read(&mut decoder, &tree) {
-        Some(value) if decoder.mistakes.is_empty() => Ok(value),
+        Some(mut value) if decoder.mistakes.is_empty() => match complete(&mut value) {
+            errors if errors.is_empty() => Ok(value),
+            errors => Err(Diagnostics::new(name, source, errors)),
+        },
         _ => {
             yaml::name_keys(&mut decoder.mistakes, &tree);
             Err(Diagnostics::new(name, source, decoder.mistakes))

@@ -16,6 +16,7 @@ use crate::{
         FAULTS_MAX, Growth, Nodes, PlannedFault, PlannedStart, PlannedTrigger, Scenario,
         ScheduledFault, Swarm, SwarmShape, Vary, When, prune_zones,
     },
+    swarm_fit,
     target::{PlannedTarget, Target},
     values::Span,
     vary,
@@ -305,7 +306,7 @@ fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<Plann
     if plan.allow_data_loss {
         return;
     }
-    let initial_voters: Voters = (1..=u64::from(nodes)).collect();
+    let groups = plan.replica_sets(nodes);
     let (mut damaged, mut dropped) = (Voters::new(), Vec::new());
     faults.retain(|fault| {
         if !fault.fault.destroys() {
@@ -324,9 +325,14 @@ fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<Plann
                 }
             })
             .all(|node| {
+                let group = groups.iter().find(|group| group.contains(&node.0.into()));
+                let (voters, damaged) = match group {
+                    Some(role) => (role.clone(), role & &with_these),
+                    None => ((1..=u64::from(nodes)).collect(), with_these.clone()),
+                };
                 let budget = Budget {
-                    configurations: [vec![initial_voters.clone()]].into(),
-                    damaged: &with_these,
+                    configurations: [vec![voters]].into(),
+                    damaged: &damaged,
                     leaving: &Voters::new(),
                 };
                 let may = budget.may_destroy(node.0.into());
@@ -509,10 +515,14 @@ fn draw_swarm(
     seed: u64,
     size: RunSize,
 ) {
-    let (service, duration) = (&scenario.service, scenario.duration);
+    let duration = scenario.duration;
     let pick = |label: &str, mut kinds: Vec<&'static FaultKind>, (least, most): (u32, u32)| {
         let mut rng = stream(seed, label);
-        kinds.retain(|kind| scenario.why_no_effect(kind).is_none());
+        kinds.retain(|kind| scenario.why_not_drawn(kind).is_none());
+        if size.nodes == 1 {
+            let probe = PlanRng::new(0, String::new(), size);
+            kinds.retain(|kind| swarm_fit::draw(kind, scenario, &probe).is_some());
+        }
         rng.shuffle(&mut kinds);
         kinds.truncate(rng.in_range(u64::from(least)..=u64::from(most)) as usize);
         kinds
@@ -537,12 +547,7 @@ fn draw_swarm(
         };
         let make = |ordinal: u32| {
             let arguments = PlanRng::new(seed, format!("swarm {} #{ordinal}", kind.name), size);
-            let mut rng = arguments.stream();
-            // Redraw arguments that need a larger cluster.
-            let drawn = (0..100)
-                .map(|_| (kind.draw)(&mut rng, service))
-                .find(|fault| fault.least_nodes() <= size.nodes);
-            drawn
+            swarm_fit::draw(kind, scenario, &arguments)
                 .unwrap_or_else(|| {
                     panic!(
                         "no random `{}` fault fits a cluster of {} nodes",

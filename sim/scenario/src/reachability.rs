@@ -150,10 +150,9 @@ impl Reachability {
     /// can.
     fn why_unmatched(&self, target: &Target) -> Option<&'static str> {
         match target {
-            Target::OneFollower
-            | Target::Chosen(
-                PlannedTarget::Leader | PlannedTarget::Followers | PlannedTarget::Follower(_),
-            ) if !self.service.gives.leaders => Some("this system does not report leaders"),
+            _ if target.needs_leader() && !self.service.gives.leaders => {
+                Some("this system does not report leaders")
+            }
             Target::Chosen(PlannedTarget::Holder(_)) => match self.service.holder {
                 Some(holder) => self.why_impossible(holder.comes),
                 None => Some("this system has no exclusive resource that a client can hold"),
@@ -174,7 +173,7 @@ impl Scenario {
     pub fn applicable_swarm_kinds(&self) -> Vec<&'static str> {
         let candidates = self.swarm.iter().flat_map(|swarm| swarm.candidates());
         candidates
-            .filter(|kind| self.why_no_effect(kind).is_none())
+            .filter(|kind| self.why_not_drawn(kind).is_none())
             .map(|kind| kind.name)
             .collect()
     }
@@ -185,7 +184,7 @@ impl Scenario {
         let swarm = self.swarm.iter();
         swarm
             .flat_map(|swarm| [swarm.candidates(), swarm.additions()].concat())
-            .filter_map(|kind| Some((kind.name, self.why_no_effect(kind)?)))
+            .filter_map(|kind| Some((kind.name, self.why_not_drawn(kind)?)))
             .collect()
     }
 
@@ -196,6 +195,16 @@ impl Scenario {
         let all = Event::ALL.iter().copied().chain(custom);
         all.filter(|event| possible.why_impossible(*event).is_none())
             .collect()
+    }
+
+    /// Returns the reason why the scenario's swarm never draws faults of this kind, or `None` if it
+    /// may.
+    pub(crate) fn why_not_drawn(&self, kind: &FaultKind) -> Option<&'static str> {
+        let mut named = self.swarm.iter().flat_map(|swarm| &swarm.kinds.0);
+        let is_named = named.any(|name| name.0 == kind.name);
+        let opt_in = self.binary.as_ref().filter(|_| !is_named);
+        self.why_no_effect(kind)
+            .or_else(|| opt_in?.why_opt_in(kind.name))
     }
 
     /// Returns the reason why faults of this kind cannot affect the system, or `None` if they can.
@@ -401,7 +410,7 @@ pub(crate) fn check_reachability(
         let reasons: Vec<Option<&str>> = swarm
             .candidates()
             .iter()
-            .map(|kind| scenario.why_no_effect(kind))
+            .map(|kind| scenario.why_not_drawn(kind))
             .collect();
         if let Some(Some(reason)) = reasons
             .first()

@@ -4,6 +4,7 @@
 mod load;
 
 use crate::{
+    BinarySystem,
     effect::Party,
     faults,
     model::{ClientOptions, Heal, KindCount, Scenario, Sticky, Vary, When},
@@ -11,7 +12,7 @@ use crate::{
     workloads,
 };
 use squall_history::{SeededStream, stream};
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 /// Applies `swarm.short_runs` and `swarm.vary` to a scenario that starts with `nodes` nodes.
 pub(crate) fn draw_settings(plan: &mut Scenario, nodes: &mut u32, seed: u64) {
@@ -67,7 +68,18 @@ impl Vary {
         let cluster = &mut plan.cluster;
         match self {
             Vary::Size if is_short => {}
-            Vary::Size => *nodes = rng.in_range(u64::from((*nodes).min(7))..=7) as u32,
+            Vary::Size => {
+                let size = rng.in_range(u64::from((*nodes).min(7))..=7) as u32;
+                // Another size must not change the roles of the nodes that a scenario names, or turn
+                // a single server into several.
+                let allows = |binary: &Arc<BinarySystem>| {
+                    let is_last_open = binary.roles.last().is_none_or(|last| last.count.is_none());
+                    is_last_open && binary.accepts_size(size) && *nodes > 1
+                };
+                if plan.binary.iter().all(allows) {
+                    *nodes = size;
+                }
+            }
             Vary::Timeouts => {
                 let gives = plan.service.gives;
                 // A short run needs fast elections, to fit several of them.

@@ -7,7 +7,7 @@ use squall_engine::{Error, Systems};
 use {
     squall_binary::{BinaryPack, Overrides, SystemFile},
     squall_run::Pack,
-    std::{path::PathBuf, sync::Arc},
+    std::{collections::BTreeMap, path::PathBuf, sync::Arc},
 };
 
 /// The arguments of a command, followed by the options that select a system file.
@@ -25,24 +25,24 @@ pub(crate) struct SystemOptions {
     #[cfg(feature = "etcd")]
     #[arg(long, value_name = "FILE", help_heading = "Binaries")]
     system: Option<PathBuf>,
-    /// Run this executable instead of the system file's `binary`
+    /// Run this executable instead of the system file's `binary`, or of one role's
     #[cfg(feature = "etcd")]
     #[arg(
         long,
-        value_name = "PATH",
+        value_name = "[ROLE=]PATH",
         requires = "system",
         help_heading = "Binaries"
     )]
-    node_binary: Option<PathBuf>,
-    /// Upgrade to this executable instead of the system file's `upgrade.binary`
+    node_binary: Vec<PathBuf>,
+    /// Upgrade to this executable instead of the system file's `upgrade.binary`, or of one role's
     #[cfg(feature = "etcd")]
     #[arg(
         long,
-        value_name = "PATH",
+        value_name = "[ROLE=]PATH",
         requires = "system",
         help_heading = "Binaries"
     )]
-    upgrade_binary: Option<PathBuf>,
+    upgrade_binary: Vec<PathBuf>,
 }
 
 /// The options that a worker process gets from its parent.
@@ -88,26 +88,49 @@ impl SystemOptions {
             )));
         }
         let mut overrides = Overrides::default();
-        overrides.binary = self.node_binary.clone();
-        overrides.upgrade_binary = self.upgrade_binary.clone();
+        (overrides.binary, overrides.role_binaries) = by_role("--node-binary", &self.node_binary)?;
+        (overrides.upgrade_binary, overrides.role_upgrade_binaries) =
+            by_role("--upgrade-binary", &self.upgrade_binary)?;
         let pack = BinaryPack::new(SystemFile::load(path).map_err(convert)?, &overrides);
         if will_run {
             pack.check_runnable().map_err(convert)?;
         }
         let options = [
-            ("--system", &self.system),
+            ("--system", self.system.as_slice()),
             ("--node-binary", &self.node_binary),
             ("--upgrade-binary", &self.upgrade_binary),
         ];
         let given = options
             .into_iter()
-            .filter_map(|(name, path)| Some((name, path.clone()?)));
+            .flat_map(|(name, paths)| paths.iter().map(move |path| (name, path.clone())));
         squall_report::set_system_options(given.collect());
         let mut packs = builtin.all().to_vec();
         packs.retain(|other| other.name() != pack.name());
         packs.insert(0, Arc::new(pack));
         Ok(Systems::new(packs))
     }
+}
+
+/// Separates the values of `flag` into the one without a role and those of the form `ROLE=PATH`.
+#[cfg(feature = "etcd")]
+fn by_role(
+    flag: &str,
+    values: &[PathBuf],
+) -> Result<(Option<PathBuf>, BTreeMap<String, PathBuf>), Error> {
+    let (mut default, mut of_roles) = (None, BTreeMap::new());
+    for value in values {
+        let parts = value.to_str().and_then(|text| text.split_once('='));
+        let earlier = match parts.filter(|(role, _)| !role.contains('/')) {
+            Some((role, path)) => of_roles.insert(role.to_string(), PathBuf::from(path)),
+            None => default.replace(value.clone()),
+        };
+        if earlier.is_some() {
+            return Err(Error::Usage(format!(
+                "`{flag}` is given twice for the same nodes"
+            )));
+        }
+    }
+    Ok((default, of_roles))
 }
 
 /// Prints the fault kinds that the scenario's swarm selects but its system file cannot apply.

@@ -33,6 +33,10 @@ pub enum Target {
     Subject,
     /// Every client.
     Clients,
+    /// Every node that has this role in the system file of a binary service.
+    Role(String),
+    /// This many random nodes of a role.
+    SomeOfRole(String, u32),
 }
 
 impl Target {
@@ -49,6 +53,8 @@ impl Target {
             Target::OneFollower => "one-follower".into(),
             Target::Subject => "subject".into(),
             Target::Clients => "clients".into(),
+            Target::Role(role) => json!({ "role": role }),
+            Target::SomeOfRole(role, count) => json!({ "role": role, "nodes": count }),
         }
     }
 }

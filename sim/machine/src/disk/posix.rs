@@ -121,6 +121,35 @@ impl SimDisk {
         })
     }
 
+    /// Creates a directory and its parents as if they had been on the disk from the start: this is
+    /// durable at once, and no fault affects it.
+    ///
+    /// # Errors
+    /// If `path` or one of its parents is a file.
+    pub fn install_dir(&self, path: &str) -> io::Result<()> {
+        self.with_state(|disk| disk.names.create_dir_durably(&self.path(path)))
+    }
+
+    /// Like [`install_dir`](Self::install_dir), for a file. Earlier changes to the directory tree
+    /// become durable too.
+    ///
+    /// # Errors
+    /// If `path` exists, or one of its parents is a file.
+    pub fn install_file(&self, path: &str, contents: &[u8]) -> io::Result<()> {
+        if let Some((dir, _)) = path.rsplit_once('/') {
+            self.install_dir(dir)?;
+        }
+        self.with_state(|disk| {
+            let id = disk.create(&self.path(path))?;
+            let inode = disk.inode(id);
+            inode.write(0, contents);
+            let layer = inode.begin_sync();
+            inode.complete_sync(layer);
+            disk.names.commit_journal(disk.names.changes);
+            Ok(())
+        })
+    }
+
     /// Gives the file at `from` the additional name `to`.
     ///
     /// # Errors

@@ -16,8 +16,18 @@ pub(crate) const NODE_UPGRADED: Event = Event::custom(&EventKind {
     about: "a node became ready with the `upgrade` binary of the system file",
 });
 
+pub(crate) const NODE_EXITED: Event = Event::custom(&EventKind {
+    name: "node-exited",
+    subject: Some(EventSubject::Node),
+    about: "a node's program exited by itself, and the system file's `restart` starts it again",
+});
+
 /// The events that every system file has.
-pub(crate) const ALL: &[EventInfo] = &[always_possible(NODE_READY), always_possible(NODE_UPGRADED)];
+pub(crate) const ALL: &[EventInfo] = &[
+    always_possible(NODE_READY),
+    always_possible(NODE_UPGRADED),
+    always_possible(NODE_EXITED),
+];
 
 pub(crate) const fn always_possible(event: Event) -> EventInfo {
     EventInfo {

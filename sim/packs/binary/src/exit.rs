@@ -1,6 +1,6 @@
 //! Decides what a program's exit means for the run.
 
-use crate::output::Cause;
+use crate::{file::Restart, output::Cause};
 
 /// The state of a node at the time when its program exited.
 #[derive(Clone, Copy, Default)]
@@ -17,6 +17,8 @@ pub(crate) struct Circumstances {
     pub(crate) is_joining: bool,
     /// True if this is the first process of an initial node, and it has not been ready yet.
     pub(crate) is_first_start: bool,
+    /// The system file's restart policy, unless restarts have not helped the node to start.
+    pub(crate) restart: Option<Restart>,
 }
 
 /// The meaning of an exit.
@@ -28,6 +30,8 @@ pub(crate) enum Conclusion {
     DiskFailure { restart: bool },
     /// The program could not join while its peers were unreachable or the membership changed.
     JoinFailure,
+    /// The system file's restart policy covers the exit.
+    Restart,
     /// The program's command line or environment is probably wrong.
     StartFailure,
     /// The program exited with an error, or for no reason.
@@ -38,12 +42,20 @@ pub(crate) enum Conclusion {
 
 pub(crate) fn conclude(cause: &Cause, node: Circumstances) -> Conclusion {
     let is_panic = matches!(cause, Cause::Panic(_));
+    let is_crash = !matches!(cause, Cause::Error(_));
+    let is_restarted = match node.restart {
+        Some(Restart::Always) => true,
+        Some(Restart::OnExit) => !is_crash,
+        Some(Restart::Never) | None => false,
+    };
     // Go programs commonly panic on purpose when they cannot trust their disk.
     let disk_failed = node.saw_disk_error || (node.disk_may_fail && !is_panic);
     if disk_failed || node.is_disk_damaged {
         let restart = disk_failed || node.is_joining;
         Conclusion::DiskFailure { restart }
-    } else if is_panic {
+    } else if is_restarted && !node.was_asked_to_stop {
+        Conclusion::Restart
+    } else if is_panic && !is_restarted {
         Conclusion::Panic
     } else if node.was_asked_to_stop {
         Conclusion::Expected
@@ -51,6 +63,8 @@ pub(crate) fn conclude(cause: &Cause, node: Circumstances) -> Conclusion {
         Conclusion::JoinFailure
     } else if node.is_first_start {
         Conclusion::StartFailure
+    } else if is_crash {
+        Conclusion::Panic
     } else {
         Conclusion::Fatal
     }
@@ -65,6 +79,40 @@ mod tests {
         let mut node = Circumstances::default();
         change(&mut node);
         [Cause::Error, Cause::Panic].map(|cause| conclude(&cause(String::new()), node))
+    }
+
+    #[test]
+    fn an_exception_is_a_crash_only_after_a_successful_start() {
+        let of = |change: fn(&mut Circumstances)| {
+            let mut node = Circumstances::default();
+            change(&mut node);
+            conclude(&Cause::Exception(String::new()), node)
+        };
+        assert_eq!(of(|_| {}), Conclusion::Panic);
+        assert_eq!(
+            of(|node| node.restart = Some(Restart::OnExit)),
+            Conclusion::Panic
+        );
+        assert_eq!(
+            of(|node| node.is_first_start = true),
+            Conclusion::StartFailure
+        );
+        assert_eq!(
+            of(|node| node.was_asked_to_stop = true),
+            Conclusion::Expected
+        );
+    }
+
+    #[test]
+    fn only_restart_always_covers_a_panic() {
+        assert_eq!(
+            conclusions(|node| node.restart = Some(Restart::OnExit)),
+            [Conclusion::Restart, Conclusion::Panic]
+        );
+        assert_eq!(
+            conclusions(|node| node.restart = Some(Restart::Always)),
+            [Conclusion::Restart; 2]
+        );
     }
 
     #[test]

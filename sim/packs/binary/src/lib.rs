@@ -15,18 +15,25 @@
 
 mod error;
 mod events;
+mod exception;
 mod executable;
 mod exit;
 mod file;
+mod interpreter;
 mod node;
+mod nodes;
 mod output;
 mod pack;
+mod programs;
 mod protocol;
 mod readiness;
+mod startup;
 mod template;
 #[cfg(test)]
 mod tests;
 
 pub use error::Error;
 pub use file::SystemFile;
-pub use pack::{BinaryPack, Overrides};
+pub use nodes::BinaryNodes;
+pub use pack::BinaryPack;
+pub use programs::Overrides;

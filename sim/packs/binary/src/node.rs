@@ -1,31 +1,41 @@
 //! One boot of a node: starts the program, follows its output and classifies its exit.
 
 use crate::{
-    events::{self, NODE_READY, NODE_UPGRADED},
+    events::{self, NODE_EXITED, NODE_READY, NODE_UPGRADED},
     exit::{Circumstances, Conclusion, conclude},
-    file::Document,
+    file::{Boot, Document, NodeKind, Pattern, Restart, Topology},
     output::{Cause, OutputSummary, observations},
+    programs::RolePrograms,
     protocol::{Ports, Protocol},
-    readiness::Readiness,
+    readiness::{Readiness, until_listening},
+    startup,
     template::{Member, Values},
 };
 use squall_env::Env;
-use squall_history::NodeId;
+use squall_history::{Observation, Role};
 use squall_machine::{AbortKind, Process};
-use squall_run::{Lifecycle, NodeContext, Reporter, SimEnv};
-use squall_supervisor::{Exit, Program};
+use squall_run::{BoxFuture, Lifecycle, NodeContext, Reporter, SimDisk, SimEnv};
+use squall_supervisor::Exit;
 use std::{
-    net::SocketAddr,
+    io,
     sync::{Arc, Mutex, MutexGuard},
+    time::Duration,
 };
+
+/// The time after which a running program counts as ready, if nothing else can show that it is.
+const SETTLING_TIME: Duration = Duration::from_secs(1);
+
+/// The time without faults for which a restart policy applies to a node that has never been ready.
+const START_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Everything that is needed to boot the nodes of one system file.
 pub(crate) struct Launcher {
     pub(crate) document: Document,
-    pub(crate) protocol: &'static dyn Protocol,
-    /// The initial program, followed by the one to upgrade to if there is one, or else the reason
-    /// why they cannot run. Their arguments and environment are filled in at each boot.
-    pub(crate) programs: Result<Vec<Program>, String>,
+    pub(crate) kinds: Vec<NodeKind>,
+    /// The client protocol, or `None` if a harness supplies the clients.
+    pub(crate) protocol: Option<&'static dyn Protocol>,
+    /// The programs of each of `kinds`, or else the reason why they cannot run.
+    pub(crate) programs: Result<Vec<RolePrograms>, String>,
 }
 
 /// The readiness and the output summary of one process, updated for each line that it prints.
@@ -57,141 +67,182 @@ impl Progress {
         }
     }
 
-    fn on_line(&self, document: &Document, line: &str) {
-        self.output().push(document, line);
-        for observation in observations(document, line) {
-            self.reporter.report(observation);
+    fn on_line(&self, kind: &NodeKind, line: &str) {
+        self.output().push(kind, line);
+        for observation in observations(kind, line) {
+            // Without terms, a line that the leader repeats would count as a change of leader.
+            let has_no_term = matches!(
+                observation,
+                Observation::Role {
+                    term: 0,
+                    role: Role::Leader,
+                    ..
+                }
+            );
+            if !(has_no_term && self.lifecycle.is_leader()) {
+                self.reporter.report(observation);
+            }
         }
-        if !self.is_ready()
-            && document
-                .ready
-                .as_ref()
-                .is_some_and(|ready| ready.0.is_match(line))
-        {
+        let is_match = |ready: &Pattern| ready.0.is_match(line);
+        if !self.is_ready() && kind.ready.as_ref().is_some_and(is_match) {
             self.set_ready();
         }
     }
-}
 
-impl Launcher {
-    pub(crate) fn ports(&self) -> Ports {
-        let ports = &self.document.ports;
-        let port = |number: u64| u16::try_from(number).expect("ports are checked when parsed");
-        Ports {
-            client: port(ports.client.0),
-            peer: port(ports.peer.0),
-        }
-    }
-
-    /// Runs the node's program until it exits. An error is a fatal exit.
-    pub(crate) async fn boot(self: Arc<Self>, node: NodeContext) -> Result<(), String> {
-        let (ports, lifecycle) = (self.ports(), node.lifecycle.clone());
-        let progress = Progress {
-            lifecycle: lifecycle.clone(),
-            reporter: node.reporter.clone(),
-            is_upgraded: lifecycle.is_upgraded(),
-            ready: Readiness::default(),
-            output: Arc::default(),
+    /// Declares that the node is starting, with the message for a node that never gets further.
+    fn set_starting(&self, kind: &NodeKind) {
+        let symptom = match kind.ready {
+            Some(_) => "no line of its output matched `ready`".to_string(),
+            None => format!(
+                "it never responded on port {} (`ports.client`) of `{{ip}}`",
+                kind.ports.client()
+            ),
         };
-        let mut program = match &self.programs {
-            Ok(programs) => programs[usize::from(progress.is_upgraded)].clone(),
-            Err(reason) => return abort(reason).await,
-        };
-        let symptom = match self.document.ready {
-            Some(_) => "no line of its output matched `ready`",
-            None => "it never responded on `ports.client`",
-        };
-        let output = progress.output.clone();
-        lifecycle.set_starting(move || {
+        let (program, output) = (describe(kind), self.output.clone());
+        self.lifecycle.set_starting(move || {
             let excerpt = output
                 .lock()
                 .expect("this mutex is never poisoned")
                 .excerpt();
-            format!("the program never became ready: {symptom}. Check the system file. {excerpt}")
+            format!("{program} never became ready: {symptom}. Check the system file. {excerpt}")
         });
-        self.protocol.attach(&node, ports, progress.ready.clone());
+    }
+}
+
+/// Returns the subject of a message about the program of `kind`.
+fn describe(kind: &NodeKind) -> String {
+    match &kind.role {
+        Some(role) => format!("the program of the role `{role}`"),
+        None => "the program".to_string(),
+    }
+}
+
+impl Launcher {
+    /// Runs the node's program until it exits. An error is a fatal exit.
+    pub(crate) async fn boot(self: Arc<Self>, node: NodeContext) -> Result<(), String> {
+        let mut topology = Topology::new(&self.kinds, node.hosts.values().map(|host| host.ip()));
+        let own = topology.node(node.id).clone();
+        topology
+            .nodes
+            .retain(|other| node.members.contains_key(&other.id) || other.id == node.id);
+        let (kind, ports, lifecycle) = (&self.kinds[own.kind], Ports::of(&own), &node.lifecycle);
+        let programs = match &self.programs {
+            Ok(programs) => &programs[own.kind],
+            Err(reason) => return abort(reason).await,
+        };
+        let upgrade = programs
+            .upgrade
+            .as_ref()
+            .filter(|_| lifecycle.is_upgraded());
+        let progress = Progress {
+            lifecycle: lifecycle.clone(),
+            reporter: node.reporter.clone(),
+            is_upgraded: upgrade.is_some(),
+            ready: Readiness::default(),
+            output: Arc::default(),
+        };
+        progress.set_starting(kind);
+        if let Some(protocol) = self.protocol {
+            protocol.attach(&node, ports, progress.ready.clone());
+        }
 
         if !node.joins && lifecycle.is_first_boot() {
             SimEnv::sleep(self.document.stagger.saturating_mul(node.id.0 - 1)).await;
         }
-        let members = if node.joins && !lifecycle.has_joined() {
-            match self.protocol.join(&node, ports).await {
-                Some(members) => members,
-                None => return Ok(()),
-            }
-        } else {
-            let hosts = node.hosts.iter();
-            let known = hosts.filter(|(id, _)| node.members.contains_key(id) || **id == node.id);
-            known.map(|(id, host)| self.member(*id, *host)).collect()
+        let Some(members) = self.join(&node, ports).await else {
+            return Ok(());
         };
-        self.fill_in(&mut program, &node, &members, progress.is_upgraded);
-        if self.document.ready.is_none() {
-            let (serving, progress) = (self.protocol.until_serving(&node, ports), progress.clone());
+        let boot = Boot {
+            cluster: &node.cluster,
+            joins: node.joins,
+            members: if kind.role.is_some() { &[] } else { &members },
+        };
+        let values = topology.node_values(&own, &kind.peers, &boot);
+        if let Err(error) = install_files(kind, &values, &node.disk) {
+            return abort(&format!("cannot write the system file's `files`: {error}")).await;
+        }
+        let launch = upgrade.unwrap_or(&programs.first);
+        let (args, env) = kind.command(progress.is_upgraded);
+        let program = launch.with(args, env, &values);
+        if kind.ready.is_none() {
+            let (serving, progress) = (self.until_serving(kind, &node, ports), progress.clone());
             drop(SimEnv::spawn(async move {
                 serving.await;
                 progress.set_ready();
             }));
         }
-        let (launcher, follower) = (self.clone(), progress.clone());
-        let on_output = move |_, line: &str| follower.on_line(&launcher.document, line);
-        let exit = squall_supervisor::run(program, on_output).await;
-        finish(&progress, node.joins, exit).await
+        let (launcher, follower, index) = (self.clone(), progress.clone(), own.kind);
+        let on_output = move |_, line: &str| follower.on_line(&launcher.kinds[index], line);
+        let exit = squall_supervisor::run(program.clone(), on_output).await;
+        let hint = || startup::hidden_path(&program, &launch.dir, &node.disk);
+        finish(&progress, kind, node.joins, exit, hint).await
     }
 
-    fn member(&self, id: NodeId, host: SocketAddr) -> Member {
-        Member {
-            name: id.to_string(),
-            id: id.0.into(),
-            ip: host.ip().to_string(),
-            peer_port: self.ports().peer,
+    /// Returns the members that the node must be started with, which are the initial nodes if the
+    /// list is empty. Returns `None` if the node must not start.
+    fn join(&self, node: &NodeContext, ports: Ports) -> BoxFuture<'static, Option<Vec<Member>>> {
+        match self.protocol {
+            Some(protocol) if node.joins && !node.lifecycle.has_joined() => {
+                protocol.join(node, ports)
+            }
+            _ => Box::pin(async { Some(Vec::new()) }),
         }
     }
 
-    /// Sets the program's arguments and environment for this boot of `node`.
-    fn fill_in(
+    /// Returns a future that completes when a node without a `ready` pattern is ready.
+    fn until_serving(
         &self,
-        program: &mut Program,
+        kind: &NodeKind,
         node: &NodeContext,
-        members: &[Member],
-        upgraded: bool,
-    ) {
-        let own = Values {
-            member: &self.member(node.id, node.hosts[&node.id]),
-            client_port: self.ports().client,
-            peers: "",
-            joins: node.joins,
-            cluster: &node.cluster,
-        };
-        let form = &self.document.peers;
-        let peers = members
-            .iter()
-            .map(|member| form.each.0.expand(&Values { member, ..own }));
-        let peers = &peers.collect::<Vec<_>>().join(&form.separator.0);
-        let values = Values { peers, ..own };
-        let (args, env) = self.document.command(upgraded);
-        program.args = args.iter().map(|arg| arg.expand(&values)).collect();
-        let env = env
-            .iter()
-            .map(|(name, value)| (name.clone(), value.expand(&values)));
-        program.env = env.collect();
+        ports: Ports,
+    ) -> BoxFuture<'static, ()> {
+        match self.protocol {
+            _ if !kind.listens => Box::pin(SimEnv::sleep(SETTLING_TIME)),
+            Some(protocol) => protocol.until_serving(node, ports),
+            None => until_listening(node, ports.client),
+        }
     }
 }
 
+/// Writes the system file's `files` if the disk is new.
+fn install_files(kind: &NodeKind, values: &Values, disk: &SimDisk) -> io::Result<()> {
+    if kind.files.is_empty() || !disk.read_dir("")?.is_empty() {
+        return Ok(());
+    }
+    kind.files
+        .iter()
+        .try_for_each(|(path, file)| match path.strip_suffix('/') {
+            Some(dir) => disk.install_dir(dir),
+            None => disk.install_file(path, &file.expand(values)),
+        })
+}
+
 /// Records the program's exit. An error is a fatal exit, which the `no-panic` checker accepts only
-/// after a disk fault.
-async fn finish(progress: &Progress, joins: bool, exit: Exit) -> Result<(), String> {
+/// after a disk fault. `hint` may explain why the program could not start.
+async fn finish(
+    progress: &Progress,
+    kind: &NodeKind,
+    joins: bool,
+    exit: Exit,
+    hint: impl FnOnce() -> Option<String>,
+) -> Result<(), String> {
     let lifecycle = &progress.lifecycle;
     let cause = progress.output().cause(exit);
+    let never_started = !joins && !lifecycle.has_joined();
+    let has_timed_out = never_started
+        && kind.restart != Restart::Never
+        && lifecycle.time_without_faults() >= START_TIMEOUT;
     let circumstances = Circumstances {
         disk_may_fail: lifecycle.has_disk_failed(),
         saw_disk_error: Process::running().is_some_and(|process| process.saw_disk_error()),
         is_disk_damaged: lifecycle.is_disk_damaged(),
         was_asked_to_stop: lifecycle.was_signalled() || lifecycle.is_leaving(),
         is_joining: joins && !lifecycle.has_joined(),
-        is_first_start: !joins && lifecycle.is_first_boot() && !progress.is_ready(),
+        is_first_start: (never_started && lifecycle.is_first_boot()) || has_timed_out,
+        restart: Some(kind.restart).filter(|_| !has_timed_out),
     };
     let conclusion = conclude(&cause, circumstances);
-    let (Cause::Panic(message) | Cause::Error(message)) = cause;
+    let (Cause::Panic(message) | Cause::Exception(message) | Cause::Error(message)) = cause;
     match conclusion {
         Conclusion::Expected => Ok(()),
         Conclusion::DiskFailure { restart } => {
@@ -200,13 +251,21 @@ async fn finish(progress: &Progress, joins: bool, exit: Exit) -> Result<(), Stri
             }
             Err(message)
         }
+        Conclusion::Restart => {
+            progress
+                .reporter
+                .report(events::observation(NODE_EXITED.name()));
+            lifecycle.restart_soon();
+            Ok(())
+        }
         Conclusion::JoinFailure if lifecycle.restart_after_exit() => Ok(()),
         Conclusion::JoinFailure | Conclusion::Fatal => Err(message),
         Conclusion::StartFailure => {
             let excerpt = progress.output().excerpt();
+            let (program, check) = (describe(kind), "Check `args` and `env` in the system file.");
+            let hint = hint().unwrap_or_else(|| check.to_string());
             abort(&format!(
-                "the program {exit} before it was ready. Check `args` and `env` in the system \
-                 file. {excerpt}"
+                "{program} {exit} before it was ready. {hint} {excerpt}"
             ))
             .await
         }

@@ -1,6 +1,6 @@
 //! Interprets a node's output: its role, its events, and the reason for its exit.
 
-use crate::{events, file::Document};
+use crate::{events, exception::Exceptions, file::NodeKind};
 use regex_lite::Regex;
 use squall_history::{Observation, Role};
 use squall_supervisor::Exit;
@@ -29,6 +29,8 @@ static VARIABLE_TEXT: LazyLock<Regex> = LazyLock::new(|| {
 pub(crate) enum Cause {
     /// The program panicked or crashed.
     Panic(String),
+    /// An uncaught exception ended the program.
+    Exception(String),
     /// The program exited in an orderly way.
     Error(String),
 }
@@ -45,18 +47,20 @@ pub(crate) struct OutputSummary {
     panic_location: Option<String>,
     /// The message of the first line that matched a `fatal` pattern.
     fatal: Option<String>,
+    exceptions: Exceptions,
 }
 
 impl OutputSummary {
-    pub(crate) fn push(&mut self, document: &Document, line: &str) {
+    pub(crate) fn push(&mut self, kind: &NodeKind, line: &str) {
         if line.trim().is_empty() {
             return;
         }
+        self.exceptions.push(line);
         if self.panic.is_none() {
             self.panic = self.panic_message(line);
         }
         if self.fatal.is_none() {
-            let mut patterns = document.fatal.0.iter();
+            let mut patterns = kind.fatal.iter();
             self.fatal = patterns.find_map(|pattern| fatal_message(&pattern.0, line));
         }
         if self.first.len() < LINES_SHOWN {
@@ -96,13 +100,24 @@ impl OutputSummary {
             .chain(gap)
             .chain(self.last.iter().map(String::as_str))
             .collect();
-        format!("Its output: {}", lines.join(" | "))
+        let lines = lines.join(" | ");
+        match self.exceptions.uncaught().map(shorten) {
+            Some(error) if !lines.contains(&error) => {
+                format!("Its error: {error}. Its output: {lines}")
+            }
+            _ => format!("Its output: {lines}"),
+        }
     }
 
     /// Returns the reason for `exit`, without the text that differs between occurrences.
     pub(crate) fn cause(&self, exit: Exit) -> Cause {
         if let Some(message) = &self.panic {
             return Cause::Panic(generalize(message));
+        }
+        if let (Some(message), None, Exit::Code(1..)) =
+            (self.exceptions.uncaught(), &self.fatal, exit)
+        {
+            return Cause::Exception(generalize(message));
         }
         let last_line = self.last.back().or(self.first.last());
         let message = match (&self.fatal, last_line) {
@@ -120,22 +135,22 @@ impl OutputSummary {
 }
 
 /// Returns the observations that a line of output reports.
-pub(crate) fn observations(document: &Document, line: &str) -> Vec<Observation> {
-    let roles = document.roles.iter().flat_map(|roles| {
+pub(crate) fn observations(kind: &NodeKind, line: &str) -> Vec<Observation> {
+    let roles = kind.roles.iter().flat_map(|roles| {
         [
-            (Role::Leader, &roles.leader),
-            (Role::Candidate, &roles.candidate),
-            (Role::Follower, &roles.follower),
+            (Role::Leader, Some(&roles.leader)),
+            (Role::Candidate, roles.candidate.as_ref()),
+            (Role::Follower, roles.follower.as_ref()),
         ]
     });
     let role = roles.into_iter().find_map(|(role, pattern)| {
         Some(Observation::Role {
-            term: pattern.term(line)?,
+            term: pattern?.term(line)?,
             role,
             leader: None,
         })
     });
-    let events = document.events.0.iter();
+    let events = kind.events.iter();
     let matching = events.filter(|(_, pattern)| pattern.0.is_match(line));
     let events = matching.map(|(name, _)| events::observation(name));
     role.into_iter().chain(events).collect()
@@ -173,17 +188,21 @@ mod tests {
     use super::*;
     use crate::file::SystemFile;
 
-    fn shipped(name: &str) -> Document {
+    fn shipped(name: &str) -> NodeKind {
         let path = format!(
             "{}/../../../systems/{name}.yaml",
             env!("CARGO_MANIFEST_DIR")
         );
-        SystemFile::load(path.as_ref()).unwrap().document
+        SystemFile::load(path.as_ref())
+            .unwrap()
+            .document
+            .kinds()
+            .remove(0)
     }
 
     fn summary(lines: &str) -> OutputSummary {
-        let (document, mut summary) = (shipped("etcd"), OutputSummary::default());
-        lines.lines().for_each(|line| summary.push(&document, line));
+        let (kind, mut summary) = (shipped("etcd"), OutputSummary::default());
+        lines.lines().for_each(|line| summary.push(&kind, line));
         summary
     }
 
@@ -216,6 +235,11 @@ mod tests {
                 "2024-01-01 00:00:01.000001 goodbye",
                 Exit::Code(0),
                 error("the program exited with code 0 after printing: goodbye"),
+            ),
+            (
+                "Traceback (most recent call last):\n  File \"a.py\"\nKeyError: 1",
+                Exit::Code(1),
+                Cause::Exception("KeyError: 1".to_string()),
             ),
             (
                 "",

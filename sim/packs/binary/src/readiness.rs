@@ -1,10 +1,29 @@
-//! A flag that tasks can wait for, which is set when a node's program is ready.
+//! Detects that a node's program is ready, and lets tasks wait for that.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, Ordering},
+use squall_env::{Env, Net};
+use squall_run::{BoxFuture, NodeContext, SimEnv};
+use std::{
+    net::SocketAddr,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
 };
 use tokio::sync::Notify;
+
+/// The interval between attempts to connect to a node that is starting.
+const CONNECT_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Returns a future that completes once the node accepts a connection to `port` from its own host.
+pub(crate) fn until_listening(node: &NodeContext, port: u16) -> BoxFuture<'static, ()> {
+    let (net, ip) = (node.net.clone(), node.hosts[&node.id].ip());
+    Box::pin(async move {
+        while Net::connect(&net, SocketAddr::new(ip, port)).await.is_err() {
+            SimEnv::sleep(CONNECT_INTERVAL).await;
+        }
+    })
+}
 
 /// The readiness of one process.
 ///

@@ -1,112 +1,147 @@
 //! Text with placeholders, such as `--name={name}`.
 
-use squall_scenario::{Cluster, yaml::suggest};
+use squall_scenario::yaml::SourceLocation;
+use std::collections::BTreeMap;
 
-/// A value that a template can refer to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Placeholder {
-    Name,
-    Id,
-    Ip,
-    ClientPort,
-    PeerPort,
-    DataDir,
-    Peers,
-    ClusterState,
-    HeartbeatMs,
-    ElectionTimeoutMs,
-    ElectionTimeoutMaxMs,
-    SnapshotEvery,
-    PreVote,
-}
+/// The value of each placeholder, or the reason why it has none.
+pub(crate) type Values = BTreeMap<String, Result<String, String>>;
 
-impl Placeholder {
-    /// Every placeholder with its name. Those that describe one member come first.
-    pub(crate) const ALL: &[(&str, Placeholder)] = &[
-        ("name", Placeholder::Name),
-        ("id", Placeholder::Id),
-        ("ip", Placeholder::Ip),
-        ("client_port", Placeholder::ClientPort),
-        ("peer_port", Placeholder::PeerPort),
-        ("data_dir", Placeholder::DataDir),
-        ("peers", Placeholder::Peers),
-        ("cluster_state", Placeholder::ClusterState),
-        ("heartbeat_ms", Placeholder::HeartbeatMs),
-        ("election_timeout_ms", Placeholder::ElectionTimeoutMs),
-        ("election_timeout_max_ms", Placeholder::ElectionTimeoutMaxMs),
-        ("snapshot_every", Placeholder::SnapshotEvery),
-        ("pre_vote", Placeholder::PreVote),
-    ];
-
-    /// The placeholders that describe one member, which are allowed in the items of `{peers}`.
-    pub(crate) const OF_MEMBER: &[(&str, Placeholder)] = Placeholder::ALL.split_at(5).0;
-}
-
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 enum Piece {
-    Text(char),
-    Value(Placeholder),
+    Text(String),
+    Placeholder(String),
 }
 
-/// Text in which each `{placeholder}` is replaced by a value. `{{` and `}}` are literal braces.
-#[derive(Clone, Debug, PartialEq)]
+/// Text in which each `{placeholder}` is replaced by a value.
+#[derive(Clone, Debug)]
 pub(crate) struct Template {
     source: String,
     pieces: Vec<Piece>,
+    /// The location in the system file, if the template was read from one.
+    pub(crate) place: Option<SourceLocation>,
+}
+
+impl PartialEq for Template {
+    fn eq(&self, other: &Template) -> bool {
+        self.source == other.source
+    }
+}
+
+/// If `text` starts with a name and a closing brace, returns the name and the text after the brace.
+fn split_name(text: &str) -> Option<(&str, &str)> {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "_-.".contains(c);
+    let (name, rest) = text.split_at(text.find(|c| !is_allowed(c))?);
+    let is_name = name.starts_with(|c: char| c.is_ascii_alphabetic());
+    Some((name, rest.strip_prefix('}')?)).filter(|_| is_name)
 }
 
 impl Template {
-    /// Parses `source`. An error consists of the message and the fix.
-    pub(crate) fn parse(
-        source: &str,
-        known: &[(&str, Placeholder)],
-    ) -> Result<Template, (String, String)> {
-        let (mut pieces, mut rest) = (Vec::new(), source);
-        while let Some(first) = rest.chars().next() {
-            rest = &rest[first.len_utf8()..];
-            if first != '{' && first != '}' {
-                pieces.push(Piece::Text(first));
-            } else if let Some(after) = rest.strip_prefix(first) {
-                pieces.push(Piece::Text(first));
+    fn empty(source: &str) -> Template {
+        Template {
+            source: source.to_string(),
+            pieces: Vec::new(),
+            place: None,
+        }
+    }
+
+    fn push(&mut self, text: &str) {
+        match self.pieces.last_mut() {
+            Some(Piece::Text(last)) => last.push_str(text),
+            _ => self.pieces.push(Piece::Text(text.to_string())),
+        }
+    }
+
+    /// Parses an argument or the value of a variable, in which `{{` and `}}` are literal braces.
+    /// Text with other balanced braces, such as JSON or `${HOME}`, is parsed like a
+    /// [file](Self::parse_file). An error consists of the message and the fix.
+    pub(crate) fn parse(source: &str) -> Result<Template, (String, String)> {
+        let (mut template, mut rest) = (Template::empty(source), source);
+        while let Some(at) = rest.find(['{', '}']) {
+            let (before, brace, after) = (&rest[..at], &rest[at..=at], &rest[at + 1..]);
+            template.push(before);
+            let is_variable =
+                |name: &str| before.ends_with('$') && !name.contains(char::is_lowercase);
+            if let Some(after) = after.strip_prefix(brace) {
+                template.push(brace);
                 rest = after;
-            } else if let Some((name, after)) = rest.split_once('}').filter(|_| first == '{') {
-                let Some((_, placeholder)) = known.iter().find(|(known, _)| *known == name) else {
-                    let names: Vec<&str> = known.iter().map(|(name, _)| *name).collect();
-                    let message = format!("there is no placeholder `{{{name}}}` here");
-                    return Err((message, suggest(name, &names)));
-                };
-                pieces.push(Piece::Value(*placeholder));
+            } else if let Some((name, after)) =
+                split_name(after).filter(|(name, _)| brace == "{" && !is_variable(name))
+            {
+                template.pieces.push(Piece::Placeholder(name.to_string()));
                 rest = after;
+            } else if source.matches('{').count() == source.matches('}').count() {
+                return Ok(Template::parse_file(source));
             } else {
-                let help = format!("write `{first}{first}` for a literal brace");
-                return Err((format!("unmatched `{first}`"), help));
+                let help = format!("write `{brace}{brace}` for a literal brace");
+                return Err((format!("unmatched `{brace}`"), help));
             }
         }
-        let source = source.to_string();
-        Ok(Template { source, pieces })
+        template.push(rest);
+        Ok(template)
+    }
+
+    /// Parses the contents of a file. Only a name in braces is a placeholder, unless it follows a
+    /// `$`. `{{name}}` stands for the text `{name}`, and all other braces are literal.
+    pub(crate) fn parse_file(source: &str) -> Template {
+        let (mut template, mut rest) = (Template::empty(source), source);
+        while let Some((before, after)) = rest.split_once('{') {
+            template.push(before);
+            let escaped = after.strip_prefix('{').and_then(split_name);
+            if let Some((name, after)) = escaped.filter(|(_, after)| after.starts_with('}')) {
+                template.push(&format!("{{{name}}}"));
+                rest = &after[1..];
+            } else if let Some((name, after)) = split_name(after).filter(|_| !before.ends_with('$'))
+            {
+                template.pieces.push(Piece::Placeholder(name.to_string()));
+                rest = after;
+            } else {
+                template.push("{");
+                rest = after;
+            }
+        }
+        template.push(rest);
+        template
     }
 
     pub(crate) fn source(&self) -> &str {
         &self.source
     }
 
-    pub(crate) fn uses(&self, placeholder: Placeholder) -> bool {
-        self.pieces.contains(&Piece::Value(placeholder))
+    /// Returns the names of the template's placeholders.
+    pub(crate) fn placeholders(&self) -> impl Iterator<Item = &str> {
+        self.pieces.iter().filter_map(|piece| match piece {
+            Piece::Placeholder(name) => Some(name.as_str()),
+            Piece::Text(_) => None,
+        })
     }
 
-    pub(crate) fn expand(&self, values: &Values<'_>) -> String {
+    pub(crate) fn uses(&self, placeholder: &str) -> bool {
+        self.placeholders().any(|name| name == placeholder)
+    }
+
+    /// Replaces the placeholders, or returns the name of one that has no value.
+    pub(crate) fn try_expand(&self, values: &Values) -> Result<String, &str> {
         let mut text = String::new();
         for piece in &self.pieces {
             match piece {
-                Piece::Text(c) => text.push(*c),
-                Piece::Value(placeholder) => text.push_str(&values.get(*placeholder)),
+                Piece::Text(literal) => text.push_str(literal),
+                Piece::Placeholder(name) => match values.get(name) {
+                    Some(Ok(value)) => text.push_str(value),
+                    _ => return Err(name),
+                },
             }
         }
-        text
+        Ok(text)
+    }
+
+    /// Replaces the placeholders of a template that has been checked.
+    pub(crate) fn expand(&self, values: &Values) -> String {
+        self.try_expand(values)
+            .expect("placeholders are checked when the system file is parsed")
     }
 }
 
-/// A member of the cluster, as it appears in command lines.
+/// A member of a running cluster, as the protocol reports it to a node that joins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Member {
     pub(crate) name: String,
@@ -115,83 +150,47 @@ pub(crate) struct Member {
     pub(crate) peer_port: u16,
 }
 
-/// The values of the placeholders for one boot of a node.
-#[derive(Clone, Copy)]
-pub(crate) struct Values<'a> {
-    pub(crate) member: &'a Member,
-    pub(crate) client_port: u16,
-    pub(crate) peers: &'a str,
-    pub(crate) joins: bool,
-    pub(crate) cluster: &'a Cluster,
-}
-
-impl Values<'_> {
-    fn get(&self, placeholder: Placeholder) -> String {
-        let timeouts = self.cluster.election_timeouts();
-        match placeholder {
-            Placeholder::Name => self.member.name.clone(),
-            Placeholder::Id => self.member.id.to_string(),
-            Placeholder::Ip => self.member.ip.clone(),
-            Placeholder::ClientPort => self.client_port.to_string(),
-            Placeholder::PeerPort => self.member.peer_port.to_string(),
-            Placeholder::DataDir => squall_supervisor::DATA_DIR.to_string(),
-            Placeholder::Peers => self.peers.to_string(),
-            Placeholder::ClusterState => if self.joins { "existing" } else { "new" }.to_string(),
-            Placeholder::HeartbeatMs => self.cluster.heartbeat.as_millis().to_string(),
-            Placeholder::ElectionTimeoutMs => timeouts.min.as_millis().to_string(),
-            Placeholder::ElectionTimeoutMaxMs => timeouts.max.as_millis().to_string(),
-            Placeholder::SnapshotEvery => self.cluster.snapshot_every.0.to_string(),
-            Placeholder::PreVote => self.cluster.pre_vote.to_string(),
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn expand(source: &str) -> Result<String, String> {
-        let member = Member {
-            name: "n2".into(),
-            id: 2,
-            ip: "10.0.0.2".into(),
-            peer_port: 7001,
-        };
-        let values = Values {
-            member: &member,
-            client_port: 7000,
-            peers: "a,b",
-            joins: true,
-            cluster: &Cluster::default(),
-        };
-        let template = Template::parse(source, Placeholder::ALL).map_err(|(message, _)| message)?;
-        Ok(template.expand(&values))
+    fn values() -> Values {
+        Values::from([
+            ("id".into(), Ok("2".into())),
+            ("a.ip".into(), Ok("x".into())),
+        ])
     }
 
     #[test]
-    fn expands_every_placeholder() {
-        let all = Placeholder::ALL
-            .iter()
-            .map(|(name, _)| format!("{{{name}}}"));
+    fn expands_arguments() {
+        for (source, expected) in [
+            ("--id={id},{a.ip}", "--id=2,x"),
+            ("{{\"é\":{id}}}", "{\"é\":2}"),
+            ("{{{id}}}", "{2}"),
+            ("${id}", "$2"),
+            (r#"{"a":{"id":{id}}}"#, r#"{"a":{"id":2}}"#),
+            ("echo ${HOME} ${1} {id}", "echo ${HOME} ${1} 2"),
+        ] {
+            assert_eq!(Template::parse(source).unwrap().expand(&values()), expected);
+        }
+        for (source, message) in [("a{id", "unmatched `{`"), ("a}b}", "unmatched `}`")] {
+            assert_eq!(Template::parse(source).unwrap_err().0, message);
+        }
+    }
+
+    #[test]
+    fn braces_in_files_are_literal_unless_they_enclose_a_name() {
+        for (source, expected) in [
+            ("cluster { id: {id} } {}", "cluster { id: 2 } {}"),
+            (r#"{"a":{"id":{id}}}"#, r#"{"a":{"id":2}}"#),
+            ("${id} {{id}} {{ id }} a{2} {", "${id} {id} {{ id }} a{2} {"),
+            ("{{id}: 1}", "{2: 1}"),
+        ] {
+            assert_eq!(Template::parse_file(source).expand(&values()), expected);
+        }
         assert_eq!(
-            expand(&all.collect::<Vec<_>>().join(" ")).unwrap(),
-            "n2 2 10.0.0.2 7000 7001 /data a,b existing 100 300 600 500 true"
+            Template::parse_file("{di}").try_expand(&values()),
+            Err("di")
         );
-    }
-
-    #[test]
-    fn doubled_braces_are_literal() {
-        assert_eq!(expand("{{\"é\":{id}}}").unwrap(), "{\"é\":2}");
-    }
-
-    #[test]
-    fn rejects_unknown_placeholders_and_stray_braces() {
-        assert_eq!(
-            expand("{nme}").unwrap_err(),
-            "there is no placeholder `{nme}` here"
-        );
-        assert_eq!(expand("a{id").unwrap_err(), "unmatched `{`");
-        assert_eq!(expand("a}b}").unwrap_err(), "unmatched `}`");
-        assert!(Template::parse("{peers}", Placeholder::OF_MEMBER).is_err());
     }
 }

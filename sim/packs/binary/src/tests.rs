@@ -1,6 +1,6 @@
 //! Tests of system files, and of the scenarios that they accept.
 
-use crate::{BinaryPack, Overrides, SystemFile, file::Document, template::Placeholder};
+use crate::{BinaryPack, Overrides, SystemFile, file::Document};
 use squall_run::{Pack, service};
 use squall_scenario::{Plan, Scenario, Vocabulary, language::arguments_of, plan};
 use std::{fs, path::Path, sync::Arc};
@@ -224,8 +224,5 @@ fn the_schema_and_the_reference_are_current() {
             "{}",
             key.name
         );
-    }
-    for (name, _) in Placeholder::ALL {
-        assert!(page.contains(&format!("`{{{name}}}`")), "{name}");
     }
 }

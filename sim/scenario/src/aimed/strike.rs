@@ -79,7 +79,7 @@ impl<'p> Strikes<'p> {
         let swarm = plan.swarm.iter();
         let kinds = swarm
             .flat_map(|swarm| [swarm.candidates(), swarm.additions()].concat())
-            .filter(|kind| plan.why_no_effect(kind).is_none())
+            .filter(|kind| plan.why_not_drawn(kind).is_none())
             .map(|kind| (kind, *rng.pick(&[1, 10, 10, 10, 30, 100])))
             .collect();
         let aimed = plan.swarm_shape.aimed.iter();

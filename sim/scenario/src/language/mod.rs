@@ -279,6 +279,11 @@ impl<'c> Check<'c> {
             .map(|service| service.gives)
     }
 
+    /// Returns whether the scenario runs on a system file.
+    pub(crate) fn has_system_file(&self) -> bool {
+        self.decoder.scope.binary.is_some()
+    }
+
     /// Returns whether the mapping contains `key`, even if the value given equals the default.
     pub fn is_given(&self, key: &str) -> bool {
         self.locations.iter().any(|(name, _)| *name == key)

@@ -34,7 +34,7 @@ impl BinarySystem {
 
     /// Returns whether the binaries can honour all settings of `cluster`.
     pub(crate) fn supports(&self, cluster: &Cluster) -> bool {
-        self.conflicts(cluster, |_| false).is_empty()
+        self.conflicts(cluster, |_| false).is_empty() && self.accepts_size(cluster.smallest())
     }
 
     /// Returns the settings that the binaries cannot honour. A setting with its default value
@@ -129,6 +129,7 @@ pub(super) fn fit(d: &mut Decoder, scenario: &mut Scenario, tree: &Node) {
     let Some(binary) = scenario.binary.clone() else {
         return;
     };
+    super::roles::check(d, scenario, &binary, tree);
     let section = tree.get("cluster");
     let setting = |key: &str| section?.get(key).filter(|node| !node.is_explicit_null());
     if setting("election_timeout").is_none() {

@@ -229,8 +229,20 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
             format!("a script has an operation at {last}, but workloads and faults end at {end}"),
         );
     }
-    if args.swarm.is_some() && args.cluster.nodes.0.contains(&1) {
-        check.error("swarm", "`swarm` needs a cluster of at least two nodes");
+    if let Some(swarm) = args
+        .swarm
+        .as_ref()
+        .filter(|_| args.cluster.nodes.0.contains(&1))
+    {
+        let shape = &swarm.value.shape;
+        if !check.has_system_file() {
+            check.error("swarm", "`swarm` needs a cluster of at least two nodes");
+        } else if shape.aimed.is_some() || !shape.conditions.0.is_empty() {
+            check.error(
+                "swarm",
+                "`aimed` and `conditions` need a cluster of at least two nodes",
+            );
+        }
     }
     if args
         .checkers

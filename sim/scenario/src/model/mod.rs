@@ -14,6 +14,7 @@ mod phases;
 mod properties;
 mod read;
 mod renamed;
+mod roles;
 mod scenario;
 mod schedule;
 mod short_runs;

@@ -89,6 +89,12 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
     d.scope
         .binary
         .take_if(|binary| Some(binary.service) != service);
+    let sized = d
+        .scope
+        .binary
+        .as_ref()
+        .and_then(|it| super::roles::with_default_size(tree, it));
+    let tree = sized.as_ref().unwrap_or(tree);
     let Some(document) = Document::read(d, tree) else {
         check_faults(d, tree);
         return None;

@@ -67,7 +67,9 @@ pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
     let fits = last_ops.max().is_none_or(|at| at < candidate.duration)
         && valid_faults(&candidate).iter().all(|is_valid| *is_valid);
     let is_supported = match &candidate.binary {
-        Some(binary) => binary.supports(&candidate.cluster),
+        Some(binary) => {
+            binary.supports(&candidate.cluster) && candidate.unreachable_sticky_node().is_none()
+        }
         None => {
             let mut keys = candidate.cluster.unsupported_keys(candidate.service.gives);
             keys.next().is_none()

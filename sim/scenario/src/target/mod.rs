@@ -2,8 +2,10 @@
 
 mod parties;
 mod resolve;
+mod role;
 mod syntax;
 
 pub use resolve::{PlannedTarget, Target};
+pub use role::RoleTarget;
 pub(crate) use syntax::NodeTarget;
 pub use syntax::TARGET_WORDS;

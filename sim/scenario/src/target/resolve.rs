@@ -1,6 +1,7 @@
 //! The three forms of a fault's target: as written in a scenario, as fixed in a plan, and as the
 //! actual hosts when the fault fires.
 
+use super::role::RoleTarget;
 use crate::effect::{ClusterView, Party, RunSize};
 use squall_history::{ClientId, NodeId, SeededStream};
 
@@ -27,6 +28,8 @@ pub enum Target {
     SomeClients(u32),
     /// A target that involves no random choice.
     Chosen(PlannedTarget),
+    /// All or some of the nodes that have a role in the system file.
+    Role(RoleTarget),
 }
 
 /// The target of a fault in a plan: either named hosts, or a role that is resolved when the fault
@@ -92,7 +95,7 @@ impl Target {
             | Target::Majority
             | Target::MinorityThird
             | Target::Some(_) => false,
-            Target::OneFollower => false,
+            Target::OneFollower | Target::Role(_) => false,
             Target::Chosen(
                 PlannedTarget::Leader
                 | PlannedTarget::Followers
@@ -110,6 +113,10 @@ impl Target {
         let majority = nodes / 2 + 1;
         let count = match self {
             Target::Chosen(chosen) => return chosen.clone(),
+            Target::Role(role) => {
+                let chosen = role.choose(rng, nodes).into_iter();
+                return PlannedTarget::Named(chosen.map(Party::Node).collect());
+            }
             Target::One => 1,
             Target::Minority => nodes - majority,
             Target::Majority => majority,
@@ -144,6 +151,7 @@ impl Target {
     pub(crate) fn min_nodes(&self) -> u32 {
         match self {
             Target::Minority => 3,
+            Target::Role(role) => role.min_nodes(),
             Target::OneFollower
             | Target::Chosen(PlannedTarget::Followers | PlannedTarget::Follower(_)) => 2,
             Target::Some(n) => *n,
@@ -161,6 +169,15 @@ impl Target {
                 | PlannedTarget::Named(_),
             ) => 1,
         }
+    }
+
+    /// Returns whether the target can match only while a node is known to be the leader.
+    pub(crate) fn needs_leader(&self) -> bool {
+        use PlannedTarget::{Follower, Followers, Leader};
+        matches!(
+            self,
+            Target::OneFollower | Target::Chosen(Leader | Followers | Follower(_))
+        )
     }
 
     /// Returns the nodes and clients that the target names explicitly.

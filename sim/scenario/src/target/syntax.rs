@@ -3,6 +3,7 @@
 use super::{
     parties::{HOST, parties, party},
     resolve::{PlannedTarget, Target},
+    role::RoleTarget,
 };
 use crate::{
     Decoder, HolderTarget, Service, Vocabulary,
@@ -47,6 +48,14 @@ pub const TARGET_WORDS: &[(&str, &str)] = &[
     (
         "nodes: 2",
         "this many random nodes; `fixed` is the old name of the `nodes` key",
+    ),
+    (
+        "role: sentinel",
+        "every node with this role in the system file's `nodes`",
+    ),
+    (
+        "role: sentinel, nodes: 2",
+        "this many random nodes of the role; `nodes` may also be `one`, `minority` or `majority`",
     ),
     (
         "follower: 2",
@@ -161,12 +170,19 @@ impl Value for Target {
                     let Some(found) = decoder.word_of_service(node, "a target", &words, names)
                     else {
                         let error = decoder.mistakes.pop()?;
-                        return decoder.error(error.maybe_help(singular_hint(text)));
+                        let mut roles = decoder.scope.binary.iter().flat_map(|it| &it.roles);
+                        let is_role = roles.any(|role| role.name == *text);
+                        let hint = is_role.then(|| format!("write `{{ role: {text} }}`"));
+                        return decoder
+                            .error(error.maybe_help(hint.or_else(|| singular_hint(text))));
                     };
                     Some(all[found].1.clone())
                 }
             },
             Kind::List(_) => Some(Target::from_parties(parties(decoder, node)?)),
+            Kind::Map(_) if node.get("role").is_some() => {
+                RoleTarget::read(decoder, node).map(Target::Role)
+            }
             Kind::Map(_) => {
                 let mut fields = decoder.fields(node, "a target")?;
                 fields.alias(decoder, NODE_COUNT);
@@ -201,6 +217,7 @@ impl Value for Target {
             )
         };
         match self {
+            Target::Role(role) => role.write(),
             Target::Some(n) => one("fixed", (*n).into()),
             Target::Chosen(PlannedTarget::Follower(n)) => one("follower", (*n).into()),
             Target::SomeClients(n) => one("clients", (*n).into()),
@@ -244,6 +261,7 @@ impl Value for Target {
         ];
         any.push(Vec::<Party>::schema(vocabulary));
         any.extend(counted);
+        any.push(RoleTarget::schema());
         any.push(schema::closed(bound.into_iter().collect(), &["as"]));
         json!({ "anyOf": any })
     }

@@ -1,6 +1,7 @@
 //! The limits of a system whose nodes are unmodified binaries.
 
-use squall_history::{Event, Op};
+use super::role::{NodeRole, assign_roles};
+use squall_history::{Event, NodeId, Op};
 
 /// The facts about a system file that the parser and the planner need, in addition to the
 /// [`Service`](super::Service) of its client protocol.
@@ -13,6 +14,8 @@ pub struct BinarySystem {
     pub service: &'static str,
     /// The fault kinds that cannot apply, each with the reason.
     pub unsupported_faults: Vec<(&'static str, &'static str)>,
+    /// The fault kinds that a swarm draws only if its `kinds` names them, each with the reason.
+    pub opt_in_faults: Vec<(&'static str, &'static str)>,
     /// The workload kinds that cannot apply, each with the reason.
     pub unsupported_workloads: Vec<(&'static str, &'static str)>,
     /// Maps an operation to the only kind of workload that sends it, if there is one. A script
@@ -30,6 +33,8 @@ pub struct BinarySystem {
     pub min_election_heartbeats: u32,
     /// Whether the system file names a second binary to upgrade to.
     pub can_upgrade: bool,
+    /// The kinds of node. If empty, all nodes are alike.
+    pub roles: Vec<NodeRole>,
 }
 
 impl BinarySystem {
@@ -40,6 +45,7 @@ impl BinarySystem {
             name: name.into(),
             service,
             unsupported_faults: Vec::new(),
+            opt_in_faults: Vec::new(),
             unsupported_workloads: Vec::new(),
             workload_of: |_| None,
             reported_events: Vec::new(),
@@ -47,12 +53,41 @@ impl BinarySystem {
             has_election_range: false,
             min_election_heartbeats: 1,
             can_upgrade: false,
+            roles: Vec::new(),
         }
+    }
+
+    /// Returns the size of the smallest cluster that has a node of every role.
+    pub(crate) fn smallest_size(&self) -> u32 {
+        self.roles.iter().map(|role| role.count.unwrap_or(1)).sum()
+    }
+
+    /// Returns whether the roles determine the size of the cluster.
+    pub(crate) fn has_fixed_size(&self) -> bool {
+        !self.roles.is_empty() && self.roles.iter().all(|role| role.count.is_some())
+    }
+
+    /// Returns whether the roles fit a cluster of `size` nodes.
+    pub(crate) fn accepts_size(&self, size: u32) -> bool {
+        size == self.smallest_size() || (size > self.smallest_size() && !self.has_fixed_size())
+    }
+
+    /// Returns whether clients may contact `node` in a cluster of `size` nodes.
+    pub(crate) fn serves_clients(&self, node: NodeId, size: u32) -> bool {
+        let roles = assign_roles(&self.roles, size);
+        roles
+            .iter()
+            .all(|(role, nodes)| role.serves_clients || !nodes.contains(&node))
     }
 
     /// Returns the reason why faults of this kind cannot apply, or `None` if they can.
     pub(crate) fn why_no_fault(&self, kind: &str) -> Option<&'static str> {
         reason(&self.unsupported_faults, kind)
+    }
+
+    /// Returns the reason why a swarm must name this kind of fault to draw it, if it must.
+    pub(crate) fn why_opt_in(&self, kind: &str) -> Option<&'static str> {
+        reason(&self.opt_in_faults, kind)
     }
 
     /// Returns the reason why workloads of this kind cannot apply, or `None` if they can.

@@ -4,10 +4,13 @@
 mod binary;
 mod decode;
 mod named;
+mod role;
 mod system;
 
 pub use binary::BinarySystem;
 pub use named::{Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem};
+pub use role::NodeRole;
+pub(crate) use role::assign_roles;
 pub use system::{
     Argument, Decoder, Probe, Rename, ScriptSyntax, Service, Vocabulary, WorkloadKind,
 };

@@ -1044,6 +1044,7 @@ fn corpus() -> String {
         render_diagnostics(&unsupported_swarm)
     ));
     text.push_str(&binary_corpus());
+    text.push_str(&role_corpus());
     write_case_files();
     let deep = format!("format: {}1{}", "[".repeat(60), "]".repeat(60));
     let long = format!("format: 1 # {}", "x".repeat(17 << 20));
@@ -1086,6 +1087,38 @@ fn binary_corpus() -> String {
             "## a system file, with {cluster}\n{}\n",
             parsed.unwrap_err()
         )
+    };
+    cases.map(render).concat()
+}
+
+/// Returns the diagnostics of scenarios that do not fit the roles of a system file.
+fn role_corpus() -> String {
+    let role = squall_scenario::NodeRole::new;
+    let fixed = [role("store", Some(2), true), role("guard", Some(1), false)];
+    let open = [role("store", None, true), role("guard", Some(2), false)];
+    let kill = |target: &str| format!("faults: [{{ at: 1s, kill: {{ target: {target} }} }}]");
+    let isolate = "faults: [{ at: 1s, partition: { isolate: { role: store }, for: 1s } }]";
+    let single = "cluster: { nodes: 1 }\nswarm: { conditions: [idle] }";
+    let cases = [
+        (&fixed[..], "cluster: { nodes: 5 }".to_string()),
+        (&open, "cluster: { nodes: 2..4 }".to_string()),
+        (&fixed, "clients: { sticky: n3 }".to_string()),
+        (&fixed, kill("{ role: gaurd }")),
+        (&fixed, kill("guard")),
+        (&fixed, kill("{ role: [guard], nodes: most }")),
+        (&fixed, kill("{ role: store, nodes: minority }")),
+        (&open, kill("{ role: store, nodes: 4 }")),
+        (&[], kill("{ role: store }")),
+        (&fixed[..1], isolate.to_string()),
+        (&[], single.to_string()),
+    ];
+    let render = |(roles, extra): (&[squall_scenario::NodeRole], String)| {
+        let mut binary = squall_scenario::BinarySystem::new("server", "etcd");
+        binary.roles = roles.to_vec();
+        let source = format!("format: 1\nname: x\nduration: 5s\nworkloads: [kv: {{}}]\n{extra}\n");
+        let binary = Arc::new(binary);
+        let parsed = squall_scenario::parse_for_binaries("x.yaml", &source, &vocabulary(), &binary);
+        format!("## roles, with {extra}\n{}\n", parsed.unwrap_err())
     };
     cases.map(render).concat()
 }

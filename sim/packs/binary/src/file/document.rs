@@ -1,10 +1,13 @@
 //! The keys of a system file.
 
-use super::values::{
-    EventName, HostPath, List, Map, MemberTemplate, MountPoint, Name, Pattern, RolePattern, Text,
-    VariableName,
+use super::{
+    files::{DataFile, DataPath},
+    nodes::{NodeKind, Role, RoleName},
+    ports::Ports,
+    sections::{CpuModelName, Disk, Peers, Restart, Roles, Upgrade},
+    values::{Date, EventName, HostPath, List, Map, MountPoint, Name, Pattern, Text, VariableName},
 };
-use crate::template::{Placeholder, Template};
+use crate::template::Template;
 use sha2::{Digest, Sha256};
 use squall_scenario::{
     Number,
@@ -21,20 +24,26 @@ arguments! {
         name: Name,
         /// a one-sentence description
         about: Option<Text>,
-        /// the program: a name to search for in `PATH`, or a path with a `/`, relative to this file
-        binary: HostPath,
+        /// the program: a name to search for in `PATH`, or a path with a `/`, relative to this file.
+        /// Required unless every role has its own
+        binary: Option<HostPath>,
         /// the program's arguments
         args: List<Template>,
         /// the program's environment variables. None are inherited
         env: Map<VariableName, Template>,
+        /// the files that a node finds in `/data` at its first boot, by path. A path that ends
+        /// with `/` is an empty directory
+        files: Map<DataPath, DataFile>,
+        /// the roles, in the order of their nodes. The top-level keys are their defaults
+        nodes: Map<RoleName, Role>,
         /// the program that nodes run after a `rolling-restart` with `upgrade: true`
         upgrade: Option<Upgrade>,
         /// the protocol that clients speak, which also selects the workloads and checkers
         protocol: ProtocolName,
         /// the workloads that the program serves although they are not part of the protocol
         extensions: List<Extension>,
-        /// the ports on which every node listens
-        ports: Ports = default_arguments(),
+        /// the ports on which nodes listen, by name. `client` is 2379 and `peer` is 2380 by default
+        ports: Ports,
         /// the form of the `{peers}` placeholder
         peers: Peers = default_arguments(),
         /// the shortest election timeout that the program accepts, in heartbeat intervals
@@ -44,11 +53,13 @@ arguments! {
         /// the output line that shows that a node is ready. If omitted, a node is ready once it
         /// responds to a status request
         ready: Option<Pattern>,
-        /// the output lines that show a node's Raft role
+        /// the output lines that show whether a node is the leader
         roles: Option<Roles>,
         /// the output lines that explain a fatal exit. If a pattern has groups, the message
         /// consists of those that matched
         fatal: List<Pattern>,
+        /// the exits after which a node's program is started again
+        restart: Restart = Restart::Never,
         /// events for `when` and `sometimes`, each with the output line that reports it
         events: Map<EventName, Pattern>,
         /// further paths that the program can read, each with its path on the host, relative to
@@ -60,25 +71,94 @@ arguments! {
         cpu_model: CpuModelName = CpuModelName::Portable,
         /// the guarantees of a node's disk beyond those of POSIX
         disk: Disk = default_arguments(),
+        /// the wall time at the start of a run. If omitted, 2026-01-01
+        date: Option<Date>,
     }
     check check
 }
 
+/// The largest number of nodes in a cluster.
+const NODES_MAX: u32 = 9;
+
 fn check(document: &Document, check: &mut Check<'_>) {
-    if document.min_election_heartbeats.0 > 1 && !document.passes(Placeholder::ElectionTimeoutMs) {
+    let mut error = |key, message: String, help: &str| {
+        check.error(key, message).help = Some(help.to_string());
+    };
+    let kinds = document.kinds();
+    if document.min_election_heartbeats.0 > 1 && !document.may_pass("election_timeout_ms") {
         let key = "min_election_heartbeats";
-        check.error(key, format!("`{key}` has no effect here")).help =
-            Some("remove it, or use `{election_timeout_ms}` in `args` or `env`".to_string());
+        let help = "remove it, or use `{election_timeout_ms}` in `args`, `env` or `files`";
+        error(key, format!("`{key}` has no effect here"), help);
+    }
+    if let Some(kind) = kinds.iter().find(|kind| kind.binary.is_none()) {
+        let (message, help) = match &kind.role {
+            Some(role) => (
+                format!("the role `{role}` needs the key `binary`"),
+                "give it in the role, or at the top level for all roles",
+            ),
+            None => (
+                "a system file needs the key `binary`".to_string(),
+                "name the program that the nodes run",
+            ),
+        };
+        error("nodes", message, help);
+    }
+    let open = kinds.iter().filter(|kind| kind.count.is_none());
+    if let [first, second, ..] = open.flat_map(|kind| &kind.role).collect::<Vec<_>>()[..] {
+        let message = format!("only one role can omit `count`, but `{first}` and `{second}` do");
+        error("nodes", message, "add `count` to one of them");
+    }
+    let size: u32 = kinds.iter().map(|kind| kind.count.unwrap_or(1)).sum();
+    if size > NODES_MAX {
+        let message = format!("a cluster can have at most {NODES_MAX} nodes, found {size}");
+        error("nodes", message, "lower the `count` of a role");
+    }
+    if !kinds.iter().any(|kind| kind.serves_clients) {
+        let message = "every role has `clients: false`".to_string();
+        error("nodes", message, "let clients contact at least one role");
+    }
+    let ports = |kind: &NodeKind| (kind.ports.client(), kind.ports.peer());
+    if document.protocol == ProtocolName::Etcd
+        && kinds.iter().any(|kind| ports(kind) != ports(&kinds[0]))
+    {
+        let message = "with `protocol: etcd`, all roles must have the same ports".to_string();
+        error("nodes", message, "give `ports` only at the top level");
     }
 }
 
 impl Document {
-    /// Returns the arguments and the environment of the first binary, or of the one to upgrade to.
-    pub(crate) fn command(&self, upgraded: bool) -> (&[Template], &[(String, Template)]) {
-        let upgrade = self.upgrade.as_ref().filter(|_| upgraded);
-        let args = upgrade.and_then(|upgrade| upgrade.args.as_ref());
-        let env = upgrade.and_then(|upgrade| upgrade.env.as_ref());
-        (&args.unwrap_or(&self.args).0, &env.unwrap_or(&self.env).0)
+    /// Returns the description of each role, or one for all nodes if there are no roles.
+    pub(crate) fn kinds(&self) -> Vec<NodeKind> {
+        let default = NodeKind {
+            role: None,
+            count: None,
+            serves_clients: true,
+            listens: true,
+            binary: self.binary.clone(),
+            inherits_binary: true,
+            args: self.args.0.clone(),
+            env: self.env.0.clone(),
+            files: self.files.0.clone(),
+            upgrade: self.upgrade.clone(),
+            inherits_upgrade: true,
+            ports: self.ports.clone(),
+            peers: self.peers.clone(),
+            ready: self.ready.clone(),
+            roles: self.roles.clone(),
+            fatal: self.fatal.0.clone(),
+            restart: self.restart,
+            events: self.events.0.clone(),
+            mounts: self.mounts.0.clone(),
+            cpus: self.cpus.to_u32(),
+            cpu_model: self.cpu_model,
+            disk: self.disk.clone(),
+        };
+        if self.nodes.0.is_empty() {
+            return vec![default];
+        }
+        let roles = self.nodes.0.iter();
+        let kinds = roles.map(|(name, role)| default.clone().with_role(name, role));
+        kinds.collect()
     }
 
     /// Returns a SHA-256 hash of the values that affect a run. Comments, `about` and paths on the
@@ -86,79 +166,36 @@ impl Document {
     pub(crate) fn hash(&self) -> String {
         let mut document = self.clone();
         document.about = None;
-        let mounts = document.mounts.0.iter_mut().map(|(_, source)| source);
-        let upgrade = document
-            .upgrade
-            .iter_mut()
-            .map(|upgrade| &mut upgrade.binary);
-        for path in mounts.chain(upgrade).chain([&mut document.binary]) {
-            path.0.clear();
+        document.ports.remove_defaults();
+        let roles = document.nodes.0.iter_mut();
+        let roles = roles.map(|(_, role)| (&mut role.binary, &mut role.upgrade, &mut role.mounts));
+        let top = (
+            &mut document.binary,
+            &mut document.upgrade,
+            &mut document.mounts,
+        );
+        for (binary, upgrade, mounts) in roles.chain([top]) {
+            let mounts = mounts.0.iter_mut().map(|(_, source)| source);
+            let upgrade = upgrade.iter_mut().map(|upgrade| &mut upgrade.binary);
+            mounts
+                .chain(upgrade)
+                .chain(binary)
+                .for_each(|path| path.0.clear());
         }
         hex::encode(Sha256::digest(canonical(&document.write())))
     }
 
-    /// Returns whether every binary receives the placeholder's value.
-    pub(crate) fn passes(&self, placeholder: Placeholder) -> bool {
-        [false, true].into_iter().all(|upgraded| {
-            let (args, env) = self.command(upgraded);
-            let mut templates = args.iter().chain(env.iter().map(|(_, value)| value));
-            templates.any(|template| template.uses(placeholder))
-        })
+    /// Like [`passes`](Self::passes), but also true if a file has yet to be read from the host.
+    fn may_pass(&self, placeholder: &str) -> bool {
+        let is_unread = |kind: &NodeKind| kind.files.iter().any(|(_, file)| file.is_unread());
+        self.passes(placeholder) || self.kinds().iter().any(is_unread)
     }
-}
 
-arguments! {
-    /// The program that nodes are upgraded to.
-    pub(crate) struct Upgrade, "`upgrade`" {
-        /// the program, in the same form as the first `binary`
-        binary: HostPath,
-        /// its arguments. If omitted, those of the first binary
-        args: Option<List<Template>>,
-        /// its environment variables. If omitted, those of the first binary
-        env: Option<Map<VariableName, Template>>,
-    }
-}
-
-arguments! {
-    /// The ports of a node.
-    pub(crate) struct Ports, "`ports`" {
-        /// the port to which clients connect
-        client: Number<1, 65_535> = Number(2379),
-        /// the port to which other nodes connect
-        peer: Number<1, 65_535> = Number(2380),
-    }
-}
-
-arguments! {
-    /// The form of the list of members.
-    pub(crate) struct Peers, "`peers`" {
-        /// the text for each member, including the node itself
-        each: MemberTemplate = MemberTemplate::standard(),
-        /// the text between two members
-        separator: Text = Text(",".to_string()),
-    }
-}
-
-arguments! {
-    /// The output lines that report changes of a node's role.
-    pub(crate) struct Roles, "`roles`" {
-        /// the line that a node prints when it becomes the leader
-        leader: RolePattern,
-        /// the line that a node prints when it starts an election
-        candidate: RolePattern,
-        /// the line that a node prints when it becomes a follower
-        follower: RolePattern,
-    }
-}
-
-arguments! {
-    /// The guarantees of a disk.
-    pub(crate) struct Disk, "`disk`" {
-        /// whether a power loss keeps or loses each sector as a whole
-        atomic_sectors: bool = true,
-        /// whether every sync also makes earlier creations, renames and removals durable, as on
-        /// ext4
-        journaled_names: bool = true,
+    /// Returns whether some role receives the placeholder's value, both before and after an upgrade.
+    pub(crate) fn passes(&self, placeholder: &str) -> bool {
+        let passes =
+            |kind: &NodeKind| kind.uses(placeholder, false) && kind.uses(placeholder, true);
+        self.kinds().iter().any(passes)
     }
 }
 
@@ -177,15 +214,5 @@ words! {
         Session = "session",
         /// The greeting service.
         Hello = "hello",
-    }
-}
-
-words! {
-    /// The CPU that a program sees.
-    pub(crate) enum CpuModelName, "a CPU model" {
-        /// A fixed x86-64-v2 CPU.
-        Portable = "portable",
-        /// The host's CPU.
-        Host = "host",
     }
 }

@@ -1,9 +1,19 @@
 //! Reads and validates system files.
 
 mod document;
+mod files;
+mod nodes;
+mod ports;
+mod sections;
+mod topology;
+mod validate;
 mod values;
 
-pub(crate) use document::{CpuModelName, Document, Extension, ProtocolName};
+pub(crate) use document::{Document, Extension, ProtocolName};
+pub(crate) use nodes::NodeKind;
+pub(crate) use sections::{CpuModelName, Restart};
+pub(crate) use topology::{Boot, NodeInfo, SYSTEM_DIR, Topology};
+pub(crate) use values::{HostPath, Map, MountPoint, Pattern};
 
 use crate::error::Error;
 use serde_json::json;
@@ -32,15 +42,18 @@ impl SystemFile {
         SystemFile::parse(path, &source.map_err(Box::new)?)
     }
 
-    /// Parses `source` as the contents of the system file at `path`.
+    /// Parses `source` as the contents of the system file at `path`, and reads the files that it
+    /// copies from the host.
     ///
     /// # Errors
     /// Returns all errors in the text, each with its location.
     pub fn parse(path: &Path, source: &str) -> Result<SystemFile, Error> {
-        let document = squall_scenario::parse_value(&path.display().to_string(), source);
+        let (name, dir) = (path.display().to_string(), path.parent().unwrap_or(path));
+        let complete = |document: &mut Document| validate::complete(document, dir);
+        let document = squall_scenario::parse_value_with(&name, source, complete);
         Ok(SystemFile {
             document: document.map_err(Box::new)?,
-            dir: path.parent().unwrap_or(path).to_path_buf(),
+            dir: dir.to_path_buf(),
         })
     }
 

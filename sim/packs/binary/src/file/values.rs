@@ -1,6 +1,7 @@
 //! The kinds of value that appear only in system files.
 
-use crate::template::{Placeholder, Template};
+use crate::template::Template;
+use chrono::{DateTime, NaiveDate, NaiveTime};
 use regex_lite::Regex;
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
@@ -8,9 +9,13 @@ use squall_history::Event;
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, as_written, schema},
-    yaml::{Diagnostic, Node},
+    yaml::{Diagnostic, Node, SourceLocation},
 };
-use std::{fmt::Debug, marker::PhantomData};
+use std::{
+    fmt::Debug,
+    marker::PhantomData,
+    time::{Duration, SystemTime},
+};
 
 /// A value that is written as one YAML scalar.
 trait Scalar: Sized {
@@ -21,6 +26,11 @@ trait Scalar: Sized {
     fn parse(text: &str) -> Result<Self, (String, String)>;
 
     fn text(&self) -> &str;
+
+    /// Records where the value was written, for errors that are found later.
+    fn located(self, _place: SourceLocation) -> Self {
+        self
+    }
 }
 
 macro_rules! scalar_values {
@@ -35,7 +45,7 @@ macro_rules! scalar_values {
                     return decoder.error(Diagnostic::new(node.place, message));
                 }
                 match <Self as Scalar>::parse(text) {
-                    Ok(value) => Some(value),
+                    Ok(value) => Some(value.located(node.place)),
                     Err((message, help)) => {
                         decoder.error(Diagnostic::new(node.place, message).help(help))
                     }
@@ -62,7 +72,7 @@ scalar_values! {
     Text: json!({ "type": "string" });
     HostPath: json!({ "type": "string", "minLength": 1 });
     Template: json!({ "type": ["string", "number", "boolean"] });
-    MemberTemplate: json!({ "type": "string" });
+    Date: json!({ "type": "string" });
     Pattern: json!({ "type": "string", "minLength": 1 });
     RolePattern: json!({ "type": "string", "minLength": 1 });
 }
@@ -77,6 +87,14 @@ fn is_name(text: &str) -> bool {
 }
 
 const NAME_HELP: &str = "use 1 to 80 ASCII letters, digits, `-` or `_`";
+
+/// Returns whether `text` can be part of the name of a placeholder.
+pub(super) fn is_identifier(text: &str) -> bool {
+    is_name(text) && text.starts_with(|c: char| c.is_ascii_alphabetic())
+}
+
+pub(super) const IDENTIFIER_HELP: &str =
+    "use up to 80 ASCII letters, digits, `-` or `_`, starting with a letter";
 
 impl Scalar for Name {
     const FORM: &str = "a name of letters, digits and dashes";
@@ -133,34 +151,49 @@ impl Scalar for Template {
     const FORM: &str = "text with placeholders (quote it if it starts with `{`)";
 
     fn parse(text: &str) -> Result<Self, (String, String)> {
-        Template::parse(text, Placeholder::ALL)
+        Template::parse(text)
     }
 
     fn text(&self) -> &str {
         self.source()
     }
-}
 
-/// A template whose placeholders describe one member of the cluster.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct MemberTemplate(pub(crate) Template);
-
-impl MemberTemplate {
-    /// Returns the form of an item in etcd's `--initial-cluster`.
-    pub(crate) fn standard() -> MemberTemplate {
-        Self::parse("{name}=http://{ip}:{peer_port}").expect("the template is valid")
+    fn located(mut self, place: SourceLocation) -> Self {
+        self.place = Some(place);
+        self
     }
 }
 
-impl Scalar for MemberTemplate {
-    const FORM: &str = <Template as Scalar>::FORM;
+/// A wall time from 1970 to 2199.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Date {
+    text: String,
+    pub(crate) time: SystemTime,
+}
+
+impl Scalar for Date {
+    const FORM: &str = "a date such as 2030-06-01, or a time such as 2030-06-01T12:00:00Z";
 
     fn parse(text: &str) -> Result<Self, (String, String)> {
-        Template::parse(text, Placeholder::OF_MEMBER).map(MemberTemplate)
+        /// The start of the year 2200, in seconds since 1970.
+        const END: i64 = 7_258_118_400;
+        let day = text.parse::<NaiveDate>();
+        let midnight = day.map(|day| day.and_time(NaiveTime::MIN).and_utc());
+        let time = midnight.or_else(|_| DateTime::parse_from_rfc3339(text).map(|t| t.to_utc()));
+        let error = |message: &str| (message.to_string(), format!("write {}", Self::FORM));
+        let time = time.map_err(|_| error("this is not a valid date"))?;
+        if !(0..END).contains(&time.timestamp()) {
+            return Err(error("`date` must be from 1970 to 2199"));
+        }
+        let since_1970 = Duration::new(time.timestamp() as u64, time.timestamp_subsec_nanos());
+        Ok(Date {
+            text: text.to_string(),
+            time: SystemTime::UNIX_EPOCH + since_1970,
+        })
     }
 
     fn text(&self) -> &str {
-        self.0.source()
+        &self.text
     }
 }
 
@@ -197,31 +230,44 @@ impl Scalar for Pattern {
     }
 }
 
-/// A [`Pattern`] with a group named `term`.
+/// A [`Pattern`] that may have a group named `term`.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct RolePattern(Pattern);
+pub(crate) struct RolePattern {
+    pattern: Pattern,
+    pub(super) place: Option<SourceLocation>,
+}
 
 impl RolePattern {
-    /// Returns the term that `line` reports, or `None` if the line does not match.
+    pub(crate) fn has_term(&self) -> bool {
+        self.pattern
+            .0
+            .capture_names()
+            .any(|name| name == Some("term"))
+    }
+
+    /// Returns the term that `line` reports, which is 0 if the pattern has no group for it. Returns
+    /// `None` if the line does not match.
     pub(crate) fn term(&self, line: &str) -> Option<u64> {
-        self.0.0.captures(line)?.name("term")?.as_str().parse().ok()
+        let term = self.pattern.0.captures(line)?.name("term");
+        term.map_or(Some(0), |term| term.as_str().parse().ok())
     }
 }
 
 impl Scalar for RolePattern {
-    const FORM: &str = "a regular expression with a group named `term`";
+    const FORM: &str = "a regular expression, optionally with a group named `term`";
 
     fn parse(text: &str) -> Result<Self, (String, String)> {
-        let pattern = Pattern::parse(text)?;
-        if !pattern.0.capture_names().any(|name| name == Some("term")) {
-            let message = "the pattern of a role needs a group named `term`";
-            return Err((message.into(), r"match the term with `(?<term>\d+)`".into()));
-        }
-        Ok(RolePattern(pattern))
+        let (pattern, place) = (Pattern::parse(text)?, None);
+        Ok(RolePattern { pattern, place })
     }
 
     fn text(&self) -> &str {
-        self.0.text()
+        self.pattern.text()
+    }
+
+    fn located(mut self, place: SourceLocation) -> Self {
+        self.place = Some(place);
+        self
     }
 }
 

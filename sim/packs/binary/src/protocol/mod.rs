@@ -4,18 +4,27 @@
 mod etcd;
 
 use crate::{
-    file::{Document, ProtocolName},
+    file::{Document, NodeInfo, ProtocolName},
     readiness::Readiness,
     template::Member,
 };
 use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack};
 use squall_scenario::BinarySystem;
 
-/// The ports on which every node listens.
+/// The ports on which a node listens.
 #[derive(Clone, Copy)]
 pub(crate) struct Ports {
     pub(crate) client: u16,
     pub(crate) peer: u16,
+}
+
+impl Ports {
+    pub(crate) fn of(node: &NodeInfo) -> Ports {
+        Ports {
+            client: node.ports.client(),
+            peer: node.ports.peer(),
+        }
+    }
 }
 
 pub(crate) trait Protocol: Send + Sync {
@@ -32,7 +41,7 @@ pub(crate) trait Protocol: Send + Sync {
     fn client(&self, client: &ClientContext, ports: Ports) -> Box<dyn Client>;
 
     /// Prepares the cluster for a node that joins it with an empty disk, and returns the members to
-    /// start the node with. Returns `None` if the node must not start, because it was removed.
+    /// start the node with, or none for the initial nodes. Returns `None` if the node must not start, because it was removed.
     fn join(&self, node: &NodeContext, ports: Ports) -> BoxFuture<'static, Option<Vec<Member>>>;
 
     /// Returns a future that completes once the node responds to requests.

@@ -62,6 +62,10 @@ fn read_isolated(decoder: &mut Decoder, node: &Node) -> Option<Target> {
             node.place,
             "`isolate` cannot be `all`: no node would be on the other side",
         )),
+        Target::Role(role) if role.is_whole_cluster() => decoder.error(Diagnostic::new(
+            node.place,
+            "every node has this role: no node would be on the other side",
+        )),
         target => Some(target),
     }
 }

@@ -1,0 +1,167 @@
+//! The roles in `nodes`, and their combination with the top-level keys of a system file.
+
+use super::{
+    files::{DataFile, DataPath},
+    ports::Ports,
+    sections::{CpuModelName, Disk, Peers, Restart, Roles, Upgrade},
+    values::{
+        EventName, HostPath, IDENTIFIER_HELP, KeyRule, List, Map, MountPoint, Pattern,
+        VariableName, is_identifier,
+    },
+};
+use crate::template::Template;
+use squall_scenario::{Number, language::arguments};
+
+/// The keys of `nodes`.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct RoleName;
+
+impl KeyRule for RoleName {
+    const WHAT: &str = "`nodes`";
+
+    fn violation(key: &str) -> Option<String> {
+        if key == "first" {
+            return Some("`first` stands for the first node: choose another name".to_string());
+        }
+        (!is_identifier(key))
+            .then(|| format!("this is not a valid name for a role: {IDENTIFIER_HELP}"))
+    }
+}
+
+arguments! {
+    /// One kind of node. Its keys replace the top-level ones, except that mappings of names add to
+    /// them.
+    pub(crate) struct Role, "a role" {
+        /// the number of nodes. One role may omit it, and gets the rest of `cluster.nodes`
+        count: Option<Number<1, 9>>,
+        /// whether clients send their requests to these nodes
+        clients: bool = true,
+        /// the program. A role that has its own does not inherit `upgrade`
+        binary: Option<HostPath>,
+        /// the program's arguments
+        args: Option<List<Template>>,
+        /// further environment variables
+        env: Map<VariableName, Template>,
+        /// further files in `/data`
+        files: Map<DataPath, DataFile>,
+        /// the program that these nodes run after an upgrade
+        upgrade: Option<Upgrade>,
+        /// further ports, or other numbers for the top-level ones
+        ports: Ports,
+        /// the form of the lists of nodes that this role's program receives
+        peers: Option<Peers>,
+        /// the output line that shows that a node is ready
+        ready: Option<Pattern>,
+        /// the output lines that show whether a node is the leader
+        roles: Option<Roles>,
+        /// the output lines that explain a fatal exit
+        fatal: Option<List<Pattern>>,
+        /// the exits after which the program is started again
+        restart: Option<Restart>,
+        /// further events
+        events: Map<EventName, Pattern>,
+        /// further paths that the program can read
+        mounts: Map<MountPoint, HostPath>,
+        /// the number of CPUs that the program sees
+        cpus: Option<Number<1, 64>>,
+        /// the CPU that the program sees
+        cpu_model: Option<CpuModelName>,
+        /// the guarantees of a node's disk beyond those of POSIX
+        disk: Option<Disk>,
+    }
+}
+
+/// The complete description of the nodes of one role, or of all nodes if there are no roles.
+#[derive(Clone, Debug)]
+pub(crate) struct NodeKind {
+    pub(crate) role: Option<String>,
+    /// The number of nodes, or `None` for the rest of the cluster.
+    pub(crate) count: Option<u32>,
+    pub(crate) serves_clients: bool,
+    /// False if the nodes are not expected to listen on their client port.
+    pub(crate) listens: bool,
+    /// The program, which only an invalid document lacks.
+    pub(crate) binary: Option<HostPath>,
+    /// True if `binary` is the top-level one.
+    pub(crate) inherits_binary: bool,
+    pub(crate) args: Vec<Template>,
+    pub(crate) env: Vec<(String, Template)>,
+    pub(crate) files: Vec<(String, DataFile)>,
+    pub(crate) upgrade: Option<Upgrade>,
+    /// True if `upgrade` is the top-level one.
+    pub(crate) inherits_upgrade: bool,
+    pub(crate) ports: Ports,
+    pub(crate) peers: Peers,
+    pub(crate) ready: Option<Pattern>,
+    pub(crate) roles: Option<Roles>,
+    pub(crate) fatal: Vec<Pattern>,
+    pub(crate) restart: Restart,
+    pub(crate) events: Vec<(String, Pattern)>,
+    pub(crate) mounts: Vec<(String, HostPath)>,
+    pub(crate) cpus: u32,
+    pub(crate) cpu_model: CpuModelName,
+    pub(crate) disk: Disk,
+}
+
+/// Adds `entries` to `map`, in place of those with the same key.
+fn merged<V: Clone>(mut map: Vec<(String, V)>, entries: &[(String, V)]) -> Vec<(String, V)> {
+    map.retain(|(key, _)| entries.iter().all(|(other, _)| other != key));
+    map.extend_from_slice(entries);
+    map
+}
+
+impl NodeKind {
+    /// Applies the keys of a role to the top-level description.
+    pub(super) fn with_role(self, name: &str, role: &Role) -> NodeKind {
+        let role = role.clone();
+        let inherits_binary = role.binary.is_none();
+        NodeKind {
+            role: Some(name.to_string()),
+            count: role.count.map(Number::to_u32),
+            serves_clients: role.clients,
+            listens: role.clients || role.ports.gives("client"),
+            binary: role.binary.or(self.binary),
+            inherits_binary,
+            args: role.args.map_or(self.args, |args| args.0),
+            env: merged(self.env, &role.env.0),
+            files: merged(self.files, &role.files.0),
+            inherits_upgrade: role.upgrade.is_none(),
+            upgrade: role.upgrade.or(self.upgrade.filter(|_| inherits_binary)),
+            ports: self.ports.merged(&role.ports),
+            peers: role.peers.unwrap_or(self.peers),
+            ready: role.ready.or(self.ready),
+            roles: role.roles.or(self.roles),
+            fatal: role.fatal.map_or(self.fatal, |fatal| fatal.0),
+            restart: role.restart.unwrap_or(self.restart),
+            events: merged(self.events, &role.events.0),
+            mounts: merged(self.mounts, &role.mounts.0),
+            cpus: role.cpus.map_or(self.cpus, Number::to_u32),
+            cpu_model: role.cpu_model.unwrap_or(self.cpu_model),
+            disk: role.disk.unwrap_or(self.disk),
+        }
+    }
+
+    /// Returns the arguments and the environment of the first binary, or of the one to upgrade to.
+    pub(crate) fn command(&self, upgraded: bool) -> (&[Template], &[(String, Template)]) {
+        let upgrade = self.upgrade.as_ref().filter(|_| upgraded);
+        let args = upgrade.and_then(|upgrade| upgrade.args.as_ref());
+        let env = upgrade.and_then(|upgrade| upgrade.env.as_ref());
+        (
+            args.map_or(&self.args, |args| &args.0),
+            env.map_or(&self.env, |env| &env.0),
+        )
+    }
+
+    /// Returns the arguments and the values of variables of [`command`](Self::command).
+    pub(crate) fn command_templates(&self, upgraded: bool) -> impl Iterator<Item = &Template> {
+        let (args, env) = self.command(upgraded);
+        args.iter().chain(env.iter().map(|(_, value)| value))
+    }
+
+    /// Returns whether the first binary, or the one to upgrade to, receives a placeholder's value.
+    pub(crate) fn uses(&self, placeholder: &str, upgraded: bool) -> bool {
+        let files = self.files.iter().filter_map(|(_, file)| file.template());
+        let mut templates = self.command_templates(upgraded).chain(files);
+        templates.any(|template| template.uses(placeholder))
+    }
+}

@@ -1,0 +1,72 @@
+//! The sections that can appear both at the top level of a system file and in a role.
+
+use super::values::{HostPath, List, Map, RolePattern, Text, VariableName};
+use crate::template::Template;
+use squall_scenario::language::{arguments, words};
+
+arguments! {
+    /// The program that nodes are upgraded to.
+    pub(crate) struct Upgrade, "`upgrade`" {
+        /// the program, in the same form as the first `binary`
+        binary: HostPath,
+        /// its arguments. If omitted, those of the first binary
+        args: Option<List<Template>>,
+        /// its environment variables. If omitted, those of the first binary
+        env: Option<Map<VariableName, Template>>,
+    }
+}
+
+arguments! {
+    /// The form of a list of nodes.
+    pub(crate) struct Peers, "`peers`" {
+        /// the text for each node
+        each: Template = Template::parse_file("{name}=http://{ip}:{peer_port}"),
+        /// the text between two nodes
+        separator: Text = Text(",".to_string()),
+    }
+}
+
+arguments! {
+    /// The output lines that report whether a node is the leader.
+    pub(crate) struct Roles, "`roles`" {
+        /// the line that a node prints when it becomes the leader
+        leader: RolePattern,
+        /// the line that a node prints when it starts an election
+        candidate: Option<RolePattern>,
+        /// the line that a node prints when it becomes a follower
+        follower: Option<RolePattern>,
+    }
+}
+
+arguments! {
+    /// The guarantees of a disk.
+    pub(crate) struct Disk, "`disk`" {
+        /// whether a power loss keeps or loses each sector as a whole
+        atomic_sectors: bool = true,
+        /// whether every sync also makes earlier creations, renames and removals durable, as on
+        /// ext4
+        journaled_names: bool = true,
+    }
+}
+
+words! {
+    /// The CPU that a program sees.
+    pub(crate) enum CpuModelName, "a CPU model" {
+        /// A fixed x86-64-v2 CPU.
+        Portable = "portable",
+        /// The host's CPU.
+        Host = "host",
+    }
+}
+
+words! {
+    /// The exits after which a node's program is started again, as an init system would do.
+    pub(crate) enum Restart, "a restart policy" {
+        /// None: an exit that no fault explains is a violation.
+        Never = "never",
+        /// An exit with any code. A crash or an uncaught exception is still a violation.
+        OnExit = "on-exit",
+        /// Any exit, even a crash.
+        Always = "always",
+    }
+}

@@ -1,0 +1,139 @@
+//! The checks of a system file that need the whole document, such as those of placeholders.
+
+use super::{
+    document::{Document, ProtocolName},
+    nodes::NodeKind,
+    topology::{Boot, Topology},
+};
+use crate::template::{Template, Values};
+use squall_scenario::{
+    Cluster,
+    yaml::{Diagnostic, SourceLocation, suggest},
+};
+use std::path::Path;
+
+/// The number of errors to report for one template.
+const ERRORS_MAX: usize = 5;
+
+/// Reads the files that `document` copies from `dir`, and returns the document's errors.
+pub(super) fn complete(document: &mut Document, dir: &Path) -> Vec<Diagnostic> {
+    let roles = document.nodes.0.iter_mut();
+    let files = roles.flat_map(|(_, role)| &mut role.files.0);
+    let files = files.chain(&mut document.files.0);
+    let mut errors: Vec<_> = files.filter_map(|(_, file)| file.load(dir).err()).collect();
+    let kinds = document.kinds();
+    let topology = Topology::smallest(&kinds);
+    let mut of_any_node = Values::new();
+    of_any_node.extend(topology.nodes.iter().flat_map(|node| node.values()));
+    for each in kinds.iter().map(|kind| &kind.peers.each) {
+        errors.extend(check_argument(each, &of_any_node, None));
+    }
+    if !errors.is_empty() {
+        return errors;
+    }
+    let boot = Boot {
+        cluster: &Cluster::default(),
+        joins: false,
+        members: &[],
+    };
+    for node in &topology.nodes {
+        let kind = &kinds[node.kind];
+        let values = topology.node_values(node, &kind.peers, &boot);
+        for template in kind
+            .command_templates(false)
+            .chain(kind.command_templates(true))
+        {
+            errors.extend(check_argument(template, &values, kind.role.as_deref()));
+        }
+        errors.extend(check_files(kind, &values));
+        if document.protocol == ProtocolName::Etcd {
+            errors.extend(require_terms(kind));
+        }
+    }
+    errors
+}
+
+/// Returns an error for each placeholder of an argument or variable that has no value.
+pub(super) fn check_argument(
+    template: &Template,
+    values: &Values,
+    role: Option<&str>,
+) -> Vec<Diagnostic> {
+    let context = role.map_or("here".to_string(), |role| format!("for the role `{role}`"));
+    let errors = template
+        .place
+        .map(|place| check(template, place, values, &context));
+    errors.unwrap_or_default()
+}
+
+fn check(
+    template: &Template,
+    place: SourceLocation,
+    values: &Values,
+    context: &str,
+) -> Vec<Diagnostic> {
+    let errors = template
+        .placeholders()
+        .filter_map(|name| match values.get(name) {
+            Some(Ok(_)) => None,
+            Some(Err(reason)) => {
+                let message = format!("`{{{name}}}` has no value {context}: {reason}");
+                let help = "give that port at the top level, or list one role with `{ROLE.peers}`";
+                Some(Diagnostic::new(place, message).help(help))
+            }
+            None => {
+                let known = values.keys().map(String::as_str);
+                let similar = known.filter(|known| known.contains('.') == name.contains('.'));
+                let help = suggest(name, &similar.collect::<Vec<_>>());
+                let help = format!("write `{{{{{name}}}}}` for literal text, or else: {help}");
+                let message = format!("there is no placeholder `{{{name}}}` {context}");
+                Some(Diagnostic::new(place, message).help(help))
+            }
+        });
+    errors.take(ERRORS_MAX).collect()
+}
+
+fn check_files(kind: &NodeKind, values: &Values) -> Vec<Diagnostic> {
+    let mut errors = Vec::new();
+    for (path, file) in &kind.files {
+        if let Some(template) = file.template() {
+            let role = kind
+                .role
+                .iter()
+                .map(|role| format!(" of the role `{role}`"));
+            let context = format!("in the file `{path}`{}", role.collect::<String>());
+            errors.extend(check(template, file.place, values, &context));
+        }
+        let is_empty = file.template().is_some_and(|text| text.source().is_empty());
+        let as_dir = format!("{path}/");
+        if path.ends_with('/') && !is_empty {
+            let error = Diagnostic::new(file.place, format!("`{path}` is a directory"));
+            errors.push(error.help("write `''` as its value, or remove the final `/`"));
+        } else if kind
+            .files
+            .iter()
+            .any(|(other, _)| other.starts_with(&as_dir))
+        {
+            let message = format!("`{path}` is both a file and the directory of another file");
+            errors.push(Diagnostic::new(file.place, message).help("rename one of them"));
+        }
+    }
+    errors
+}
+
+/// Returns an error for each pattern in `roles` without a term, which etcd's checkers compare.
+fn require_terms(kind: &NodeKind) -> impl Iterator<Item = Diagnostic> {
+    let patterns = kind.roles.iter().flat_map(|roles| {
+        let optional = roles.candidate.iter().chain(&roles.follower);
+        optional.chain([&roles.leader])
+    });
+    patterns
+        .filter(|pattern| !pattern.has_term())
+        .filter_map(|pattern| {
+            let message = "with `protocol: etcd`, this pattern needs a group named `term`";
+            Some(
+                Diagnostic::new(pattern.place?, message)
+                    .help(r"match the term with `(?<term>\d+)`"),
+            )
+        })
+}

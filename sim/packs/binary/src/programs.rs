@@ -1,0 +1,282 @@
+//! Turns the binaries that a system file names into programs for the supervisor.
+
+use crate::{
+    executable,
+    file::{
+        CpuModelName, Document, HostPath, Map, MountPoint, NodeKind, ProtocolName, SYSTEM_DIR,
+        SystemFile, Topology,
+    },
+    interpreter,
+    template::{Template, Values},
+};
+use sha2::{Digest, Sha256};
+use squall_machine::DiskGuarantees;
+use squall_scenario::yaml::suggest;
+use squall_supervisor::{CpuModel, Program};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
+
+/// Executables to run instead of those that a system file names. Each is a name to search for in
+/// `PATH`, or a path with a `/`, relative to the current directory.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Overrides {
+    /// The replacement for the top-level `binary`.
+    pub binary: Option<PathBuf>,
+    /// The replacement for the top-level `upgrade.binary`.
+    pub upgrade_binary: Option<PathBuf>,
+    /// The replacements for the `binary` of single roles, by the role's name.
+    pub role_binaries: BTreeMap<String, PathBuf>,
+    /// The replacements for the `upgrade.binary` of single roles, by the role's name.
+    pub role_upgrade_binaries: BTreeMap<String, PathBuf>,
+}
+
+/// A program that has been found on the host, without the system file's arguments and variables.
+#[derive(Clone, Debug)]
+pub(crate) struct Launch {
+    pub(crate) program: Program,
+    /// The script that the program runs, if the system file names one.
+    script: Option<PathBuf>,
+    /// The directory of the system file.
+    pub(crate) dir: PathBuf,
+}
+
+impl Launch {
+    /// Finds `binary`, which is relative to `base`. An error describes the problem.
+    fn new(file: &SystemFile, binary: &Path, base: &Path) -> Result<Launch, String> {
+        let search_path = std::env::var_os("PATH").unwrap_or_default();
+        let found = executable::find(binary, base, &search_path)?;
+        let mut program = interpreter::program(&found, base, &search_path)?;
+        // etcd's runs must not depend on the name of a link, such as `etcd-3.5`.
+        if file.document.protocol == ProtocolName::Etcd && found.interpreter.is_none() {
+            program.executable.clone_from(&found.real);
+        }
+        program.date = file.document.date.as_ref().map(|date| date.time);
+        Ok(Launch {
+            program,
+            script: found.interpreter.map(|_| found.real),
+            dir: file.dir.join(".").canonicalize().unwrap_or_default(),
+        })
+    }
+
+    fn mount(&mut self, file: &SystemFile, mounts: &[(String, HostPath)]) -> Result<(), String> {
+        for (mount_point, source) in mounts {
+            let (name, path) = (&file.document.name.0, file.dir.join(&source.0));
+            let absolute = path.canonicalize().map_err(|error| {
+                format!(
+                    "the system file `{name}` cannot mount {}: {error}",
+                    path.display()
+                )
+            })?;
+            self.program.mounts.push((mount_point.clone(), absolute));
+        }
+        Ok(())
+    }
+
+    fn mount_system_dir(&mut self) {
+        let mount = (SYSTEM_DIR.to_string(), self.dir.clone());
+        self.program.mounts.insert(0, mount);
+    }
+
+    /// Returns the program with these arguments and variables.
+    pub(crate) fn with(
+        &self,
+        args: &[Template],
+        env: &[(String, Template)],
+        values: &Values,
+    ) -> Program {
+        let mut program = self.program.clone();
+        program
+            .args
+            .extend(args.iter().map(|arg| arg.expand(values)));
+        for (name, value) in env {
+            let value = value.expand(values);
+            match program.env.iter_mut().find(|(known, _)| known == name) {
+                Some((_, list)) if name.ends_with("PATH") => *list = format!("{value}:{list}"),
+                Some((_, default)) => *default = value,
+                None => program.env.push((name.clone(), value)),
+            }
+        }
+        program
+    }
+
+    /// Returns a client's program with these arguments and variables.
+    ///
+    /// # Panics
+    /// If called outside a simulated process.
+    pub(crate) fn for_client(
+        &self,
+        document: &Document,
+        args: &[Template],
+        env: &[(String, Template)],
+    ) -> Program {
+        let values = Topology::current(document).client_values(&document.peers);
+        self.with(args, env, &values)
+    }
+
+    /// Returns the hashes of what the program's behavior depends on: its executable, its libraries,
+    /// its script, and the files that `args` names below `{system_dir}`.
+    pub(crate) fn fingerprint(&self, args: &[Template]) -> BTreeMap<String, String> {
+        let named = args.iter().filter_map(|arg| {
+            let (_, path) = arg.source().rsplit_once("{system_dir}/")?;
+            Some((format!("file {path}"), self.dir.join(path)))
+        });
+        let script = self
+            .script
+            .iter()
+            .map(|path| ("script".to_string(), path.clone()));
+        let mut all = squall_supervisor::fingerprint(&self.program);
+        for (key, path) in script.chain(named).filter(|(_, path)| path.is_file()) {
+            let mut hasher = Sha256::new();
+            let file = std::fs::File::open(path);
+            if file
+                .and_then(|mut file| std::io::copy(&mut file, &mut hasher))
+                .is_ok()
+            {
+                all.insert(key, format!("sha256:{}", hex::encode(hasher.finalize())));
+            }
+        }
+        all
+    }
+}
+
+/// Finds a client program. An error names the problem.
+pub(crate) fn client_program(
+    file: &SystemFile,
+    binary: &HostPath,
+    mounts: &Map<MountPoint, HostPath>,
+) -> Result<Launch, String> {
+    let mut launch = Launch::new(file, binary.0.as_ref(), &file.dir).map_err(|problem| {
+        let name = &file.document.name.0;
+        format!("the system file `{name}` needs a client program, but {problem}")
+    })?;
+    launch.mount_system_dir();
+    launch.mount(file, &mounts.0)?;
+    Ok(launch)
+}
+
+/// The programs of one role.
+pub(crate) struct RolePrograms {
+    pub(crate) first: Launch,
+    pub(crate) upgrade: Option<Launch>,
+}
+
+/// The replacements that one command-line option gives.
+struct Replacements<'a> {
+    flag: &'static str,
+    /// The key that the option replaces.
+    key: &'static str,
+    default: Option<&'a PathBuf>,
+    of_roles: &'a BTreeMap<String, PathBuf>,
+    /// Returns a role's value of the key, and whether that is the top-level one.
+    written: fn(&NodeKind) -> Option<(&HostPath, bool)>,
+}
+
+impl Replacements<'_> {
+    /// Fails if a replacement would have no effect.
+    fn check(&self, name: &str, kinds: &[NodeKind]) -> Result<(), String> {
+        let Replacements { flag, key, .. } = self;
+        let no_effect = |reason| Err(format!("`{flag}` has no effect, because {reason}"));
+        let roles: Vec<&str> = kinds
+            .iter()
+            .filter_map(|kind| kind.role.as_deref())
+            .collect();
+        for role in self.of_roles.keys() {
+            let kind = kinds.iter().find(|kind| kind.role.as_ref() == Some(role));
+            match kind.map(self.written) {
+                Some(Some(_)) => {}
+                Some(None) => return no_effect(format!("the role `{role}` has no {key}")),
+                None if roles.is_empty() => {
+                    return no_effect(format!("the system file `{name}` has no roles"));
+                }
+                None => {
+                    let help = suggest(role, &roles);
+                    return no_effect(format!("there is no role `{role}`: {help}"));
+                }
+            }
+        }
+        let inherited: Vec<bool> = kinds
+            .iter()
+            .filter_map(self.written)
+            .map(|it| it.1)
+            .collect();
+        match self.default {
+            Some(_) if inherited.is_empty() => {
+                no_effect(format!("the system file `{name}` has no {key}"))
+            }
+            Some(_) if !inherited.contains(&true) => no_effect(format!(
+                "each role has its own {key}: write `{flag} ROLE=PATH`"
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// Finds the program of `kind`, if it has one under this option's key.
+    fn launch(&self, file: &SystemFile, kind: &NodeKind) -> Result<Option<Launch>, String> {
+        let Some((written, is_inherited)) = (self.written)(kind) else {
+            return Ok(None);
+        };
+        let (flag, name) = (self.flag, &file.document.name.0);
+        let of_role = kind.role.as_ref().and_then(|role| self.of_roles.get(role));
+        let mut launch = match of_role.or(self.default.filter(|_| is_inherited)) {
+            Some(path) => Launch::new(file, path, Path::new(""))
+                .map_err(|problem| format!("`{flag}`: {problem}")),
+            None => Launch::new(file, written.0.as_ref(), &file.dir).map_err(|problem| {
+                let role = kind.role.iter().filter(|_| !is_inherited);
+                let role: String = role.map(|role| format!("{role}=")).collect();
+                format!(
+                    "the system file `{name}` needs a binary, but {problem}: install it, or pass \
+                     its path with `{flag} {role}PATH`"
+                )
+            }),
+        }?;
+        if kind.uses("system_dir", false) || kind.uses("system_dir", true) {
+            launch.mount_system_dir();
+        }
+        launch.mount(file, &kind.mounts)?;
+        let program = &mut launch.program;
+        program.cpus = kind.cpus;
+        program.cpu = match kind.cpu_model {
+            CpuModelName::Portable => CpuModel::Portable,
+            CpuModelName::Host => CpuModel::Host,
+        };
+        program.disk = DiskGuarantees {
+            atomic_sectors: kind.disk.atomic_sectors,
+            journaled_names: kind.disk.journaled_names,
+        };
+        Ok(Some(launch))
+    }
+}
+
+/// Finds the programs of each of `kinds`. An error names the first problem and its fix.
+pub(crate) fn node_programs(
+    file: &SystemFile,
+    kinds: &[NodeKind],
+    overrides: &Overrides,
+) -> Result<Vec<RolePrograms>, String> {
+    let first = Replacements {
+        flag: "--node-binary",
+        key: "`binary`",
+        default: overrides.binary.as_ref(),
+        of_roles: &overrides.role_binaries,
+        written: |kind| Some((kind.binary.as_ref()?, kind.inherits_binary)),
+    };
+    let upgrade = Replacements {
+        flag: "--upgrade-binary",
+        key: "`upgrade` section",
+        default: overrides.upgrade_binary.as_ref(),
+        of_roles: &overrides.role_upgrade_binaries,
+        written: |kind| Some((&kind.upgrade.as_ref()?.binary, kind.inherits_upgrade)),
+    };
+    first.check(&file.document.name.0, kinds)?;
+    upgrade.check(&file.document.name.0, kinds)?;
+    let programs = kinds.iter().map(|kind| {
+        Ok(RolePrograms {
+            first: first.launch(file, kind)?.expect("every role has a binary"),
+            upgrade: upgrade.launch(file, kind)?,
+        })
+    });
+    programs.collect()
+}

@@ -1,0 +1,97 @@
+//! Fits the size of a scenario's cluster to the roles of its system file.
+
+use super::{clients::Sticky, cluster::Cluster, scenario::Scenario};
+use crate::{
+    BinarySystem, Decoder, NodeRole,
+    vocabulary::assign_roles,
+    yaml::{Diagnostic, Kind, Node},
+};
+use squall_effect::budget::Voters;
+use squall_history::NodeId;
+
+/// Returns the scenario's tree with a `cluster.nodes` that fits the roles, or `None` if it has that
+/// key or the default fits.
+pub(super) fn with_default_size(tree: &Node, binary: &BinarySystem) -> Option<Node> {
+    let given = tree.get("cluster").and_then(|cluster| cluster.get("nodes"));
+    if given.is_some_and(|nodes| !nodes.is_explicit_null())
+        || binary.accepts_size(Cluster::default().smallest())
+    {
+        return None;
+    }
+    let node = |kind| Node {
+        place: tree.place,
+        kind,
+    };
+    let text = |text: String| node(Kind::Scalar(text));
+    let entry = |key: &str, value| node(Kind::Map(vec![(text(key.to_string()), value)]));
+    let size = entry("nodes", text(binary.smallest_size().to_string()));
+    let is_mapping = |node: &Node| matches!(node.kind, Kind::Map(_));
+    // Leave a malformed section for the decoder to report.
+    let is_valid = tree
+        .get("cluster")
+        .is_none_or(|it| is_mapping(it) || it.is_null());
+    (is_mapping(tree) && is_valid).then(|| crate::yaml::merged(tree, &entry("cluster", size)))
+}
+
+/// Reports a cluster size or a `sticky` node that does not fit the roles.
+pub(super) fn check(d: &mut Decoder, scenario: &Scenario, binary: &BinarySystem, tree: &Node) {
+    let place = |section: &str, key: &str| {
+        tree.get(section)
+            .and_then(|it| it.get(key))
+            .unwrap_or(tree)
+            .place
+    };
+    let mut sizes = scenario.cluster.nodes.0.iter();
+    if let Some(size) = sizes.find(|size| !binary.accepts_size(**size)) {
+        let (name, needed) = (&binary.name, binary.smallest_size());
+        let (bound, help) = match binary.has_fixed_size() {
+            true => (
+                "",
+                "remove `cluster.nodes`, or omit the `count` of one role",
+            ),
+            false => ("at least ", "raise `cluster.nodes`"),
+        };
+        let message = format!(
+            "`cluster.nodes` must be {bound}{needed} for the roles of the system file `{name}`, \
+             found {size}"
+        );
+        d.mistakes
+            .push(Diagnostic::new(place("cluster", "nodes"), message).help(help));
+    } else if let Some(node) = scenario.unreachable_sticky_node() {
+        let message = format!("`sticky` names {node}, whose role has `clients: false`");
+        let error = Diagnostic::new(place("clients", "sticky"), message);
+        d.mistakes
+            .push(error.help("name a node that serves clients, or write `each`"));
+    }
+}
+
+impl Scenario {
+    /// Returns each role of the system file with its nodes in a cluster of `size` nodes. The result
+    /// is empty if the system has no roles.
+    pub fn roles(&self, size: u32) -> Vec<(&NodeRole, Vec<NodeId>)> {
+        let roles = self.binary.as_ref().map_or(&[][..], |binary| &binary.roles);
+        assign_roles(roles, size)
+    }
+
+    /// Returns the node ids of each role in a cluster of `size` nodes. Squall cannot know which
+    /// roles store data or vote, so it requires a majority of each.
+    pub fn replica_sets(&self, size: u32) -> Vec<Voters> {
+        let ids = |nodes: Vec<NodeId>| nodes.iter().map(|id| u64::from(id.0)).collect();
+        self.roles(size)
+            .into_iter()
+            .map(|(_, nodes)| ids(nodes))
+            .collect()
+    }
+
+    /// Returns the node that all clients are pinned to, if its role may not serve clients.
+    pub(crate) fn unreachable_sticky_node(&self) -> Option<NodeId> {
+        let (Some(binary), Some(Sticky::To(node))) = (&self.binary, self.client_options.sticky)
+        else {
+            return None;
+        };
+        let mut sizes = self.cluster.nodes.0.iter();
+        sizes
+            .any(|size| !binary.serves_clients(node, *size))
+            .then_some(node)
+    }
+}

@@ -1,0 +1,41 @@
+//! Draws the faults of a swarm so that they fit its cluster: its size, its roles, and whether it
+//! has a leader.
+
+use crate::{
+    faults::{self, Fault, FaultKind},
+    language::{Part, PlanRng},
+    model::Scenario,
+    target::{RoleTarget, Target},
+};
+
+/// The number of times that a fault's arguments are drawn before its kind counts as unfit.
+const ATTEMPTS: u32 = 100;
+
+/// Draws a fault of this kind. Returns `None` if the cluster is too small for all of them.
+pub(crate) fn draw(kind: &FaultKind, scenario: &Scenario, rng: &PlanRng) -> Option<Box<dyn Fault>> {
+    let candidates = || {
+        let mut stream = rng.stream();
+        let drawn = (0..ATTEMPTS).map(move |_| (kind.draw)(&mut stream, &scenario.service));
+        drawn.filter(|fault| fault.least_nodes() <= rng.size.nodes)
+    };
+    let Some(binary) = &scenario.binary else {
+        return candidates().next();
+    };
+    let can_match = |fault: &dyn Fault| {
+        scenario.service.gives.leaders || !faults::targets(fault).iter().any(Target::needs_leader)
+    };
+    let mut fault = candidates()
+        .find(|fault| can_match(&**fault))
+        .or_else(|| candidates().next())?;
+    // A random set of nodes rarely coincides with a role, so aim half of those faults at one.
+    let mut stream = rng.at("role").stream();
+    if binary.roles.len() > 1 && stream.ratio(1, 2) {
+        let role = stream.below(binary.roles.len() as u64) as usize;
+        fault.parts(&mut |_, part| {
+            if let Part::Target(target @ (Target::Minority | Target::Majority)) = part {
+                *target = Target::Role(RoleTarget::all(&binary.roles, role));
+            }
+        });
+    }
+    Some(fault)
+}

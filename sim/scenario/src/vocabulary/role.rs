@@ -1,0 +1,37 @@
+//! The roles of a system file, and the nodes that have each of them.
+
+use squall_history::NodeId;
+
+/// One kind of node in a system file. A cluster's nodes are numbered in the order of their roles.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct NodeRole {
+    /// The role's key in the system file's `nodes`.
+    pub name: String,
+    /// The number of nodes, or `None` if the role has all nodes that no other role has.
+    pub count: Option<u32>,
+    /// Whether clients send requests to these nodes.
+    pub serves_clients: bool,
+}
+
+impl NodeRole {
+    /// Describes a role. At most one role of a system may have no `count`.
+    pub fn new(name: impl Into<String>, count: Option<u32>, serves_clients: bool) -> NodeRole {
+        NodeRole {
+            name: name.into(),
+            count,
+            serves_clients,
+        }
+    }
+}
+
+/// Returns each of `roles` with its nodes in a cluster of `size` nodes.
+pub(crate) fn assign_roles(roles: &[NodeRole], size: u32) -> Vec<(&NodeRole, Vec<NodeId>)> {
+    let rest = size.saturating_sub(roles.iter().filter_map(|role| role.count).sum());
+    let mut ids = (1..=size).map(NodeId);
+    let mut take = |count: u32| ids.by_ref().take(count as usize).collect();
+    let assigned = roles
+        .iter()
+        .map(|role| (role, take(role.count.unwrap_or(rest))));
+    assigned.collect()
+}
