@@ -100,8 +100,9 @@ pub use hosting::{ThreadWrapper, set_thread_wrapper};
 pub use ids::HostId;
 pub use machine::{Machine, MachineConfig};
 pub use net::{
-    BACKLOG, CONNECT_TIMEOUT, Keepalive, LinkProfile, RETRANSMIT_TIMEOUT, RTO_MAX, RTO_MIN,
-    SimListener, SimNet, SimStream, StreamStatus, USER_TIMEOUT, WINDOW,
+    BACKLOG, BROADCAST, Binding, CONNECT_TIMEOUT, Datagram, Keepalive, LinkProfile,
+    RETRANSMIT_TIMEOUT, RTO_MAX, RTO_MIN, SimListener, SimNet, SimStream, SimUdpSocket,
+    StreamStatus, USER_TIMEOUT, UdpOptions, WINDOW, host_ipv6, is_broadcast,
 };
 pub use process::{Process, SimJoin, take_panic};
 pub use run::{cpu_clock, virtual_time};

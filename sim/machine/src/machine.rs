@@ -22,7 +22,7 @@ use squall_env::LocalInstant;
 use squall_history::{NodeId, Observation, SimTime, stream};
 use std::{
     collections::BTreeSet,
-    net::{IpAddr, Ipv4Addr, SocketAddr},
+    net::{Ipv4Addr, SocketAddr},
     sync::{Arc, OnceLock},
     time::Duration,
 };
@@ -126,12 +126,12 @@ impl Machine {
                 // Each monotonic clock has a different origin, so code must not compare clocks
                 // across hosts.
                 let start = LocalInstant(rng.in_range(1_000_000_000..=3_600_000_000_000));
-                let ip = IpAddr::V4(Ipv4Addr::new(
+                let ip = Ipv4Addr::new(
                     10,
                     0,
                     subnet,
                     u8::try_from(i).expect("a machine has at most 255 nodes and 255 clients"),
-                ));
+                );
                 nics.push(Nic::new(label.clone(), ip));
                 hosts.push(Host {
                     pauses: 0,

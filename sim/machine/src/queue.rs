@@ -67,6 +67,8 @@ pub(crate) enum TimerEvent {
     SynResponse { conn: ConnId, accepted: bool },
     /// A SYN that got no response is resent.
     SynRetry { conn: ConnId },
+    /// A UDP datagram, or the report of a closed port, reaches the end of its link.
+    Datagram { id: u64 },
     /// A disk finished a sync.
     Synced { host: usize, ticket: u64 },
     /// A process dies, because it panicked, exited, received a signal or hit a fatal failpoint.

@@ -248,6 +248,7 @@ impl State {
             }
             TimerEvent::SynRetry { conn } => self.traffic().syn_retry(now, conn),
             TimerEvent::Keepalive { conn, end } => self.traffic().keepalive_due(now, conn, end),
+            TimerEvent::Datagram { id } => self.traffic().datagram_arrives(now, id),
             TimerEvent::Synced { host, ticket } => self.sync_completed(now, host, ticket),
             TimerEvent::Crash { .. } => {
                 unreachable!("crash events must be handled without holding the machine's lock")

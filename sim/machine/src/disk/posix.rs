@@ -25,7 +25,7 @@ pub struct DiskGuarantees {
 /// The permissions and modification time of a file or directory. They are durable at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FileAttributes {
-    /// The permission bits.
+    /// The permission bits, and any file type bits that the process has set.
     pub mode: u32,
     /// The time of the last modification.
     pub modified: WallTime,

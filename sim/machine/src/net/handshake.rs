@@ -2,18 +2,14 @@
 
 use super::{
     BACKLOG, CONNECT_TIMEOUT,
+    address::{Binding, EPHEMERAL_PORTS, destination},
     conn::{Body, Conn, End, EndState},
-    network::{Attempt, Connecting, EPHEMERAL_PORTS},
+    network::{Attempt, Connecting},
     traffic::Traffic,
 };
 use crate::{ids::ConnId, queue::TimerEvent, tap::WireEvent};
 use squall_history::SimTime;
-use std::{
-    io,
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
-    task::Waker,
-    time::Duration,
-};
+use std::{io, net::SocketAddr, task::Waker, time::Duration};
 
 /// The delay before the first SYN retry. It doubles with each retry (RFC 6298, section 5.7).
 const SYN_RTO: Duration = Duration::from_secs(1);
@@ -24,10 +20,10 @@ impl Traffic<'_> {
         &mut self,
         host: usize,
         incarnation: u32,
-        mut addr: SocketAddr,
+        Binding { mut addr, v6_only }: Binding,
     ) -> io::Result<SocketAddr> {
         let nic = &mut self.net.nics[host];
-        if !(addr.ip() == nic.ip || addr.ip().is_loopback() || addr.ip().is_unspecified()) {
+        if !nic.can_bind(addr.ip()) {
             return Err(io::Error::new(
                 io::ErrorKind::AddrNotAvailable,
                 format!("{addr} is not an address of {}", nic.label),
@@ -37,18 +33,19 @@ impl Traffic<'_> {
         if addr.port() == 0 {
             let mut candidates =
                 EPHEMERAL_PORTS.map(|_| SocketAddr::new(addr.ip(), nic.take_port()));
-            let free = candidates.find(|candidate| !listeners.is_in_use(host, *candidate));
+            let free = candidates
+                .find(|candidate| !listeners.is_in_use(host, Binding::new(*candidate, v6_only)));
             addr = free.ok_or_else(|| {
                 io::Error::new(io::ErrorKind::AddrInUse, "all ephemeral ports are in use")
             })?;
         }
-        if listeners.is_in_use(host, addr) {
+        if listeners.is_in_use(host, Binding::new(addr, v6_only)) {
             return Err(io::Error::new(
                 io::ErrorKind::AddrInUse,
                 format!("{addr} is already in use"),
             ));
         }
-        listeners.insert(host, addr, incarnation);
+        listeners.insert(host, Binding::new(addr, v6_only), incarnation);
         Ok(addr)
     }
 
@@ -66,35 +63,29 @@ impl Traffic<'_> {
         }
     }
 
+    /// Starts to connect from the address `bound`, or else from an ephemeral port.
     pub(super) fn connect(
         &mut self,
         now: SimTime,
         host: usize,
         incarnation: u32,
+        bound: Option<SocketAddr>,
         remote: SocketAddr,
     ) -> ConnId {
         let id = ConnId(self.net.next_conn);
         self.net.next_conn += 1;
-        let loopback: IpAddr = if remote.ip().to_canonical().is_ipv4() {
-            Ipv4Addr::LOCALHOST.into()
-        } else {
-            Ipv6Addr::LOCALHOST.into()
-        };
-        // On Linux, connecting to the wildcard address reaches the local host.
-        let remote = SocketAddr::new(
-            if remote.ip().is_unspecified() {
-                loopback
-            } else {
-                remote.ip().to_canonical()
-            },
-            remote.port(),
+        let (remote, nic) = (destination(remote), &mut self.net.nics[host]);
+        let source = bound
+            .map(|bound| bound.ip())
+            .filter(|ip| !ip.is_unspecified());
+        let local = SocketAddr::new(
+            source.unwrap_or(nic.source_for(remote.ip())),
+            bound.map_or_else(|| nic.take_port(), |bound| bound.port()),
         );
-        let (source, target) = if remote.ip().is_loopback() {
-            (loopback, Some(host))
-        } else {
-            (self.net.nics[host].ip, self.net.host_of(remote.ip()))
+        let target = match remote.ip().is_loopback() {
+            true => Some(host),
+            false => self.net.host_of(remote.ip()),
         };
-        let local = SocketAddr::new(source, self.net.nics[host].take_port());
         let attempt = Attempt::Waiting;
         let connecting = Connecting {
             host,

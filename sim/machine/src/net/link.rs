@@ -8,6 +8,10 @@ use std::time::Duration;
 /// reaches this value, the segment is not lost again, so loss alone never makes a connection fail.
 const LOSS_RTO_MAX: Duration = Duration::from_secs(20);
 
+/// The longest time for which a datagram waits behind others on a link with limited bandwidth. The
+/// link drops a datagram that would wait longer.
+const QUEUE_DELAY_MAX: Duration = Duration::from_secs(1);
+
 /// Returns true with the given probability, using `entropy` as the random value. `entropy` is
 /// updated so that it stays uniformly distributed and can be used again.
 fn occurs(probability: Probability, entropy: &mut u64) -> bool {
@@ -36,6 +40,8 @@ pub(crate) struct Link {
     changes: Vec<LinkChange>,
     cuts: u32,
     free_at: SimTime,
+    /// The time before which no further datagram arrives, so that varying latencies keep their order.
+    last_datagram: SimTime,
     rng: SeededStream,
 }
 
@@ -46,6 +52,7 @@ impl Link {
             changes: Vec::new(),
             cuts: 0,
             free_at: SimTime(0),
+            last_datagram: SimTime(0),
             rng,
         }
     }
@@ -152,6 +159,57 @@ impl Link {
         self.profile.bandwidth.into_iter().chain(limits).min()
     }
 
+    /// Uses the link's bandwidth for `bytes` bytes, and returns the time at which they have left.
+    fn depart(&mut self, now: SimTime, bytes: usize) -> SimTime {
+        let Some(bandwidth) = self.bandwidth() else {
+            return now;
+        };
+        let nanos = bytes as u128 * 1_000_000_000 / u128::from(bandwidth.max(1));
+        self.free_at = self.free_at.max(now) + Duration::from_nanos(nanos as u64);
+        self.free_at
+    }
+
+    /// Returns the arrival times of a datagram of `bytes` bytes that is sent now: none if it is
+    /// lost, and two if it is duplicated. Only `Delay` and `Reorder` faults change the order of
+    /// datagrams. A corrupted datagram fails its checksum, and so is lost.
+    pub(super) fn datagram_arrivals(
+        &mut self,
+        now: SimTime,
+        bytes: usize,
+        rng: &mut SeededStream,
+    ) -> Vec<SimTime> {
+        let copies = 1 + usize::from(self.should_duplicate(rng));
+        (0..copies)
+            .filter_map(|_| self.datagram_arrival(now, bytes, rng))
+            .collect()
+    }
+
+    fn datagram_arrival(
+        &mut self,
+        now: SimTime,
+        bytes: usize,
+        rng: &mut SeededStream,
+    ) -> Option<SimTime> {
+        if self.free_at > now + QUEUE_DELAY_MAX {
+            return None;
+        }
+        let latency = rng.duration(self.profile.latency_min, self.profile.latency_max);
+        let mut arrives = self.depart(now, bytes) + latency;
+        arrives = arrives.max(self.last_datagram);
+        self.last_datagram = arrives.min(now + self.profile.latency_max);
+        let mut entropy = rng.bits();
+        for change in &self.changes {
+            match change {
+                LinkChange::Delay(by) | LinkChange::Reorder(by) => {
+                    arrives = arrives + rng.duration(by.min, by.max);
+                }
+                LinkChange::Corrupt(rate) if occurs(*rate, &mut entropy) => return None,
+                _ => {}
+            }
+        }
+        (!self.is_lost(&mut entropy)).then_some(arrives)
+    }
+
     /// Returns the arrival time of a segment of `bytes` bytes that is sent now, and the bit to flip
     /// if the segment is corrupted.
     ///
@@ -167,13 +225,7 @@ impl Link {
             .rng
             .duration(self.profile.latency_min, self.profile.latency_max);
         let (mut entropy, mut delay_entropy) = (self.rng.bits(), self.rng.bits());
-        let mut depart = now;
-        if let Some(bandwidth) = self.bandwidth() {
-            let nanos = bytes as u128 * 1_000_000_000 / u128::from(bandwidth.max(1));
-            depart = self.free_at.max(now) + Duration::from_nanos(nanos as u64);
-            self.free_at = depart;
-        }
-        let mut arrives = depart + latency;
+        let mut arrives = self.depart(now, bytes) + latency;
         if self.changes.is_empty() && self.profile.loss == Probability::NEVER {
             return (arrives, None);
         }

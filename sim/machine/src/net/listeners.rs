@@ -1,14 +1,16 @@
 //! The listening sockets of all hosts, and which one receives a connection to a given address.
 
+use super::address::Binding;
 use crate::ids::ConnId;
 use std::{
     collections::{BTreeMap, VecDeque},
-    net::{IpAddr, SocketAddr},
+    net::SocketAddr,
     task::Waker,
 };
 
 /// A listener, and the connections that wait for `accept`.
 pub(super) struct Listening {
+    binding: Binding,
     pub(super) incarnation: u32,
     pub(super) ready: VecDeque<ConnId>,
     /// The wakers of the tasks that wait in `accept`, keyed by a number that identifies each
@@ -20,29 +22,19 @@ pub(super) struct Listening {
 #[derive(Default)]
 pub(super) struct Listeners(BTreeMap<(usize, SocketAddr), Listening>);
 
-/// Returns whether a socket bound to `bound` receives traffic for `target`. As on Linux, `[::]`
-/// also covers IPv4.
-fn covers(bound: IpAddr, target: IpAddr) -> bool {
-    bound == target || (bound.is_unspecified() && (bound.is_ipv6() || target.is_ipv4()))
-}
-
 impl Listeners {
-    /// Returns whether a listener on `host` prevents binding `addr`.
-    pub(super) fn is_in_use(&self, host: usize, addr: SocketAddr) -> bool {
-        let overlaps = |other: IpAddr| covers(other, addr.ip()) || covers(addr.ip(), other);
+    /// Returns whether a listener on `host` prevents `binding`.
+    pub(super) fn is_in_use(&self, host: usize, binding: Binding) -> bool {
         self.0
-            .keys()
-            .any(|(on, bound)| *on == host && bound.port() == addr.port() && overlaps(bound.ip()))
+            .iter()
+            .any(|((on, _), other)| *on == host && other.binding.overlaps(&binding))
     }
 
     /// Returns the listener on `host` that receives connections to `target`.
     pub(super) fn receiving(&mut self, host: usize, target: SocketAddr) -> Option<&mut Listening> {
-        let receives = |(on, bound): &(usize, SocketAddr)| {
-            *on == host && bound.port() == target.port() && covers(bound.ip(), target.ip())
-        };
         self.0
             .iter_mut()
-            .find(|(key, _)| receives(key))
+            .find(|((on, _), listening)| *on == host && listening.binding.covers(target))
             .map(|(_, listening)| listening)
     }
 
@@ -65,10 +57,11 @@ impl Listeners {
         self.0.len()
     }
 
-    pub(super) fn insert(&mut self, host: usize, addr: SocketAddr, incarnation: u32) {
+    pub(super) fn insert(&mut self, host: usize, binding: Binding, incarnation: u32) {
         self.0.insert(
-            (host, addr),
+            (host, binding.addr),
             Listening {
+                binding,
                 incarnation,
                 ready: VecDeque::new(),
                 waiters: BTreeMap::new(),

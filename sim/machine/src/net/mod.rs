@@ -1,4 +1,4 @@
-//! The simulated network: hosts, listeners, and byte streams with TCP's semantics.
+//! The simulated network: hosts, listeners, byte streams with TCP's semantics, and datagrams.
 //!
 //! ```text
 //!   connect ─SYN─►  listening? ─SYN-ACK─► established ─Hello─► accept queue
@@ -16,8 +16,11 @@
 //! acknowledgement takes no time, but it needs the reverse link. While that link is cut, the
 //! sender's window fills and its retransmission timer runs.
 
+mod address;
 mod conn;
 mod conns;
+mod datagrams;
+mod delivery;
 mod handshake;
 mod held;
 mod keepalive;
@@ -28,13 +31,17 @@ mod readiness;
 mod stream;
 mod teardown;
 mod traffic;
+mod udp;
 
+pub use address::{BROADCAST, Binding, host_ipv6, is_broadcast};
 pub use conn::Keepalive;
+pub use datagrams::{Datagram, UdpOptions};
 pub use link::LinkProfile;
 pub(crate) use network::{Network, Nic};
 pub use readiness::StreamStatus;
 pub use stream::{SimListener, SimNet, SimStream};
 pub(crate) use traffic::Traffic;
+pub use udp::SimUdpSocket;
 
 use std::time::Duration;
 

@@ -1,8 +1,10 @@
 //! The state of the network: interfaces, links, listeners, connections.
 
 use super::{
+    address::{EPHEMERAL_PORTS, host_ipv6, loopback_for},
     conn::{Body, Conn},
     conns::Conns,
+    datagrams::Datagrams,
     link::{Link, LinkProfile},
     listeners::Listeners,
 };
@@ -15,8 +17,7 @@ use squall_history::{SeededStream, SimTime, stream};
 use std::{
     collections::{BTreeMap, VecDeque},
     io,
-    net::{IpAddr, SocketAddr},
-    ops::RangeInclusive,
+    net::{IpAddr, Ipv4Addr, SocketAddr},
     sync::Arc,
     task::Waker,
     time::Duration,
@@ -50,15 +51,13 @@ pub(super) struct Connecting {
     pub(super) attempt: Attempt,
 }
 
-/// The ports that the kernel assigns (Linux: `ip_local_port_range`).
-pub(super) const EPHEMERAL_PORTS: RangeInclusive<u16> = 32_768..=60_999;
-
 /// A host's network interface.
 pub(crate) struct Nic {
     /// The host's name.
     pub(crate) label: String,
-    /// The host's address.
+    /// The host's IPv4 address.
     pub(crate) ip: IpAddr,
+    ipv6: IpAddr,
     /// False while the host has no power. It then neither receives nor responds.
     pub(crate) powered: bool,
     /// The next ephemeral port to assign.
@@ -72,10 +71,11 @@ pub(crate) struct Nic {
 
 impl Nic {
     /// Creates the interface of a host that has power.
-    pub(crate) fn new(label: String, ip: IpAddr) -> Nic {
+    pub(crate) fn new(label: String, ip: Ipv4Addr) -> Nic {
         Nic {
             label,
-            ip,
+            ip: ip.into(),
+            ipv6: host_ipv6(ip).into(),
             powered: true,
             next_port: *EPHEMERAL_PORTS.start(),
             blocked_on: None,
@@ -83,7 +83,25 @@ impl Nic {
         }
     }
 
-    /// Assigns the next ephemeral port.
+    fn has_address(&self, ip: IpAddr) -> bool {
+        ip == self.ip || ip == self.ipv6
+    }
+
+    /// Returns whether `ip` is the host's own address, a loopback address or a wildcard address.
+    pub(super) fn can_bind(&self, ip: IpAddr) -> bool {
+        self.has_address(ip) || ip.is_loopback() || ip.is_unspecified()
+    }
+
+    /// Returns the address from which the host sends to `remote`.
+    pub(super) fn source_for(&self, remote: IpAddr) -> IpAddr {
+        match remote {
+            _ if remote.is_loopback() => loopback_for(remote),
+            IpAddr::V4(_) => self.ip,
+            IpAddr::V6(_) => self.ipv6,
+        }
+    }
+
+    /// Assigns the next ephemeral TCP port.
     pub(super) fn take_port(&mut self) -> u16 {
         let port = self.next_port;
         self.next_port = if port == *EPHEMERAL_PORTS.end() {
@@ -120,6 +138,12 @@ pub(crate) struct Network {
     pub(super) connecting: BTreeMap<ConnId, Connecting>,
     pub(super) listening: Listeners,
     pub(super) next_conn: u64,
+    pub(super) datagrams: Datagrams,
+    /// The seed of `datagram_rngs`.
+    seed: u64,
+    /// The random stream of each directed link that has carried a datagram. Datagrams do not draw
+    /// from the link's own stream, so they never change the latency of a TCP segment.
+    datagram_rngs: BTreeMap<(usize, usize), SeededStream>,
     /// The number of links that are cut.
     cuts: usize,
     /// For each host, the number of faults that make it refuse new connections.
@@ -151,6 +175,9 @@ impl Network {
             connecting: BTreeMap::new(),
             listening: Listeners::default(),
             next_conn: 1,
+            datagrams: Datagrams::default(),
+            seed: world_seed,
+            datagram_rngs: BTreeMap::new(),
             cuts: 0,
             refusing: BTreeMap::new(),
             duplicate_rng: stream(world_seed, DUPLICATE_LABEL),
@@ -165,6 +192,8 @@ impl Network {
             .zip(link_rngs(seed, &self.nics))
             .for_each(|(link, (_, rng))| link.reseed(rng));
         self.duplicate_rng = stream(seed, DUPLICATE_LABEL);
+        self.seed = seed;
+        self.datagram_rngs.clear();
     }
 
     /// Reports an event on a connection to the tap (an observer of low-level events), if there is
@@ -202,9 +231,24 @@ impl Network {
         self.links[from * self.nics.len() + to].should_duplicate(&mut self.duplicate_rng)
     }
 
+    /// Returns the times at which the copies of a datagram of `len` bytes arrive, if it is sent now.
+    pub(super) fn datagram_arrivals(
+        &mut self,
+        now: SimTime,
+        from: usize,
+        to: usize,
+        len: usize,
+    ) -> Vec<SimTime> {
+        let rng = self.datagram_rngs.entry((from, to)).or_insert_with(|| {
+            let (from, to) = (&self.nics[from].label, &self.nics[to].label);
+            stream(self.seed, &format!("datagrams {from}>{to}"))
+        });
+        self.links[from * self.nics.len() + to].datagram_arrivals(now, len, rng)
+    }
+
     /// Returns the host that has this address.
     pub(super) fn host_of(&self, ip: IpAddr) -> Option<usize> {
-        self.nics.iter().position(|nic| nic.ip == ip)
+        self.nics.iter().position(|nic| nic.has_address(ip))
     }
 
     /// Returns whether any link is cut.
@@ -280,7 +324,8 @@ impl Network {
             self.cuts
         );
         let conns = self.conns.iter().count();
-        let (connecting, listeners) = (self.connecting.len(), self.listening.count());
+        let connecting = self.connecting.len();
+        let listeners = self.listening.count() + self.datagrams.sockets.len();
         assert!(
             conns + connecting + listeners == 0,
             "{conns} connections, {connecting} connection attempts and {listeners} listeners \

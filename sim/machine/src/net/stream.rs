@@ -4,6 +4,7 @@
 //! dropping them sends nothing.
 
 use super::{
+    address::Binding,
     conn::{Body, Keepalive},
     network::{Attempt, Output},
 };
@@ -31,7 +32,7 @@ const USER_TIMEOUT_MAX: Duration = Duration::from_millis(i32::MAX as u64);
 /// The network of a process's host.
 #[derive(Clone)]
 pub struct SimNet {
-    process: Arc<Process>,
+    pub(super) process: Arc<Process>,
 }
 
 impl SimNet {
@@ -60,6 +61,43 @@ impl SimNet {
             .find(|nic| nic.label == name)
             .map(|nic| nic.ip)
     }
+
+    /// Returns whether traffic for `ip` stays on this host.
+    pub fn is_local(&self, ip: IpAddr) -> bool {
+        self.process.machine().lock().1.net.nics[self.process.host].can_bind(ip)
+    }
+
+    /// Like [`Net::listen`], but `binding` can restrict `[::]` to IPv6.
+    ///
+    /// # Errors
+    /// `AddrNotAvailable` if the address is not the host's, or `AddrInUse`.
+    pub fn listen_on(&self, binding: Binding) -> io::Result<SimListener> {
+        if !self.process.is_alive() {
+            return Err(io::Error::other("the process is dead"));
+        }
+        let (host, incarnation) = (self.process.host, self.process.incarnation);
+        let (_, mut state) = self.process.machine().lock();
+        Ok(SimListener {
+            addr: state.traffic().listen(host, incarnation, binding)?,
+            process: self.process.clone(),
+            next_waiter: AtomicU64::new(POLLING_WAITER + 1),
+        })
+    }
+
+    /// Like [`Net::connect`], but from the local address `bound` if there is one. The caller must
+    /// have checked that the address is the host's, and that its port is not 0.
+    pub fn connect_from(
+        &self,
+        bound: Option<SocketAddr>,
+        remote: SocketAddr,
+    ) -> impl Future<Output = io::Result<SimStream>> + Send + use<> {
+        ConnectFuture {
+            process: self.process.clone(),
+            bound,
+            remote,
+            id: None,
+        }
+    }
 }
 
 impl Net for SimNet {
@@ -70,24 +108,11 @@ impl Net for SimNet {
         if !self.process.is_alive() {
             return std::future::pending().await;
         }
-        let addr = self.process.machine().lock().1.traffic().listen(
-            self.process.host,
-            self.process.incarnation,
-            addr,
-        )?;
-        Ok(SimListener {
-            process: self.process.clone(),
-            addr,
-            next_waiter: AtomicU64::new(POLLING_WAITER + 1),
-        })
+        self.listen_on(Binding::new(addr, false))
     }
 
     fn connect(&self, remote: SocketAddr) -> impl Future<Output = io::Result<SimStream>> + Send {
-        ConnectFuture {
-            process: self.process.clone(),
-            remote,
-            id: None,
-        }
+        self.connect_from(None, remote)
     }
 
     fn set_user_timeout(stream: &SimStream, timeout: Option<Duration>) -> io::Result<()> {
@@ -98,6 +123,7 @@ impl Net for SimNet {
 
 struct ConnectFuture {
     process: Arc<Process>,
+    bound: Option<SocketAddr>,
     remote: SocketAddr,
     id: Option<ConnId>,
 }
@@ -117,6 +143,7 @@ impl Future for ConnectFuture {
                 now,
                 this.process.host,
                 this.process.incarnation,
+                this.bound,
                 this.remote,
             )),
         };

@@ -159,6 +159,7 @@ impl Traffic<'_> {
             self.reap(id);
         }
         self.abort_handshakes(now, host, incarnation);
+        self.net.datagrams.close_all(host);
     }
 
     /// Stops the retransmissions of a dead sender. Segments that are already in flight still

@@ -78,7 +78,9 @@ impl Scheduler {
             while let Some(pid) = self.kernel.killed.pop_front() {
                 calls::end_process(&mut self.kernel, pid, Exit::Signal(libc::SIGKILL))?;
             }
-            let next_deadline = self.end_waits().into_iter().chain(next_timer).min();
+            let next_timer_fd = self.kernel.timer_fds.expire(self.kernel.clock.readings());
+            let deadlines = [self.end_waits(), next_timer, next_timer_fd];
+            let next_deadline = deadlines.into_iter().flatten().min();
             if self.kernel.clock.is_too_far_ahead() {
                 self.sleep_until(Some(self.kernel.clock.now()), cx);
                 return Ok(());

@@ -116,3 +116,24 @@ cases! { "processes":
     signal_descriptors,
     timers => Exit::Signal(libc::SIGALRM),
 }
+
+cases! { "sockets":
+    udp_datagrams,
+    udp_connections,
+    udp_batches,
+    address_reuse,
+    unix_names,
+    unix_messages,
+    passing_files,
+    timer_descriptors,
+}
+
+#[test]
+fn ipv6() {
+    let program = program("sockets", "ipv6");
+    // Many containers have no IPv6 to compare with.
+    match std::net::UdpSocket::bind("[::1]:0") {
+        Ok(_) => assert_conforms(&program, Exit::Code(0)),
+        Err(_) => assert_eq!(run_twice(1, &program).exit, Exit::Code(0)),
+    }
+}

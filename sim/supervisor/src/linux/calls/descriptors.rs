@@ -1,6 +1,6 @@
 //! Creating, duplicating, configuring and closing descriptors.
 
-use super::locks;
+use super::{interfaces, locks};
 use crate::linux::{
     kernel::{Args, Kernel, Reply, unsupported},
     objects::{EventFd, Object, Pipe},
@@ -21,6 +21,17 @@ pub(super) fn close_descriptor(k: &mut Kernel, fd: i32) -> Result<(), Errno> {
     );
     k.wakeups.note_change();
     Ok(())
+}
+
+/// Releases the references of the messages that were received or discarded to the files that they
+/// passed.
+pub(super) fn release_passed_files(k: &mut Kernel) {
+    while let Some(id) = k.net.take_dropped_file() {
+        if k.files.release(id) {
+            k.locks.release_open_file(id);
+            k.wakeups.note_change();
+        }
+    }
 }
 
 pub(super) fn close(k: &mut Kernel, a: Args) -> Reply {
@@ -120,8 +131,10 @@ pub(super) fn ioctl(k: &mut Kernel, a: Args) -> Reply {
         libc::FIONCLEX => *k.files.closes_on_exec(fd)? = false,
         libc::FIONREAD => {
             let available = match &open.object {
-                Object::Socket(socket) if socket.is_listening() => return Err(Errno::EINVAL.into()),
-                Object::Socket(socket) => socket.available() as u64,
+                Object::Socket(socket) if socket.transport.is_listening() => {
+                    return Err(Errno::EINVAL.into());
+                }
+                Object::Socket(socket) => socket.transport.available() as u64,
                 Object::Pipe(pipe) => pipe.available() as u64,
                 Object::DataFile(_) | Object::ReadOnlyFile(_) => {
                     open.status(id)?.len.saturating_sub(open.offset)
@@ -130,36 +143,27 @@ pub(super) fn ioctl(k: &mut Kernel, a: Args) -> Reply {
             };
             memory.write_u32(a[2], available as u32)?;
         }
+        request if matches!(open.object, Object::Socket(_)) => {
+            return interfaces::ioctl(k, request, a[2]);
+        }
         _ => return Err(Errno::ENOTTY.into()),
     }
     Ok(0)
 }
 
-/// Opens two connected ends, and writes their descriptors to `address`.
-pub(super) fn open_pair(k: &mut Kernel, address: u64, flags: i32, both_ways: bool) -> Reply {
-    let fds = [k.files.lowest_free(0)?];
-    let fds = [fds[0], k.files.lowest_free(fds[0] as usize + 1)?];
+pub(super) fn pipe2(k: &mut Kernel, a: Args) -> Reply {
+    if a.int(1) & !CREATION_FLAGS != 0 {
+        return Err(Errno::EINVAL.into());
+    }
+    let first = k.files.lowest_free(0)?;
+    let fds = [first, k.files.lowest_free(first as usize + 1)?];
     k.memory()
-        .write(address, fds.map(i32::to_le_bytes).as_flattened())?;
-    let modes = if both_ways {
-        [libc::O_RDWR; 2]
-    } else {
-        [libc::O_RDONLY, libc::O_WRONLY]
-    };
-    for (end, mode) in Pipe::pair([k.new_edges(), k.new_edges()], both_ways)
-        .into_iter()
-        .zip(modes)
-    {
-        k.files.open(Object::Pipe(end), mode | flags)?;
+        .write(a[0], fds.map(i32::to_le_bytes).as_flattened())?;
+    let ends = Pipe::pair(&k.new_edges());
+    for (end, mode) in ends.into_iter().zip([libc::O_RDONLY, libc::O_WRONLY]) {
+        k.files.open(Object::Pipe(end), mode | a.int(1))?;
     }
     Ok(0)
-}
-
-pub(super) fn pipe2(k: &mut Kernel, a: Args) -> Reply {
-    match a.int(1) & !CREATION_FLAGS {
-        0 => open_pair(k, a[0], a.int(1), false),
-        _ => Err(Errno::EINVAL.into()),
-    }
 }
 
 pub(super) fn eventfd2(k: &mut Kernel, a: Args) -> Reply {

@@ -118,7 +118,7 @@ pub(super) fn readlinkat(k: &mut Kernel, a: Args) -> Reply {
 
 fn change_mode(k: &Kernel, status: Status, mode: u64) -> Reply {
     k.fs.store(Status {
-        mode: mode as u32,
+        mode: status.kind() | mode as u32 & 0o7777,
         ..status
     })?;
     Ok(0)

@@ -1,5 +1,7 @@
 //! The system calls, with one module per family. `table` classifies every call.
 
+mod addresses;
+mod control;
 mod describe;
 mod descriptors;
 mod epoll;
@@ -8,8 +10,10 @@ mod exit;
 mod files;
 mod futex;
 mod identity;
+mod interfaces;
 mod locks;
 mod memory;
+mod messages;
 mod metadata;
 mod names;
 mod paths;
@@ -23,6 +27,7 @@ mod sockets;
 mod table;
 mod threads;
 mod time;
+mod timerfd;
 mod timers;
 mod transfer;
 

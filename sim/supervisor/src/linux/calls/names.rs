@@ -26,10 +26,29 @@ pub(super) fn both_at(a: Args) -> Args {
 /// Sets the permissions and the time of a new file or directory.
 fn initialize(k: &Kernel, status: Status, mode: u64) -> Result<(), Errno> {
     k.fs.store(Status {
-        mode: mode as u32 & !k.fs.umask,
+        mode: status.kind() | mode as u32 & 0o7777 & !k.fs.umask,
         modified: k.clock.wall() as i64,
         ..status
     })
+}
+
+/// Creates a file that has no contents, such as a socket file. `mode` includes its type.
+pub(super) fn create_special(k: &mut Kernel, location: &Location, mode: u32) -> Reply<Status> {
+    if k.fs.status(location).is_ok() {
+        return Err(Errno::EEXIST.into());
+    }
+    let path = writable(location)?;
+    k.wait_for_disk()?;
+    let file = open_data(k, path, OpenMode::New)?;
+    initialize(
+        k,
+        Status {
+            mode,
+            ..file.status()?
+        },
+        mode.into(),
+    )?;
+    Ok(file.status()?)
 }
 
 /// Returns whether the owner of a file on the node's disk may open it with `flags`.
@@ -65,6 +84,7 @@ fn open_object(k: &mut Kernel, location: &Location, flags: i32, mode: u64) -> Re
             Errno::EROFS
         }
         Location::Outside(path) => return Ok(k.fs.outside.open(path, &k.tracee.memory)?),
+        _ if status.kind() == libc::S_IFSOCK => Errno::ENXIO,
         Location::Data(_) if !may_open(status, flags) => Errno::EACCES,
         Location::Data(path) => {
             let file = open_data(k, path, OpenMode::Existing)?;

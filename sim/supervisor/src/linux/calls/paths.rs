@@ -8,7 +8,10 @@ use crate::linux::{
 use nix::errno::Errno;
 
 pub(super) fn read_path(k: &Kernel, address: u64) -> Reply<String> {
-    let bytes = k.memory().read_string(address, libc::PATH_MAX as usize)?;
+    path_text(k.memory().read_string(address, libc::PATH_MAX as usize)?)
+}
+
+pub(super) fn path_text(bytes: Vec<u8>) -> Reply<String> {
     String::from_utf8(bytes).map_err(|_| unsupported("file names that are not UTF-8"))
 }
 

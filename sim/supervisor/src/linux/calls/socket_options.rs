@@ -1,116 +1,191 @@
 //! Socket options. One that is not listed here fails with `ENOPROTOOPT`.
 
+use super::{control::credentials, sockets::socket_of};
 use crate::linux::{
-    kernel::{Args, Kernel, Reply, unsupported},
-    objects::{Object, Protocol},
+    kernel::{Args, Kernel, Reply},
+    objects::{Address, SocketType},
+    tracee::Memory,
 };
-use libc::{IPPROTO_IP, IPPROTO_TCP, SOL_SOCKET};
+use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
 use nix::errno::Errno;
-use squall_machine::WINDOW;
-use std::ops::RangeInclusive;
+use squall_machine::{UdpOptions, WINDOW};
+use std::{net::IpAddr, ops::RangeInclusive};
+
+/// The largest size in bytes that a program can request for a buffer.
+const BUFFER_MAX: i64 = 8 << 20;
+
+/// The smallest size in bytes of a buffer.
+const BUFFER_MIN: i64 = 2_304;
 
 /// The type of an option's value.
 enum Kind {
-    /// An `int` that is 0 or 1.
-    Flag,
+    /// An `int` that is 0 or 1, with its default.
+    Flag(bool),
     /// An `int`, with its default and its valid range.
     Number(i64, RangeInclusive<i64>),
+    /// The size of a buffer. As on Linux, the request is doubled.
+    Buffer,
     /// A `linger` structure.
     Linger,
     /// A `timeval`.
     Timeout,
+    /// The interface for multicast datagrams. A node has only one.
+    Interface,
+    /// A multicast group to join (true) or to leave.
+    Membership(bool),
 }
 
 /// Returns the type of an option that can be set.
 ///
-/// The network models keepalive, timeouts and lingering. The other options only tune buffers and
-/// packets, or permit what it always allows, so they are just stored.
-fn kind_of(level: i32, name: i32) -> Result<Kind, Errno> {
-    let any = i32::MIN.into()..=i32::MAX.into();
+/// Keepalive, timeouts, lingering, address reuse, `IPV6_V6ONLY`, broadcast, multicast, the requests
+/// for control messages and UDP's receive buffer take effect. The other options only tune buffers
+/// and packets, which the network does not model, so they are just stored.
+fn kind_of(socket: SocketType, level: i32, name: i32) -> Result<Kind, Errno> {
+    let (any, natural) = (i32::MIN.into()..=i32::MAX.into(), 0..=i32::MAX.into());
     Ok(match (level, name) {
-        (
-            SOL_SOCKET,
-            libc::SO_KEEPALIVE | libc::SO_REUSEADDR | libc::SO_REUSEPORT | libc::SO_BROADCAST,
-        ) => Kind::Flag,
-        (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => Kind::Number(WINDOW as i64 / 2, any),
+        (SOL_SOCKET, libc::SO_KEEPALIVE | libc::SO_REUSEADDR | libc::SO_REUSEPORT)
+        | (SOL_SOCKET, libc::SO_BROADCAST | libc::SO_PASSCRED | libc::SO_OOBINLINE) => {
+            Kind::Flag(false)
+        }
+        (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => Kind::Buffer,
+        (SOL_SOCKET, libc::SO_PRIORITY) => Kind::Number(0, any),
         (SOL_SOCKET, libc::SO_LINGER) => Kind::Linger,
         (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) => Kind::Timeout,
-        (IPPROTO_TCP, libc::TCP_NODELAY | libc::TCP_CORK | libc::TCP_QUICKACK) => Kind::Flag,
+        (SOL_SOCKET, _) => return Err(Errno::ENOPROTOOPT),
+        _ if socket.domain == libc::AF_UNIX => return Err(Errno::EOPNOTSUPP),
+        (IPPROTO_TCP, _) if socket.protocol != IPPROTO_TCP => return Err(Errno::ENOPROTOOPT),
+        (IPPROTO_IPV6, _) if socket.domain != libc::AF_INET6 => return Err(Errno::ENOPROTOOPT),
+
+        (IPPROTO_TCP, libc::TCP_NODELAY | libc::TCP_CORK | libc::TCP_QUICKACK) => Kind::Flag(false),
         (IPPROTO_TCP, libc::TCP_KEEPIDLE) => Kind::Number(7_200, 1..=32_767),
         (IPPROTO_TCP, libc::TCP_KEEPINTVL) => Kind::Number(75, 1..=32_767),
         (IPPROTO_TCP, libc::TCP_KEEPCNT) => Kind::Number(9, 1..=127),
-        (IPPROTO_TCP, libc::TCP_USER_TIMEOUT) => Kind::Number(0, 0..=i32::MAX.into()),
-        (IPPROTO_IP, libc::IP_TOS) => Kind::Number(0, any),
-        (IPPROTO_IP, libc::IP_TTL) => Kind::Number(64, 1..=255),
+        (IPPROTO_TCP, libc::TCP_MAXSEG) => Kind::Number(1_460, natural),
+        (IPPROTO_TCP, libc::TCP_USER_TIMEOUT | libc::TCP_FASTOPEN) => Kind::Number(0, natural),
+        (IPPROTO_TCP, libc::TCP_DEFER_ACCEPT | libc::TCP_NOTSENT_LOWAT) => Kind::Number(0, any),
+
+        (IPPROTO_IP, libc::IP_PKTINFO | libc::IP_RECVTOS | libc::IP_RECVTTL | libc::IP_RECVERR)
+        | (IPPROTO_IP, libc::IP_BIND_ADDRESS_NO_PORT)
+        | (IPPROTO_IPV6, libc::IPV6_V6ONLY | libc::IPV6_RECVPKTINFO | libc::IPV6_RECVTCLASS)
+        | (IPPROTO_IPV6, libc::IPV6_RECVHOPLIMIT | libc::IPV6_RECVERR | libc::IPV6_DONTFRAG) => {
+            Kind::Flag(false)
+        }
+        (IPPROTO_IP, libc::IP_TOS) | (IPPROTO_IPV6, libc::IPV6_TCLASS) => Kind::Number(0, any),
+        (IPPROTO_IP, libc::IP_TTL) | (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS) => {
+            Kind::Number(64, -1..=255)
+        }
+        (IPPROTO_IP, libc::IP_MTU_DISCOVER) | (IPPROTO_IPV6, libc::IPV6_MTU_DISCOVER) => {
+            Kind::Number(1, 0..=5)
+        }
+        (IPPROTO_IP, libc::IP_MULTICAST_TTL) | (IPPROTO_IPV6, libc::IPV6_MULTICAST_HOPS) => {
+            Kind::Number(1, -1..=255)
+        }
+        (IPPROTO_IP, libc::IP_MULTICAST_LOOP) | (IPPROTO_IPV6, libc::IPV6_MULTICAST_LOOP) => {
+            Kind::Flag(true)
+        }
+        (IPPROTO_IP, libc::IP_MULTICAST_IF) | (IPPROTO_IPV6, libc::IPV6_MULTICAST_IF) => {
+            Kind::Interface
+        }
+        (IPPROTO_IP, libc::IP_ADD_MEMBERSHIP)
+        | (IPPROTO_IPV6, libc::IPV6_ADD_MEMBERSHIP)
+        | (IPPROTO_IP | IPPROTO_IPV6, libc::MCAST_JOIN_GROUP) => Kind::Membership(true),
+        (IPPROTO_IP, libc::IP_DROP_MEMBERSHIP)
+        | (IPPROTO_IPV6, libc::IPV6_DROP_MEMBERSHIP)
+        | (IPPROTO_IP | IPPROTO_IPV6, libc::MCAST_LEAVE_GROUP) => Kind::Membership(false),
         _ => return Err(Errno::ENOPROTOOPT),
     })
 }
 
-pub(super) fn setsockopt(k: &mut Kernel, a: Args) -> Reply {
-    let (open, memory) = (k.files.get(a.int(0))?, &k.tracee.memory);
-    if !open.is_socket() {
-        return Err(Errno::ENOTSOCK.into());
-    }
-    let int = |offset: u64| match a.int(4) < offset as i32 + 4 {
-        true => Err(Errno::EINVAL),
-        false => Ok(i64::from(memory.read_u32(a[3] + offset)? as i32)),
+/// Reads the multicast group in the argument of `setsockopt`.
+fn read_group(memory: &Memory, a: Args) -> Result<IpAddr, Errno> {
+    let group = match (a.int(1), a.int(2)) {
+        (_, libc::MCAST_JOIN_GROUP | libc::MCAST_LEAVE_GROUP) => {
+            match Address::decode(&memory.read(a[3] + 8, size_of::<libc::sockaddr_in6>())?)? {
+                Address::Ip(group) => group.ip(),
+                _ => return Err(Errno::EINVAL),
+            }
+        }
+        (IPPROTO_IP, _) => memory.read(a[3], 4)?.as_chunks::<4>().0[0].into(),
+        _ => memory.read(a[3], 16)?.as_chunks::<16>().0[0].into(),
     };
-    let kind = kind_of(a.int(1), a.int(2))?;
-    let value = match &kind {
-        Kind::Flag => [(int(0)? != 0).into(), 0],
-        Kind::Number(_, range) => [
-            Some(int(0)?)
-                .filter(|n| range.contains(n))
-                .ok_or(Errno::EINVAL)?,
-            0,
-        ],
+    Some(group)
+        .filter(IpAddr::is_multicast)
+        .ok_or(Errno::EINVAL)
+}
+
+/// Reads and checks the argument of `setsockopt`.
+fn read_value(memory: &Memory, a: Args, kind: &Kind) -> Result<[i64; 2], Errno> {
+    let int = |offset: u64| match a.int(4) - offset as i32 {
+        4.. => Ok(i64::from(memory.read_u32(a[3] + offset)? as i32)),
+        // IPv4's options can also be given as one byte.
+        1.. if a.int(1) == IPPROTO_IP => Ok(memory.read(a[3], 1)?[0].into()),
+        _ => Err(Errno::EINVAL),
+    };
+    Ok(match kind {
+        _ if a.int(4) < 0 => return Err(Errno::EINVAL),
+        Kind::Flag(_) => [(int(0)? != 0).into(), 0],
+        Kind::Number(_, range) if !range.contains(&int(0)?) => return Err(Errno::EINVAL),
+        Kind::Number(..) | Kind::Interface | Kind::Membership(_) => [int(0)?, 0],
+        Kind::Buffer => [(2 * int(0)?.min(BUFFER_MAX)).max(BUFFER_MIN), 0],
         Kind::Linger => [(int(0)? != 0).into(), int(4)?],
-        Kind::Timeout if a.int(4) < 16 => return Err(Errno::EINVAL.into()),
+        Kind::Timeout if a.int(4) < 16 => return Err(Errno::EINVAL),
         Kind::Timeout => match memory.read_words(a[3])?.map(|word| word as i64) {
             [seconds, micros @ 0..1_000_000] => [seconds.max(0), micros],
-            _ => return Err(Errno::EDOM.into()),
+            _ => return Err(Errno::EDOM),
         },
-    };
-    match &mut open.object {
-        Object::Socket(socket) => socket.set_option(a.int(1), a.int(2), value),
-        _ if a.int(1) != SOL_SOCKET => return Err(Errno::EOPNOTSUPP.into()),
-        _ if matches!(kind, Kind::Timeout) => return Err(unsupported("timeouts on socket pairs")),
-        _ => {}
+    })
+}
+
+pub(super) fn setsockopt(k: &mut Kernel, a: Args) -> Reply {
+    let (level, name) = (a.int(1), a.int(2));
+    let socket = socket_of(&mut k.files, a.int(0))?;
+    let kind = kind_of(socket.socket_type, level, name)?;
+    let mut options = socket.transport.options().clone();
+    let value = read_value(k.memory(), a, &kind)?;
+    if let Kind::Membership(joins) = kind {
+        let group = read_group(k.memory(), a)?;
+        match joins {
+            true if !options.groups.insert(group) => return Err(Errno::EADDRINUSE.into()),
+            false if !options.groups.remove(&group) => return Err(Errno::EADDRNOTAVAIL.into()),
+            _ => {}
+        }
     }
+    let transport = &mut socket_of(&mut k.files, a.int(0))?.transport;
+    if (level, name) == (IPPROTO_IPV6, libc::IPV6_V6ONLY)
+        && matches!(transport.local_address(), Address::Ip(bound) if bound.port() != 0)
+    {
+        return Err(Errno::EINVAL.into());
+    }
+    options.values.insert((level, name), value);
+    transport.set_options(options);
     Ok(0)
 }
 
 pub(super) fn getsockopt(k: &mut Kernel, a: Args) -> Reply {
-    let open = k.files.get(a.int(0))?;
-    let mut socket = match (open.is_socket(), &mut open.object) {
-        (false, _) => return Err(Errno::ENOTSOCK.into()),
-        (true, Object::Socket(socket)) => Some(socket),
-        (true, _) => None,
-    };
-    let (domain, socket_type, protocol) = match socket.as_ref().map(|socket| socket.protocol) {
-        Some(Protocol::Tcp) => (libc::AF_INET, libc::SOCK_STREAM, IPPROTO_TCP),
-        Some(Protocol::Udp) => (libc::AF_INET, libc::SOCK_DGRAM, libc::IPPROTO_UDP),
-        Some(Protocol::Unix) | None => (libc::AF_UNIX, libc::SOCK_STREAM, 0),
-    };
+    let socket = socket_of(&mut k.files, a.int(0))?;
+    let (socket_type, transport) = (socket.socket_type, &mut socket.transport);
     let int = |value: i64| (value as i32).to_le_bytes().to_vec();
     let bytes = match (a.int(1), a.int(2)) {
-        (SOL_SOCKET, libc::SO_DOMAIN) => int(domain.into()),
-        (SOL_SOCKET, libc::SO_TYPE) => int(socket_type.into()),
-        (SOL_SOCKET, libc::SO_PROTOCOL) => int(protocol.into()),
-        (SOL_SOCKET, libc::SO_ACCEPTCONN) => {
-            int(socket.is_some_and(|socket| socket.is_listening()).into())
-        }
-        (SOL_SOCKET, libc::SO_ERROR) => {
-            let error = socket.as_mut().and_then(|socket| socket.take_error());
-            int(error.map_or(0, |errno| errno as i64))
+        (SOL_SOCKET, libc::SO_DOMAIN) => int(socket_type.domain.into()),
+        (SOL_SOCKET, libc::SO_TYPE) => int(socket_type.kind.into()),
+        (SOL_SOCKET, libc::SO_PROTOCOL) => int(socket_type.protocol.into()),
+        (SOL_SOCKET, libc::SO_ACCEPTCONN) => int(transport.is_listening().into()),
+        (SOL_SOCKET, libc::SO_ERROR) => int(transport.take_error().map_or(0, |errno| errno as i64)),
+        (SOL_SOCKET, libc::SO_PEERCRED) => {
+            (transport.peer_process()).map_or([0, -1, -1].map(int).concat(), credentials)
         }
         (level, name) => {
-            let value = socket.and_then(|socket| socket.option(level, name));
-            match kind_of(level, name)? {
-                Kind::Flag => int(value.unwrap_or_default()[0]),
-                Kind::Number(default, _) => int(value.map_or(default, |value| value[0])),
+            let value = transport.options().get(level, name);
+            let number = |default: i64| int(value.map_or(default, |value| value[0]));
+            match kind_of(socket_type, level, name)? {
+                Kind::Flag(default) => number(default.into()),
+                Kind::Number(default, _) => number(default),
+                Kind::Buffer if socket_type.protocol == IPPROTO_TCP => number(WINDOW as i64 / 2),
+                Kind::Buffer => number(UdpOptions::default().receive_buffer as i64),
+                Kind::Interface => number(0),
                 Kind::Linger => value.unwrap_or_default().map(int).concat(),
                 Kind::Timeout => value.unwrap_or_default().map(i64::to_le_bytes).concat(),
+                Kind::Membership(_) => return Err(Errno::ENOPROTOOPT.into()),
             }
         }
     };

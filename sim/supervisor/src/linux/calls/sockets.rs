@@ -1,34 +1,21 @@
-//! Creating, binding and connecting sockets. The simulated kernel has IPv4, and no other network.
+//! Creating, binding and connecting sockets.
 
-use super::descriptors::{CREATION_FLAGS, open_pair};
+use super::{
+    addresses::{read_address, read_destination, socket_file, write_sized},
+    descriptors::CREATION_FLAGS,
+    names::create_special,
+};
 use crate::linux::{
-    kernel::{Args, Kernel, NANOS_PER_SECOND, OnSignal, Reply, Stop, Wait, unsupported},
-    objects::{FileTable, Object, Protocol, Socket},
+    kernel::{Args, Kernel, NANOS_PER_SECOND, OnSignal, Reply, Stop, Wait},
+    objects::{Address, FileTable, Object, Socket, SocketType, UnixName},
 };
 use nix::errno::Errno;
-use std::net::{IpAddr, SocketAddr};
+use squall_machine::BACKLOG;
 
-/// The size of a `sockaddr_in` in bytes.
-const ADDRESS_LEN: usize = 16;
-
-/// Returns the socket of `fd`. Fails with `for_pair` if `fd` is an end of a socket pair.
-pub(super) fn socket_of(
-    files: &mut FileTable,
-    fd: i32,
-    for_pair: Errno,
-) -> Result<&mut Socket, Errno> {
+pub(super) fn socket_of(files: &mut FileTable, fd: i32) -> Result<&mut Socket, Errno> {
     match &mut files.get(fd)?.object {
         Object::Socket(socket) => Ok(socket),
-        Object::Pipe(pipe) if pipe.is_socket() => Err(for_pair),
         _ => Err(Errno::ENOTSOCK),
-    }
-}
-
-pub(super) fn require_tcp(socket: &Socket) -> Reply<()> {
-    match socket.protocol {
-        Protocol::Tcp => Ok(()),
-        Protocol::Udp => Err(unsupported("UDP")),
-        Protocol::Unix => Err(unsupported("named Unix sockets")),
     }
 }
 
@@ -40,8 +27,8 @@ pub(super) fn would_block(k: &mut Kernel, fd: i32, option: i32, errno: Errno) ->
         Err(errno) => return errno.into(),
         Ok(open) if open.has_flag(libc::O_NONBLOCK) => return errno.into(),
         Ok(open) => match &open.object {
-            Object::Socket(socket) => socket
-                .option(libc::SOL_SOCKET, option)
+            Object::Socket(socket) => (socket.transport.options())
+                .get(libc::SOL_SOCKET, option)
                 .filter(|time| *time != [0, 0]),
             _ => None,
         },
@@ -58,84 +45,59 @@ pub(super) fn would_block(k: &mut Kernel, fd: i32, option: i32, errno: Errno) ->
     }
 }
 
-fn read_address(k: &Kernel, address: u64, len: i32) -> Result<SocketAddr, Errno> {
-    if len < ADDRESS_LEN as i32 {
-        return Err(Errno::EINVAL);
-    }
-    let [family, 0, high, low, ip @ ..] = k.memory().read_words::<1>(address)?[0].to_le_bytes()
-    else {
-        return Err(Errno::EAFNOSUPPORT);
-    };
-    match i32::from(family) {
-        libc::AF_INET => Ok(SocketAddr::new(ip.into(), u16::from_be_bytes([high, low]))),
-        _ => Err(Errno::EAFNOSUPPORT),
+fn socket_type(a: Args) -> SocketType {
+    SocketType {
+        domain: a.int(0),
+        kind: a.int(1) & !CREATION_FLAGS,
+        protocol: a.int(2),
     }
 }
 
-/// Writes `bytes` to a buffer whose size is at `len_address`, and stores the full size there.
-fn write_sized(k: &Kernel, address: u64, len_address: u64, bytes: &[u8]) -> Result<(), Errno> {
-    let space =
-        usize::try_from(k.memory().read_u32(len_address)? as i32).map_err(|_| Errno::EINVAL)?;
-    k.memory()
-        .write(address, &bytes[..space.min(bytes.len())])?;
-    k.memory().write_u32(len_address, bytes.len() as u32)
-}
-
-/// Writes a socket's address. `None` is the address of an unnamed Unix socket.
-fn write_address(k: &Kernel, a: Args, address: Option<SocketAddr>) -> Reply {
-    let mut bytes = vec![libc::AF_UNIX as u8, 0];
-    if let Some((IpAddr::V4(ip), port)) = address.map(|address| (address.ip(), address.port())) {
-        bytes = [
-            &[libc::AF_INET as u8, 0],
-            &port.to_be_bytes()[..],
-            &ip.octets(),
-            &[0; 8],
-        ]
-        .concat();
-    }
-    write_sized(k, a[1], a[2], &bytes)?;
-    Ok(0)
+fn open_socket(k: &mut Kernel, socket: Socket, flags: i32) -> Reply {
+    let flags = libc::O_RDWR | flags & CREATION_FLAGS;
+    Ok(k.files.open(Object::Socket(socket), flags)?.into())
 }
 
 pub(super) fn socket(k: &mut Kernel, a: Args) -> Reply {
-    let protocol = match (a.int(0), a.int(1) & !CREATION_FLAGS, a.int(2)) {
-        (libc::AF_INET, libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => Protocol::Tcp,
-        (libc::AF_INET, libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Protocol::Udp,
-        (libc::AF_UNIX, libc::SOCK_STREAM | libc::SOCK_DGRAM, 0) => Protocol::Unix,
-        (libc::AF_INET, libc::SOCK_RAW, _) => return Err(Errno::EPERM.into()),
-        (libc::AF_INET | libc::AF_UNIX, ..) => return Err(Errno::EPROTONOSUPPORT.into()),
-        _ => return Err(Errno::EAFNOSUPPORT.into()),
-    };
-    let socket = Object::Socket(Box::new(Socket::new(protocol, k.new_edges())));
-    Ok(k.files
-        .open(socket, libc::O_RDWR | a.int(1) & CREATION_FLAGS)?
-        .into())
+    let edges = k.new_edges();
+    let socket = k.net.socket(socket_type(a), edges)?;
+    open_socket(k, socket, a.int(1))
 }
 
 pub(super) fn socketpair(k: &mut Kernel, a: Args) -> Reply {
-    match (a.int(0), a.int(1) & !CREATION_FLAGS) {
-        (libc::AF_UNIX, libc::SOCK_STREAM) => open_pair(k, a[3], a.int(1) & CREATION_FLAGS, true),
-        (libc::AF_UNIX, _) => Err(unsupported("pairs of datagram sockets")),
-        _ => Err(Errno::EOPNOTSUPP.into()),
+    let ends = (k.net).pair(socket_type(a), [k.new_edges(), k.new_edges()], k.pid())?;
+    let first = k.files.lowest_free(0)?;
+    let fds = [first, k.files.lowest_free(first as usize + 1)?];
+    k.memory()
+        .write(a[3], fds.map(i32::to_le_bytes).as_flattened())?;
+    for end in ends {
+        open_socket(k, end, a.int(1))?;
     }
+    Ok(0)
 }
 
 pub(super) fn bind(k: &mut Kernel, a: Args) -> Reply {
-    let address = read_address(k, a[1], a.int(2));
-    let socket = socket_of(&mut k.files, a.int(0), Errno::EINVAL)?;
-    // Clients of journald bind without a name. Nothing can send to such a socket.
-    if socket.protocol == Protocol::Unix && a[2] as usize == size_of::<libc::sa_family_t>() {
-        return Ok(0);
+    let own = socket_of(&mut k.files, a.int(0))?.transport.local_address();
+    let (mut address, pid) = (read_address(k, a[1], a.int(2))?, k.pid());
+    if own == Address::Unix(UnixName::default())
+        && let (Some(location), Address::Unix(name)) = (socket_file(k, &address)?, &mut address)
+    {
+        name.file = match create_special(k, &location, libc::S_IFSOCK | 0o777) {
+            Err(Stop::Failed(Errno::EEXIST)) => return Err(Errno::EADDRINUSE.into()),
+            created => Some(created?.inode),
+        };
     }
-    require_tcp(socket)?;
-    socket.bind(&k.net, address?)?;
+    socket_of(&mut k.files, a.int(0))?
+        .transport
+        .bind(address, pid)?;
     Ok(0)
 }
 
 pub(super) fn listen(k: &mut Kernel, a: Args) -> Reply {
-    let socket = socket_of(&mut k.files, a.int(0), Errno::EINVAL)?;
-    require_tcp(socket)?;
-    socket.listen(&k.net)?;
+    let (backlog, pid) = ((a[1] as u32 as usize).min(BACKLOG), k.pid());
+    socket_of(&mut k.files, a.int(0))?
+        .transport
+        .listen(backlog, pid)?;
     Ok(0)
 }
 
@@ -144,77 +106,68 @@ pub(super) fn accept4(k: &mut Kernel, a: Args) -> Reply {
         return Err(Errno::EINVAL.into());
     }
     k.files.lowest_free(0)?;
-    let edges = k.new_edges();
-    let (socket, peer) = match socket_of(&mut k.files, a.int(0), Errno::EINVAL)?.accept(edges) {
+    let listener = socket_of(&mut k.files, a.int(0))?;
+    let socket_type = listener.socket_type;
+    let (transport, peer) = match listener.transport.accept() {
         Err(Errno::EAGAIN) => {
             return Err(would_block(k, a.int(0), libc::SO_RCVTIMEO, Errno::EAGAIN));
         }
         accepted => accepted?,
     };
     if a[1] != 0 {
-        write_address(k, a, Some(peer))?;
+        write_sized(k, a[1], a[2], &peer.encode())?;
     }
-    Ok(k.files
-        .open(Object::Socket(Box::new(socket)), libc::O_RDWR | a.int(3))?
-        .into())
+    open_socket(
+        k,
+        Socket {
+            socket_type,
+            transport,
+        },
+        a.int(3),
+    )
 }
 
 pub(super) fn connect(k: &mut Kernel, a: Args) -> Reply {
-    let (address, has_waited) = (read_address(k, a[1], a.int(2)), k.call().has_waited);
-    let socket = socket_of(&mut k.files, a.int(0), Errno::EISCONN)?;
-    let result = match socket.protocol {
-        Protocol::Tcp => socket.connect(&k.net, address?),
-        // No UDP or Unix socket can be bound, so there is nothing to connect to.
-        Protocol::Udp => Err(Errno::ENETUNREACH),
-        Protocol::Unix => Err(Errno::ENOENT),
-    };
-    match result {
-        Ok(()) => Ok(0),
+    socket_of(&mut k.files, a.int(0))?;
+    let address = read_destination(k, a[1], a.int(2))?;
+    let (pid, has_waited) = (k.pid(), k.call().has_waited);
+    let errno = match socket_of(&mut k.files, a.int(0))?
+        .transport
+        .connect(address, pid)
+    {
+        Ok(()) => return Ok(0),
+        // The backlog of a Unix socket is full.
+        Err(Errno::EAGAIN) => Errno::EAGAIN,
+        Err(Errno::EINPROGRESS | Errno::EALREADY) if has_waited => Errno::EINPROGRESS,
         Err(errno @ (Errno::EINPROGRESS | Errno::EALREADY)) => {
             // The attempt may have ended at once.
-            if !has_waited {
-                k.wakeups.note_change();
-            }
-            let errno = if has_waited {
-                Errno::EINPROGRESS
-            } else {
-                errno
-            };
-            Err(would_block(k, a.int(0), libc::SO_SNDTIMEO, errno))
+            k.wakeups.note_change();
+            errno
         }
-        Err(errno) => Err(errno.into()),
-    }
+        Err(errno) => return Err(errno.into()),
+    };
+    Err(would_block(k, a.int(0), libc::SO_SNDTIMEO, errno))
 }
 
 pub(super) fn shutdown(k: &mut Kernel, a: Args) -> Reply {
-    let (reading, writing) = (a.int(1) != libc::SHUT_WR, a.int(1) != libc::SHUT_RD);
-    let open = k.files.get(a.int(0))?;
-    let is_socket = open.is_socket();
-    match &mut open.object {
-        _ if !is_socket => return Err(Errno::ENOTSOCK.into()),
-        _ if !(libc::SHUT_RD..=libc::SHUT_RDWR).contains(&a.int(1)) => {
-            return Err(Errno::EINVAL.into());
-        }
-        Object::Socket(socket) => socket.shut_down(reading, writing)?,
-        Object::Pipe(pipe) => pipe.shut_down(reading, writing),
-        _ => unreachable!("only sockets and socket pairs are sockets"),
+    let (socket, how) = (socket_of(&mut k.files, a.int(0))?, a.int(1));
+    if !(libc::SHUT_RD..=libc::SHUT_RDWR).contains(&how) {
+        return Err(Errno::EINVAL.into());
     }
+    (socket.transport).shut_down(how != libc::SHUT_WR, how != libc::SHUT_RD)?;
     Ok(0)
 }
 
 pub(super) fn getsockname(k: &mut Kernel, a: Args) -> Reply {
-    let address = match socket_of(&mut k.files, a.int(0), Errno::EISCONN) {
-        Err(Errno::EISCONN) => None,
-        Ok(socket) if socket.protocol == Protocol::Unix => None,
-        socket => Some(socket?.local_address()),
-    };
-    write_address(k, a, address)
+    let address = socket_of(&mut k.files, a.int(0))?.transport.local_address();
+    write_sized(k, a[1], a[2], &address.encode())?;
+    Ok(0)
 }
 
 pub(super) fn getpeername(k: &mut Kernel, a: Args) -> Reply {
-    let address = match socket_of(&mut k.files, a.int(0), Errno::EISCONN) {
-        Err(Errno::EISCONN) => None,
-        socket => Some(socket?.peer_address()?),
-    };
-    write_address(k, a, address)
+    let address = socket_of(&mut k.files, a.int(0))?
+        .transport
+        .peer_address()?;
+    write_sized(k, a[1], a[2], &address.encode())?;
+    Ok(0)
 }

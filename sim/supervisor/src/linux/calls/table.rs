@@ -5,6 +5,7 @@ use super::{
     socket_options, sockets, threads, time, transfer,
 };
 use super::{exec, exit, processes, signal_fd, timers};
+use super::{messages, timerfd};
 use crate::linux::{
     kernel::{Args, Kernel, Reply, unsupported},
     tracee::USER_ID,
@@ -138,6 +139,9 @@ fn classify(call: Sysno) -> Class {
         S::pipe2 => Simulated(descriptors::pipe2),
         S::eventfd => Simulated(|k, a| descriptors::eventfd2(k, a.insert(1, 0))),
         S::eventfd2 => Simulated(descriptors::eventfd2),
+        S::timerfd_create => Simulated(timerfd::create),
+        S::timerfd_settime => Simulated(timerfd::settime),
+        S::timerfd_gettime => Simulated(timerfd::gettime),
 
         // Reading and writing.
         S::read => Simulated(transfer::read),
@@ -148,11 +152,13 @@ fn classify(call: Sysno) -> Class {
         S::writev => Simulated(transfer::writev),
         S::pwrite64 => Simulated(transfer::pwrite),
         S::pwritev => Simulated(transfer::pwritev),
-        S::recvfrom => Simulated(transfer::recvfrom),
-        S::recvmsg => Simulated(transfer::recvmsg),
+        S::recvfrom => Simulated(messages::recvfrom),
+        S::recvmsg => Simulated(messages::recvmsg),
+        S::recvmmsg => Simulated(messages::recvmmsg),
         S::sendfile => Simulated(transfer::sendfile),
-        S::sendto => Simulated(transfer::sendto),
-        S::sendmsg => Simulated(transfer::sendmsg),
+        S::sendto => Simulated(messages::sendto),
+        S::sendmsg => Simulated(messages::sendmsg),
+        S::sendmmsg => Simulated(messages::sendmmsg),
 
         // Waiting for descriptors.
         S::epoll_create => Simulated(epoll::epoll_create),
@@ -232,7 +238,8 @@ fn classify(call: Sysno) -> Class {
         // Newer or optional calls, for which libraries fall back to older ones.
         S::clone3 | S::rseq | S::statx | S::membarrier | S::openat2 | S::fchmodat2 | S::preadv2
         | S::pwritev2 | S::copy_file_range | S::futex_waitv | S::mseal | S::pidfd_open
-        | S::io_uring_setup | S::io_setup | S::get_mempolicy | S::set_mempolicy | S::mbind
+        | S::io_uring_setup | S::io_uring_enter | S::io_uring_register
+        | S::io_setup | S::get_mempolicy | S::set_mempolicy | S::mbind
         | S::pkey_alloc | S::map_shadow_stack | S::perf_event_open | S::userfaultfd
         | S::landlock_create_ruleset => Unavailable(Errno::ENOSYS),
         S::getxattr | S::lgetxattr | S::fgetxattr | S::setxattr | S::lsetxattr | S::fsetxattr
@@ -248,7 +255,6 @@ fn classify(call: Sysno) -> Class {
 
         S::symlink | S::symlinkat => Unsupported("symbolic links"),
         S::mknod | S::mknodat => Unsupported("named pipes and devices"),
-        S::timerfd_create => Unsupported("kernel timers"),
         S::inotify_init | S::inotify_init1 | S::fanotify_init => Unsupported("file notifications"),
         S::splice | S::tee | S::vmsplice => Unsupported("copies inside the kernel"),
         S::sync | S::syncfs => Unsupported("syncs of a whole file system"),
@@ -262,6 +268,7 @@ fn classify(call: Sysno) -> Class {
 
 /// Handles the system call `number` of the current thread.
 pub(crate) fn dispatch(kernel: &mut Kernel, number: u64, args: Args) -> Reply {
+    descriptors::release_passed_files(kernel);
     let class = Sysno::new(number as usize).map_or(Class::Unsupported("this call"), classify);
     match class {
         Class::Native => kernel.execute(number as i64, args.0),

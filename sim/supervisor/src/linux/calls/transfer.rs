@@ -2,44 +2,50 @@
 
 use super::{
     files::{await_sync, read_data, start_sync, write_data},
-    sockets::{require_tcp, would_block},
+    signal_fd,
+    sockets::{socket_of, would_block},
 };
 use crate::linux::{
-    kernel::{Args, Kernel, Reply, Stop, unsupported},
-    objects::{DataFile, Device, Object, flags::RDHUP},
+    kernel::{Args, Kernel, Reply, Stop},
+    objects::{Address, DataFile, Device, Incoming, Object, Outgoing, PassedFile, flags::RDHUP},
     tracee::Buffers,
 };
 use nix::errno::Errno;
+use std::sync::Arc;
 
 /// The most bytes that are copied at once to a stream, or from a device.
 const CHUNK_MAX: usize = 1 << 20;
 
-/// The message flags that are honoured, or that only tune packets.
-const KNOWN_FLAGS: i32 = libc::MSG_DONTWAIT
-    | libc::MSG_PEEK
-    | libc::MSG_WAITALL
-    | libc::MSG_NOSIGNAL
-    | libc::MSG_MORE
-    | libc::MSG_CMSG_CLOEXEC;
+/// The most bytes that are copied for a datagram, which is more than any protocol accepts.
+const DATAGRAM_MAX: usize = 256 << 10;
 
 /// A read or a write.
-struct Request {
+pub(super) struct Request {
     fd: i32,
     buffers: Buffers,
     /// The position in the file, if it is not the descriptor's offset.
     offset: Option<u64>,
     /// The message flags of a socket call.
     flags: i32,
+    /// The address that a socket call sends to, and the files that it passes.
+    pub(super) to: Option<Address>,
+    pub(super) files: Vec<Arc<PassedFile>>,
 }
 
 impl Request {
-    fn plain(a: Args) -> Request {
+    pub(super) fn new(fd: i32, buffers: Buffers, flags: i32) -> Request {
         Request {
-            fd: a.int(0),
-            buffers: Buffers::single(a[1], a[2]),
+            fd,
+            buffers,
             offset: None,
-            flags: 0,
+            flags,
+            to: None,
+            files: Vec::new(),
         }
+    }
+
+    fn plain(a: Args) -> Request {
+        Request::new(a.int(0), Buffers::single(a[1], a[2]), 0)
     }
 
     fn vectored(k: &Kernel, a: Args) -> Result<Request, Errno> {
@@ -57,16 +63,6 @@ impl Request {
                 offset: Some(offset),
                 ..self
             }),
-        }
-    }
-
-    fn on_socket(self, k: &mut Kernel, flags: i32) -> Reply<Request> {
-        match k.files.get(self.fd)?.is_socket() {
-            false => Err(Errno::ENOTSOCK.into()),
-            true if flags & !KNOWN_FLAGS != 0 => {
-                Err(unsupported(format!("the message flags {flags:#x}")))
-            }
-            true => Ok(Request { flags, ..self }),
         }
     }
 
@@ -113,43 +109,72 @@ fn read_file(k: &mut Kernel, request: &Request) -> Reply {
     Ok(bytes.len() as i64)
 }
 
-fn receive(k: &mut Kernel, mut request: Request) -> Reply {
-    match k.files.get(request.fd)? {
-        open if !open.is_readable() => return Err(Errno::EBADF.into()),
-        open if open.is_seekable() => return read_file(k, &request),
-        open if matches!(open.object, Object::SignalFd(_)) => {
-            return super::signal_fd::read(k, request.fd, &request.buffers);
-        }
-        _ => request.buffers.advance(k.call().transferred),
+fn receive(k: &mut Kernel, request: Request) -> Reply {
+    let (open, len) = (k.files.get(request.fd)?, request.buffers.len());
+    match open {
+        _ if !open.is_readable() => return Err(Errno::EBADF.into()),
+        _ if open.is_seekable() => return read_file(k, &request),
+        _ => {}
     }
+    let received = match &mut open.object {
+        Object::Socket(_) if len == 0 => return Ok(0),
+        Object::Socket(_) => return Ok(receive_message(k, request)?.0),
+        Object::SignalFd(_) => return signal_fd::read(k, request.fd, &request.buffers),
+        Object::Pipe(pipe) => pipe.read(len),
+        Object::EventFd(event) => event.read(len),
+        Object::TimerFd(timer) => timer.read(k.clock.readings(), len),
+        _ => Err(Errno::EINVAL),
+    };
+    let bytes = match received {
+        Err(Errno::EAGAIN) => return request.wait(k, libc::SO_RCVTIMEO),
+        received => received?,
+    };
+    k.memory().scatter(&request.buffers, &bytes)?;
+    Ok(bytes.len() as i64)
+}
+
+/// Receives from a socket. Returns the call's result, and the last message that it took.
+pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i64, Incoming)> {
+    request.buffers.advance(k.call().transferred);
+    let is_stream = socket_of(&mut k.files, request.fd)?.is_stream();
     let peek = request.has_flag(libc::MSG_PEEK);
+    let wants_all = is_stream && request.has_flag(libc::MSG_WAITALL);
     loop {
         let len = request.buffers.len();
-        let received = match &mut k.files.get(request.fd)?.object {
-            Object::Socket(socket) => require_tcp(socket).map(|()| socket.read(len, peek))?,
-            Object::Pipe(pipe) => pipe.read(len, peek),
-            Object::EventFd(event) => event.read(len),
-            _ => Err(Errno::EINVAL),
-        };
-        let bytes = match received {
-            Err(Errno::EAGAIN) => return request.wait(k, libc::SO_RCVTIMEO),
-            Err(_) if k.call().transferred > 0 => Vec::new(),
+        let message = match socket_of(&mut k.files, request.fd)?
+            .transport
+            .receive(len, peek)
+        {
+            Err(Errno::EAGAIN) => {
+                return Ok((request.wait(k, libc::SO_RCVTIMEO)?, Incoming::default()));
+            }
+            Err(_) if k.call().transferred > 0 => Incoming::default(),
             received => received?,
         };
-        if peek && request.has_flag(libc::MSG_WAITALL) && bytes.len() < len {
+        let copied = message.bytes.len().min(len);
+        if peek && wants_all && copied < len {
             let id = k.files.id(request.fd)?;
             if k.files.readiness(id) & RDHUP == 0
-                && let blocked @ Err(Stop::Blocked(_)) = request.wait(k, libc::SO_RCVTIMEO)
+                && let Err(blocked @ Stop::Blocked(_)) = request.wait(k, libc::SO_RCVTIMEO)
             {
-                return blocked;
+                return Err(blocked);
             }
         }
-        k.memory().scatter(&request.buffers, &bytes)?;
-        k.call().transferred += bytes.len();
-        if bytes.is_empty() || bytes.len() == len || peek || !request.has_flag(libc::MSG_WAITALL) {
-            return Ok(k.call().transferred as i64);
+        // `MSG_TRUNC` discards the bytes of a stream, and reports the full length of a datagram.
+        let truncates = request.has_flag(libc::MSG_TRUNC);
+        if !(truncates && is_stream) {
+            k.memory()
+                .scatter(&request.buffers, &message.bytes[..copied])?;
         }
-        request.buffers.advance(bytes.len());
+        k.call().transferred += if truncates {
+            message.bytes.len()
+        } else {
+            copied
+        };
+        if copied == 0 || copied == len || peek || !wants_all || !message.files.is_empty() {
+            return Ok((k.call().transferred as i64, message));
+        }
+        request.buffers.advance(copied);
     }
 }
 
@@ -176,7 +201,7 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
     Ok(len as i64)
 }
 
-fn send(k: &mut Kernel, mut request: Request) -> Reply {
+pub(super) fn send(k: &mut Kernel, mut request: Request) -> Reply {
     let open = k.files.get(request.fd)?;
     match &open.object {
         _ if !open.is_writable() => return Err(Errno::EBADF.into()),
@@ -209,6 +234,7 @@ fn send(k: &mut Kernel, mut request: Request) -> Reply {
             return Ok(k.call().transferred as i64);
         }
         request.buffers.advance(sent);
+        request.files.clear();
     }
 }
 
@@ -218,14 +244,27 @@ fn chunk_len(k: &mut Kernel, fd: i32, len: usize) -> Result<usize, Errno> {
     if len <= libc::PIPE_BUF {
         return Ok(len);
     }
-    let space = k.files.get(fd)?.space();
-    Ok(len.min(space.map_or(CHUNK_MAX, |space| space + libc::PIPE_BUF + 1)))
+    let open = k.files.get(fd)?;
+    Ok(len.min(match (open.space(), &open.object) {
+        (Some(space), _) => space + libc::PIPE_BUF + 1,
+        (None, Object::Socket(_)) => DATAGRAM_MAX,
+        (None, _) => CHUNK_MAX,
+    }))
 }
 
-/// Writes as many of `bytes` as fit to a stream, and returns their number.
+/// Writes as many of `bytes` as fit to a stream, or one datagram, and returns their number.
 fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize> {
+    let message = Outgoing {
+        bytes,
+        to: request.to.as_ref(),
+        files: &request.files,
+        sender: k.pid(),
+    };
     let sent = match &mut k.files.get(request.fd)?.object {
-        Object::Socket(socket) => require_tcp(socket).map(|()| socket.write(bytes))?,
+        Object::Socket(socket) if !socket.is_stream() => {
+            return Ok(socket.transport.send(message)?);
+        }
+        Object::Socket(socket) => socket.transport.send(message),
         Object::Pipe(pipe) => pipe.write(bytes),
         Object::Output(stream) => {
             k.output.write(*stream, bytes);
@@ -303,47 +342,4 @@ pub(super) fn pwrite(k: &mut Kernel, a: Args) -> Reply {
 pub(super) fn pwritev(k: &mut Kernel, a: Args) -> Reply {
     let request = Request::vectored(k, a)?.at(k, a[3])?;
     send(k, request)
-}
-
-pub(super) fn recvfrom(k: &mut Kernel, a: Args) -> Reply {
-    let request = Request::plain(a).on_socket(k, a.int(3))?;
-    let received = receive(k, request)?;
-    // A stream socket does not report the sender's address.
-    if a[4] != 0 {
-        k.memory().write_u32(a[5], 0)?;
-    }
-    Ok(received)
-}
-
-pub(super) fn sendto(k: &mut Kernel, a: Args) -> Reply {
-    let request = Request::plain(a).on_socket(k, a.int(3))?;
-    send(k, request)
-}
-
-/// Returns the request in a `msghdr`, and the size of its control data.
-fn message(k: &mut Kernel, a: Args) -> Reply<(Request, u64)> {
-    let [_, _, buffers, count, _, control_len] = k.memory().read_words(a[1])?;
-    let request = Request::vectored(k, Args([a[0], buffers, count, 0, 0, 0]))?;
-    Ok((request.on_socket(k, a.int(2))?, control_len))
-}
-
-pub(super) fn recvmsg(k: &mut Kernel, a: Args) -> Reply {
-    use std::mem::offset_of;
-    let (request, _) = message(k, a)?;
-    let received = receive(k, request)?;
-    let field = |offset: usize| a[1] + offset as u64;
-    k.memory()
-        .write_u32(field(offset_of!(libc::msghdr, msg_namelen)), 0)?;
-    k.memory()
-        .write_words(field(offset_of!(libc::msghdr, msg_controllen)), &[0])?;
-    k.memory()
-        .write_u32(field(offset_of!(libc::msghdr, msg_flags)), 0)?;
-    Ok(received)
-}
-
-pub(super) fn sendmsg(k: &mut Kernel, a: Args) -> Reply {
-    match message(k, a)? {
-        (request, 0) => send(k, request),
-        _ => Err(unsupported("control messages")),
-    }
 }

@@ -2,7 +2,10 @@
 
 use super::{KERNEL_RELEASE, MEMORY_SIZE};
 use crate::{
-    linux::tracee::{Memory, USER_ID},
+    linux::{
+        objects::NAME_SERVER,
+        tracee::{Memory, USER_ID},
+    },
     program::DATA_DIR,
 };
 use squall_machine::{BACKLOG, Process};
@@ -29,16 +32,22 @@ pub(super) fn files(process: &Process, cpus: u32) -> BTreeMap<&'static str, Stri
     BTreeMap::from([
         ("/etc/group", format!("root:x:0:\nsquall:x:{USER_ID}:\n")),
         ("/etc/hostname", format!("{}\n", process.host_name())),
-        ("/etc/hosts", format!("127.0.0.1 localhost\n{hosts}")),
+        (
+            "/etc/hosts",
+            format!("127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n{hosts}"),
+        ),
         (
             "/etc/nsswitch.conf",
-            "passwd: files\ngroup: files\nhosts: files\n".to_string(),
+            "passwd: files\ngroup: files\nhosts: files dns\n".to_string(),
         ),
         (
             "/etc/passwd",
             format!("root:x:0:0::/root:/bin/false\n{user}"),
         ),
-        ("/etc/resolv.conf", String::new()),
+        (
+            "/etc/resolv.conf",
+            format!("nameserver {}\n", NAME_SERVER.ip()),
+        ),
         ("/proc/cpuinfo", cpu_info),
         ("/proc/meminfo", memory_info),
         (MAPS_PATH, String::new()),

@@ -66,6 +66,12 @@ impl Locks {
         self.0.push(lock);
     }
 
+    /// Releases the locks of an open file that no descriptor or message refers to any more.
+    pub(crate) fn release_open_file(&mut self, id: FileId) {
+        let owners = [LockOwner::OpenFile(id), LockOwner::Flock(id)];
+        self.0.retain(|held| !owners.contains(&held.owner));
+    }
+
     /// Releases the locks that end when the process `pid` closes a descriptor of `file`. `closed`
     /// is its open file, if that was its last descriptor.
     pub(crate) fn on_close(&mut self, pid: u32, file: (bool, u64), closed: Option<FileId>) {

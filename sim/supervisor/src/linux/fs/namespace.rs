@@ -112,13 +112,13 @@ impl FileSystem {
         Ok(names.into_iter().filter_map(entry).collect())
     }
 
-    /// Stores the permissions and the modification time in `status`.
+    /// Stores the type, the permissions and the modification time in `status`.
     pub(crate) fn store(&self, status: Status) -> Result<(), Errno> {
         if !status.is_on_disk {
             return Err(Errno::EROFS);
         }
         let attributes = FileAttributes {
-            mode: status.mode & 0o7777,
+            mode: status.mode,
             modified: WallTime(status.modified),
         };
         self.disk

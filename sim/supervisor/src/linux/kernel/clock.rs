@@ -3,6 +3,7 @@
 //! Nodes compute in parallel, so a program's work must not advance the machine's time. Its clock
 //! runs ahead of its host's instead, and the program sleeps whenever the lead grows too large.
 
+use crate::linux::objects::Now;
 use crate::linux::sys::{
     pages::{SharedPages, Word},
     vdso_code::READING_NANOS,
@@ -71,6 +72,13 @@ impl Clock {
 
     pub(crate) fn wall(&self) -> u64 {
         self.now.saturating_add_signed(self.wall_offset)
+    }
+
+    pub(crate) fn readings(&self) -> Now {
+        Now {
+            monotonic: self.now,
+            wall: self.wall(),
+        }
     }
 
     pub(crate) fn busy(&self) -> u64 {

@@ -15,13 +15,13 @@ use crate::{
     linux::{
         end::End,
         fs::{FileSystem, Locks, Outside},
-        objects::{Device, Edges, FileTable, Object, Pipe, SignalBoard},
+        objects::{Device, Edges, FileTable, Network, Object, Pipe, SignalBoard, TimerFds},
         tracee::{Launch, PROCESS_ID, TracedThread, Tracee},
     },
     program::{DATA_DIR, Program},
     script::{Entry, SCRIPT_PATH},
 };
-use squall_machine::{HostEvent, Process, SimDisk, SimNet};
+use squall_machine::{HostEvent, Process, SimDisk};
 use std::{
     collections::{BTreeMap, VecDeque},
     ffi::CString,
@@ -109,7 +109,7 @@ impl Kernel {
         let (stdin, input) = match input {
             None => (Object::Device(Device::Null), None),
             Some(source) => {
-                let [reader, writer] = Pipe::pair([(); 2].map(|()| Edges::new(&wakeups)), false);
+                let [reader, writer] = Pipe::pair(&Edges::new(&wakeups));
                 (Object::Pipe(reader), Some(Input::new(source, writer)))
             }
         };
@@ -145,7 +145,8 @@ impl Kernel {
             fs: FileSystem::new(disk, outside).map_err(failed)?,
             locks: Locks::default(),
             mappings: Arc::default(),
-            net: SimNet::current(),
+            net: Network::new(&process),
+            timer_fds: TimerFds::default(),
             output: Output::new(process.clone(), on_line, input.is_some()),
             input,
             wakeups,

@@ -13,13 +13,13 @@ use super::{
 use crate::{
     linux::{
         fs::{FileSystem, Locks, Mappings},
-        objects::{Edges, FileTable, SignalBoard, Wakeups},
+        objects::{Edges, FileTable, Network, SignalBoard, TimerFds, Wakeups},
         tracee::{Memory, Tracee},
     },
     program::CpuModel,
 };
 use squall_history::SeededStream;
-use squall_machine::{Process, SimNet};
+use squall_machine::Process;
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::{Arc, Mutex, MutexGuard},
@@ -59,7 +59,8 @@ pub(crate) struct Kernel {
     pub(crate) locks: Locks,
     /// Shared with the host event listener, which flushes them before the process ends.
     pub(super) mappings: Arc<Mutex<Mappings>>,
-    pub(crate) net: SimNet,
+    pub(crate) net: Network,
+    pub(crate) timer_fds: TimerFds,
     pub(crate) input: Option<Input>,
     pub(crate) output: Output,
     pub(crate) wakeups: Arc<Wakeups>,

@@ -81,6 +81,11 @@ impl Edges {
         }
     }
 
+    /// Returns a new count for another object of the same program.
+    pub(super) fn sibling(&self) -> Edges {
+        Edges::new(&self.counter.wakeups)
+    }
+
     pub(crate) fn count(&self) -> u64 {
         self.counter.count.load(Relaxed)
     }

@@ -40,21 +40,29 @@ impl Status {
         }
     }
 
+    /// Returns the `S_IF` constant of the file's type.
+    pub(crate) fn kind(&self) -> u32 {
+        self.mode & libc::S_IFMT
+    }
+
     pub(crate) fn is_dir(&self) -> bool {
-        self.mode & libc::S_IFMT == libc::S_IFDIR
+        self.kind() == libc::S_IFDIR
     }
 }
 
 impl From<FileStatus> for Status {
     fn from(status: FileStatus) -> Status {
-        let (kind, len) = match status.is_dir {
-            true => (libc::S_IFDIR, Status::DIR_LEN),
-            false => (libc::S_IFREG, status.len),
+        // The disk has only files and directories. The mode of any other file includes its type.
+        let mode = status.attributes.map_or(0o700, |set| set.mode);
+        let (kind, len) = match (status.is_dir, mode & libc::S_IFMT) {
+            (true, _) => (libc::S_IFDIR, Status::DIR_LEN),
+            (false, 0) => (libc::S_IFREG, status.len),
+            (false, kind) => (kind, status.len),
         };
         Status {
             is_on_disk: true,
             inode: status.id,
-            mode: kind | status.attributes.map_or(0o700, |set| set.mode),
+            mode: kind | mode,
             links: status.links,
             len,
             modified: status

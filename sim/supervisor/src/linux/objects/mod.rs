@@ -11,6 +11,7 @@ mod pipe;
 mod signal_fd;
 mod socket;
 mod table;
+mod timer;
 
 pub(crate) use epoll::{Epoll, Interest};
 pub(crate) use errors::errno_of;
@@ -19,5 +20,9 @@ pub(crate) use file::{DataFile, Device, DirEntry, Directory, ReadOnlyFile, Statu
 pub(crate) use open_file::{EventFd, Object};
 pub(crate) use pipe::Pipe;
 pub(crate) use signal_fd::SignalBoard;
-pub(crate) use socket::{Protocol, Socket};
+pub(crate) use socket::{
+    Address, Incoming, Interface, NAME_SERVER, Network, Outgoing, PassedFile, Socket, SocketType,
+    UnixName, interfaces,
+};
 pub(crate) use table::{Descriptors, FileId, FileTable};
+pub(crate) use timer::{Now, Schedule, TimerFd, TimerFds};

@@ -10,6 +10,7 @@ use super::{
     pipe::Pipe,
     signal_fd::SignalFd,
     socket::Socket,
+    timer::TimerFd,
 };
 use crate::program::OutputStream;
 use nix::errno::Errno;
@@ -62,7 +63,8 @@ pub(crate) enum Object {
     Pipe(Pipe),
     EventFd(EventFd),
     Epoll(Epoll),
-    Socket(Box<Socket>),
+    Socket(Socket),
+    TimerFd(TimerFd),
 }
 
 pub(crate) struct OpenFile {
@@ -97,14 +99,6 @@ impl OpenFile {
         )
     }
 
-    pub(crate) fn is_socket(&self) -> bool {
-        match &self.object {
-            Object::Socket(_) => true,
-            Object::Pipe(pipe) => pipe.is_socket(),
-            _ => false,
-        }
-    }
-
     /// Returns the object's metadata. An object without an inode number reports `id`.
     pub(crate) fn status(&self, id: u64) -> Result<Status, Errno> {
         let anonymous = |mode| Ok(Status::fixed((1 << 32) + id, mode, 0));
@@ -113,7 +107,7 @@ impl OpenFile {
             Object::ReadOnlyFile(file) => Ok(file.status),
             Object::Directory(dir, _) => dir.status(),
             Object::Device(device) => Ok(device.status()),
-            _ if self.is_socket() => anonymous(libc::S_IFSOCK | 0o777),
+            Object::Socket(_) => anonymous(libc::S_IFSOCK | 0o777),
             Object::Pipe(_) | Object::Output(_) => anonymous(libc::S_IFIFO | 0o600),
             _ => anonymous(0o600),
         }
@@ -122,7 +116,7 @@ impl OpenFile {
     /// Returns the number of bytes that a write can take now, if that is limited.
     pub(crate) fn space(&self) -> Option<usize> {
         match &self.object {
-            Object::Socket(socket) => Some(socket.space()),
+            Object::Socket(socket) if socket.is_stream() => Some(socket.transport.space()),
             Object::Pipe(pipe) => Some(pipe.space()),
             _ => None,
         }
@@ -131,7 +125,8 @@ impl OpenFile {
     /// Returns the readiness of any object but an `epoll` instance.
     pub(super) fn readiness(&mut self) -> u32 {
         match &mut self.object {
-            Object::Socket(socket) => socket.readiness(),
+            Object::Socket(socket) => socket.transport.readiness(),
+            Object::TimerFd(timer) => when(timer.is_readable(), IN),
             Object::Pipe(pipe) => pipe.readiness(),
             Object::EventFd(event) => {
                 when(event.count > 0, IN) | when(event.count < u64::MAX - 1, OUT)
@@ -145,8 +140,9 @@ impl OpenFile {
     /// Returns the number of events so far of any object but an `epoll` instance.
     pub(super) fn edges(&self) -> u64 {
         match &self.object {
-            Object::Socket(socket) => socket.edges.count(),
-            Object::Pipe(pipe) => pipe.edges.count(),
+            Object::Socket(socket) => socket.transport.edges().count(),
+            Object::TimerFd(timer) => timer.edges(),
+            Object::Pipe(pipe) => pipe.edges(),
             Object::EventFd(event) => event.edges.count(),
             Object::SignalFd(signals) => signals.board.edges.count(),
             _ => 0,

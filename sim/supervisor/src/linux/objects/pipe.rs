@@ -1,158 +1,158 @@
-//! Pipes, and pairs of connected Unix stream sockets.
+//! Pipes, with and without a name.
 
 use super::events::{
     Edges,
-    flags::{ERR, HUP, IN, OUT, RDHUP, when},
+    flags::{ERR, HUP, IN, OUT, when},
 };
 use nix::errno::Errno;
 use std::{
-    collections::VecDeque,
-    sync::{Arc, Mutex, MutexGuard},
+    collections::{BTreeMap, VecDeque},
+    sync::{Arc, Mutex, MutexGuard, Weak},
 };
 
 /// The capacity of a pipe in bytes.
-const PIPE_CAPACITY: usize = 64 << 10;
+const CAPACITY: usize = 64 << 10;
 
-/// The capacity in bytes of each direction of a socket pair.
-const SOCKET_CAPACITY: usize = 208 << 10;
+/// The readers or the writers of a pipe.
+struct Side {
+    /// The number of ends that are open now, and that have ever been opened.
+    open: usize,
+    opened: u64,
+    edges: Edges,
+}
 
-/// The bytes that travel in one direction.
 struct Channel {
     bytes: VecDeque<u8>,
-    capacity: usize,
-    /// The events of each end, or `None` once that end is closed.
-    reader: Option<Edges>,
-    writer: Option<Edges>,
+    readers: Side,
+    writers: Side,
 }
 
 impl Channel {
-    fn space(&self) -> usize {
-        self.capacity - self.bytes.len()
-    }
-
-    fn is_closed(&self) -> bool {
-        self.reader.is_none() || self.writer.is_none()
-    }
-
-    fn notify_both_ends(&self) {
-        self.reader.iter().chain(&self.writer).for_each(Edges::add);
-    }
-}
-
-#[derive(Clone)]
-struct SharedChannel(Arc<Mutex<Channel>>);
-
-impl SharedChannel {
-    fn new(reader: &Edges, writer: &Edges, capacity: usize) -> SharedChannel {
-        SharedChannel(Arc::new(Mutex::new(Channel {
+    fn new(edges: &Edges) -> Arc<Mutex<Channel>> {
+        let [readers, writers] = [(); 2].map(|()| Side {
+            open: 0,
+            opened: 0,
+            edges: edges.sibling(),
+        });
+        Arc::new(Mutex::new(Channel {
             bytes: VecDeque::new(),
-            capacity,
-            reader: Some(reader.clone()),
-            writer: Some(writer.clone()),
-        })))
+            readers,
+            writers,
+        }))
     }
 
-    fn lock(&self) -> MutexGuard<'_, Channel> {
-        self.0.lock().expect("this mutex is never poisoned")
+    fn space(&self) -> usize {
+        CAPACITY - self.bytes.len()
+    }
+
+    /// Returns the sides that an end with this access mode belongs to.
+    fn sides(&mut self, mode: i32) -> impl Iterator<Item = &mut Side> {
+        let readers = (mode != libc::O_WRONLY).then_some(&mut self.readers);
+        (readers.into_iter()).chain((mode != libc::O_RDONLY).then_some(&mut self.writers))
+    }
+
+    /// Returns the side opposite to an end with this access mode.
+    fn opposite(&self, mode: i32) -> &Side {
+        if mode == libc::O_RDONLY {
+            &self.writers
+        } else {
+            &self.readers
+        }
     }
 }
 
-/// One end of a pipe or of a socket pair.
+fn lock(channel: &Mutex<Channel>) -> MutexGuard<'_, Channel> {
+    channel.lock().expect("this mutex is never poisoned")
+}
+
+/// One end of a pipe.
 pub(crate) struct Pipe {
-    incoming: Option<SharedChannel>,
-    outgoing: Option<SharedChannel>,
-    pub(super) edges: Edges,
+    channel: Arc<Mutex<Channel>>,
+    /// `O_RDONLY`, `O_WRONLY` or `O_RDWR`.
+    mode: i32,
+    /// The number of opposite ends that had come and gone when this end was opened without one.
+    alone_since: Option<u64>,
 }
 
 impl Pipe {
-    /// Returns two connected ends. Unless `both_ways` is true, the first reads and the second writes.
-    pub(crate) fn pair([first, second]: [Edges; 2], both_ways: bool) -> [Pipe; 2] {
-        let capacity = if both_ways {
-            SOCKET_CAPACITY
-        } else {
-            PIPE_CAPACITY
-        };
-        let to_first = Some(SharedChannel::new(&first, &second, capacity));
-        let to_second = both_ways.then(|| SharedChannel::new(&second, &first, capacity));
-        let end = |incoming, outgoing, edges| Pipe {
-            incoming,
-            outgoing,
-            edges,
-        };
-        [
-            end(to_first.clone(), to_second.clone(), first),
-            end(to_second, to_first, second),
-        ]
+    fn attach(shared: Arc<Mutex<Channel>>, mode: i32) -> Pipe {
+        let mut channel = lock(&shared);
+        for side in channel.sides(mode) {
+            (side.open, side.opened) = (side.open + 1, side.opened + 1);
+        }
+        let opposite = channel.opposite(mode);
+        let alone_since = (opposite.open == 0).then_some(opposite.opened);
+        drop(channel);
+        Pipe {
+            channel: shared,
+            mode,
+            alone_since,
+        }
     }
 
-    pub(crate) fn is_socket(&self) -> bool {
-        self.incoming.is_some() && self.outgoing.is_some()
+    /// Returns the reading and the writing end of a new pipe, whose events go to the same task as
+    /// those of `edges`.
+    pub(crate) fn pair(edges: &Edges) -> [Pipe; 2] {
+        let channel = Channel::new(edges);
+        [libc::O_RDONLY, libc::O_WRONLY].map(|mode| Pipe::attach(channel.clone(), mode))
+    }
+
+    /// Opens another end of the same pipe.
+    pub(crate) fn reopen(&self, mode: i32) -> Pipe {
+        Pipe::attach(self.channel.clone(), mode)
+    }
+
+    /// Returns whether an opposite end has been open at any time since this one was opened.
+    pub(crate) fn has_had_partner(&self) -> bool {
+        self.alone_since != Some(lock(&self.channel).opposite(self.mode).opened)
     }
 
     /// Returns the number of bytes that can be read. Both ends of a pipe report them.
     pub(crate) fn available(&self) -> usize {
-        self.incoming
-            .as_ref()
-            .or(self.outgoing.as_ref())
-            .map_or(0, |channel| channel.lock().bytes.len())
+        lock(&self.channel).bytes.len()
     }
 
     /// Returns the number of bytes that can be written.
     pub(super) fn space(&self) -> usize {
-        self.outgoing
-            .as_ref()
-            .map_or(0, |channel| channel.lock().space())
+        lock(&self.channel).space()
+    }
+
+    pub(super) fn edges(&self) -> u64 {
+        let mut channel = lock(&self.channel);
+        channel
+            .sides(self.mode)
+            .map(|side| side.edges.count())
+            .sum()
     }
 
     pub(super) fn readiness(&self) -> u32 {
-        let incoming = self.incoming.as_ref().map(SharedChannel::lock);
-        let outgoing = self.outgoing.as_ref().map(SharedChannel::lock);
-        let readable = when(incoming.as_ref().is_some_and(|c| !c.bytes.is_empty()), IN);
-        let writable = when(
-            outgoing
-                .as_ref()
-                .is_some_and(|c| c.space() >= libc::PIPE_BUF),
-            OUT,
-        );
-        let closed = match (
-            incoming.map(|c| c.is_closed()),
-            outgoing.map(|c| c.is_closed()),
-        ) {
-            (Some(true), Some(true)) => IN | RDHUP | HUP,
-            (Some(true), Some(false)) => IN | RDHUP,
-            (Some(true), None) => HUP,
-            (None, Some(true)) => ERR,
-            _ => 0,
-        };
-        readable | writable | closed
+        let has_had_partner = self.has_had_partner();
+        let channel = lock(&self.channel);
+        let reading = when(!channel.bytes.is_empty(), IN)
+            | when(channel.writers.open == 0 && has_had_partner, HUP);
+        let writing =
+            when(channel.space() >= libc::PIPE_BUF, OUT) | when(channel.readers.open == 0, ERR);
+        when(self.mode != libc::O_WRONLY, reading) | when(self.mode != libc::O_RDONLY, writing)
     }
 
-    pub(crate) fn read(&self, len: usize, peek: bool) -> Result<Vec<u8>, Errno> {
-        let mut channel = self.incoming.as_ref().ok_or(Errno::EBADF)?.lock();
-        if channel.bytes.is_empty() && len > 0 && !channel.is_closed() {
+    pub(crate) fn read(&self, len: usize) -> Result<Vec<u8>, Errno> {
+        let mut channel = lock(&self.channel);
+        if channel.bytes.is_empty() && len > 0 && channel.writers.open > 0 {
             return Err(Errno::EAGAIN);
         }
-        let (front, back) = channel.bytes.as_slices();
-        let front = &front[..len.min(front.len())];
-        let bytes = [front, &back[..back.len().min(len - front.len())]].concat();
-        if !peek {
-            let was_full = channel.space() < libc::PIPE_BUF;
-            channel.bytes.drain(..bytes.len());
-            channel
-                .writer
-                .iter()
-                .filter(|_| was_full)
-                .for_each(Edges::add);
+        if channel.space() < libc::PIPE_BUF {
+            channel.writers.edges.add();
         }
-        Ok(bytes)
+        let len = len.min(channel.bytes.len());
+        Ok(channel.bytes.drain(..len).collect())
     }
 
     pub(crate) fn write(&self, bytes: &[u8]) -> Result<usize, Errno> {
-        let mut channel = self.outgoing.as_ref().ok_or(Errno::EBADF)?.lock();
-        if bytes.is_empty() && !self.is_socket() {
+        let mut channel = lock(&self.channel);
+        if bytes.is_empty() {
             return Ok(0);
         }
-        if channel.is_closed() {
+        if channel.readers.open == 0 {
             return Err(Errno::EPIPE);
         }
         let len = bytes.len().min(channel.space());
@@ -161,35 +161,33 @@ impl Pipe {
             return Err(Errno::EAGAIN);
         }
         channel.bytes.extend(&bytes[..len]);
-        channel.reader.iter().for_each(Edges::add);
+        channel.readers.edges.add();
         Ok(len)
-    }
-
-    /// Closes the reading side, the writing side or both.
-    pub(crate) fn shut_down(&self, reading: bool, writing: bool) {
-        if let Some(mut channel) = self
-            .incoming
-            .as_ref()
-            .filter(|_| reading)
-            .map(SharedChannel::lock)
-        {
-            channel.notify_both_ends();
-            channel.reader = None;
-        }
-        if let Some(mut channel) = self
-            .outgoing
-            .as_ref()
-            .filter(|_| writing)
-            .map(SharedChannel::lock)
-        {
-            channel.notify_both_ends();
-            channel.writer = None;
-        }
     }
 }
 
 impl Drop for Pipe {
     fn drop(&mut self) {
-        self.shut_down(true, true);
+        let mut channel = lock(&self.channel);
+        channel.sides(self.mode).for_each(|side| side.open -= 1);
+        if channel.readers.open == 0 || channel.writers.open == 0 {
+            channel.readers.edges.add();
+            channel.writers.edges.add();
+        }
+    }
+}
+
+/// The named pipes that are open, by inode number.
+#[derive(Default)]
+pub(crate) struct NamedPipes(BTreeMap<u64, Weak<Mutex<Channel>>>);
+
+impl NamedPipes {
+    /// Opens an end with the access mode `mode`, without waiting for an opposite end.
+    pub(crate) fn open(&mut self, inode: u64, mode: i32, edges: &Edges) -> Pipe {
+        self.0.retain(|_, channel| channel.strong_count() > 0);
+        let channel = self.0.get(&inode).and_then(Weak::upgrade);
+        let channel = channel.unwrap_or_else(|| Channel::new(edges));
+        self.0.insert(inode, Arc::downgrade(&channel));
+        Pipe::attach(channel, mode)
     }
 }

@@ -1,0 +1,165 @@
+//! A process's UDP sockets. The sockets of a dead process have no effect.
+
+use super::{
+    address::{Binding, destination, is_broadcast},
+    datagrams::{Datagram, Endpoint, UdpOptions},
+    stream::SimNet,
+};
+use crate::process::Process;
+use std::{io, net::SocketAddr, sync::Arc, task::Waker};
+
+/// A bound UDP socket. No operation waits: sending never blocks, and receiving returns only what
+/// has arrived.
+///
+/// Unlike a stream's output, datagrams are not held back during a
+/// [`BlockingSync`](crate::BlockingSync).
+pub struct SimUdpSocket {
+    process: Arc<Process>,
+    id: u64,
+    addr: SocketAddr,
+}
+
+impl SimNet {
+    /// Binds a UDP socket. `waker` is woken whenever a datagram or an error arrives.
+    ///
+    /// # Errors
+    /// `AddrNotAvailable` if the address is not the host's, or `AddrInUse`.
+    pub fn bind_udp(
+        &self,
+        binding: Binding,
+        options: UdpOptions,
+        waker: Waker,
+    ) -> io::Result<SimUdpSocket> {
+        if !self.process.is_alive() {
+            return Err(io::Error::other("the process is dead"));
+        }
+        let (host, ip) = (self.process.host, binding.addr.ip());
+        let (_, mut state) = self.process.machine().lock();
+        if !(state.net.nics[host].can_bind(ip) || ip.is_multicast() || is_broadcast(ip)) {
+            return Err(io::ErrorKind::AddrNotAvailable.into());
+        }
+        let (id, addr) = state.net.datagrams.bind(host, binding, options, waker)?;
+        Ok(SimUdpSocket {
+            process: self.process.clone(),
+            id,
+            addr,
+        })
+    }
+}
+
+impl SimUdpSocket {
+    /// Calls `act` with the socket's state, or returns the default value if the process is dead.
+    fn with_endpoint<T: Default>(&self, act: impl FnOnce(&mut Endpoint) -> T) -> T {
+        let (_, mut state) = self.process.machine().lock();
+        let endpoint = state.net.datagrams.sockets.get_mut(&self.id);
+        endpoint.map(act).unwrap_or_default()
+    }
+
+    /// Returns the source address of a datagram to `remote`.
+    fn source_for(&self, remote: SocketAddr) -> SocketAddr {
+        let ip = self.addr.ip();
+        if !(ip.is_unspecified() || ip.is_multicast() || is_broadcast(ip)) {
+            return self.addr;
+        }
+        let (_, state) = self.process.machine().lock();
+        let ip = state.net.nics[self.process.host].source_for(remote.ip());
+        SocketAddr::new(ip, self.addr.port())
+    }
+
+    /// Returns the socket's address. A connected socket reports the address that it sends from.
+    pub fn local_addr(&self) -> SocketAddr {
+        self.peer_addr()
+            .map_or(self.addr, |peer| self.source_for(peer))
+    }
+
+    /// Returns the address that the socket is connected to.
+    pub fn peer_addr(&self) -> Option<SocketAddr> {
+        self.with_endpoint(|endpoint| endpoint.peer)
+    }
+
+    /// Makes the socket receive only from `peer`, and report when that port is closed. `None`
+    /// disconnects the socket.
+    pub fn connect(&self, peer: Option<SocketAddr>) {
+        self.with_endpoint(|endpoint| endpoint.peer = peer.map(destination));
+    }
+
+    /// Replaces the socket's settings.
+    pub fn set_options(&self, options: UdpOptions) {
+        self.with_endpoint(|endpoint| endpoint.options = options);
+    }
+
+    /// Sends a datagram.
+    ///
+    /// # Errors
+    /// `ConnectionRefused` once after the peer has reported a closed port, `NetworkUnreachable` if
+    /// `to` is of the wrong family, or `InvalidInput` if a loopback socket sends to another host.
+    pub fn send_to(&self, bytes: &[u8], to: SocketAddr) -> io::Result<()> {
+        self.take_error()?;
+        let (to, host) = (destination(to), self.process.host);
+        let from = self.source_for(to);
+        let multicast_loop = self.with_endpoint(|endpoint| endpoint.options.multicast_loop);
+        let (now, mut state) = self.process.machine().lock();
+        if from.is_ipv4() != to.is_ipv4() || (self.addr.is_ipv4() && to.is_ipv6()) {
+            return Err(io::ErrorKind::NetworkUnreachable.into());
+        }
+        if from.ip().is_loopback() && !state.net.nics[host].can_bind(to.ip()) {
+            return Err(io::ErrorKind::InvalidInput.into());
+        }
+        if self.process.is_alive() {
+            let bytes = bytes.to_vec();
+            let datagram = Datagram { from, to, bytes };
+            (state.traffic()).send_datagram(now, host, datagram, multicast_loop);
+        }
+        Ok(())
+    }
+
+    /// Adds a datagram to the receive buffer, as if `from` had sent it. No link or fault is
+    /// involved.
+    pub fn inject(&self, from: SocketAddr, bytes: Vec<u8>) {
+        let to = self.source_for(from);
+        self.with_endpoint(|endpoint| endpoint.push(Datagram { from, to, bytes }));
+    }
+
+    /// Returns the oldest datagram in the receive buffer, and removes it unless `peek` is true.
+    ///
+    /// # Errors
+    /// `ConnectionRefused` once after the peer has reported a closed port.
+    pub fn receive(&self, peek: bool) -> io::Result<Option<Datagram>> {
+        self.take_error()?;
+        Ok(self.with_endpoint(|endpoint| match peek {
+            true => endpoint.inbox.front().cloned(),
+            false => endpoint.pop(),
+        }))
+    }
+
+    /// Returns the length of the oldest datagram in the receive buffer.
+    pub fn next_len(&self) -> Option<usize> {
+        self.with_endpoint(|endpoint| Some(endpoint.inbox.front()?.bytes.len()))
+    }
+
+    /// Returns whether [`SimUdpSocket::take_error`] would fail.
+    pub fn has_error(&self) -> bool {
+        self.with_endpoint(|endpoint| endpoint.is_refused)
+    }
+
+    /// Clears the pending error.
+    ///
+    /// # Errors
+    /// `ConnectionRefused` if the peer has reported a closed port since the last call.
+    pub fn take_error(&self) -> io::Result<()> {
+        match self.with_endpoint(|endpoint| std::mem::take(&mut endpoint.is_refused)) {
+            true => Err(io::ErrorKind::ConnectionRefused.into()),
+            false => Ok(()),
+        }
+    }
+}
+
+impl Drop for SimUdpSocket {
+    fn drop(&mut self) {
+        let (_, mut state) = self.process.machine().lock();
+        state.net.datagrams.sockets.remove(&self.id);
+    }
+}
+
+#[cfg(test)]
+mod tests;

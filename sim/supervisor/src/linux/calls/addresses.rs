@@ -1,0 +1,56 @@
+//! Reads and writes the address arguments of socket calls.
+
+use super::paths::{path_text, resolve};
+use crate::linux::{
+    fs::Location,
+    kernel::{Kernel, Reply},
+    objects::Address,
+};
+use nix::errno::Errno;
+
+pub(super) fn read_address(k: &Kernel, address: u64, len: i32) -> Result<Address, Errno> {
+    match usize::try_from(len) {
+        Ok(len) if len <= size_of::<libc::sockaddr_storage>() => {
+            Address::decode(&k.memory().read(address, len)?)
+        }
+        _ => Err(Errno::EINVAL),
+    }
+}
+
+/// Returns the location of the socket file in `address`, if it names one.
+pub(super) fn socket_file(k: &mut Kernel, address: &Address) -> Reply<Option<Location>> {
+    let Address::Unix(name) = address else {
+        return Ok(None);
+    };
+    let Some(path) = name.path() else {
+        return Ok(None);
+    };
+    Ok(Some(resolve(
+        k,
+        libc::AT_FDCWD,
+        &path_text(path.to_vec())?,
+    )?))
+}
+
+/// Reads an address to connect or send to, and looks up its socket file if it has one.
+pub(super) fn read_destination(k: &mut Kernel, address: u64, len: i32) -> Reply<Address> {
+    let mut address = read_address(k, address, len)?;
+    if let (Some(location), Address::Unix(name)) = (socket_file(k, &address)?, &mut address) {
+        name.file = Some(k.fs.status(&location)?.inode);
+    }
+    Ok(address)
+}
+
+/// Writes `bytes` to a buffer whose size is at `len_address`, and stores their full size there.
+pub(super) fn write_sized(
+    k: &Kernel,
+    address: u64,
+    len_address: u64,
+    bytes: &[u8],
+) -> Result<(), Errno> {
+    let space = k.memory().read_u32(len_address)? as i32;
+    let space = usize::try_from(space).map_err(|_| Errno::EINVAL)?;
+    k.memory()
+        .write(address, &bytes[..space.min(bytes.len())])?;
+    k.memory().write_u32(len_address, bytes.len() as u32)
+}

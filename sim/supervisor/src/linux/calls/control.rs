@@ -1,0 +1,182 @@
+//! The control messages that accompany data on a socket: descriptors, credentials and packet details.
+
+use super::sockets::socket_of;
+use crate::linux::{
+    kernel::{Kernel, Reply, unsupported},
+    objects::{Incoming, PassedFile},
+    tracee::USER_ID,
+};
+use libc::{IPPROTO_IP, IPPROTO_IPV6, SOL_SOCKET};
+use nix::errno::Errno;
+use std::{net::IpAddr, sync::Arc};
+
+const HEADER_LEN: usize = size_of::<libc::cmsghdr>();
+
+/// The most bytes of control messages, and the most descriptors, in one message, as on Linux.
+const CONTROL_MAX: u64 = 20 << 10;
+const FILES_MAX: usize = 253;
+
+/// Returns a `ucred` structure for a process.
+pub(super) fn credentials(pid: u32) -> Vec<u8> {
+    [pid, USER_ID, USER_ID].map(u32::to_le_bytes).concat()
+}
+
+/// Reads the control messages for the socket `fd`, and returns the files that they pass.
+pub(super) fn read_control(
+    k: &mut Kernel,
+    fd: i32,
+    address: u64,
+    len: u64,
+) -> Reply<Vec<Arc<PassedFile>>> {
+    if len > CONTROL_MAX {
+        return Err(Errno::ENOBUFS.into());
+    }
+    let is_unix = socket_of(&mut k.files, fd)?.socket_type.domain == libc::AF_UNIX;
+    let bytes = k.memory().read(address, len as usize)?;
+    let (mut rest, mut files) = (&bytes[..], Vec::new());
+    while let Some(header) = rest.first_chunk::<HEADER_LEN>() {
+        let len = usize::from_le_bytes(header.as_chunks().0[0]);
+        let [level, kind] = [2, 3].map(|index| i32::from_le_bytes(header.as_chunks().0[index]));
+        let data = rest.get(HEADER_LEN..len).ok_or(Errno::EINVAL)?;
+        match (level, kind) {
+            (SOL_SOCKET, libc::SCM_RIGHTS) if is_unix => {
+                for passed in data.as_chunks().0 {
+                    let id = k.files.id(i32::from_le_bytes(*passed))?;
+                    k.files.retain(id);
+                    files.push(k.net.pass_file(id));
+                }
+            }
+            (SOL_SOCKET, libc::SCM_CREDENTIALS) if is_unix && data != credentials(k.pid()) => {
+                return Err(Errno::EPERM.into());
+            }
+            (SOL_SOCKET, libc::SCM_RIGHTS | libc::SCM_CREDENTIALS) => {}
+            // A node has one address of each family to send from, and packets have no headers.
+            (IPPROTO_IP, libc::IP_PKTINFO | libc::IP_TOS | libc::IP_TTL)
+            | (IPPROTO_IPV6, libc::IPV6_PKTINFO | libc::IPV6_TCLASS | libc::IPV6_HOPLIMIT) => {}
+            _ => {
+                return Err(unsupported(format!(
+                    "control messages of level {level} and type {kind}"
+                )));
+            }
+        }
+        rest = rest.get(len.next_multiple_of(8)..).unwrap_or_default();
+    }
+    match files.len() {
+        0..=FILES_MAX => Ok(files),
+        _ => Err(Errno::EINVAL.into()),
+    }
+}
+
+/// The control messages for a buffer of limited size.
+pub(super) struct Control {
+    pub(super) bytes: Vec<u8>,
+    space: usize,
+    pub(super) is_truncated: bool,
+}
+
+impl Control {
+    /// Returns the number of data bytes that a further message can have.
+    fn data_space(&self) -> usize {
+        self.space.saturating_sub(self.bytes.len() + HEADER_LEN)
+    }
+
+    fn add(&mut self, level: i32, kind: i32, data: &[u8]) {
+        let len = data.len().min(self.data_space());
+        self.is_truncated |= len < data.len();
+        if len > 0 {
+            self.bytes.extend((HEADER_LEN + len).to_le_bytes());
+            self.bytes
+                .extend([level, kind].map(i32::to_le_bytes).as_flattened());
+            self.bytes.extend(&data[..len]);
+            let padded = self.bytes.len().next_multiple_of(8).min(self.space);
+            self.bytes.resize(padded, 0);
+        }
+    }
+
+    /// Adds the details of a UDP datagram to `ip`, for each option that `is_on`.
+    fn add_packet_details(&mut self, ip: IpAddr, is_on: impl Fn(i32, i32) -> bool) {
+        let interface = if ip.is_loopback() { 1_u32 } else { 2 }.to_le_bytes();
+        let (hops, class) = (64_u32.to_le_bytes(), [0; 4]);
+        let mut details = Vec::new();
+        let v6 = match ip {
+            IpAddr::V4(ip) => {
+                let info = [interface, ip.octets(), ip.octets()].concat();
+                details.extend([
+                    (IPPROTO_IP, libc::IP_PKTINFO, libc::IP_PKTINFO, info),
+                    (IPPROTO_IP, libc::IP_RECVTTL, libc::IP_TTL, hops.to_vec()),
+                    (IPPROTO_IP, libc::IP_RECVTOS, libc::IP_TOS, vec![0]),
+                ]);
+                ip.to_ipv6_mapped()
+            }
+            IpAddr::V6(ip) => {
+                details.extend([
+                    (
+                        IPPROTO_IPV6,
+                        libc::IPV6_RECVHOPLIMIT,
+                        libc::IPV6_HOPLIMIT,
+                        hops.to_vec(),
+                    ),
+                    (
+                        IPPROTO_IPV6,
+                        libc::IPV6_RECVTCLASS,
+                        libc::IPV6_TCLASS,
+                        class.to_vec(),
+                    ),
+                ]);
+                ip
+            }
+        };
+        let info = [&v6.octets()[..], &interface].concat();
+        details.insert(
+            0,
+            (
+                IPPROTO_IPV6,
+                libc::IPV6_RECVPKTINFO,
+                libc::IPV6_PKTINFO,
+                info,
+            ),
+        );
+        for (level, option, kind, data) in details {
+            if is_on(level, option) {
+                self.add(level, kind, &data);
+            }
+        }
+    }
+}
+
+/// Returns up to `space` bytes of control messages for what the socket `fd` has received, and opens
+/// the descriptors that they report.
+pub(super) fn control_for(
+    k: &mut Kernel,
+    fd: i32,
+    message: &Incoming,
+    space: usize,
+    closes_on_exec: bool,
+) -> Result<Control, Errno> {
+    let mut control = Control {
+        bytes: Vec::new(),
+        space,
+        is_truncated: false,
+    };
+    let options = socket_of(&mut k.files, fd)?.transport.options();
+    if let Some(ip) = message.destination {
+        control.add_packet_details(ip, |level, name| options.is_on(level, name));
+    }
+    if let Some(pid) = message
+        .sender
+        .filter(|_| options.is_on(SOL_SOCKET, libc::SO_PASSCRED))
+    {
+        control.add(SOL_SOCKET, libc::SCM_CREDENTIALS, &credentials(pid));
+    }
+    let mut fds = Vec::new();
+    for file in message.files.iter().take(control.data_space() / 4) {
+        let Ok(fd) = k.files.lowest_free(0) else {
+            break;
+        };
+        k.files.assign(fd, file.id, closes_on_exec);
+        fds.push(fd.to_le_bytes());
+    }
+    control.is_truncated |= fds.len() < message.files.len();
+    control.add(SOL_SOCKET, libc::SCM_RIGHTS, fds.as_flattened());
+    Ok(control)
+}

@@ -1,0 +1,155 @@
+//! The name server that `/etc/resolv.conf` names. It speaks DNS (RFC 1035) over UDP.
+
+use squall_machine::host_ipv6;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+/// The name server's address. No host has it, so faults never affect the server.
+pub(crate) const NAME_SERVER: SocketAddr =
+    SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, 0, 53, 53)), 53);
+
+const HEADER_LEN: usize = 12;
+
+/// The record types.
+const A: u16 = 1;
+const PTR: u16 = 12;
+const AAAA: u16 = 28;
+
+/// The response codes.
+const FORMAT_ERROR: u8 = 1;
+const NAME_ERROR: u8 = 3;
+
+/// The time for which a response may be cached, in seconds.
+const TTL: u32 = 600;
+
+pub(super) struct NameServer {
+    /// The name, type and data of each record.
+    records: Vec<(String, u16, Vec<u8>)>,
+}
+
+/// Returns the name under which the PTR record of `ip` is found.
+fn reverse_name(ip: IpAddr) -> String {
+    match ip {
+        IpAddr::V4(ip) => format!("{}.in-addr.arpa", Ipv4Addr::from(ip.to_bits().swap_bytes())),
+        IpAddr::V6(ip) => {
+            let digits = format!("{:032x}", ip.to_bits());
+            digits
+                .chars()
+                .rev()
+                .flat_map(|digit| [digit, '.'])
+                .collect::<String>()
+                + "ip6.arpa"
+        }
+    }
+}
+
+/// Returns the name in lower case and the type of the first question, and the question's bytes.
+fn parse_question(query: &[u8]) -> Option<(String, u16, &[u8])> {
+    let (mut labels, mut at) = (Vec::new(), HEADER_LEN);
+    while let len @ 1.. = usize::from(*query.get(at)?) {
+        let label = query.get(at + 1..=at + len).filter(|_| len < 64)?;
+        labels.push(String::from_utf8_lossy(label).to_ascii_lowercase());
+        at += 1 + len;
+    }
+    let question = query.get(HEADER_LEN..at + 5)?;
+    let kind = u16::from_be_bytes([query[at + 1], query[at + 2]]);
+    Some((labels.join("."), kind, question))
+}
+
+impl NameServer {
+    /// Creates a server for `localhost` and for `hosts`, whose names have one label.
+    pub(super) fn new(hosts: Vec<(String, IpAddr)>) -> NameServer {
+        let mut records = Vec::new();
+        let mut add = |name: &str, v4: Ipv4Addr, v6: Ipv6Addr| {
+            let target = [&[name.len() as u8], name.as_bytes(), &[0]].concat();
+            records.extend([
+                (name.to_string(), A, v4.octets().to_vec()),
+                (name.to_string(), AAAA, v6.octets().to_vec()),
+                (reverse_name(v4.into()), PTR, target.clone()),
+                (reverse_name(v6.into()), PTR, target),
+            ]);
+        };
+        add("localhost", Ipv4Addr::LOCALHOST, Ipv6Addr::LOCALHOST);
+        for (name, ip) in hosts {
+            if let IpAddr::V4(ip) = ip {
+                add(&name, ip, host_ipv6(ip));
+            }
+        }
+        NameServer { records }
+    }
+
+    /// Returns the response to a message, or `None` if it is not a query.
+    pub(super) fn respond(&self, query: &[u8]) -> Option<Vec<u8>> {
+        let [id_high, id_low, flags @ 0..0x80, ..] = *query.first_chunk::<HEADER_LEN>()? else {
+            return None;
+        };
+        // The flags mark an authoritative response from a server that offers recursion.
+        let header = |code: u8, questions: u8, answers: u8| {
+            let flags = 0x84 | flags & 1;
+            vec![
+                id_high,
+                id_low,
+                flags,
+                0x80 | code,
+                0,
+                questions,
+                0,
+                answers,
+                0,
+                0,
+                0,
+                0,
+            ]
+        };
+        let Some((name, kind, question)) = parse_question(query) else {
+            return Some(header(FORMAT_ERROR, 0, 0));
+        };
+        let mut records = self
+            .records
+            .iter()
+            .filter(|record| record.0 == name)
+            .peekable();
+        let code = if records.peek().is_some() {
+            0
+        } else {
+            NAME_ERROR
+        };
+        let answer = records.find(|record| record.1 == kind);
+        let mut response = header(code, 1, answer.is_some().into());
+        response.extend(question);
+        if let Some((.., data)) = answer {
+            // The answer's name points to the question's. Its class is 1, for the Internet.
+            response.extend(
+                [0xc000 | HEADER_LEN as u16, kind, 1]
+                    .map(u16::to_be_bytes)
+                    .as_flattened(),
+            );
+            response.extend(TTL.to_be_bytes());
+            response.extend((data.len() as u16).to_be_bytes());
+            response.extend(data);
+        }
+        Some(response)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn truncated_query_is_ignored_or_rejected() {
+        let server = NameServer::new(vec![("n1".to_string(), [10, 0, 0, 1].into())]);
+        let query = b"id\x01\0\0\x01\0\0\0\0\0\0\x02N1\0\0\x01\0\x01";
+        assert!(
+            server
+                .respond(query)
+                .unwrap()
+                .ends_with(&[0, 4, 10, 0, 0, 1])
+        );
+        for len in 0..query.len() {
+            let code = server
+                .respond(&query[..len])
+                .map(|response| response[3] & 0xf);
+            assert_eq!(code, (len >= HEADER_LEN).then_some(FORMAT_ERROR));
+        }
+    }
+}

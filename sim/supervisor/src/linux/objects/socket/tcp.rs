@@ -1,0 +1,332 @@
+//! TCP sockets on the simulated machine's network.
+
+use super::{
+    address::{Address, Family},
+    options::Options,
+    tcp_ports::{AcceptQueue, Reservation, TcpPorts},
+    transport::{Incoming, Outgoing, Transport},
+};
+use crate::linux::objects::{
+    errors::errno_of,
+    events::{
+        Edges,
+        flags::{ERR, HUP, IN, OUT, RDHUP, when},
+    },
+};
+use futures_util::{FutureExt, future::BoxFuture};
+use nix::errno::Errno;
+use squall_machine::{Keepalive, SimStream};
+use std::{
+    io,
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll},
+    time::Duration,
+};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+enum State {
+    Unconnected,
+    Listening(Arc<AcceptQueue>),
+    Connecting(BoxFuture<'static, io::Result<SimStream>>),
+    Connected(SimStream),
+    /// The attempt to connect has failed. The error is reported once.
+    Failed(Option<Errno>),
+}
+
+pub(super) struct TcpSocket {
+    family: Family,
+    ports: Arc<TcpPorts>,
+    state: State,
+    bound: Option<Arc<Reservation>>,
+    /// True from the start of a connection attempt until `connect` has reported its result.
+    is_connect_pending: bool,
+    is_read_shut_down: bool,
+    options: Options,
+    edges: Edges,
+}
+
+fn ready<T>(poll: Poll<io::Result<T>>) -> Result<T, Errno> {
+    match poll {
+        Poll::Ready(result) => result.map_err(errno_of),
+        Poll::Pending => Err(Errno::EAGAIN),
+    }
+}
+
+impl TcpSocket {
+    pub(super) fn new(family: Family, ports: Arc<TcpPorts>, edges: Edges) -> TcpSocket {
+        TcpSocket {
+            family,
+            ports,
+            state: State::Unconnected,
+            bound: None,
+            is_connect_pending: false,
+            is_read_shut_down: false,
+            options: Options::default(),
+            edges,
+        }
+    }
+
+    /// Completes the connection attempt, if it has succeeded or failed.
+    fn advance(&mut self) {
+        let State::Connecting(attempt) = &mut self.state else {
+            return;
+        };
+        match ready(attempt.poll_unpin(&mut Context::from_waker(self.edges.waker()))) {
+            Err(Errno::EAGAIN) => {}
+            Err(errno) => self.state = State::Failed(Some(errno)),
+            Ok(stream) => {
+                self.state = State::Connected(stream);
+                self.apply_options();
+            }
+        }
+    }
+
+    fn start_to_connect(&mut self, address: &Address) -> Result<(), Errno> {
+        let remote = self.options.remote(self.family, address)?;
+        let bound = self.bound.as_ref().map(|bound| bound.binding.addr);
+        match bound
+            .map(|bound| bound.ip())
+            .filter(|ip| !ip.is_unspecified())
+        {
+            Some(ip) if ip.is_ipv4() != remote.is_ipv4() => return Err(Errno::ENETUNREACH),
+            Some(ip) if ip.is_loopback() && !self.ports.net.is_local(remote.ip()) => {
+                return Err(Errno::EINVAL);
+            }
+            _ => {}
+        }
+        self.state = State::Connecting(self.ports.net.connect_from(bound, remote).boxed());
+        self.is_connect_pending = true;
+        self.advance();
+        Err(Errno::EINPROGRESS)
+    }
+
+    fn read(&mut self, len: usize, peek: bool) -> Result<Vec<u8>, Errno> {
+        self.advance();
+        let available = self.available();
+        let stream = match &mut self.state {
+            State::Connected(stream) => stream,
+            State::Connecting(_) => return Err(Errno::EAGAIN),
+            State::Failed(error) => return error.take().map_or(Ok(Vec::new()), Err),
+            State::Unconnected | State::Listening(_) => return Err(Errno::ENOTCONN),
+        };
+        if available > 0 && peek {
+            return Ok(stream.peek(len));
+        }
+        if available == 0 && self.is_read_shut_down {
+            return Ok(Vec::new());
+        }
+        let mut bytes = vec![0; len.min(available.max(1))];
+        let mut buffer = ReadBuf::new(&mut bytes);
+        let context = &mut Context::from_waker(self.edges.waker());
+        ready(Pin::new(stream).poll_read(context, &mut buffer))?;
+        let len = buffer.filled().len();
+        bytes.truncate(len);
+        Ok(bytes)
+    }
+
+    /// Passes the options that the network models to the connection.
+    fn apply_options(&self) {
+        let (State::Connected(stream), options) = (&self.state, &self.options) else {
+            return;
+        };
+        let tcp = |name| options.number(libc::IPPROTO_TCP, name);
+        let default = Keepalive::default();
+        let keepalive = Keepalive {
+            idle: tcp(libc::TCP_KEEPIDLE).map_or(default.idle, Duration::from_secs),
+            interval: tcp(libc::TCP_KEEPINTVL).map_or(default.interval, Duration::from_secs),
+            retries: tcp(libc::TCP_KEEPCNT).map_or(default.retries, |count| count as u32),
+        };
+        let is_enabled = options.is_on(libc::SOL_SOCKET, libc::SO_KEEPALIVE);
+        let applied = stream.set_keepalive(is_enabled.then_some(keepalive));
+        applied.expect("keepalive settings are checked when they are set");
+        stream.set_user_timeout(tcp(libc::TCP_USER_TIMEOUT).map(Duration::from_millis));
+        stream.set_reset_on_close(options.get(libc::SOL_SOCKET, libc::SO_LINGER) == Some([1, 0]));
+    }
+}
+
+impl Transport for TcpSocket {
+    fn edges(&self) -> &Edges {
+        &self.edges
+    }
+
+    fn readiness(&mut self) -> u32 {
+        self.advance();
+        match &self.state {
+            State::Unconnected => OUT | HUP,
+            State::Listening(queue) => when(
+                queue.listener.waiting_connections(self.edges.waker()) > 0,
+                IN,
+            ),
+            State::Connecting(_) => 0,
+            State::Failed(error) => IN | OUT | HUP | RDHUP | when(error.is_some(), ERR),
+            State::Connected(stream) => {
+                let status = stream.status(self.edges.waker());
+                let read_closed = status.peer_closed || status.failed || self.is_read_shut_down;
+                let write_closed = status.shut_down || status.failed;
+                when(status.readable > 0, IN)
+                    | when(read_closed, IN | RDHUP)
+                    | when(status.writable > 0 || write_closed, OUT)
+                    | when(read_closed && write_closed, HUP)
+                    | when(status.has_error, ERR)
+            }
+        }
+    }
+
+    fn options(&self) -> &Options {
+        &self.options
+    }
+
+    fn set_options(&mut self, options: Options) {
+        self.options = options;
+        self.apply_options();
+    }
+
+    fn bind(&mut self, address: Address, _: u32) -> Result<(), Errno> {
+        let binding = self.options.binding(self.family, &address)?;
+        if self.bound.is_some() || !matches!(self.state, State::Unconnected) {
+            return Err(Errno::EINVAL);
+        }
+        self.bound = Some(self.ports.reserve(binding, &self.options)?);
+        Ok(())
+    }
+
+    fn connect(&mut self, address: Address, _: u32) -> Result<(), Errno> {
+        self.advance();
+        match self.state {
+            _ if address == Address::Unspecified => {
+                if let State::Connected(stream) = &self.state {
+                    stream.set_reset_on_close(true);
+                }
+                self.state = State::Unconnected;
+                self.edges.add();
+                Ok(())
+            }
+            State::Unconnected => self.start_to_connect(&address),
+            State::Connecting(_) => Err(Errno::EALREADY),
+            State::Connected(_) if std::mem::take(&mut self.is_connect_pending) => Ok(()),
+            State::Connected(_) | State::Listening(_) => Err(Errno::EISCONN),
+            State::Failed(error) => {
+                self.state = State::Unconnected;
+                Err(error.unwrap_or(Errno::ECONNABORTED))
+            }
+        }
+    }
+
+    fn listen(&mut self, backlog: usize, pid: u32) -> Result<(), Errno> {
+        match (&self.state, &self.bound) {
+            (State::Listening(_), _) => Ok(()),
+            (State::Unconnected, None) => {
+                self.bind(Address::Ip(self.family.wildcard()), pid)?;
+                self.listen(backlog, pid)
+            }
+            (State::Unconnected, Some(bound)) => {
+                let queue = self.ports.listen(bound, &self.edges)?;
+                self.edges = queue.edges.clone();
+                self.state = State::Listening(queue);
+                self.edges.add();
+                Ok(())
+            }
+            _ => Err(Errno::EINVAL),
+        }
+    }
+
+    fn is_listening(&self) -> bool {
+        matches!(self.state, State::Listening(_))
+    }
+
+    fn accept(&mut self) -> Result<(Box<dyn Transport>, Address), Errno> {
+        let State::Listening(queue) = &self.state else {
+            return Err(Errno::EINVAL);
+        };
+        let context = &mut Context::from_waker(self.edges.waker());
+        let (stream, peer) = ready(queue.listener.poll_accept(context))?;
+        let mut socket = TcpSocket::new(self.family, self.ports.clone(), self.edges.sibling());
+        socket.state = State::Connected(stream);
+        socket.set_options(self.options.clone());
+        Ok((Box::new(socket), self.family.present(peer)))
+    }
+
+    fn local_address(&mut self) -> Address {
+        self.advance();
+        self.family.present(match (&self.state, &self.bound) {
+            (State::Connected(stream), _) => stream.local_addr(),
+            (_, Some(bound)) => bound.binding.addr,
+            (_, None) => self.family.wildcard(),
+        })
+    }
+
+    fn peer_address(&mut self) -> Result<Address, Errno> {
+        self.advance();
+        match &self.state {
+            State::Connected(stream) => {
+                Ok(self.family.present(stream.addrs().map_err(errno_of)?.1))
+            }
+            _ => Err(Errno::ENOTCONN),
+        }
+    }
+
+    fn take_error(&mut self) -> Option<Errno> {
+        self.advance();
+        match &mut self.state {
+            State::Connected(stream) => stream.take_error().map(errno_of),
+            State::Failed(error) => error.take(),
+            _ => None,
+        }
+    }
+
+    fn available(&self) -> usize {
+        match &self.state {
+            State::Connected(stream) => stream.status(self.edges.waker()).readable,
+            _ => 0,
+        }
+    }
+
+    fn space(&self) -> usize {
+        match &self.state {
+            State::Connected(stream) => stream.status(self.edges.waker()).writable,
+            _ => 0,
+        }
+    }
+
+    fn receive(&mut self, len: usize, peek: bool) -> Result<Incoming, Errno> {
+        Ok(Incoming {
+            bytes: self.read(len, peek)?,
+            ..Incoming::default()
+        })
+    }
+
+    fn send(&mut self, message: Outgoing<'_>) -> Result<usize, Errno> {
+        self.advance();
+        let stream = match &mut self.state {
+            State::Connected(stream) => stream,
+            State::Connecting(_) => return Err(Errno::EAGAIN),
+            State::Failed(error) => return Err(error.take().unwrap_or(Errno::EPIPE)),
+            State::Unconnected | State::Listening(_) => return Err(Errno::EPIPE),
+        };
+        let context = &mut Context::from_waker(self.edges.waker());
+        let written = ready(Pin::new(&mut *stream).poll_write(context, message.bytes))?;
+        // If the send buffer is full now, this requests an event for when it has space again.
+        stream.status(self.edges.waker());
+        Ok(written)
+    }
+
+    fn shut_down(&mut self, reading: bool, writing: bool) -> Result<(), Errno> {
+        self.advance();
+        self.edges.add();
+        match &mut self.state {
+            State::Listening(_) if !reading => {}
+            State::Listening(_) | State::Connecting(_) => self.state = State::Unconnected,
+            State::Connected(stream) => {
+                stream.addrs().map_err(errno_of)?;
+                self.is_read_shut_down |= reading;
+                if writing {
+                    let context = &mut Context::from_waker(self.edges.waker());
+                    ready(Pin::new(stream).poll_shutdown(context))?;
+                }
+            }
+            State::Unconnected | State::Failed(_) => return Err(Errno::ENOTCONN),
+        }
+        Ok(())
+    }
+}

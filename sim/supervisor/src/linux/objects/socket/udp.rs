@@ -1,0 +1,215 @@
+//! UDP sockets on the simulated machine's network.
+
+use super::{
+    address::{Address, Family},
+    dns::{NAME_SERVER, NameServer},
+    options::Options,
+    transport::{Incoming, Outgoing, Transport},
+};
+use crate::linux::objects::{
+    errors::errno_of,
+    events::{
+        Edges,
+        flags::{ERR, HUP, IN, OUT, RDHUP, when},
+    },
+};
+use libc::SOL_SOCKET;
+use nix::errno::Errno;
+use squall_machine::{SimNet, SimUdpSocket, UdpOptions, is_broadcast};
+use std::{net::SocketAddr, sync::Arc};
+
+/// The largest payloads in bytes, which are 65,535 less the headers.
+const IPV4_PAYLOAD_MAX: usize = 65_507;
+const IPV6_PAYLOAD_MAX: usize = 65_527;
+
+pub(super) struct UdpSocket {
+    family: Family,
+    net: SimNet,
+    name_server: Arc<NameServer>,
+    bound: Option<SimUdpSocket>,
+    is_read_shut_down: bool,
+    is_write_shut_down: bool,
+    options: Options,
+    edges: Edges,
+}
+
+impl UdpSocket {
+    pub(super) fn new(
+        family: Family,
+        net: SimNet,
+        name_server: Arc<NameServer>,
+        edges: Edges,
+    ) -> UdpSocket {
+        UdpSocket {
+            family,
+            net,
+            name_server,
+            bound: None,
+            is_read_shut_down: false,
+            is_write_shut_down: false,
+            options: Options::default(),
+            edges,
+        }
+    }
+
+    /// Returns the options that the network models.
+    fn network_options(&self) -> UdpOptions {
+        let (own, mut options) = (&self.options, UdpOptions::default());
+        if let Some(size) = own.number(SOL_SOCKET, libc::SO_RCVBUF) {
+            options.receive_buffer = size as usize;
+        }
+        let loops = [
+            own.number(libc::IPPROTO_IP, libc::IP_MULTICAST_LOOP),
+            own.number(libc::IPPROTO_IPV6, libc::IPV6_MULTICAST_LOOP),
+        ];
+        options.multicast_loop = !loops.contains(&Some(0));
+        options.groups = own.groups.clone();
+        options.is_shared =
+            own.is_on(SOL_SOCKET, libc::SO_REUSEADDR) || own.is_on(SOL_SOCKET, libc::SO_REUSEPORT);
+        options
+    }
+
+    /// Binds the socket to an ephemeral port, unless it is bound.
+    fn ensure_bound(&mut self) -> Result<(), Errno> {
+        match self.bound {
+            Some(_) => Ok(()),
+            None => self.bind(Address::Ip(self.family.wildcard()), 0),
+        }
+    }
+
+    fn remote(&self, address: &Address) -> Result<SocketAddr, Errno> {
+        // Unlike TCP, UDP accepts an IPv4 structure on an IPv6 socket.
+        let family = match address {
+            Address::Ip(SocketAddr::V4(_)) => Family::V4,
+            _ => self.family,
+        };
+        let remote = self.options.remote(family, address)?;
+        match is_broadcast(remote.ip()) && !self.options.is_on(SOL_SOCKET, libc::SO_BROADCAST) {
+            true => Err(Errno::EACCES),
+            false => Ok(remote),
+        }
+    }
+
+    fn peer(&self) -> Option<SocketAddr> {
+        self.bound.as_ref()?.peer_addr()
+    }
+}
+
+impl Transport for UdpSocket {
+    fn edges(&self) -> &Edges {
+        &self.edges
+    }
+
+    fn readiness(&mut self) -> u32 {
+        let socket = self.bound.as_ref();
+        OUT | when(socket.and_then(SimUdpSocket::next_len).is_some(), IN)
+            | when(socket.is_some_and(SimUdpSocket::has_error), ERR)
+            | when(self.is_read_shut_down, IN | RDHUP)
+            | when(self.is_read_shut_down && self.is_write_shut_down, HUP)
+    }
+
+    fn options(&self) -> &Options {
+        &self.options
+    }
+
+    fn set_options(&mut self, options: Options) {
+        self.options = options;
+        if let Some(socket) = &self.bound {
+            socket.set_options(self.network_options());
+        }
+    }
+
+    fn bind(&mut self, address: Address, _: u32) -> Result<(), Errno> {
+        let binding = self.options.binding(self.family, &address)?;
+        if self.bound.is_some() {
+            return Err(Errno::EINVAL);
+        }
+        let (options, waker) = (self.network_options(), self.edges.waker().clone());
+        self.bound = Some(
+            self.net
+                .bind_udp(binding, options, waker)
+                .map_err(errno_of)?,
+        );
+        Ok(())
+    }
+
+    fn connect(&mut self, address: Address, _: u32) -> Result<(), Errno> {
+        let peer = match address {
+            Address::Unspecified => None,
+            _ => Some(self.remote(&address)?),
+        };
+        if peer.is_some() {
+            self.ensure_bound()?;
+        }
+        self.bound.iter().for_each(|socket| socket.connect(peer));
+        Ok(())
+    }
+
+    fn local_address(&mut self) -> Address {
+        let bound = self.bound.as_ref().map(SimUdpSocket::local_addr);
+        self.family.present(bound.unwrap_or(self.family.wildcard()))
+    }
+
+    fn peer_address(&mut self) -> Result<Address, Errno> {
+        Ok(self.family.present(self.peer().ok_or(Errno::ENOTCONN)?))
+    }
+
+    fn take_error(&mut self) -> Option<Errno> {
+        self.bound.as_ref()?.take_error().err().map(errno_of)
+    }
+
+    fn available(&self) -> usize {
+        let next = self.bound.as_ref().and_then(SimUdpSocket::next_len);
+        next.unwrap_or(0)
+    }
+
+    fn receive(&mut self, _: usize, peek: bool) -> Result<Incoming, Errno> {
+        let received = self.bound.as_ref().map(|socket| socket.receive(peek));
+        match received.transpose().map_err(errno_of)?.flatten() {
+            Some(datagram) => Ok(Incoming {
+                bytes: datagram.bytes,
+                from: Some(self.family.present(datagram.from)),
+                destination: Some(datagram.to.ip()),
+                ..Incoming::default()
+            }),
+            None if self.is_read_shut_down => Ok(Incoming::default()),
+            None => Err(Errno::EAGAIN),
+        }
+    }
+
+    fn send(&mut self, Outgoing { bytes, to, .. }: Outgoing<'_>) -> Result<usize, Errno> {
+        self.ensure_bound()?;
+        let to = match to {
+            Some(address) => self.remote(address)?,
+            None => self.peer().ok_or(Errno::EDESTADDRREQ)?,
+        };
+        let limit = if to.is_ipv4() {
+            IPV4_PAYLOAD_MAX
+        } else {
+            IPV6_PAYLOAD_MAX
+        };
+        match () {
+            _ if bytes.len() > limit => return Err(Errno::EMSGSIZE),
+            _ if to.port() == 0 => return Err(Errno::EINVAL),
+            _ if self.is_write_shut_down => return Err(Errno::EPIPE),
+            _ => {}
+        }
+        let socket = self.bound.as_ref().expect("the socket has just been bound");
+        if to != NAME_SERVER {
+            socket.send_to(bytes, to).map_err(errno_of)?;
+        } else if let Some(response) = self.name_server.respond(bytes) {
+            socket.inject(NAME_SERVER, response);
+        }
+        // As on Linux, the release of the send buffer is an event.
+        self.edges.add();
+        Ok(bytes.len())
+    }
+
+    fn shut_down(&mut self, reading: bool, writing: bool) -> Result<(), Errno> {
+        // As on Linux, this takes effect even if the call fails.
+        self.is_read_shut_down |= reading;
+        self.is_write_shut_down |= writing;
+        self.edges.add();
+        self.peer().map(drop).ok_or(Errno::ENOTCONN)
+    }
+}
