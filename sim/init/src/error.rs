@@ -45,6 +45,17 @@ pub enum Error {
     #[error("{} already exists, so nothing was written. Move that file elsewhere, or pass a \
         new directory", .0.display())]
     Exists(PathBuf),
+    /// The value of `--binary` is neither a file nor a program in `PATH`.
+    #[error("--binary: {:?} is neither a file nor a program in PATH. Pass only the program here, \
+        and its arguments after `--`", .0)]
+    NoBinary(PathBuf),
+    /// The value of `--binary` is a file without permission to execute it.
+    #[error("--binary: {:?} is not executable. Run `chmod +x` on it, or pass its interpreter, as \
+        in `--binary python3 -- app.py`", .0)]
+    NotExecutable(PathBuf),
+    /// A path that a system file must contain is not valid UTF-8.
+    #[error("{} is not valid UTF-8, so a system file cannot name it. Rename it", .0.display())]
+    NotUnicode(PathBuf),
     /// An existing TOML file cannot be updated.
     #[error("{}: {}", .0.display(), .1)]
     Toml(PathBuf, String),

@@ -1,14 +1,17 @@
-//! Implements `squall init`, which writes an example service, its harness and two scenarios.
+//! Implements `squall init`. [`create_for_binary`] writes the files for testing an unmodified
+//! program, and [`create`] writes an example Rust service with its harness.
 //!
 //! The harness is a separate Cargo workspace. The simulator's compiler flags apply only there, so
 //! they never affect the service's `cargo build` or `cargo test`.
 
+mod binary;
 mod compat;
 mod error;
 mod existing;
 mod source;
 mod template;
 
+pub use binary::{Service, create_for_binary};
 #[allow(deprecated)]
 pub use compat::{Refused, init};
 pub use error::Error;
@@ -44,12 +47,7 @@ pub fn create(dir: &Path, source: &Source) -> Result<String, Error> {
     let layout = layout_of(dir)?;
     let root = resolve(dir)?;
     let files = template::render(layout, &root, source);
-    if let Some(file) = files
-        .iter()
-        .find(|file| file.path.symlink_metadata().is_ok())
-    {
-        return Err(Error::Exists(file.path.clone()));
-    }
+    reject_existing(&files)?;
     let edits: Vec<File> = match layout {
         Layout::NewProject => existing::exclude_from_workspace(&root)?
             .into_iter()
@@ -71,22 +69,41 @@ pub fn create(dir: &Path, source: &Source) -> Result<String, Error> {
             edit.path.display()
         );
     }
-    for File { path, contents } in files.iter().chain(&edits) {
-        let parent = path.parent().unwrap_or(&root);
-        fs::create_dir_all(parent)
-            .and_then(|()| fs::write(path, contents))
-            .map_err(Error::io(path))?;
-    }
+    write_files(&root, &files)?;
+    write_files(&root, &edits)?;
     for note in source.notes() {
         summary += &format!("Note: {note}\n");
     }
-    let change_dir = match dir.to_string_lossy() {
+    Ok(format!(
+        "{summary}Next:\n{}    cargo harness run scenarios/faults.yaml",
+        change_dir(dir)
+    ))
+}
+
+fn reject_existing(files: &[File]) -> Result<(), Error> {
+    match files
+        .iter()
+        .find(|file| file.path.symlink_metadata().is_ok())
+    {
+        Some(file) => Err(Error::Exists(file.path.clone())),
+        None => Ok(()),
+    }
+}
+
+fn write_files(root: &Path, files: &[File]) -> Result<(), Error> {
+    files.iter().try_for_each(|File { path, contents }| {
+        fs::create_dir_all(path.parent().unwrap_or(root))
+            .and_then(|()| fs::write(path, contents))
+            .map_err(Error::io(path))
+    })
+}
+
+/// Returns the line of a summary that changes to `dir`, which is empty for the current directory.
+fn change_dir(dir: &Path) -> String {
+    match dir.to_string_lossy() {
         name if name == "." => String::new(),
         name => format!("    cd {}\n", squall_build::shell_quote(&name)),
-    };
-    Ok(format!(
-        "{summary}Next:\n{change_dir}    cargo harness run scenarios/faults.yaml"
-    ))
+    }
 }
 
 fn layout_of(dir: &Path) -> Result<Layout, Error> {

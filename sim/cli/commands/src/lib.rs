@@ -69,7 +69,7 @@ enum Command {
     /// Write the bundled scenarios: tutorial, smoke, nightly and more
     #[cfg(feature = "etcd")]
     Examples(commands::examples::Args),
-    /// Create a project for testing your own service, with an example service and two scenarios
+    /// Write the files for testing your own service: an unmodified program, or a Rust harness
     Init(commands::init::Args),
     /// Print the JSON Schema for scenarios, for use in editors
     Schema(commands::schema::Args),

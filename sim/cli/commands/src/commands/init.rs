@@ -1,32 +1,69 @@
-//! `squall init`: writes an example service, its harness and two scenarios.
+//! `squall init`: writes the files for testing a service.
 
 use squall_engine::{Error, Exit};
-use squall_init::Source;
-use std::path::PathBuf;
+use squall_init::{Service, Source};
+use std::{
+    path::{Path, PathBuf},
+    time::{Duration, SystemTime},
+};
+
+const BINARY: &str = "An unmodified program";
+const HARNESS: &str = "A Rust harness";
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// A new or empty directory, or an existing Cargo project to add a harness to
-    dir: PathBuf,
+    /// The directory to write to. For a Rust harness, it must be new, empty or a Cargo project
+    /// [default with --binary: .]
+    #[arg(required_unless_present = "binary")]
+    dir: Option<PathBuf>,
+    /// Write a system file, a Python client and two scenarios for this executable or script
+    #[arg(long, value_name = "PATH", help_heading = BINARY, conflicts_with_all = ["git", "rev", "path"])]
+    binary: Option<PathBuf>,
+    /// The port on which the program serves clients [default: 8080]
+    #[arg(long, help_heading = BINARY, requires = "binary", value_parser = clap::value_parser!(u16).range(1..))]
+    port: Option<u16>,
+    /// The number of nodes [default: 1]
+    #[arg(long, value_name = "N", help_heading = BINARY, requires = "binary", value_parser = clap::value_parser!(u32).range(1..=9))]
+    nodes: Option<u32>,
+    /// The program's arguments, which can have placeholders such as {name} and {peers}
+    #[arg(last = true, help_heading = BINARY, requires = "binary")]
+    args: Vec<String>,
     /// Depend on Squall in this git repository [default: the one this program was built from]
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", help_heading = HARNESS)]
     git: Option<String>,
     /// Pin this commit, given as a full hash [default: the one this program was built from]
-    #[arg(long, value_name = "COMMIT")]
+    #[arg(long, value_name = "COMMIT", help_heading = HARNESS)]
     rev: Option<String>,
     /// Depend on a local checkout of Squall instead of a git repository
-    #[arg(long, value_name = "DIR", alias = "squall", conflicts_with_all = ["git", "rev"])]
+    #[arg(long, value_name = "DIR", help_heading = HARNESS, alias = "squall", conflicts_with_all = ["git", "rev"])]
     path: Option<PathBuf>,
 }
 
 pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
-    let source = match &args.path {
-        Some(checkout) => Source::path(checkout),
-        None => Source::git(args.git.as_deref(), args.rev.as_deref()),
+    let dir = args.dir.as_deref().unwrap_or(Path::new("."));
+    let summary = match (&args.binary, &args.path) {
+        (Some(binary), _) => squall_init::create_for_binary(dir, &service(binary, args)),
+        (None, Some(checkout)) => {
+            Source::path(checkout).and_then(|source| squall_init::create(dir, &source))
+        }
+        (None, None) => Source::git(args.git.as_deref(), args.rev.as_deref())
+            .and_then(|source| squall_init::create(dir, &source)),
     };
-    let summary = source
-        .and_then(|source| squall_init::create(&args.dir, &source))
-        .map_err(|error| Error::Usage(error.to_string()))?;
-    println!("{summary}");
+    println!(
+        "{}",
+        summary.map_err(|error| Error::Usage(error.to_string()))?
+    );
     Ok(Exit::Ok)
+}
+
+fn service(binary: &Path, args: &Args) -> Service {
+    // Runs start tomorrow, so that a certificate that was created today is valid in them.
+    #[allow(clippy::disallowed_methods, reason = "this is outside the simulation")]
+    let tomorrow = SystemTime::now() + Duration::from_secs(24 * 60 * 60);
+    let date = chrono::DateTime::<chrono::Utc>::from(tomorrow).date_naive();
+    let mut service = Service::new(binary, date.to_string());
+    service.args.clone_from(&args.args);
+    service.port = args.port.unwrap_or(service.port);
+    service.nodes = args.nodes.unwrap_or(service.nodes);
+    service
 }

@@ -1,0 +1,31 @@
+# Describes how Squall starts your service and sends requests to it.
+# Every key is explained in docs/reference/system-file.md of Squall's manual.
+format: 1
+name: @NAME@
+
+# Each node runs this command in /data, its own simulated disk. The service must listen on
+# 0.0.0.0 or {ip}. Other placeholders include {name}, {id}, {client_port} and {peers}.
+binary: @BINARY@
+args: @ARGS@
+@MOUNTS@# env: { PORT: "{client_port}" }
+# files: { config.toml: "listen = '0.0.0.0:{client_port}'" }
+ports: { client: @PORT@ }
+# peers: { each: "{name}:{client_port}", separator: "," }
+
+# The date on which every run starts. TLS certificates must be valid on it.
+date: @DATE@
+
+# Each client is a copy of client.py. Edit it to match your service's API.
+protocol: json-lines
+client:
+  binary: ./client.py
+  workloads: [register]
+
+# For a plain HTTP service, request templates are faster and need no Python. To use them,
+# replace `protocol` and `client` with the following (see docs/reference/http-clients.md):
+#
+# protocol: http
+# http:
+#   register:
+#     read: GET /kv/{key}
+#     write: PUT /kv/{key}
