@@ -78,7 +78,7 @@ fn entry_pages_are_short() {
 #[test]
 fn rust_in_the_service_guide_comes_from_the_template() {
     let repository = Repository::checkout();
-    let page = repository.page("docs/your-service.md");
+    let page = repository.page("docs/guides/in-process.md");
     assert!(
         page.blocks.iter().any(|block| block.language == "rust"),
         "{} has no Rust blocks",

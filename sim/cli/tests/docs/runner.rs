@@ -101,10 +101,9 @@ fn section(name: &str, text: &str) -> String {
 /// fixed sample of pages if it is not set.
 #[test]
 fn commands_behave_as_documented() {
-    run_pages(
-        &std::env::var("SQUALL_DOCS")
-            .unwrap_or_else(|_| "docs/install.md,docs/your-service.md,docs/reference/".to_string()),
-    );
+    run_pages(&std::env::var("SQUALL_DOCS").unwrap_or_else(|_| {
+        "docs/install.md,docs/guides/in-process.md,docs/reference/".to_string()
+    }));
 }
 
 #[test]
