@@ -74,6 +74,7 @@ impl Scheduler {
             if let Some(input) = &mut self.kernel.input {
                 input.feed();
             }
+            self.kernel.signal_file_owners()?;
             let next_timer = self.kernel.fire_timers()?;
             while let Some(pid) = self.kernel.killed.pop_front() {
                 calls::end_process(&mut self.kernel, pid, Exit::Signal(libc::SIGKILL))?;

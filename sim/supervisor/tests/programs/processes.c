@@ -5,6 +5,7 @@
 #include <spawn.h>
 #include <sys/auxv.h>
 #include <sys/prctl.h>
+#include <sys/shm.h>
 #include <sys/signalfd.h>
 #include <sys/time.h>
 #include <sys/wait.h>
@@ -226,6 +227,24 @@ CASE(shared_memory) {
     reap(child);
 }
 
+CASE(segments) {
+    struct shmid_ds status;
+    int id = MUST(shmget(IPC_PRIVATE, 100, 0600));
+    char *bytes = (char *)MUST(shmat(id, NULL, 0));
+    SHOW(shmctl(id, IPC_RMID, NULL));
+    reap(CHILD({
+        strcpy((char *)MUST(shmat(id, NULL, 0)), "from the child");
+        MUST(shmctl(id, IPC_STAT, &status));
+        printf("%ld %ld %o %d\n", status.shm_segsz, status.shm_nattch, status.shm_perm.mode & 0777, status.shm_cpid == getppid());
+    }));
+    puts(bytes);
+    SHOW(shmat(id, bytes, 0));
+    SHOW(shmdt(buffer));
+    SHOW(shmdt(bytes));
+    SHOW(shmctl(id, IPC_STAT, &status));
+    SHOW(shmget(IPC_PRIVATE, 0, 0600));
+}
+
 static int lock_byte(int fd, int command, int offset) {
     return fcntl(fd, command, &(struct flock){.l_type = F_WRLCK, .l_start = offset, .l_len = 1});
 }
@@ -317,6 +336,18 @@ CASE(signal_descriptors) {
         SHOW(events_of(fd));
         reap(child);
     }
+}
+
+CASE(signal_driven_io) {
+    int fds[2];
+    block(SIGIO);
+    MUST(socketpair(AF_UNIX, SOCK_STREAM, 0, fds));
+    SHOW(ioctl(fds[0], FIOASYNC, &(int){1}));
+    SHOW(fcntl(fds[0], F_SETOWN, getpid()));
+    SHOW(fcntl(fds[0], F_GETOWN) == getpid());
+    SHOW(sigtimedwait(only(SIGIO), NULL, &(struct timespec){0, 1000000}));
+    reap(CHILD(MUST(write(fds[1], "x", 1))));
+    SHOW(sigwaitinfo(only(SIGIO), NULL));
 }
 
 static void post(union sigval semaphore) { sem_post(semaphore.sival_ptr); }

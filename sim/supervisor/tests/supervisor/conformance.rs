@@ -112,6 +112,8 @@ cases! { "processes":
     shared_memory,
     locks_between_processes,
     shared_listener,
+    segments,
+    signal_driven_io,
     queued_signals,
     signal_descriptors,
     timers => Exit::Signal(libc::SIGALRM),

@@ -10,6 +10,10 @@ use nix::errno::Errno;
 /// The flags that every call accepts for the descriptors that it creates.
 pub(super) const CREATION_FLAGS: i32 = libc::O_CLOEXEC | libc::O_NONBLOCK;
 
+const F_GETOWN_EX: i32 = 16;
+const F_OWNER_PID: u64 = 1;
+const F_OWNER_PGRP: u64 = 2;
+
 pub(super) fn close_descriptor(k: &mut Kernel, fd: i32) -> Result<(), Errno> {
     let id = k.files.id(fd)?;
     let status = k.files.get(fd)?.status(id)?;
@@ -101,18 +105,28 @@ pub(super) fn dup3(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
-    const SETTABLE: i32 = libc::O_APPEND | libc::O_NONBLOCK | libc::O_DIRECT | libc::O_NOATIME;
+    const SETTABLE: i32 =
+        libc::O_APPEND | libc::O_NONBLOCK | libc::O_DIRECT | libc::O_NOATIME | libc::O_ASYNC;
     let (fd, value) = (a.int(0), a.int(2));
-    let open = k.files.get(fd)?;
+    let (id, open) = (k.files.id(fd)?, k.files.get(fd)?);
     match a.int(1) {
         libc::F_DUPFD => return duplicate(k, fd, value as u64, false),
         libc::F_DUPFD_CLOEXEC => return duplicate(k, fd, value as u64, true),
         libc::F_GETFD => return Ok((*k.files.closes_on_exec(fd)?).into()),
         libc::F_SETFD => *k.files.closes_on_exec(fd)? = value & libc::FD_CLOEXEC != 0,
         libc::F_GETFL => return Ok(open.flags.into()),
-        libc::F_SETFL if value & libc::O_ASYNC != 0 => {
-            return Err(unsupported("signal-driven I/O"));
+        // The C library implements `F_GETOWN` with this command.
+        F_GETOWN_EX => {
+            let owner = k.files.owner(id);
+            let kind = if owner < 0 { F_OWNER_PGRP } else { F_OWNER_PID };
+            k.memory()
+                .write_words(a[2], &[kind | u64::from(owner.unsigned_abs()) << 32])?;
         }
+        libc::F_GETOWN => return Ok(k.files.owner(id).into()),
+        libc::F_SETOWN => match value != 0 && k.processes_named(value).is_empty() {
+            true => return Err(Errno::ESRCH.into()),
+            false => k.files.set_owner(id, value),
+        },
         libc::F_SETFL => open.flags = open.flags & !SETTABLE | value & SETTABLE,
         libc::F_GETLK | libc::F_SETLK | libc::F_SETLKW => return locks::fcntl(k, a),
         libc::F_OFD_GETLK | libc::F_OFD_SETLK | libc::F_OFD_SETLKW => return locks::fcntl(k, a),
@@ -127,6 +141,8 @@ pub(super) fn ioctl(k: &mut Kernel, a: Args) -> Reply {
     match a[1] as u32 as _ {
         libc::FIONBIO if memory.read_u32(a[2])? == 0 => open.flags &= !libc::O_NONBLOCK,
         libc::FIONBIO => open.flags |= libc::O_NONBLOCK,
+        libc::FIOASYNC if memory.read_u32(a[2])? == 0 => open.flags &= !libc::O_ASYNC,
+        libc::FIOASYNC => open.flags |= libc::O_ASYNC,
         libc::FIOCLEX => *k.files.closes_on_exec(fd)? = true,
         libc::FIONCLEX => *k.files.closes_on_exec(fd)? = false,
         libc::FIONREAD => {

@@ -112,16 +112,20 @@ fn change_limit(k: &mut Kernel, resource: u32, new: Option<[u64; 2]>) -> Reply<[
     let initial = match resource as _ {
         libc::RLIMIT_NOFILE => FileTable::LIMIT_MAX,
         libc::RLIMIT_STACK => STACK_LIMIT,
-        libc::RLIMIT_CORE => 0,
         ..=libc::RLIMIT_RTTIME => libc::RLIM_INFINITY,
         _ => return Err(Errno::EINVAL.into()),
+    };
+    let initial_soft = if resource == libc::RLIMIT_CORE as u32 {
+        0
+    } else {
+        initial
     };
     let old = k
         .own_process()
         .limits
         .get(&resource)
         .copied()
-        .unwrap_or([initial; 2]);
+        .unwrap_or([initial_soft, initial]);
     if let Some([soft, hard]) = new {
         match resource as _ {
             _ if soft > hard => return Err(Errno::EINVAL.into()),

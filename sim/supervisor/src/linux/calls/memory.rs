@@ -14,10 +14,7 @@ fn update_mappings(k: &mut Kernel) -> Result<(), End> {
     if k.mappings().is_empty() {
         return Ok(());
     }
-    let mut regions = Vec::new();
-    for process in k.processes.values() {
-        regions.extend(process.tracee.memory.regions().map_err(End::lost)?);
-    }
+    let regions = k.all_regions()?;
     k.mappings().update(&regions).map_err(End::lost)
 }
 

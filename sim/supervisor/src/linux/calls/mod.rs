@@ -20,6 +20,7 @@ mod paths;
 mod poll;
 mod processes;
 mod robust;
+mod segments;
 mod signal_fd;
 mod signals;
 mod socket_options;

@@ -58,6 +58,8 @@ fn create(k: &mut Kernel, a: Args) -> Reply<u32> {
     if k.family.len() >= PROCESSES_MAX {
         return Err(Errno::EAGAIN.into());
     }
+    // A child must not escape a signal that has already been sent to its whole group.
+    k.check_fatal_signals()?;
     // The supervisor writes the ids and suspends the parent itself.
     let real_flags = flags & (libc::CLONE_VM | libc::CLONE_SETTLS);
     let args = [real_flags as u64, a[1], 0, 0, a[4], 0];

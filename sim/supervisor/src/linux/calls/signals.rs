@@ -1,9 +1,7 @@
 //! Sending signals and waiting for them.
 
 use super::time::{TIMESPEC, timeout_at};
-use crate::linux::kernel::{
-    Action, Args, INIT, Kernel, Member, OnSignal, Reply, Signal, Wait, signal_bit,
-};
+use crate::linux::kernel::{Action, Args, INIT, Kernel, OnSignal, Reply, Signal, Wait, signal_bit};
 use nix::errno::Errno;
 
 /// Returns the signal, or `None` for 0, which only tests whether the target exists.
@@ -81,18 +79,12 @@ pub(super) fn kill(k: &mut Kernel, a: Args) -> Reply {
     // The id of any thread stands for its process.
     let named = k.threads.iter().find(|thread| thread.id as i32 == a.int(0));
     let named = named.map_or(a.int(0) as u32, |thread| thread.pid);
-    let is_target = |(pid, member): &(&u32, &Member)| match a.int(0) {
-        1.. => **pid == named,
-        0 => member.group == own_group,
-        -1 => **pid != own,
-        group => member.group == group.unsigned_abs(),
+    let targets = match a.int(0) {
+        1.. => k.processes_named(named as i32),
+        0 => k.processes_named(-(own_group as i32)),
+        -1 => k.family.keys().copied().filter(|pid| *pid != own).collect(),
+        group => k.processes_named(group),
     };
-    let targets: Vec<u32> = k
-        .family
-        .iter()
-        .filter(is_target)
-        .map(|(pid, _)| *pid)
-        .collect();
     if targets.is_empty() {
         return Err(if named == INIT {
             Errno::EPERM

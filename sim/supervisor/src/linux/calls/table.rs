@@ -4,7 +4,7 @@ use super::{
     descriptors, epoll, files, futex, identity, locks, memory, metadata, names, poll, signals,
     socket_options, sockets, threads, time, transfer,
 };
-use super::{exec, exit, processes, signal_fd, timers};
+use super::{exec, exit, processes, segments, signal_fd, timers};
 use super::{messages, timerfd};
 use crate::linux::{
     kernel::{Args, Kernel, Reply, unsupported},
@@ -40,6 +40,10 @@ fn classify(call: Sysno) -> Class {
         S::mprotect => Simulated(memory::mprotect),
         S::madvise => Simulated(memory::madvise),
         S::msync => Simulated(memory::msync),
+        S::shmget => Simulated(segments::shmget),
+        S::shmat => Simulated(segments::shmat),
+        S::shmdt => Simulated(segments::shmdt),
+        S::shmctl => Simulated(segments::shmctl),
         // Simulated memory is never swapped, so it is always locked.
         S::mlock | S::mlock2 | S::mlockall | S::munlock | S::munlockall => Constant(0),
 
@@ -258,8 +262,8 @@ fn classify(call: Sysno) -> Class {
         S::inotify_init | S::inotify_init1 | S::fanotify_init => Unsupported("file notifications"),
         S::splice | S::tee | S::vmsplice => Unsupported("copies inside the kernel"),
         S::sync | S::syncfs => Unsupported("syncs of a whole file system"),
-        S::shmget | S::semget | S::msgget | S::mq_open | S::memfd_create => {
-            Unsupported("shared memory and message queues")
+        S::semget | S::msgget | S::mq_open | S::memfd_create => {
+            Unsupported("System V semaphores, message queues and memory files")
         }
         S::ptrace | S::process_vm_readv | S::process_vm_writev => Unsupported("debugging"),
         _ => Unsupported("this call"),

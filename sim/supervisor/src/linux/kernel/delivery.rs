@@ -6,7 +6,7 @@ use super::{
     state::Kernel,
     thread::Thread,
 };
-use crate::linux::end::End;
+use crate::{linux::end::End, program::Exit};
 
 fn threads_of(threads: &mut [Thread], pid: u32) -> impl Iterator<Item = &mut Thread> {
     threads.iter_mut().filter(move |thread| thread.pid == pid)
@@ -62,6 +62,18 @@ impl Kernel {
         Ok(Some(action))
     }
 
+    /// Fails with [`End::Exited`] if the current thread is about to receive a fatal signal.
+    pub(crate) fn check_fatal_signals(&mut self) -> Result<(), End> {
+        let pending = self.pending_signals() & !self.thread().traced.signal_mask()?;
+        let actions = &self.own_process().signals.actions;
+        let is_fatal = |number: &i32| {
+            pending & signal_bit(*number) != 0 && actions[*number as usize].terminates(*number)
+        };
+        (1..=64)
+            .find(is_fatal)
+            .map_or(Ok(()), |number| Err(End::Exited(Exit::Signal(number))))
+    }
+
     /// Sends a signal to the process `pid`, or to its thread `target`. As on Linux, the main thread
     /// gets a signal for the process if it can. Returns false if too many signals are queued.
     pub(crate) fn send_signal(
@@ -92,6 +104,24 @@ impl Kernel {
         }
         threads_of(&mut self.threads, pid).for_each(Thread::wake_for_signal);
         Ok(process.signals.pending.add(signal))
+    }
+
+    /// Returns the process `id`, or the members of a process group if `id` is negative.
+    pub(crate) fn processes_named(&self, id: i32) -> Vec<u32> {
+        let members = self.family.iter();
+        let named = members
+            .filter(|(pid, member)| id.unsigned_abs() == if id < 0 { member.group } else { **pid });
+        named.map(|(pid, _)| *pid).collect()
+    }
+
+    /// Sends `SIGIO` for the events of files that have requested it.
+    pub(crate) fn signal_file_owners(&mut self) -> Result<(), End> {
+        for owner in self.files.owners_to_signal() {
+            for pid in self.processes_named(owner) {
+                self.send_signal(pid, None, Signal::new(libc::SIGIO, libc::SI_KERNEL))?;
+            }
+        }
+        Ok(())
     }
 
     /// Kills, stops or continues a process, if `number` does that. Returns whether the signal must

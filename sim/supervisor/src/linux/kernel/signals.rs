@@ -124,6 +124,12 @@ impl Action {
         self.flags & u64::from(flag as u32) != 0
     }
 
+    pub(super) fn terminates(self, signal: i32) -> bool {
+        self.handler as usize == libc::SIG_DFL
+            && !self.ignores(signal)
+            && !STOP_SIGNALS.contains(&signal)
+    }
+
     pub(super) fn ignores(self, signal: i32) -> bool {
         const IGNORED_BY_DEFAULT: [i32; 4] =
             [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH];
@@ -201,10 +207,9 @@ impl Signals {
         while let Some(signal) = self.take(thread, !(mask | thread.blocked_by_handlers)) {
             let (number, action) = (signal.number, self.actions[signal.number as usize]);
             match action.handler as usize {
-                _ if action.ignores(number) => {}
-                // A process stops when the signal is sent, or not at all.
-                libc::SIG_DFL if STOP_SIGNALS.contains(&number) => {}
-                libc::SIG_DFL => return Err(End::Exited(Exit::Signal(number))),
+                _ if action.terminates(number) => return Err(End::Exited(Exit::Signal(number))),
+                // This includes stop signals: a process stops when one is sent, or not at all.
+                libc::SIG_DFL | libc::SIG_IGN => {}
                 _ => {
                     if action.has_flag(libc::SA_RESETHAND) {
                         self.actions[number as usize] = Action::default();

@@ -7,14 +7,16 @@ use super::{
     output::Output,
     process::UserProcess,
     reply::Reply,
+    segments::Segments,
     thread::{Call, Thread, Wait},
     timing::Timing,
 };
 use crate::{
     linux::{
+        end::End,
         fs::{FileSystem, Locks, Mappings},
         objects::{Edges, FileTable, Network, SignalBoard, TimerFds, Wakeups},
-        tracee::{Memory, Tracee},
+        tracee::{Memory, Region, Tracee},
     },
     program::CpuModel,
 };
@@ -57,6 +59,7 @@ pub(crate) struct Kernel {
     pub(crate) files: FileTable,
     pub(crate) fs: FileSystem,
     pub(crate) locks: Locks,
+    pub(crate) segments: Segments,
     /// Shared with the host event listener, which flushes them before the process ends.
     pub(super) mappings: Arc<Mutex<Mappings>>,
     pub(crate) net: Network,
@@ -78,6 +81,15 @@ pub(super) fn random_bytes(rng: &mut SeededStream, len: usize) -> Vec<u8> {
 impl Kernel {
     pub(crate) fn memory(&self) -> &Memory {
         &self.tracee.memory
+    }
+
+    /// Returns the memory mappings of all processes.
+    pub(crate) fn all_regions(&self) -> Result<Vec<Region>, End> {
+        let mut regions = Vec::new();
+        for process in self.processes.values() {
+            regions.extend(process.tracee.memory.regions().map_err(End::lost)?);
+        }
+        Ok(regions)
     }
 
     pub(crate) fn mappings(&self) -> MutexGuard<'_, Mappings> {

@@ -24,11 +24,19 @@ pub(crate) struct Descriptors {
     limit: u64,
 }
 
+/// The recipient of an open file's `SIGIO`.
+struct Owner {
+    /// A process, or a process group if negative.
+    id: i32,
+    edges_seen: u64,
+}
+
 pub(crate) struct FileTable {
     descriptors: Vec<Option<Descriptor>>,
     files: BTreeMap<FileId, OpenFile>,
     /// The number of references to each open file, from all processes.
     references: BTreeMap<FileId, u32>,
+    owners: BTreeMap<FileId, Owner>,
     last_id: FileId,
     /// The soft limit `RLIMIT_NOFILE`.
     pub(crate) limit: u64,
@@ -44,6 +52,7 @@ impl FileTable {
             descriptors: Vec::new(),
             files: BTreeMap::new(),
             references: BTreeMap::new(),
+            owners: BTreeMap::new(),
             last_id: 0,
             limit: FileTable::LIMIT_MAX,
         };
@@ -160,6 +169,7 @@ impl FileTable {
             return false;
         }
         self.references.remove(&id);
+        self.owners.remove(&id);
         self.files.remove(&id);
         for file in self.files.values_mut() {
             if let Object::Epoll(epoll) = &mut file.object {
@@ -167,6 +177,28 @@ impl FileTable {
             }
         }
         true
+    }
+
+    /// Returns the owner of an open file, or 0 if it has none.
+    pub(crate) fn owner(&self, file: FileId) -> i32 {
+        self.owners.get(&file).map_or(0, |owner| owner.id)
+    }
+
+    pub(crate) fn set_owner(&mut self, file: FileId, id: i32) {
+        let edges_seen = self.edges(file);
+        self.owners.insert(file, Owner { id, edges_seen });
+    }
+
+    /// Returns the owners of the files with `O_ASYNC` that have had an event since the last call.
+    pub(crate) fn owners_to_signal(&mut self) -> Vec<i32> {
+        let signalled = self.owners.iter_mut().filter_map(|(id, owner)| {
+            let file = self.files.get_mut(id).filter(|_| owner.id != 0)?;
+            // This also subscribes to the next event of a network socket.
+            let is_ready = file.readiness() != 0;
+            let has_event = std::mem::replace(&mut owner.edges_seen, file.edges()) != file.edges();
+            (is_ready && has_event && file.has_flag(libc::O_ASYNC)).then_some(owner.id)
+        });
+        signalled.collect()
     }
 
     pub(crate) fn epoll(&mut self, id: FileId) -> Option<&mut Epoll> {

@@ -1,0 +1,48 @@
+//! The System V shared memory segments of a program. They last until the program ends.
+
+use crate::linux::tracee::Region;
+use nix::sys::memfd::{MFdFlags, memfd_create};
+use std::{collections::BTreeMap, fs::File, io, os::unix::fs::MetadataExt};
+
+const MEMFD_NAME: &str = "squall-segment";
+
+pub(crate) struct Segment {
+    /// The key by which processes find the segment, or `IPC_PRIVATE`.
+    pub(crate) key: i32,
+    pub(crate) mode: u32,
+    /// The size in bytes.
+    pub(crate) len: u64,
+    pub(crate) creator: u32,
+    /// True if the segment ends when it is no longer attached.
+    pub(crate) is_removed: bool,
+    pub(crate) memory: File,
+    inode: u64,
+}
+
+impl Segment {
+    pub(crate) fn new(key: i32, mode: u32, len: u64, creator: u32) -> io::Result<Segment> {
+        let memory = File::from(memfd_create(MEMFD_NAME, MFdFlags::MFD_CLOEXEC)?);
+        memory.set_len(len)?;
+        let inode = memory.metadata()?.ino();
+        Ok(Segment {
+            key,
+            mode,
+            len,
+            creator,
+            is_removed: false,
+            memory,
+            inode,
+        })
+    }
+
+    /// Returns whether `region` is the start of an attachment of this segment.
+    pub(crate) fn is_attached_at(&self, region: &Region) -> bool {
+        (region.inode, region.offset) == (self.inode, 0) && region.name.ends_with(MEMFD_NAME)
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Segments {
+    pub(crate) by_id: BTreeMap<i32, Segment>,
+    pub(crate) last_id: i32,
+}
