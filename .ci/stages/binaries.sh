@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Unmodified etcd runs under faults, repeats exactly, upgrades, and shows known bugs only in the affected version.
+# Unmodified etcd runs under faults, repeats exactly and shows its known bugs, and the files of `squall init --binary` work.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -39,3 +39,23 @@ watches=(squall sweep scenarios/binaries/watches.yaml "${etcd[@]}" --count 4 --r
 expect_exit 1 "${watches[@]}" --node-binary "$SQUALL_ETCD_34/etcd"
 expect_output 'FAIL  watch/'
 expect_exit 0 "${watches[@]}"
+
+echo "An HTTP service gets a verdict from the files of squall init, without a Rust toolchain"
+install_debian python3
+mkdir "$work/own" && cd "$work/own"
+install "$root/sim/init/tests/server.py" my-server
+PATH=$(dirname "$squall"):/usr/bin:/bin
+squall init --binary ./my-server --port 8080 -- --listen 0.0.0.0:8080
+squall run scenarios/faults.yaml --system system.yaml
+squall sweep scenarios --system system.yaml --count 10
+
+echo "The commented request templates work too, and the scenarios detect a missing sync"
+sed -i -e '/^protocol:/,/workloads:/d' -e '/^# protocol: http/,$s/^# //' system.yaml
+expect_exit 0 squall run scenarios/faults.yaml --system system.yaml --recheck
+sed -i 's/^args: \[/&--no-sync, /' system.yaml
+expect_exit 1 squall sweep scenarios/faults.yaml --system system.yaml --count 5
+expect_output 'FAIL  '
+
+echo "Nodes that do not replicate are detected"
+squall init --binary ./my-server --nodes 3 cluster -- --listen '{ip}:{client_port}'
+expect_exit 1 squall run cluster/scenarios/faults.yaml --system cluster/system.yaml

@@ -82,7 +82,7 @@ pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error>
     Ok(format!(
         "Wrote {names} to {}\n{notes}client.py sends GET and PUT requests for /kv/KEY to port {}. \
          Edit it to match your service, then:\n{}    squall run scenarios/faults.yaml --system \
-         system.yaml\n    squall sweep scenarios --system system.yaml --count 20",
+         system.yaml\n    squall sweep scenarios --system system.yaml --count 10",
         root.display(),
         service.port,
         change_dir(dir)
