@@ -6,7 +6,7 @@
 use super::{
     calls,
     end::End,
-    kernel::{Args, Call, INIT, Kernel, NANOS_PER_SECOND, OnSignal, Signal, Stop, Thread, Wait},
+    kernel::{Args, Call, Kernel, NANOS_PER_SECOND, OnSignal, Stop, Thread, Wait},
     objects::Edges,
     tracee::{Instruction, Trap, cpuid, prepare_thread},
 };
@@ -112,8 +112,7 @@ impl Scheduler {
         Ok(())
     }
 
-    /// Passes the signals that faults have sent to every process, as systemd does by default. A
-    /// server therefore gets them even if the script that started it does not forward them.
+    /// Passes the signals that faults have sent to the program.
     fn receive_signals(&mut self) -> Result<(), End> {
         let (edges, seen) = &mut self.signal_edges;
         if seen.replace(edges.count()) == Some(edges.count()) {
@@ -122,14 +121,7 @@ impl Scheduler {
         let (kernel, cx) = (&mut self.kernel, &mut Context::from_waker(edges.waker()));
         for (signal, listener) in HOST_SIGNALS.into_iter().zip(&mut self.listeners) {
             while listener.poll_recv(cx).is_ready() {
-                kernel.is_stopping = true;
-                for pid in Vec::from_iter(kernel.processes.keys().copied()) {
-                    kernel.send_signal(
-                        pid,
-                        None,
-                        Signal::from_process(signal, libc::SI_USER, INIT),
-                    )?;
-                }
+                kernel.request_stop(signal)?;
             }
         }
         Ok(())

@@ -227,6 +227,14 @@ CASE(shared_memory) {
     reap(child);
 }
 
+CASE(spinning_on_shared_memory) {
+    volatile int *flag = shared_page();
+    pid_t child = CHILD(while (!*flag) {});
+    usleep(2000);
+    *flag = 1;
+    reap(child);
+}
+
 CASE(segments) {
     struct shmid_ds status;
     int id = MUST(shmget(IPC_PRIVATE, 100, 0600));

@@ -112,6 +112,7 @@ cases! { "processes":
     shared_memory,
     locks_between_processes,
     shared_listener,
+    spinning_on_shared_memory,
     segments,
     signal_driven_io,
     queued_signals,

@@ -85,7 +85,7 @@ fn program_lasts_until_a_main_process_fails_or_all_exit() {
 
 #[test]
 fn stop_reaches_a_server_behind_a_wrapper() {
-    let server = "(trap 'sleep 1; echo stopped; exit 3' TERM; sleep 99 & echo ready; wait)";
+    let server = "(trap 'sleep 1; echo stopped; exit 3' TERM; sleep 99 & sleep 1; kill -STOP $!; echo ready; wait)";
     for script in [format!("{server}; echo unreachable"), format!("{server} &")] {
         let wrapper = shell(&script);
         let output = simulate(1, async |node| {

@@ -115,10 +115,9 @@ fn change_limit(k: &mut Kernel, resource: u32, new: Option<[u64; 2]>) -> Reply<[
         ..=libc::RLIMIT_RTTIME => libc::RLIM_INFINITY,
         _ => return Err(Errno::EINVAL.into()),
     };
-    let initial_soft = if resource == libc::RLIMIT_CORE as u32 {
-        0
-    } else {
-        initial
+    let initial_soft = match resource as _ {
+        libc::RLIMIT_CORE => 0,
+        _ => initial,
     };
     let old = k
         .own_process()

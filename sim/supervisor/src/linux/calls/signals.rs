@@ -76,7 +76,7 @@ pub(super) fn rt_sigtimedwait(k: &mut Kernel, a: Args) -> Reply {
 
 pub(super) fn kill(k: &mut Kernel, a: Args) -> Reply {
     let (number, own, own_group) = (signal_argument(a.int(1))?, k.pid(), k.own_member().group);
-    // The id of any thread stands for its process.
+    // The id of any thread also identifies its process.
     let named = k.threads.iter().find(|thread| thread.id as i32 == a.int(0));
     let named = named.map_or(a.int(0) as u32, |thread| thread.pid);
     let targets = match a.int(0) {

@@ -1,7 +1,7 @@
 //! Sends signals to processes and threads, and reports a process's changes to its parent.
 
 use super::{
-    family::Change,
+    family::{Change, INIT},
     signals::{Action, STOP_SIGNALS, Signal, signal_bit},
     state::Kernel,
     thread::Thread,
@@ -104,6 +104,17 @@ impl Kernel {
         }
         threads_of(&mut self.threads, pid).for_each(Thread::wake_for_signal);
         Ok(process.signals.pending.add(signal))
+    }
+
+    /// Sends a fault's signal to every process and continues the stopped ones, as systemd does by
+    /// default. A server therefore gets it even if the script that started it does not forward it.
+    pub(crate) fn request_stop(&mut self, number: i32) -> Result<(), End> {
+        self.is_stopping = true;
+        for pid in Vec::from_iter(self.processes.keys().copied()) {
+            self.send_signal(pid, None, Signal::from_process(number, libc::SI_USER, INIT))?;
+            self.set_stopped(pid, Change::Continued)?;
+        }
+        Ok(())
     }
 
     /// Returns the process `id`, or the members of a process group if `id` is negative.

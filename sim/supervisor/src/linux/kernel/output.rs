@@ -7,7 +7,7 @@ use std::sync::Arc;
 /// The length in bytes at which a line is split.
 const LINE_MAX: usize = 64 << 10;
 
-/// The same for the standard output of a program with input, whose lines are responses.
+/// The length in bytes at which a line is split if it is a response to standard input.
 const RESPONSE_MAX: usize = 16 << 20;
 
 /// A function that receives each line of output.

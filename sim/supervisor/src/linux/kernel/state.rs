@@ -32,7 +32,7 @@ use std::{
 /// One of the program's processes is the *current* one: that of the thread that runs. `tracee`, the
 /// descriptors in `files` and the working directory in `fs` are those of the current process.
 pub(crate) struct Kernel {
-    /// The machine's process, which stands for the whole program.
+    /// The machine's process, which represents the whole program.
     pub(crate) process: Arc<Process>,
     /// The live processes by id.
     pub(crate) processes: BTreeMap<u32, UserProcess>,
