@@ -6,6 +6,7 @@
 //! | To | Use | Feature |
 //! | --- | --- | --- |
 //! | test your tokio service, from a `#[test]` or a command line | `Harness`, `Scenario`, `kv` | `harness` |
+//! | test an unmodified program with a Rust client and model | `Harness::binary` | `binary` |
 //! | run, sweep, shrink or explain from your own program | [`engine`] | |
 //! | control every detail of a system under test | [`Pack`] and [`main`] | |
 //!

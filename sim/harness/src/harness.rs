@@ -77,6 +77,8 @@ pub struct Harness<O: Operation, A: Response> {
     pub(crate) has_leaders: bool,
     pub(crate) use_env: bool,
     pub(crate) boot: Option<Box<ServiceFn>>,
+    #[cfg(feature = "binary")]
+    pub(crate) binary: Option<crate::binary::BinaryService>,
     pub(crate) clients: Option<Arc<dyn ClientFactory<O, A>>>,
     pub(crate) workloads: Vec<Generator<O>>,
     pub(crate) checkers: Vec<Checker>,
@@ -95,6 +97,8 @@ impl<O: Operation, A: Response> Harness<O, A> {
             has_leaders: false,
             use_env: false,
             boot: None,
+            #[cfg(feature = "binary")]
+            binary: None,
             clients: None,
             workloads: vec![],
             checkers: vec![],

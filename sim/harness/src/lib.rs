@@ -27,6 +27,8 @@
 //! The service does its I/O through [`host`], and the build needs the simulator's compiler flags.
 //! `squall init` writes a project with both.
 
+#[cfg(feature = "binary")]
+mod binary;
 mod canonical;
 mod client;
 mod client_task;
@@ -43,6 +45,8 @@ mod shared_memory;
 mod test;
 mod workload;
 
+#[cfg(feature = "binary")]
+pub use binary::{Binary, BinaryService};
 pub use client::{CallError, Client};
 pub use compat::*;
 pub use harness::Harness;

@@ -56,6 +56,7 @@ impl<O: Operation, A: Response> CustomPack<O, A> {
             bugs,
             probe,
             schema,
+            ..
         } = harness;
         let boot = boot.expect("a harness needs a service: `.service(|node| async move { .. })`");
         let clients = clients.expect("a harness needs a client: `.client(|addr| ..)`");
@@ -131,9 +132,26 @@ impl<O: Operation, A: Response> Harness<O, A> {
     /// [`hide_environment`](squall_host::hide_environment) first, as [`main`](Self::main) does.
     ///
     /// # Panics
-    /// Panics if the harness has no service, client or workload.
+    /// Panics if the harness has no service, client or workload, or if the description of its binary
+    /// has errors.
     pub fn pack(self) -> Arc<dyn Pack> {
-        Arc::new(CustomPack::new(self))
+        self.try_pack().unwrap_or_else(|error| panic!("{error}"))
+    }
+
+    /// Like [`pack`](Self::pack), but returns the errors in the description of a binary.
+    fn try_pack(self) -> Result<Arc<dyn Pack>, String> {
+        #[cfg(feature = "binary")]
+        if let Some(service) = self.binary.clone() {
+            assert!(
+                self.boot.is_none() && self.bugs.is_empty() && !self.has_leaders,
+                "a harness with a `binary` cannot have a `service`, a `bug` or `has_leaders`"
+            );
+            let unused = |_| std::future::pending::<Result<(), String>>();
+            let clients = Arc::new(CustomPack::new(self.service(unused)));
+            let pack = crate::binary::BinaryServicePack::new(service, clients);
+            return Ok(Arc::new(pack.map_err(|error| error.to_string())?));
+        }
+        Ok(Arc::new(CustomPack::new(self)))
     }
 
     /// Runs Squall's command line for this service, and returns the exit code.
@@ -146,7 +164,13 @@ impl<O: Operation, A: Response> Harness<O, A> {
         // Lets `harness ... | head` exit quietly when the pipe closes.
         sigpipe::reset();
         squall_host::hide_environment();
-        squall_commands::main(vec![self.pack()])
+        match self.try_pack() {
+            Ok(pack) => squall_commands::main(vec![pack]),
+            Err(error) => {
+                eprintln!("{error}");
+                squall_commands::Exit::Usage.into()
+            }
+        }
     }
 }
 

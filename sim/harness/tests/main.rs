@@ -1,6 +1,8 @@
 //! Integration tests of squall-harness. They share one binary, because each separate test binary
 //! would have to link all of Squall.
 
+#[cfg(all(feature = "binary", target_os = "linux", target_arch = "x86_64"))]
+mod binary;
 mod hazards;
 mod init;
 mod ledger;

@@ -1,6 +1,7 @@
 //! The parts of reports that exist only for runs of unmodified binaries.
 
 use crate::plain::flat;
+use squall_history::{NodeId, Party};
 use squall_wire::TraceEvent;
 use std::collections::BTreeMap;
 
@@ -13,6 +14,27 @@ pub struct BinaryDetails {
     pub environment: BTreeMap<String, String>,
     /// The lines that the nodes wrote to standard output and standard error, in order of time.
     pub output: Vec<TraceEvent>,
+    /// Each role of the system file with its nodes.
+    pub roles: Vec<(String, Vec<NodeId>)>,
+}
+
+impl BinaryDetails {
+    /// Lists the roles, as in `n1 primary; n2, n3 replica`. Returns `None` if there are none.
+    pub(crate) fn role_list(&self) -> Option<String> {
+        let describe = |(role, nodes): &(String, Vec<NodeId>)| {
+            let nodes: Vec<String> = nodes.iter().map(NodeId::to_string).collect();
+            format!("{} {}", nodes.join(", "), flat(role))
+        };
+        let roles: Vec<String> = self.roles.iter().map(describe).collect();
+        (!roles.is_empty()).then(|| roles.join("; "))
+    }
+
+    /// Returns the role of `party`, if it is a node that has one.
+    pub(crate) fn role_of(&self, party: Party) -> Option<&str> {
+        let has = |nodes: &[NodeId]| nodes.iter().any(|node| Party::Node(*node) == party);
+        let found = self.roles.iter().find(|(_, nodes)| has(nodes));
+        found.map(|(role, _)| role.as_str())
+    }
 }
 
 /// Returns a line for each entry of `environment` that identifies an executable.

@@ -30,7 +30,7 @@ pub(crate) fn changes(
                 role: Role::Leader,
                 term,
                 ..
-            } => ('L', Some(*term)),
+            } => ('L', Some(*term).filter(|term| *term > 0)),
             Observation::Role {
                 role: Role::Candidate,
                 term,

@@ -482,10 +482,10 @@ impl Director {
             None => play.await,
             Some(at) => with_background(play, self.clients_leave(at)).await,
         }
-        self.context
-            .recorder
-            .io
-            .iter()
+        // The findings are about shared memory, which separate processes do not have.
+        let tracker = self.context.recorder.io.iter();
+        tracker
+            .filter(|_| !self.pack.runs_binaries())
             .flat_map(|io| io.findings())
             .for_each(|event| self.context.record(event));
         self.context.record(EntryKind::End);

@@ -35,7 +35,7 @@ pub fn render_recorded(
     checked: &CheckedRun,
     recording: &Recording,
 ) -> Result<String, Error> {
-    let (history, details) = (&checked.run.history, details(checked, recording));
+    let (history, details) = (&checked.run.history, details(plan, checked, recording));
     if format.name != Format::HTML.name {
         let summary = || checked.failure_summary();
         return Ok(format.run_detailed(&checked.report, history, &summary, &details)?);
@@ -45,10 +45,12 @@ pub fn render_recorded(
     Ok(format.run_detailed(&report, history, &|| summary.clone(), &details)?)
 }
 
-fn details(checked: &CheckedRun, recording: &Recording) -> BinaryDetails {
+fn details(plan: &Plan, checked: &CheckedRun, recording: &Recording) -> BinaryDetails {
     let mut details = BinaryDetails::default();
     details.environment = checked.pack.environment();
     details.output = recording.output();
+    let roles = plan.roles(plan.nodes()).into_iter();
+    details.roles = roles.map(|(role, nodes)| (role.name.clone(), nodes)).collect();
     details
 }
 
@@ -89,7 +91,7 @@ pub fn save_to(
 }
 
 /// Like [`save_to`], but also saves the output and the system calls in `recording`.
-pub(crate) fn save_recorded_to(
+pub fn save_recorded_to(
     plan: &Plan,
     source: Option<&str>,
     checked: &CheckedRun,
@@ -97,7 +99,7 @@ pub(crate) fn save_recorded_to(
     dir: &Path,
 ) -> Result<SavedRun, Error> {
     let saved = SavedRun::new(dir);
-    let details = details(checked, recording);
+    let details = details(plan, checked, recording);
     // Processes that share a sweep may save the same run at the same time.
     let staging = SavedRun::new(dir.with_extension(format!(
         "partial-{}-{}",

@@ -166,7 +166,12 @@ impl TestCall {
 fn execute(request: &Request, systems: &Systems) -> Result<RunResult, Error> {
     let plan = Plan::try_from(scenario::parse("plan", &request.plan, systems)?.scenario)
         .map_err(|reason| Error::harness(reason.to_string()))?;
-    let mut checked = run::run_once(&plan, systems)?;
+    // Only a run that may be saved needs the output of its binaries.
+    let recording = match request.save_in {
+        Some(_) => run::Recording::new(&plan, systems)?,
+        None => run::Recording::default(),
+    };
+    let mut checked = recording.run_until(&plan, None, systems)?;
     let record = Record::of(&checked.report, plan.expect.checker());
     let text = checked.to_text();
     let mut report = String::new();
@@ -176,7 +181,7 @@ fn execute(request: &Request, systems: &Systems) -> Result<RunResult, Error> {
         .filter(|_| record.test_result() == TestResult::Failed)
     {
         checked.report.replay = Some(request.repeat.clone());
-        report = match artifacts::save_to(&plan, Some(&request.source), &checked, Path::new(dir)) {
+        report = match artifacts::save_recorded_to(&plan, Some(&request.source), &checked, &recording, Path::new(dir)) {
             Ok(saved) => saved.report_path().display().to_string(),
             Err(error) => format!("not saved: {error}"),
         };

@@ -1,8 +1,10 @@
 //! Tests of system files, and of the scenarios that they accept.
 
-use crate::{BinaryPack, Overrides, SystemFile, file::Document};
+mod roles;
+
+use crate::{BinaryPack, Overrides, SystemFile, file::{Boot, Document, Topology}};
 use squall_run::{Pack, service};
-use squall_scenario::{Plan, Scenario, Vocabulary, language::arguments_of, plan};
+use squall_scenario::{Cluster, Plan, Scenario, Vocabulary, language::arguments_of, plan};
 use std::{fs, path::Path, sync::Arc};
 
 const MINIMAL: &str = "format: 1\nname: minimal\nbinary: server\nprotocol: etcd\n";
@@ -75,6 +77,31 @@ fn errors_in_a_system_file_have_a_location() {
         ("cpus: 0", "`cpus` must be"),
         ("upgrade: { args: [] }", "needs the key `binary`"),
         ("min_election_heartbeats: 5", "has no effect here"),
+        ("ports: { 9x: 1 }", "not a valid name for a port"),
+        ("args: ['{admin_port}']", "no placeholder `{admin_port}`"),
+        ("args: ['{role}']", "no placeholder `{role}`"),
+        ("date: tomorrow", "not a valid date"),
+        ("date: 2200-01-01", "from 1970 to 2199"),
+        ("restart: sometimes", "a restart policy"),
+        ("files: { /etc/a: b }", "must be relative to `/data`"),
+        ("files: { ../a: b }", "must be relative to `/data`"),
+        ("files: { a: '{\"x\": {ipp}}' }", "`{ipp}` in the file `a`"),
+        ("files: { a/: b }", "`a/` is a directory"),
+        ("files: { a: b, a/c: d }", "both a file and the directory"),
+        ("files: { a: { from: absent } }", "cannot copy absent"),
+        ("files: { a: { from: /dev/zero } }", "not a regular file"),
+        ("nodes: { first: {} }", "stands for the first node"),
+        ("nodes: { a.b: {} }", "not a valid name for a role"),
+        ("nodes: { a: {}, b: {} }", "only one role can omit `count`"),
+        ("nodes: { a: { count: 9 }, b: {} }", "at most 9 nodes"),
+        ("nodes: { a: { clients: false } }", "every role has `clients: false`"),
+        ("nodes: { a: { arg: [] } }", "a role has no key `arg`"),
+        ("nodes: { main: { args: ['{mian.ip}'] } }", "did you mean `main.ip`?"),
+        ("nodes: { a: { count: 1 }, b: { ports: { client: 1 } } }", "the same ports"),
+        (
+            "nodes: { a: { count: 1, ports: { x: 1 }, args: ['{peers}'], peers: { each: '{x_port}' } }, b: {} }",
+            "which some of these nodes do not have",
+        ),
         ("readiness: a", "has no key `readiness`"),
     ] {
         let source = format!("{MINIMAL}{extra}\n");
@@ -211,6 +238,13 @@ fn the_hash_covers_the_command_line_but_not_host_paths() {
 }
 
 #[test]
+fn the_hash_of_a_released_system_file_is_stable() {
+    let hash = |system: &str| pack(system).environment()["system file"].clone();
+    assert_eq!(hash(&shipped("etcd")), "HASH");
+    assert_eq!(hash(&format!("{MINIMAL}ports: {{ client: 2379 }}\n")), hash(MINIMAL));
+}
+
+#[test]
 fn the_schema_and_the_reference_are_current() {
     assert_eq!(
         repository_file("systems/schema.json"),
@@ -218,6 +252,13 @@ fn the_schema_and_the_reference_are_current() {
         "run `squall schema --system-file > systems/schema.json`"
     );
     let page = repository_file("docs/reference/system-file.md");
+    let kinds = SystemFile::parse("s.yaml".as_ref(), MINIMAL).unwrap().document.kinds();
+    let (topology, cluster) = (Topology::smallest(&kinds), &Cluster::default());
+    let boot = Boot { cluster, joins: false, members: &[] };
+    let values = topology.node_values(&topology.nodes[0], &kinds[0].peers, &boot);
+    for name in values.keys().filter(|name| !name.contains('.')) {
+        assert!(page.contains(&format!("`{{{name}}}`")), "{name}");
+    }
     for key in arguments_of::<Document>() {
         assert!(
             page.contains(&format!("\n| `{}` |", key.name)),

@@ -67,7 +67,9 @@ fn write(_: &RunReport, history: &[Entry]) -> String {
     });
     let leaders: Vec<_> = leaders.collect();
     for (at, node, term) in leaders.iter().take(LEADERS_MAX) {
-        writeln!(out, "  {:>12}  {node} leads term {term}", at.to_string()).expect(infallible);
+        // A service without terms reports 0.
+        let term = if *term == 0 { String::new() } else { format!(" term {term}") };
+        writeln!(out, "  {:>12}  {node} leads{term}", at.to_string()).expect(infallible);
     }
     if leaders.len() > LEADERS_MAX {
         writeln!(out, "  ... and {} more", leaders.len() - LEADERS_MAX).expect(infallible);

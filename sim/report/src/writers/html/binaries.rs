@@ -1,6 +1,6 @@
 //! The sections of a page that show the output and the identity of unmodified binaries.
 
-use crate::plain::{count, flat, one_line};
+use crate::{binaries::BinaryDetails, plain::{count, flat, one_line}};
 use maud::{Markup, html};
 use squall_history::{Party, SimTime};
 use squall_wire::TraceEvent;
@@ -15,9 +15,9 @@ const LINE_MAX: usize = 600;
 
 /// Renders each node's output. Long output is cut to the lines around `violation`, or else to the
 /// last lines.
-pub(super) fn output(output: &[TraceEvent], violation: Option<SimTime>) -> Markup {
+pub(super) fn output(details: &BinaryDetails, violation: Option<SimTime>) -> Markup {
     let mut by_node: BTreeMap<Party, Vec<&TraceEvent>> = BTreeMap::new();
-    for line in output {
+    for line in &details.output {
         by_node.entry(line.from).or_default().push(line);
     }
     html! {
@@ -25,20 +25,24 @@ pub(super) fn output(output: &[TraceEvent], violation: Option<SimTime>) -> Marku
             section {
                 h2 { "Node output" }
                 @for (node, lines) in &by_node {
-                    (node_output(*node, lines, violation.unwrap_or(SimTime::MAX)))
+                    (node_output(*node, details.role_of(*node), lines, violation.unwrap_or(SimTime::MAX)))
                 }
             }
         }
     }
 }
 
-fn node_output(node: Party, lines: &[&TraceEvent], at: SimTime) -> Markup {
+fn node_output(node: Party, role: Option<&str>, lines: &[&TraceEvent], at: SimTime) -> Markup {
     let split = lines.partition_point(|line| line.at <= at);
     let end = (split + LINES_AFTER).max(LINES_MAX).min(lines.len());
     let start = end.saturating_sub(LINES_MAX);
     html! {
         details {
-            summary { (node) ": " (count(lines.len() as u64, "line")) }
+            summary {
+                (node)
+                @if let Some(role) = role { " (" (flat(role)) ")" }
+                ": " (count(lines.len() as u64, "line"))
+            }
             @if end - start < lines.len() {
                 p class="note" {
                     "Only lines " (start + 1) " to " (end) " are shown. A saved run has the rest in "

@@ -259,6 +259,9 @@ pub(in super::super) fn run_page_detailed(
                         }
                     }
                 }
+                @if let Some(roles) = details.role_list() {
+                    p class="note" { "Roles: " (roles) }
+                }
                 (timeline(report, history))
             }
             @for (nth, (violation, position)) in violations.iter().enumerate() {
@@ -273,7 +276,7 @@ pub(in super::super) fn run_page_detailed(
                 }
                 @if nth == 0 { (logs(log_lines, SimTime(violation.at_ns))) }
             }
-            (binaries::output(&details.output, violated_at))
+            (binaries::output(details, violated_at))
             (tables(!report.told.is_empty()))
             (binaries::environment(&details.environment))
         }

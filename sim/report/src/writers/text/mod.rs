@@ -170,6 +170,9 @@ pub(super) fn run_detailed(r: &RunReport, history: &[Entry], details: &BinaryDet
     )
     .expect(infallible);
     writeln!(out, "digest      {}", r.digest).expect(infallible);
+    if let Some(roles) = details.role_list() {
+        writeln!(out, "roles       {roles}").expect(infallible);
+    }
     out += &executable_lines(&details.environment);
     for (_, warning) in WARNINGS
         .iter()

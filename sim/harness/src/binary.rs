@@ -1,0 +1,227 @@
+//! Services that are unmodified binaries, tested with a harness's Rust client and model.
+
+use crate::{
+    harness::Harness,
+    operation::{Operation, Response},
+};
+use serde_json::{Value as Json, json};
+use squall_binary::{BinaryNodes, Error, Overrides, SystemFile};
+use squall_history::Codec;
+use squall_judge::Checker;
+use squall_run::{
+    BoxFuture, Capabilities, Client, ClientContext, FinalReads, NodeContext, Pack, RealContext,
+    Schema, ServiceEvents,
+};
+use squall_scenario::{BinarySystem, EventInfo, workloads::WorkloadKind};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+/// A Linux program to run as the nodes of a [`Harness`]. See [`Harness::binary`].
+///
+/// The methods set the keys of a system file, and their text can use its placeholders, such as
+/// `{ip}`, `{client_port}` and `{peers}`. For roles and all other keys, write a
+/// [system file](Self::system_file).
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Binary(Json);
+
+/// The description of a binary service: a [`Binary`], or the path of a system file.
+#[derive(Clone, Debug)]
+pub struct BinaryService(Source);
+
+#[derive(Clone, Debug)]
+enum Source {
+    Keys(Json),
+    File(PathBuf),
+}
+
+impl Binary {
+    /// Describes the executable or script `program`: a name to search for in `PATH`, or a path
+    /// with a `/`, relative to the current directory.
+    pub fn new(program: impl AsRef<Path>) -> Binary {
+        let program = program.as_ref().to_string_lossy();
+        Binary(json!({ "format": 1, "binary": program, "protocol": "custom", "args": [] }))
+    }
+
+    /// Describes the nodes of the system file at `path`. Give it `protocol: custom`, unless it also
+    /// has clients for `squall --system`.
+    pub fn system_file(path: impl Into<PathBuf>) -> BinaryService {
+        BinaryService(Source::File(path.into()))
+    }
+
+    /// Appends arguments.
+    pub fn args(mut self, args: impl IntoIterator<Item = impl Into<String>>) -> Binary {
+        let all = self.0["args"].as_array_mut().expect("`args` is a list");
+        all.extend(args.into_iter().map(|arg| Json::String(arg.into())));
+        self
+    }
+
+    /// Sets an environment variable. None are inherited.
+    pub fn env(mut self, name: &str, value: &str) -> Binary {
+        self.0["env"][name] = value.into();
+        self
+    }
+
+    /// Adds a file that each node finds at `path`, relative to its working directory, when it first
+    /// boots.
+    pub fn file(mut self, path: &str, contents: &str) -> Binary {
+        self.0["files"][path] = contents.into();
+        self
+    }
+
+    /// Sets the port to which clients connect. The default is 2379.
+    pub fn client_port(mut self, port: u16) -> Binary {
+        self.0["ports"]["client"] = port.into();
+        self
+    }
+
+    /// Sets the regular expression for the output line that shows that a node is ready. By default,
+    /// a node is ready once its client port accepts connections.
+    pub fn ready(mut self, pattern: &str) -> Binary {
+        self.0["ready"] = pattern.into();
+        self
+    }
+
+    /// Sets the regular expression for the line that a node prints when it becomes the leader, so
+    /// that faults can target the leader.
+    pub fn leader(mut self, pattern: &str) -> Binary {
+        self.0["roles"]["leader"] = pattern.into();
+        self
+    }
+}
+
+impl From<Binary> for BinaryService {
+    fn from(binary: Binary) -> BinaryService {
+        BinaryService(Source::Keys(binary.0))
+    }
+}
+
+impl<O: Operation, A: Response> Harness<O, A> {
+    /// Runs an unmodified Linux program as the service, in place of [`service`](Self::service).
+    /// Clients, workloads and the model stay in Rust. This needs the feature `binary`.
+    ///
+    /// ```no_run
+    /// # use squall_harness as squall;
+    /// use squall::{Binary, Harness, Scenario};
+    ///
+    /// let server = Binary::new("target/release/my-store")
+    ///     .args(["--listen={ip}:{client_port}", "--data={data_dir}", "--peers={peers}"])
+    ///     .leader("became the leader");
+    /// Harness::kv("my-store")
+    ///     .binary(server) // or `Binary::system_file("system.yaml")`
+    ///     .client_fn(my_client)
+    ///     .test(Scenario::file("scenarios/faults.yaml"));
+    /// # async fn my_client(_: std::net::SocketAddr, _: squall::kv::Op) -> Result<squall::kv::Reply, squall::CallError> { Ok(squall::kv::Reply::Done) }
+    /// ```
+    ///
+    /// Errors in the description are reported by [`test`](Self::test) or [`main`](Self::main).
+    pub fn binary(mut self, service: impl Into<BinaryService>) -> Self {
+        self.binary = Some(service.into());
+        self
+    }
+}
+
+/// A pack whose nodes are binaries, and whose clients, workloads and checkers are a harness's.
+pub(crate) struct BinaryServicePack {
+    nodes: BinaryNodes,
+    clients: Arc<dyn Pack>,
+    events: &'static [EventInfo],
+}
+
+impl BinaryServicePack {
+    /// Replaces the nodes of the pack `clients`. Fails if the system file has errors.
+    pub(crate) fn new(service: BinaryService, clients: Arc<dyn Pack>) -> Result<Self, Error> {
+        let file = match service.0 {
+            Source::File(path) => SystemFile::load(&path)?,
+            Source::Keys(mut keys) => {
+                keys["name"] = clients.name().into();
+                SystemFile::parse("Binary".as_ref(), &format!("{keys:#}"))?
+            }
+        };
+        let nodes = BinaryNodes::new(file, &Overrides::default(), clients.name());
+        let events: Vec<EventInfo> = nodes.events().collect();
+        Ok(BinaryServicePack {
+            nodes,
+            clients,
+            events: events.leak(),
+        })
+    }
+}
+
+impl Pack for BinaryServicePack {
+    fn name(&self) -> &'static str {
+        self.clients.name()
+    }
+
+    fn about(&self) -> &'static str {
+        self.clients.about()
+    }
+
+    fn gives(&self) -> Capabilities {
+        Capabilities {
+            leaders: self.nodes.has_leaders(),
+            tuning: self.nodes.has_tuning(),
+            ..self.clients.gives()
+        }
+    }
+
+    fn binary_system(&self) -> Option<Arc<BinarySystem>> {
+        Some(self.nodes.binary_system())
+    }
+
+    fn workloads(&self) -> &'static [WorkloadKind] {
+        self.clients.workloads()
+    }
+
+    fn checkers(&self) -> &'static [Checker] {
+        self.clients.checkers()
+    }
+
+    fn dialect(&self) -> Codec {
+        self.clients.dialect()
+    }
+
+    fn schema(&self) -> Option<Schema> {
+        self.clients.schema()
+    }
+
+    fn events(&self) -> &'static [EventInfo] {
+        self.events
+    }
+
+    fn service_events(&self) -> Box<dyn ServiceEvents> {
+        self.nodes.service_events(self.clients.service_events())
+    }
+
+    fn leftovers(&self) -> Box<dyn FinalReads> {
+        self.clients.leftovers()
+    }
+
+    fn tracks_io(&self) -> bool {
+        self.clients.tracks_io()
+    }
+
+    fn runs_binaries(&self) -> bool {
+        true
+    }
+
+    fn environment(&self) -> BTreeMap<String, String> {
+        self.nodes.environment()
+    }
+
+    fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
+        self.nodes.boot(node)
+    }
+
+    fn client(&self, mut client: ClientContext) -> Box<dyn Client> {
+        self.nodes.set_client_ports(&mut client.members);
+        self.clients.client(client)
+    }
+
+    fn connect(&self, client: RealContext) -> Option<Box<dyn Client>> {
+        self.clients.connect(client)
+    }
+}

@@ -1,0 +1,152 @@
+//! Tests harnesses whose service is the C program `programs/store.c`. The tests need `cc`.
+
+use squall_harness::{
+    Binary, BinaryService, CallError, Fault, Harness, Scenario, ScenarioBuilder, Target, Trigger,
+    Workload,
+    host::net::TcpStream,
+    kv::{Op, Reply},
+};
+use std::{
+    fs,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    process::Command,
+    time::Duration,
+};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// Returns the directory of one test, in which the server has been built as `store`.
+fn installed(test: &str) -> PathBuf {
+    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("binary-service").join(test);
+    let source = include_str!("programs/store.c");
+    // Each run executes the test function again.
+    if fs::read_to_string(dir.join("built.c")).ok().as_deref() != Some(source) {
+        fs::create_dir_all(&dir).unwrap();
+        fs::write(dir.join("store.c"), source).unwrap();
+        let mut cc = Command::new("cc");
+        cc.current_dir(&dir).args(["-o", "store", "store.c"]);
+        assert!(cc.status().unwrap().success());
+        fs::rename(dir.join("store.c"), dir.join("built.c")).unwrap();
+    }
+    dir
+}
+
+async fn call(node: SocketAddr, op: Op) -> Result<Reply, CallError> {
+    let request = match &op {
+        Op::Put { key, value } => format!("{key} {value}\n"),
+        _ => format!("{}\n", op.key()),
+    };
+    let (mut stream, mut response) = (TcpStream::connect(node).await?, String::new());
+    stream.write_all(request.as_bytes()).await?;
+    stream.read_to_string(&mut response).await?;
+    match (response.strip_suffix('\n'), op) {
+        (None, _) => Err(CallError::unknown("the response is incomplete")),
+        (Some(_), Op::Put { .. }) => Ok(Reply::Done),
+        (Some(value), _) => Ok(Reply::Value((!value.is_empty()).then(|| value.into()))),
+    }
+}
+
+fn harness(service: impl Into<BinaryService>) -> Harness<Op, Reply> {
+    Harness::kv("store").binary(service).client_fn(call)
+}
+
+fn store(mode: &str) -> Binary {
+    Binary::new(installed(mode).join("store"))
+        .args(["{data_dir}/conf/store.conf"])
+        .file("conf/store.conf", &format!("{{client_port}} {mode}"))
+        .client_port(7000)
+        .leader("^leading")
+}
+
+/// Writes a system file with these keys beside the server.
+fn system_file(test: &str, keys: &str) -> BinaryService {
+    let path = installed(test).join("system.yaml");
+    let text = format!("format: 1\nname: store\nprotocol: custom\nbinary: ./store\n{keys}");
+    fs::write(&path, text).unwrap();
+    Binary::system_file(path)
+}
+
+fn short(nodes: u32) -> ScenarioBuilder {
+    let workload = Workload::new("get-put").clients(2).think(SECOND / 20);
+    Scenario::builder("short").nodes(nodes).duration(SECOND * 2).workload(workload)
+}
+
+fn power_loss() -> ScenarioBuilder {
+    short(1).fault(Trigger::At(SECOND), Fault::power_loss(Target::Leader, SECOND / 5))
+}
+
+#[test]
+fn a_store_that_syncs_survives_power_loss() {
+    let scenario = power_loss().at_most(2, "node-ready", ..);
+    harness(store("durable")).test(scenario.build().seeds(2));
+}
+
+#[test]
+fn a_store_that_never_syncs_loses_writes() {
+    harness(store("lazy")).test(power_loss().expect_violation("linearizable", 5).build());
+}
+
+/// Both nodes hold their own data, so the history is valid only if clients avoid the spare one.
+#[test]
+fn clients_and_faults_follow_roles() {
+    let keys = "args: [conf]
+files: { conf: '{client_port} durable' }
+nodes:
+  spare: { count: 1, clients: false, ports: { client: 7001 }, events: { spare-up: leading } }
+  main: { count: 1, ports: { client: 7002 } }
+";
+    let kill = |role: &str| Fault::kill(Target::Role(role.into()), SECOND / 5);
+    let scenario = short(2).fault(Trigger::At(SECOND), kill("main"));
+    let scenario = scenario.at_most(1, "spare-up", ..);
+    harness(system_file("roles", keys)).test(scenario.clone().build().seeds(1));
+
+    let scenario = scenario.fault(Trigger::At(SECOND), kill("spare"));
+    harness(system_file("roles", keys)).test(scenario.expect_violation("never", 1).build());
+}
+
+#[test]
+fn an_exit_is_a_violation_unless_the_node_is_restarted() {
+    let keys = "args: [conf]\nfiles: { conf: '{client_port} flaky' }\n";
+    harness(system_file("exits", keys)).test(short(1).expect_violation("no-panic", 1).build());
+
+    let restarted = || harness(system_file("restarts", &format!("{keys}restart: on-exit\n")));
+    restarted().test(short(1).build().seeds(1));
+    let scenario = short(1).at_most(0, "node-restarted", ..SECOND * 2);
+    restarted().test(scenario.expect_violation("never", 1).build());
+}
+
+#[test]
+fn files_are_written_again_after_a_wipe() {
+    let scenario = "format: 1
+name: wipe
+cluster: { nodes: 1 }
+duration: 2s
+workloads: [get-put: { clients: 1, think: 50ms }]
+faults: [{ at: 1s, wipe: { target: n1, restart_after: 100ms } }]
+allow_data_loss: true
+checkers: [liveness, no-panic]
+";
+    harness(store("wiped")).test(Scenario::yaml(scenario).seeds(1));
+}
+
+#[test]
+#[should_panic(expected = "`store.conf` is beside the system file")]
+fn a_startup_error_names_a_path_that_the_program_cannot_see() {
+    fs::write(installed("hidden").join("store.conf"), "2379 durable").unwrap();
+    harness(system_file("hidden", "args: [store.conf]\n")).test(short(1).build());
+}
+
+#[test]
+fn the_directory_of_the_system_file_is_readable() {
+    fs::write(installed("visible").join("store.conf"), "2379 durable").unwrap();
+    let service = system_file("visible", "args: ['{system_dir}/store.conf']\n");
+    harness(service).test(short(1).build().seeds(1));
+}
+
+#[test]
+#[should_panic(expected = "there is no placeholder `{prot}`")]
+fn an_invalid_description_is_reported() {
+    harness(Binary::new("server").args(["{prot}"])).test(short(1).build());
+}
