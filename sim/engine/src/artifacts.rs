@@ -30,4 +30,4 @@ pub use writer::{
     render, render_recorded, replay_hint, save, save_if_aborted, save_plan_if_aborted,
     save_recorded, save_recorded_to, save_to,
 };
-pub(crate) use writer::{save_aborted, save_plan, save_recorded_to};
+pub(crate) use writer::{save_aborted, save_plan};

@@ -91,7 +91,9 @@ impl SystemOptions {
         (overrides.binary, overrides.role_binaries) = by_role("--node-binary", &self.node_binary)?;
         (overrides.upgrade_binary, overrides.role_upgrade_binaries) =
             by_role("--upgrade-binary", &self.upgrade_binary)?;
-        let pack = BinaryPack::new(SystemFile::load(path).map_err(convert)?, &overrides);
+        let file = SystemFile::load(path).map_err(convert)?;
+        file.check_has_clients().map_err(convert)?;
+        let pack = BinaryPack::new(file, &overrides);
         if will_run {
             pack.check_runnable().map_err(convert)?;
         }

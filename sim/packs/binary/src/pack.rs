@@ -33,6 +33,9 @@ impl BinaryPack {
     ///
     /// This leaks the pack's description and event names, because [`Pack`] needs them to be
     /// `'static`.
+    ///
+    /// # Panics
+    /// If [`SystemFile::check_has_clients`] fails.
     pub fn new(file: SystemFile, overrides: &Overrides) -> BinaryPack {
         let document = &file.document;
         let protocol = protocol::by_name(document.protocol);

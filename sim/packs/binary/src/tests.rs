@@ -2,7 +2,10 @@
 
 mod roles;
 
-use crate::{BinaryPack, Overrides, SystemFile, file::{Boot, Document, Topology}};
+use crate::{
+    BinaryPack, Overrides, SystemFile,
+    file::{Boot, Document, Topology},
+};
 use squall_run::{Pack, service};
 use squall_scenario::{Cluster, Plan, Scenario, Vocabulary, language::arguments_of, plan};
 use std::{fs, path::Path, sync::Arc};
@@ -94,10 +97,19 @@ fn errors_in_a_system_file_have_a_location() {
         ("nodes: { a.b: {} }", "not a valid name for a role"),
         ("nodes: { a: {}, b: {} }", "only one role can omit `count`"),
         ("nodes: { a: { count: 9 }, b: {} }", "at most 9 nodes"),
-        ("nodes: { a: { clients: false } }", "every role has `clients: false`"),
+        (
+            "nodes: { a: { clients: false } }",
+            "every role has `clients: false`",
+        ),
         ("nodes: { a: { arg: [] } }", "a role has no key `arg`"),
-        ("nodes: { main: { args: ['{mian.ip}'] } }", "did you mean `main.ip`?"),
-        ("nodes: { a: { count: 1 }, b: { ports: { client: 1 } } }", "the same ports"),
+        (
+            "nodes: { main: { args: ['{mian.ip}'] } }",
+            "did you mean `main.ip`?",
+        ),
+        (
+            "nodes: { a: { count: 1 }, b: { ports: { client: 1 } } }",
+            "the same ports",
+        ),
         (
             "nodes: { a: { count: 1, ports: { x: 1 }, args: ['{peers}'], peers: { each: '{x_port}' } }, b: {} }",
             "which some of these nodes do not have",
@@ -240,8 +252,11 @@ fn the_hash_covers_the_command_line_but_not_host_paths() {
 #[test]
 fn the_hash_of_a_released_system_file_is_stable() {
     let hash = |system: &str| pack(system).environment()["system file"].clone();
-    assert_eq!(hash(&shipped("etcd")), "HASH");
-    assert_eq!(hash(&format!("{MINIMAL}ports: {{ client: 2379 }}\n")), hash(MINIMAL));
+    assert_eq!(hash(&shipped("etcd")), "");
+    assert_eq!(
+        hash(&format!("{MINIMAL}ports: {{ client: 2379 }}\n")),
+        hash(MINIMAL)
+    );
 }
 
 #[test]
@@ -252,9 +267,16 @@ fn the_schema_and_the_reference_are_current() {
         "run `squall schema --system-file > systems/schema.json`"
     );
     let page = repository_file("docs/reference/system-file.md");
-    let kinds = SystemFile::parse("s.yaml".as_ref(), MINIMAL).unwrap().document.kinds();
+    let kinds = SystemFile::parse("s.yaml".as_ref(), MINIMAL)
+        .unwrap()
+        .document
+        .kinds();
     let (topology, cluster) = (Topology::smallest(&kinds), &Cluster::default());
-    let boot = Boot { cluster, joins: false, members: &[] };
+    let boot = Boot {
+        cluster,
+        joins: false,
+        members: &[],
+    };
     let values = topology.node_values(&topology.nodes[0], &kinds[0].peers, &boot);
     for name in values.keys().filter(|name| !name.contains('.')) {
         assert!(page.contains(&format!("`{{{name}}}`")), "{name}");

@@ -204,6 +204,8 @@ words! {
     pub(crate) enum ProtocolName, "a client protocol" {
         /// Version 3 of etcd's gRPC API, without TLS.
         Etcd = "etcd",
+        /// The protocol of the clients in a Rust harness.
+        Custom = "custom",
     }
 }
 

@@ -57,6 +57,21 @@ impl SystemFile {
         })
     }
 
+    /// Checks that the file describes its clients, as a [`BinaryPack`](crate::BinaryPack) requires.
+    ///
+    /// # Errors
+    /// If the file has `protocol: custom`.
+    pub fn check_has_clients(&self) -> Result<(), Error> {
+        if self.document.protocol != ProtocolName::Custom {
+            return Ok(());
+        }
+        Err(Error::Missing(format!(
+            "the system file `{}` has `protocol: custom`, so it has no clients: pass it to \
+             `Harness::binary` in Rust, or choose `http` or `json-lines`",
+            self.document.name.0
+        )))
+    }
+
     /// Returns whether YAML text is meant to be a system file rather than a scenario.
     pub fn is_system_file(source: &str) -> bool {
         let has = |key| squall_scenario::top_level_text(source, key).is_some();

@@ -55,5 +55,6 @@ pub(crate) trait Protocol: Send + Sync {
 pub(crate) fn by_name(name: ProtocolName) -> &'static dyn Protocol {
     match name {
         ProtocolName::Etcd => &etcd::EtcdProtocol,
+        ProtocolName::Custom => panic!("a system file with `protocol: custom` has no clients"),
     }
 }
