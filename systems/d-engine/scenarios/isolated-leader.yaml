@@ -1,6 +1,7 @@
 format: 1
 name: d-engine-isolated-leader
 about: The leader alone is cut off, so it receives no responses that it could mistake for a quorum.
+system: generic
 cluster: { nodes: 5 }
 workloads:
   - register: { clients: 3, keys: 1, think: 100ms..200ms, mix: { read: 3, write: 1 } }

@@ -2,6 +2,7 @@
 format: 1
 name: d-engine-kill-all
 about: All processes are killed while the leader has an unreplicated entry, and the leader changes afterwards.
+system: generic
 cluster: { nodes: 3 }
 workloads:
   - register: { clients: 3, keys: 8, think: 100ms..200ms }

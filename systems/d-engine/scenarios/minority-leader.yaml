@@ -2,6 +2,7 @@
 format: 1
 name: d-engine-minority-leader
 about: The leader and one follower are cut off from the other three nodes.
+system: generic
 cluster: { nodes: 5 }
 workloads:
   - register: { clients: 3, keys: 1, think: 100ms..200ms, mix: { read: 3, write: 1 } }

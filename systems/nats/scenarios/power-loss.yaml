@@ -2,6 +2,7 @@
 format: 1
 name: nats-power-loss
 about: All three nodes lose power while a client publishes to a replicated stream.
+system: generic
 cluster: { nodes: 3 }
 workloads:
   - set: { clients: 1, keys: 1, think: 100ms..200ms, mix: { add: 1 }, consistency: eventual }

@@ -1,6 +1,7 @@
 format: 1
 name: redis-stable-primary
 about: Replicas and sentinels are cut off, stopped and lose power, while the primary keeps its role.
+system: generic
 workloads:
   - set: { clients: 2, keys: 1, think: 100ms..200ms }
 duration: 8s

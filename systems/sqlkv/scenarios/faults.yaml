@@ -2,6 +2,7 @@
 format: 1
 name: sqlkv-faults
 about: Partitions, pauses, stops and kills of single nodes, and a power loss of all.
+system: generic
 cluster: { nodes: 3 }
 workloads:
   - register: { clients: 3, keys: 3, think: 50ms..150ms }
