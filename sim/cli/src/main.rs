@@ -10,5 +10,6 @@ fn main() -> ExitCode {
         Arc::new(squall_etcd::Etcd),
         Arc::new(squall_primary_backup::PrimaryBackup),
         Arc::new(squall_primary_backup::PrimaryBackupKv),
+        Arc::new(squall_generic::Generic),
     ])
 }

@@ -23,6 +23,7 @@ const LAYERS: &[(&str, i32)] = &[
     ("squall-etcd", 5),
     ("squall-primary-backup", 5),
     ("squall-engine", 4),
+    ("squall-generic", 4),
     ("squall-client", 4),
     ("squall-etcd-model", 4),
     ("squall-server", 4),

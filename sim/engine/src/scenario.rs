@@ -2,12 +2,13 @@
 
 use crate::{Error, Systems, input};
 use squall_report::SelectedScenario;
-use squall_run::RunError;
+use squall_run::{Pack, RunError};
 use squall_scenario::{Plan, Scenario};
 use std::{
     collections::BTreeSet,
     fs, io,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 /// A parsed scenario or plan, with its source text.
@@ -70,6 +71,14 @@ pub fn parse(name: &str, source: &str, systems: &Systems) -> Result<LoadedScenar
             scenario.system
         ));
     }
+    let needs_file = |pack: Arc<dyn Pack>| pack.needs_system_file();
+    if given.is_none() && systems.get(&scenario.system).is_ok_and(needs_file) {
+        return mismatch(format!(
+            "tests the system `{}`, which has no nodes of its own: pass your service's system \
+             file with `--system FILE`",
+            scenario.system
+        ));
+    }
     if given.is_none() && scenario.upgrades() {
         return mismatch(
             "upgrades nodes to another binary: pass `--system FILE` with a system file that has \
@@ -120,7 +129,9 @@ pub(crate) fn system_mismatch(path: &Path, systems: &Systems) -> Option<Error> {
     let may_differ = systems.binary_system().is_some()
         || ["system_file", "upgrade"]
             .iter()
-            .any(|key| source.contains(key));
+            .any(|key| source.contains(key))
+        || (systems.all().iter())
+            .any(|pack| pack.needs_system_file() && source.contains(pack.name()));
     let error =
         may_differ.then(|| parse(&path.display().to_string(), &source, systems).err())??;
     matches!(error, Error::WrongSystemFile { .. }).then_some(error)

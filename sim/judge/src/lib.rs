@@ -44,6 +44,7 @@ mod leaderless;
 mod liveness;
 mod log_index_map;
 mod model;
+mod named_model;
 mod never;
 mod no_panic;
 mod prompt;
@@ -56,6 +57,7 @@ pub use compat::*;
 pub use liveness::FINAL_STATE_MISSING;
 pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};
+pub use named_model::check_with_model;
 pub use quorum_writes::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
 pub use results::{CheckResults, check_history};
 pub use verdict::{Verdict, VerdictKind, Witness, worst_verdict};
@@ -97,6 +99,25 @@ pub static GENERIC_CHECKERS: &[Checker] = &[
     no_panic::CHECKER,
 ];
 
+/// The name of an optional service-specific checker that tests whether the clients work at all.
+///
+/// If its verdict is `unknown`, the history says nothing reliable about the service. Violations
+/// that other checkers find, except `no-panic`, then become `unknown` too.
+pub const PRECONDITION: &str = "client-setup";
+
+/// Runs `checker`, and withdraws a violation if the [`PRECONDITION`] among `own` does not hold.
+fn run_checker(checker: &Checker, view: &View<'_>, own: &[Checker]) -> Verdict {
+    let verdict = (checker.check)(view);
+    if matches!(verdict, Verdict::Invalid(_))
+        && checker.name != no_panic::CHECKER.name
+        && let Some(precondition) = own.iter().find(|own| own.name == PRECONDITION)
+        && matches!((precondition.check)(view), Verdict::Unknown(_))
+    {
+        return Verdict::Unknown(format!("the checker `{PRECONDITION}` must pass first"));
+    }
+    verdict
+}
+
 /// Returns the service-specific checkers `own`, followed by the service-independent ones. Reports
 /// list checkers in this order.
 pub fn all_checkers(own: &'static [Checker]) -> impl Iterator<Item = &'static Checker> {
@@ -118,7 +139,7 @@ pub fn violations_so_far(
         checker.prefix && named && (checker.applies)(view)
     };
     let found = |checker: &'static Checker| {
-        if let Verdict::Invalid(witness) = (checker.check)(view) {
+        if let Verdict::Invalid(witness) = run_checker(checker, view, own) {
             Some((checker.name, witness))
         } else {
             None
@@ -149,7 +170,7 @@ pub fn check_each<'a>(
     own: &'static [Checker],
 ) -> impl Iterator<Item = (&'static str, impl FnOnce() -> Verdict + 'a)> + 'a {
     let ended = view.is_complete();
-    let run_check = move |checker: &Checker| match (checker.check)(view) {
+    let run_check = move |checker: &Checker| match run_checker(checker, view, own) {
         // The checker was requested by name, but having nothing to check proves nothing.
         Verdict::Valid if !(checker.applies)(view) => {
             Verdict::Unknown("not applicable: there was nothing to check".to_string())
@@ -163,7 +184,7 @@ pub fn check_each<'a>(
     };
     let wanted = move |checker: &&'static Checker| match only {
         [] => (checker.applies)(view),
-        only => only.iter().any(|name| name == checker.name),
+        only => checker.name == PRECONDITION || only.iter().any(|name| name == checker.name),
     };
     all_checkers(own)
         .filter(wanted)

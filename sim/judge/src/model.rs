@@ -3,13 +3,13 @@
 use crate::{Verdict, Witness};
 use squall_history::{CompletedOp, Op, OpEnd, OpId, OpRequest, Output, Payload, SimTime, View};
 use squall_linear::{
-    Call, CallId, CallOf, Decision, Effort, ErasedHistory, Model, NEVER, Progress,
+    Call, CallId, CallOf, Counterexample, Decision, Effort, ErasedHistory, Model, NEVER, Progress,
 };
 use std::cell::Cell;
 
 /// The maximum number of configurations (partial linearizations) that the linearizability search
 /// visits. Reaching this limit takes seconds, or minutes if the model's steps are expensive.
-const VISITS_MAX: u64 = 5_000_000;
+pub(crate) const VISITS_MAX: u64 = 5_000_000;
 
 thread_local! {
     static MINIMIZE: Cell<bool> = const { Cell::new(true) };
@@ -97,13 +97,25 @@ fn search(ops: &[&CompletedOp], case: &ErasedHistory<'_>, visits_max: u64) -> Ve
         }
         Decision::Stuck(stuck) => stuck,
     };
-    let effort = if MINIMIZE.get() {
+    let why = case.explain(&stuck, effort(), &mut within_budget);
+    no_order(ops.iter().copied(), why)
+}
+
+/// Returns the effort to spend on minimizing a counterexample on this thread.
+pub(crate) fn effort() -> Effort {
+    if MINIMIZE.get() {
         Effort::Brief
     } else {
         Effort::Nothing
-    };
-    let why = case.explain(&stuck, effort, &mut within_budget);
-    let culprit = ops.iter().copied().find(|op| op.id.0 == why.call.0);
+    }
+}
+
+/// Returns the violation that a counterexample among `ops` demonstrates.
+pub(crate) fn no_order<'o>(
+    mut ops: impl Iterator<Item = &'o CompletedOp>,
+    why: Counterexample,
+) -> Verdict {
+    let culprit = ops.find(|op| op.id.0 == why.call.0);
     let at = culprit.map_or(SimTime(0), |op| {
         if let OpEnd::Ok(at, _) = &op.end {
             *at

@@ -1,6 +1,6 @@
 //! Runs all checkers on a history and collects their verdicts.
 
-use crate::{Checker, Verdict, VerdictKind, all_checkers, check_all, worst_verdict};
+use crate::{Checker, PRECONDITION, Verdict, VerdictKind, all_checkers, check_all, worst_verdict};
 use squall_history::{Entry, RunStats, View};
 
 /// The verdicts and statistics of one run.
@@ -37,9 +37,10 @@ pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]
             .iter()
             .any(|(checked, verdict)| checked == name && matches!(verdict, Verdict::Invalid(_)))
     });
+    // The precondition verifies nothing about the service.
     match verdicts
         .iter()
-        .all(|(name, _)| not_applicable.contains(name))
+        .all(|(name, _)| *name == PRECONDITION || not_applicable.contains(name))
     {
         true => not_applicable.retain(|name| verdicts.iter().all(|(checked, _)| checked != name)),
         false => verdicts.retain(|(name, _)| !not_applicable.contains(name)),

@@ -12,6 +12,8 @@ pub enum AbortKind {
     NoProgress,
     /// A node's program never became ready, although no fault prevented that.
     Startup,
+    /// A client program broke its protocol, or kept exiting.
+    Client,
 }
 
 /// The reason why the simulator could not continue a run. This is not a verdict on the service.
@@ -30,6 +32,7 @@ impl fmt::Display for Abort {
             AbortKind::Unsupported => "unsupported",
             AbortKind::NoProgress => "no progress",
             AbortKind::Startup => "failed to start",
+            AbortKind::Client => "client error",
         };
         write!(f, "{kind}: {}", self.message)
     }

@@ -9,10 +9,15 @@ use squall_wire::TraceEvent;
 /// Returns a node's log: its observations, the fault effects that hit it and its lines from
 /// `output`, one per line, each with its virtual time.
 pub(crate) fn node_log(history: &[Entry], output: &[TraceEvent], node: NodeId) -> String {
+    host_log(history, output, Party::Node(node))
+}
+
+/// Like [`node_log`], for a node or a client.
+pub(crate) fn host_log(history: &[Entry], output: &[TraceEvent], host: Party) -> String {
     // At equal times, output comes first, because observations are derived from it.
     let mut lines: Vec<_> = output
         .iter()
-        .filter(|line| line.from == Party::Node(node))
+        .filter(|line| line.from == host)
         .map(|line| (line.at, log_line(&format!("{}| {}", line.about, line.text))))
         .collect();
     for entry in history {
@@ -20,8 +25,8 @@ pub(crate) fn node_log(history: &[Entry], output: &[TraceEvent], node: NodeId) -
             EntryKind::Node {
                 node: of,
                 saw: observation,
-            } if *of == node => describe(observation),
-            EntryKind::Effect(effect) if effect.concerns(Party::Node(node)) => {
+            } if Party::Node(*of) == host => describe(observation),
+            EntryKind::Effect(effect) if effect.concerns(host) => {
                 format!("[{}] {effect}", effect.fault.id)
             }
             _ => continue,

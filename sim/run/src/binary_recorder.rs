@@ -4,7 +4,7 @@ use crate::{
     call_log::{CallLogWriter, LOG_MAX},
     node_output::NodeOutput,
 };
-use squall_history::{NodeId, Party, SimTime};
+use squall_history::{ClientId, Party, SimTime};
 use squall_machine::{DeviceEvent, HostId, Tap, Wire};
 use squall_wire::{Destination, TraceEvent};
 use std::{
@@ -27,7 +27,7 @@ struct State {
     /// The writer, until the log is finished or a write fails.
     calls: Option<CallLogWriter<File>>,
     error: Option<io::Error>,
-    output: BTreeMap<NodeId, NodeOutput>,
+    output: BTreeMap<Party, NodeOutput>,
 }
 
 impl BinaryRecorder {
@@ -71,15 +71,15 @@ impl BinaryRecorder {
         Ok(file)
     }
 
-    /// Returns the nodes' output in order of time, as log events whose `about` field is `stdout` or
-    /// `stderr`. If a node wrote more than about 2 MiB, the middle part is replaced by one note,
-    /// whose `about` field is `squall`.
+    /// Returns the nodes' output and the client programs' standard error in order of time, as log
+    /// events whose `about` field is `stdout` or `stderr`. If a host wrote more than about 2 MiB,
+    /// the middle part is replaced by one note, whose `about` field is `squall`.
     pub fn output(&self) -> Vec<TraceEvent> {
         let mut events = Vec::new();
-        for (node, output) in &self.state().output {
+        for (host, output) in &self.state().output {
             events.extend(output.lines().map(|(at, stream, text)| TraceEvent {
                 at,
-                from: Party::Node(*node),
+                from: *host,
                 to: Destination::Log,
                 arrived: None,
                 held_up: false,
@@ -115,9 +115,19 @@ impl Tap for BinaryTap {
     }
 
     fn log(&self, at: SimTime, host: HostId, level: &'static str, text: String) {
-        if let ("stdout" | "stderr", Ok(node)) = (level, host.node(self.nodes)) {
+        let party = match (level, host.node(self.nodes)) {
+            ("stdout" | "stderr", Ok(node)) => Some(Party::Node(node)),
+            // A client's standard output holds its outcomes, which are in the history.
+            ("stderr", Err(client)) => Some(Party::Client(ClientId(client))),
+            _ => None,
+        };
+        if let Some(party) = party {
             let mut state = self.recorder.state();
-            state.output.entry(node).or_default().push(at, level, &text);
+            state
+                .output
+                .entry(party)
+                .or_default()
+                .push(at, level, &text);
         }
         if let Some(next) = &self.next {
             next.log(at, host, level, text);

@@ -11,7 +11,7 @@ use crate::{
     write_recovery::WriteRecovery,
 };
 use squall_env::Env;
-use squall_history::{ClientId, EntryKind, SimTime};
+use squall_history::{ClientId, EntryKind, Op, OpResponse, SimTime};
 use squall_scenario::{ClientOptions, workloads::PlannedWorkload};
 use std::{
     collections::BTreeMap,
@@ -222,12 +222,18 @@ impl<E: Env> Driver<E> {
         async move {
             let history = session.shared.history.clone();
             let mut client = session.connect();
+            let repeats = |read: &Op, response: &OpResponse| {
+                session.shared.lock().final_reads.repeats(read, response)
+            };
             let (mut untried, mut deadline) = (nodes_total, deadline);
             for read in plan.reads {
                 loop {
-                    if session.perform(&mut *client, &read).await.is_some() {
+                    if let Some(response) = session.perform(&mut *client, &read).await {
                         // Many keys or slow links must not use up the time for retries.
                         deadline = deadline.max(history.now() + grace);
+                        if repeats(&read, &response) {
+                            continue;
+                        }
                         break;
                     }
                     if history.now() >= deadline && untried == 0 {
@@ -237,11 +243,19 @@ impl<E: Env> Driver<E> {
                     E::sleep(Duration::from_millis(50)).await;
                 }
             }
-            let mut polls = plan.polls;
+            let mut polls = {
+                let final_reads = &session.shared.lock().final_reads;
+                match final_reads.polls_follow_reads() {
+                    true => final_reads.looks(),
+                    false => plan.polls,
+                }
+            };
             let poll_deadline = history.now() + plan.poll_timeout;
             while !polls.is_empty() {
                 for poll_op in &polls {
-                    session.perform(&mut *client, poll_op).await;
+                    while let Some(response) = session.perform(&mut *client, poll_op).await
+                        && repeats(poll_op, &response)
+                    {}
                 }
                 let remaining = session.shared.lock().final_reads.looks();
                 polls.retain(|poll_op| remaining.contains(poll_op));

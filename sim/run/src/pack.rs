@@ -89,6 +89,12 @@ pub trait Pack: Send + Sync {
         None
     }
 
+    /// Returns true if the system has no nodes of its own, so that its scenarios run only with a
+    /// system file.
+    fn needs_system_file(&self) -> bool {
+        false
+    }
+
     /// Returns the kinds of workload that scenarios can use with this system.
     fn workloads(&self) -> &'static [WorkloadKind];
 

@@ -33,6 +33,18 @@ pub trait FinalReads: Send {
     /// Returns the final reads, in order. Each is retried until it succeeds or the deadline passes.
     fn reads(&self) -> Vec<Op>;
 
+    /// Returns whether a final read that has just succeeded must be performed again at once, for
+    /// example to drain a queue. It must eventually return false.
+    fn repeats(&self, _read: &Op, _response: &OpResponse) -> bool {
+        false
+    }
+
+    /// Returns true if the results of the final reads determine [`looks`](Self::looks), which is
+    /// then called again after them.
+    fn polls_follow_reads(&self) -> bool {
+        false
+    }
+
     /// Returns read operations that check whether data, such as a lease, has expired as it should.
     /// After the final reads, each operation is repeated until this method no longer returns it, or
     /// until the timeout from [`lives`](Self::lives) has passed.

@@ -38,7 +38,7 @@ impl BinaryPack {
     /// If [`SystemFile::check_has_clients`] fails.
     pub fn new(file: SystemFile, overrides: &Overrides) -> BinaryPack {
         let document = &file.document;
-        let protocol = protocol::by_name(document.protocol);
+        let protocol = protocol::of(&file);
         let about = document.about.as_ref().map_or_else(
             || format!("the binaries of the system file `{}`", document.name.0),
             |about| about.0.clone(),
@@ -65,7 +65,8 @@ impl BinaryPack {
     /// # Errors
     /// Names the first thing that is missing, and the fix.
     pub fn check_runnable(&self) -> Result<(), Error> {
-        self.nodes.check_runnable()
+        self.nodes.check_runnable()?;
+        self.protocol.check_runnable().map_err(Error::Missing)
     }
 
     fn base(&self) -> &'static dyn Pack {
@@ -154,7 +155,9 @@ impl Pack for BinaryPack {
     }
 
     fn environment(&self) -> BTreeMap<String, String> {
-        self.nodes.environment()
+        let mut all = self.nodes.environment();
+        all.extend(self.protocol.environment());
+        all
     }
 
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {

@@ -22,7 +22,7 @@ pub use html::{nightly_page, run_page};
 mod tests;
 
 use crate::{
-    BinaryDetails, CheckReport, FailureSummary, Record, RunReport, Sweep, node_log::node_log,
+    BinaryDetails, CheckReport, FailureSummary, Record, RunReport, Sweep, node_log::host_log,
 };
 use squall_history::{Entry, NodeId, Party};
 use squall_wire::TraceEvent;
@@ -341,8 +341,11 @@ pub fn saved_run_files_detailed(
                 files.extend(text.map(|text| (file.to_string(), text)));
             }
             SavedFiles::EachNode(_) => {
-                let nodes = nodes_of(report, history).into_iter();
-                files.extend(nodes.map(|id| node_log_file(history, &details.output, id)));
+                let nodes = nodes_of(report, history).into_iter().map(Party::Node);
+                let printers = details.output.iter().map(|line| line.from);
+                let hosts: BTreeSet<Party> = nodes.chain(printers).collect();
+                let logs = hosts.into_iter();
+                files.extend(logs.map(|host| log_file(history, &details.output, host)));
             }
             SavedFiles::No => {}
         }
@@ -354,15 +357,12 @@ pub fn saved_run_files_detailed(
 /// because it was aborted.
 pub fn node_log_files(output: &[TraceEvent]) -> Vec<(String, String)> {
     let hosts: BTreeSet<Party> = output.iter().map(|line| line.from).collect();
-    let file = |host| match host {
-        Party::Node(id) => Some(node_log_file(&[], output, id)),
-        Party::Client(_) => None,
-    };
-    hosts.into_iter().filter_map(file).collect()
+    let file = |host| log_file(&[], output, host);
+    hosts.into_iter().map(file).collect()
 }
 
-fn node_log_file(history: &[Entry], output: &[TraceEvent], id: NodeId) -> (String, String) {
-    (format!("nodes/{id}.log"), node_log(history, output, id))
+fn log_file(history: &[Entry], output: &[TraceEvent], host: Party) -> (String, String) {
+    (format!("nodes/{host}.log"), host_log(history, output, host))
 }
 
 /// Returns the ids of all nodes of a run, including those that joined later.

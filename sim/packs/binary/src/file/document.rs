@@ -1,7 +1,9 @@
 //! The keys of a system file.
 
 use super::{
+    client::{ClientProgram, check_sections},
     files::{DataFile, DataPath},
+    http::Http,
     nodes::{NodeKind, Role, RoleName},
     ports::Ports,
     sections::{CpuModelName, Disk, Peers, Restart, Roles, Upgrade},
@@ -40,6 +42,10 @@ arguments! {
         upgrade: Option<Upgrade>,
         /// the protocol that clients speak, which also selects the workloads and checkers
         protocol: ProtocolName,
+        /// with `protocol: json-lines`, the program that performs each client's operations
+        client: Option<ClientProgram>,
+        /// with `protocol: http`, the request for each operation
+        http: Option<Http>,
         /// the workloads that the program serves although they are not part of the protocol
         extensions: List<Extension>,
         /// the ports on which nodes listen, by name. `client` is 2379 and `peer` is 2380 by default
@@ -81,6 +87,7 @@ arguments! {
 const NODES_MAX: u32 = 9;
 
 fn check(document: &Document, check: &mut Check<'_>) {
+    check_sections(document.protocol.name(), check);
     let mut error = |key, message: String, help: &str| {
         check.error(key, message).help = Some(help.to_string());
     };
@@ -182,6 +189,11 @@ impl Document {
                 .chain(binary)
                 .for_each(|path| path.0.clear());
         }
+        if let Some(client) = &mut document.client {
+            let mounts = client.mounts.0.iter_mut().map(|(_, source)| source);
+            let paths = mounts.chain([&mut client.binary]);
+            paths.for_each(|path| path.0.clear());
+        }
         hex::encode(Sha256::digest(canonical(&document.write())))
     }
 
@@ -204,6 +216,10 @@ words! {
     pub(crate) enum ProtocolName, "a client protocol" {
         /// Version 3 of etcd's gRPC API, without TLS.
         Etcd = "etcd",
+        /// A client program that reads operations and prints outcomes, as lines of JSON.
+        JsonLines = "json-lines",
+        /// HTTP/1.1 without TLS, with a template for each request.
+        Http = "http",
         /// The protocol of the clients in a Rust harness.
         Custom = "custom",
     }

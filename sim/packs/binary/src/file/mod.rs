@@ -1,7 +1,9 @@
 //! Reads and validates system files.
 
+mod client;
 mod document;
 mod files;
+mod http;
 mod nodes;
 mod ports;
 mod sections;
@@ -10,6 +12,7 @@ mod validate;
 mod values;
 
 pub(crate) use document::{Document, Extension, ProtocolName};
+pub(crate) use http::{Escape, Extractor, Fields, Http, Meaning, RequestTemplate};
 pub(crate) use nodes::NodeKind;
 pub(crate) use sections::{CpuModelName, Restart};
 pub(crate) use topology::{Boot, NodeInfo, SYSTEM_DIR, Topology};

@@ -31,6 +31,13 @@ pub(super) fn complete(document: &mut Document, dir: &Path) -> Vec<Diagnostic> {
     if !errors.is_empty() {
         return errors;
     }
+    if let Some(client) = &document.client {
+        let values = topology.client_values(&document.peers);
+        let env = client.env.0.iter().map(|(_, value)| value);
+        for template in client.args.0.iter().chain(env) {
+            errors.extend(check_argument(template, &values, None));
+        }
+    }
     let boot = Boot {
         cluster: &Cluster::default(),
         joins: false,

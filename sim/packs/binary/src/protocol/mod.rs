@@ -2,14 +2,19 @@
 //! started, and the requests with which a node is administered from outside.
 
 mod etcd;
+mod generic;
+mod http;
+mod json_lines;
+mod node_choice;
 
 use crate::{
-    file::{Document, NodeInfo, ProtocolName},
+    file::{Document, NodeInfo, ProtocolName, SystemFile},
     readiness::Readiness,
     template::Member,
 };
 use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack};
 use squall_scenario::BinarySystem;
+use std::collections::BTreeMap;
 
 /// The ports on which a node listens.
 #[derive(Clone, Copy)]
@@ -37,6 +42,16 @@ pub(crate) trait Protocol: Send + Sync {
     /// Adds the faults and workloads that the protocol cannot serve to `limits`.
     fn restrict(&self, document: &Document, limits: &mut BinarySystem);
 
+    /// Checks that the client can run on this computer. An error names what is missing.
+    fn check_runnable(&self) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Returns the hashes of the client's program, if it has one.
+    fn environment(&self) -> BTreeMap<String, String> {
+        BTreeMap::new()
+    }
+
     /// Creates a client. The addresses in `client` must already use the nodes' client port.
     fn client(&self, client: &ClientContext, ports: Ports) -> Box<dyn Client>;
 
@@ -52,9 +67,13 @@ pub(crate) trait Protocol: Send + Sync {
     fn attach(&self, node: &NodeContext, ports: Ports, ready: Readiness);
 }
 
-pub(crate) fn by_name(name: ProtocolName) -> &'static dyn Protocol {
-    match name {
+/// Returns the protocol of a system file. One that depends on the file's contents is leaked.
+pub(crate) fn of(file: &SystemFile) -> &'static dyn Protocol {
+    match file.document.protocol {
         ProtocolName::Etcd => &etcd::EtcdProtocol,
+        ProtocolName::JsonLines | ProtocolName::Http => {
+            Box::leak(Box::new(generic::GenericProtocol::new(file)))
+        }
         ProtocolName::Custom => panic!("a system file with `protocol: custom` has no clients"),
     }
 }

@@ -1,0 +1,292 @@
+//! The `http` protocol: clients send the requests of a system file's templates.
+
+mod connection;
+mod extract;
+mod render;
+
+use super::node_choice::{Attempted, Transport};
+use crate::file::{Fields, Http, Meaning, NodeInfo, RequestTemplate};
+use connection::{Connection, HttpResponse};
+use render::HttpRequest;
+use serde_json::Value as Json;
+use squall_env::{Env, LocalInstant, Net, timeout_at};
+use squall_generic::{Request, Response, Verb, Workload};
+use squall_history::ClientId;
+use squall_run::{
+    ClientContext, SimEnv, SimNet,
+    retry::AttemptError::{self, Retryable, Unknown},
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+    time::Duration,
+};
+
+/// The number of redirects that one attempt follows.
+const REDIRECTS_MAX: usize = 5;
+
+pub(super) struct HttpTransport {
+    http: Arc<Http>,
+    net: SimNet,
+    client: String,
+    request_id: String,
+    /// The connections that can be reused.
+    idle: BTreeMap<SocketAddr, Connection>,
+    /// The setup requests that have succeeded, by index and, if they use one, by key.
+    prepared: BTreeSet<(usize, String)>,
+}
+
+/// A response, with its meaning and a description of the exchange for error messages.
+struct Reply {
+    meaning: Meaning,
+    response: HttpResponse,
+    context: String,
+}
+
+impl Reply {
+    fn describe(&self) -> String {
+        format!("{} returned {}", self.context, self.response)
+    }
+}
+
+impl HttpTransport {
+    pub(super) fn new(http: Arc<Http>, context: &ClientContext) -> HttpTransport {
+        HttpTransport {
+            http,
+            net: context.net.clone(),
+            client: ClientId(context.ordinal).to_string(),
+            request_id: String::new(),
+            idle: BTreeMap::new(),
+            prepared: BTreeSet::new(),
+        }
+    }
+
+    /// Sends a request once. An error is retryable only if nothing was sent.
+    async fn exchange(
+        &mut self,
+        request: &HttpRequest,
+        address: SocketAddr,
+        deadline: LocalInstant,
+    ) -> Result<HttpResponse, AttemptError<String>> {
+        let mut reusable = self.idle.remove(&address);
+        if let Some(connection) = &mut reusable
+            && !connection.is_open().await
+        {
+            reusable = None;
+        }
+        let mut connection = match reusable {
+            Some(connection) => connection,
+            None => match timeout_at::<SimEnv, _>(deadline, Net::connect(&self.net, address)).await
+            {
+                Ok(Ok(stream)) => Connection::new(stream),
+                Ok(Err(error)) => {
+                    return Err(Retryable(format!("cannot connect to {address}: {error}")));
+                }
+                Err(_) => return Err(Retryable(format!("cannot connect to {address}: timed out"))),
+            },
+        };
+        let bytes = request.encode(address);
+        let exchange = connection.exchange(&bytes, request.method == "HEAD");
+        let response = match timeout_at::<SimEnv, _>(deadline, exchange).await {
+            Ok(result) => result.map_err(|error| error.to_string()),
+            Err(_) => Err("no response in time".to_string()),
+        };
+        let response = response.map_err(|why| Unknown(format!("{request} to {address}: {why}")))?;
+        if response.keeps_alive && !request.closes() {
+            self.idle.insert(address, connection);
+        }
+        Ok(response)
+    }
+
+    /// Sends the request of `template`, and follows redirects. `verb` is `None` for a setup request.
+    async fn perform(
+        &mut self,
+        (template, verb): (&RequestTemplate, Option<Verb>),
+        fields: &Fields<'_>,
+        mut address: SocketAddr,
+        deadline: LocalInstant,
+    ) -> Result<Reply, AttemptError<String>> {
+        let http = self.http.clone();
+        let mut request = HttpRequest::new(&http, template, verb, fields);
+        for _ in 0..=REDIRECTS_MAX {
+            let response = self.exchange(&request, address, deadline).await?;
+            let (status, body) = (response.status, &response.body);
+            let meanings = || Meaning::ALL.into_iter().filter(|it| it.applies_to(verb));
+            let rule = |meaning| {
+                let own = template.responses.matches(meaning, status, body);
+                own.or_else(|| http.responses.matches(meaning, status, body))
+            };
+            let listed = meanings().find(|meaning| rule(*meaning) == Some(true));
+            let default = meanings().find(|it| rule(*it).is_none() && it.is_default_for(status));
+            let context = format!("{request} to {address}");
+            let is_redirect = listed.is_none() && matches!(status, 301..=303 | 307 | 308);
+            if is_redirect {
+                let location = response.header("location").unwrap_or_default();
+                let target = self.resolve(location, address, &request.path);
+                // After a write, any other redirect may point to the result of its success.
+                let had_no_effect = verb == Some(Verb::Read)
+                    || matches!(status, 307 | 308)
+                    || (status != 303 && target.as_ref().is_some_and(|it| it.0 != address));
+                match target {
+                    Some(target) if had_no_effect => {
+                        (address, request.path) = target;
+                        if status == 303 {
+                            (request.method, request.body) = ("GET".to_string(), None);
+                        }
+                        continue;
+                    }
+                    None if had_no_effect => {
+                        return Err(Retryable(format!(
+                            "{context} was redirected to `{location}`, which is not a node's \
+                             `http://` address"
+                        )));
+                    }
+                    _ => {}
+                }
+            }
+            return Ok(Reply {
+                meaning: listed.or(default).unwrap_or(Meaning::Unknown),
+                response,
+                context,
+            });
+        }
+        let reason = format!("{request} was redirected more than {REDIRECTS_MAX} times");
+        Err(Retryable(reason))
+    }
+
+    /// Returns the address and the path of a `Location` in the response from `from` for `path`.
+    fn resolve(
+        &self,
+        location: &str,
+        from: SocketAddr,
+        path: &str,
+    ) -> Option<(SocketAddr, String)> {
+        let location = location.split('#').next().filter(|it| !it.is_empty())?;
+        let absolute = location.strip_prefix("http://");
+        let Some(rest) = absolute.or_else(|| location.strip_prefix("//")) else {
+            let base = path.split('?').next()?;
+            let prefix = match location.chars().next()? {
+                '/' => "",
+                '?' => base,
+                _ if location.split(['/', '?']).next()?.contains(':') => return None,
+                _ => &base[..=base.rfind('/')?],
+            };
+            return Some((from, format!("{prefix}{location}")));
+        };
+        let (authority, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+        let (host, port) = match authority.rsplit_once(':') {
+            Some((host, port)) if !authority.ends_with(']') => (host, port.parse().ok()?),
+            _ => (authority, 80),
+        };
+        let ip = match host.trim_matches(['[', ']']).parse::<IpAddr>() {
+            Ok(ip) => ip,
+            Err(_) => self.net.resolve(&host.to_ascii_lowercase())?,
+        };
+        let slash = if path.starts_with('/') { "" } else { "/" };
+        let is_node = !ip.is_loopback() && !ip.is_unspecified();
+        is_node.then(|| (SocketAddr::new(ip, port), format!("{slash}{path}")))
+    }
+}
+
+impl Transport for HttpTransport {
+    fn begin_operation(&mut self) {
+        // A counter would start again when the client is restarted.
+        let now = SimEnv::now().since(LocalInstant::default());
+        self.request_id = format!("{}-{}", self.client, now.as_nanos());
+    }
+
+    async fn attempt(&mut self, request: &Request, node: &NodeInfo, limit: Duration) -> Attempted {
+        let (http, deadline) = (self.http.clone(), SimEnv::now() + limit);
+        let address = SocketAddr::new(node.ip, node.ports.client());
+        let (name, client, id) = (
+            node.id.to_string(),
+            self.client.clone(),
+            self.request_id.clone(),
+        );
+        let Request {
+            key,
+            value,
+            expected,
+            owner,
+            ..
+        } = request;
+        for (index, template) in http.setup.0.iter().enumerate() {
+            let step = (
+                index,
+                if template.uses("key") {
+                    key.clone()
+                } else {
+                    String::new()
+                },
+            );
+            if self.prepared.contains(&step) {
+                continue;
+            }
+            let id = format!("{id}-{index}");
+            let fields = Fields([key, "", "", "", &name, &client, &id]);
+            let error = match self
+                .perform((template, None), &fields, address, deadline)
+                .await
+            {
+                Ok(Reply {
+                    meaning: Meaning::Ok | Meaning::Conflict,
+                    ..
+                }) => {
+                    self.prepared.insert(step);
+                    continue;
+                }
+                Ok(reply) => reply.describe(),
+                Err(Retryable(error) | Unknown(error) | AttemptError::Permanent(error)) => error,
+            };
+            return Err(Retryable(format!("setup: {error}")));
+        }
+        let template = http.template(request.workload, request.op);
+        let template = template.expect("operations without a template are rejected earlier");
+        let fields = Fields([key, value, expected, owner, &name, &client, &id]);
+        let operation = (template, Some(request.op));
+        let reply = self.perform(operation, &fields, address, deadline).await?;
+        match (reply.meaning, request.op) {
+            (Meaning::Fail, _) => Err(Retryable(reply.describe())),
+            (Meaning::Unknown, _) => Err(Unknown(reply.describe())),
+            (Meaning::Ok, _) => result(request, template, &reply.response)
+                .map_err(|problem| Unknown(format!("{}: {problem}", reply.context))),
+            (_, Verb::Cas | Verb::Acquire) => Ok(Response::Applied(false)),
+            (_, Verb::Delete) => Ok(Response::Absent),
+            _ => Ok(Response::from_json(request, Some(&Json::Null))
+                .expect("null is a valid result of a read, a dequeue and a release")),
+        }
+    }
+
+    fn close(&mut self) {
+        self.idle.clear();
+    }
+}
+
+/// Returns the result in a successful response, or the reason why it has none.
+fn result(
+    request: &Request,
+    template: &RequestTemplate,
+    response: &HttpResponse,
+) -> Result<Response, String> {
+    let extractor = template.value.as_ref();
+    let value = match (request.op, request.workload) {
+        (Verb::Read, Workload::Set | Workload::ListAppend) => extract::list(extractor, response)?,
+        (Verb::Read | Verb::Dequeue, _) => extract::single(extractor, response)?,
+        (Verb::Cas | Verb::Acquire, _) if extractor.is_some() => {
+            extract::flag(extractor, response)?
+        }
+        _ => Json::Bool(true),
+    };
+    let result = Response::from_json(request, Some(&value)).map_err(|expected| {
+        format!("the result must be {expected}, so check `value`; the response was {response}")
+    })?;
+    match &template.token {
+        Some(extractor) if result == Response::Applied(true) => {
+            let token = extract::single(Some(extractor), response)?;
+            let problem = || format!("`token` found no integer; the response was {response}");
+            Response::from_token(&token).ok_or_else(problem)
+        }
+        _ => Ok(result),
+    }
+}

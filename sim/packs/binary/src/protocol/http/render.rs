@@ -1,0 +1,127 @@
+//! Builds a request from its template.
+
+use crate::file::{Escape, Fields, Http, RequestTemplate};
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
+use squall_generic::Verb;
+use std::{fmt, net::SocketAddr};
+
+/// The characters that are encoded if they appear literally in a path.
+const NOT_IN_PATH: &AsciiSet = &CONTROLS
+    .add(b' ')
+    .add(b'"')
+    .add(b'#')
+    .add(b'<')
+    .add(b'>')
+    .add(b'{')
+    .add(b'}');
+
+const JSON: &str = "application/json";
+const FORM: &str = "application/x-www-form-urlencoded";
+const TEXT: &str = "text/plain";
+
+pub(super) struct HttpRequest {
+    pub(super) method: String,
+    pub(super) path: String,
+    headers: Vec<(String, String)>,
+    pub(super) body: Option<String>,
+}
+
+/// Returns whether a body without a declared type is meant as JSON.
+fn looks_like_json(source: &str) -> bool {
+    let mut marks = source.chars().filter(|c| !c.is_whitespace());
+    matches!(
+        (marks.next(), marks.next()),
+        (Some('[' | '"'), _) | (Some('{'), Some('"' | '}'))
+    )
+}
+
+impl HttpRequest {
+    pub(super) fn new(
+        http: &Http,
+        template: &RequestTemplate,
+        verb: Option<Verb>,
+        fields: &Fields<'_>,
+    ) -> HttpRequest {
+        let mut request = HttpRequest {
+            method: template.method.0.to_ascii_uppercase(),
+            path: template.path.expand(fields, Escape::Url),
+            headers: Vec::new(),
+            body: None,
+        };
+        // The request's own headers replace the general ones.
+        for (name, value) in template.headers.0.iter().chain(&http.headers.0) {
+            let value = value.expand(fields, Escape::None);
+            request.add_default(name, utf8_percent_encode(&value, CONTROLS).to_string());
+        }
+        let has_value = verb.is_some_and(|verb| verb.fields().contains(&"value"));
+        let (body, content_type) = if let Some(json) = &template.json {
+            (json.expand(fields), JSON)
+        } else if let Some(form) = &template.form {
+            let pairs = form.0.iter().map(|(name, value)| {
+                let value = Escape::Url.apply(&value.expand(fields, Escape::None));
+                format!("{}={value}", Escape::Url.apply(name))
+            });
+            (pairs.collect::<Vec<_>>().join("&"), FORM)
+        } else if let Some(body) = &template.body {
+            let default = if looks_like_json(body.source()) {
+                JSON
+            } else {
+                TEXT
+            };
+            let escape = match request.header("content-type").unwrap_or(default) {
+                declared if declared.contains("json") => Escape::Json,
+                declared if declared.starts_with(FORM) => Escape::Url,
+                _ => Escape::None,
+            };
+            (body.expand(fields, escape), default)
+        } else if has_value && !template.uses("value") {
+            (fields.value().to_string(), TEXT)
+        } else {
+            return request;
+        };
+        request.add_default("Content-Type", content_type.to_string());
+        request.body = Some(body);
+        request
+    }
+
+    fn header(&self, name: &str) -> Option<&str> {
+        let mut headers = self.headers.iter();
+        let found = headers.find(|(known, _)| known.eq_ignore_ascii_case(name));
+        found.map(|(_, value)| value.as_str())
+    }
+
+    fn add_default(&mut self, name: &str, value: String) {
+        if self.header(name).is_none() {
+            self.headers.push((name.to_string(), value));
+        }
+    }
+
+    /// Returns whether the request asks the server to close the connection.
+    pub(super) fn closes(&self) -> bool {
+        let connection = self.header("connection");
+        connection.is_some_and(|value| value.eq_ignore_ascii_case("close"))
+    }
+
+    pub(super) fn encode(&self, address: SocketAddr) -> Vec<u8> {
+        let path = utf8_percent_encode(&self.path, NOT_IN_PATH);
+        let mut text = format!("{} {path} HTTP/1.1\r\n", self.method);
+        if self.header("host").is_none() {
+            text += &format!("Host: {address}\r\n");
+        }
+        for (name, value) in &self.headers {
+            text += &format!("{name}: {value}\r\n");
+        }
+        let body = self.body.as_deref().unwrap_or_default();
+        if self.body.is_some() || !["GET", "HEAD"].contains(&self.method.as_str()) {
+            text += &format!("Content-Length: {}\r\n", body.len());
+        }
+        format!("{text}\r\n{body}").into_bytes()
+    }
+}
+
+impl fmt::Display for HttpRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let end = self.path.floor_char_boundary(80);
+        write!(f, "{} {}", self.method, &self.path[..end])
+    }
+}

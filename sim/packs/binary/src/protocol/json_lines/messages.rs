@@ -1,0 +1,79 @@
+//! The lines that a client program reads and prints.
+
+use crate::{file::NodeInfo, protocol::node_choice::Attempted};
+use serde_json::{Map, Value as Json, json};
+use squall_generic::{Request, Response, Verb};
+use squall_run::retry::AttemptError;
+use std::time::Duration;
+
+const OUTCOME_KEYS: [&str; 5] = ["outcome", "value", "error", "token", "id"];
+
+pub(super) fn node(node: &NodeInfo) -> Json {
+    let ports = node.ports.iter();
+    let ports: Map<String, Json> = ports
+        .map(|(name, port)| (name.into(), port.into()))
+        .collect();
+    json!({
+        "name": node.id.to_string(),
+        "host": node.ip.to_string(),
+        "port": node.ports.client(),
+        "ports": ports,
+        "role": node.role,
+    })
+}
+
+/// Returns the line for one attempt at `request`, without its newline.
+pub(super) fn operation(
+    id: u64,
+    request: &Request,
+    target: &NodeInfo,
+    timeout: Duration,
+) -> String {
+    let mut fields = json!(request);
+    let mut line = json!({
+        "id": id,
+        "node": node(target),
+        "timeout_ms": timeout.as_micros().div_ceil(1000) as u64,
+    });
+    for key in ["workload", "op"].iter().chain(request.op.fields()) {
+        line[key] = fields[key].take();
+    }
+    line.to_string()
+}
+
+/// Parses the outcome of operation number `id`. An error says how the line breaks the protocol.
+pub(super) fn outcome(id: u64, request: &Request, line: &str) -> Result<Attempted, String> {
+    let Ok(Json::Object(fields)) = serde_json::from_str(line) else {
+        let problem = "an outcome must be a JSON object on one line, such as {\"outcome\": \"ok\"}. \
+                       Print logs to standard error";
+        return Err(problem.to_string());
+    };
+    if let Some(key) = fields.keys().find(|key| !OUTCOME_KEYS.contains(&&key[..])) {
+        let (key, known) = (Json::from(&key[..]), OUTCOME_KEYS.join(", "));
+        return Err(format!("an outcome has no key {key}: its keys are {known}"));
+    }
+    let given = |key: &str| fields.get(key).filter(|value| !value.is_null());
+    if given("id").is_some_and(|given| given.as_f64() != Some(id as f64)) {
+        return Err(format!("that operation's `id` is {id}"));
+    }
+    let error = || match given("error") {
+        Some(Json::String(text)) => text.clone(),
+        Some(other) => other.to_string(),
+        None => "the client program gave no `error`".to_string(),
+    };
+    match given("outcome").and_then(Json::as_str) {
+        Some("ok") => {}
+        Some("fail") => return Ok(Err(AttemptError::Retryable(error()))),
+        Some("unknown") => return Ok(Err(AttemptError::Unknown(error()))),
+        _ => return Err("`outcome` must be \"ok\", \"fail\" or \"unknown\"".to_string()),
+    }
+    let response = Response::from_json(request, fields.get("value"));
+    let response =
+        response.map_err(|expected| format!("the outcome needs a `value` that is {expected}"))?;
+    match given("token") {
+        Some(token) if request.op == Verb::Acquire && response == Response::Applied(true) => Ok(
+            Ok(Response::from_token(token).ok_or("`token` must be an integer")?),
+        ),
+        _ => Ok(Ok(response)),
+    }
+}

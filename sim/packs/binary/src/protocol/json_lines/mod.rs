@@ -1,0 +1,166 @@
+//! The `json-lines` protocol: a supervised program reads operations on its standard input and prints
+//! their outcomes. `docs/reference/client-protocol.md` specifies it.
+
+mod messages;
+mod process;
+
+use super::node_choice::{Attempted, Transport, shorten};
+use crate::file::{NodeInfo, Topology};
+use process::{ClientProcess, Event, abort};
+use serde_json::Value as Json;
+use squall_env::{Env, timeout};
+use squall_generic::{ClientEvent, Request};
+use squall_history::{ClientId, StreamEvent};
+use squall_run::{ClientContext, SimEnv, StreamSink, retry::AttemptError};
+use squall_supervisor::{Exit, Program};
+use std::time::Duration;
+
+// Together, these delays must stay below the 4 s by which a run lets an operation exceed its timeout.
+
+/// The time past an operation's timeout after which the program is killed.
+const GRACE: Duration = Duration::from_secs(1);
+
+/// The extra time for the first operation of a process.
+const STARTUP: Duration = Duration::from_millis(1500);
+
+/// The pause before a program that has exited during an operation is started again.
+const RESTART_DELAY: Duration = Duration::from_secs(1);
+
+/// The time that a program gets to flush its output after its input has ended.
+const FLUSH_WAIT: Duration = Duration::from_millis(100);
+
+/// The number of exits in a row, without an outcome between them, that ends the run.
+const EXITS_MAX: u32 = 5;
+
+pub(super) struct ProgramTransport {
+    /// The program, or the reason why it cannot run.
+    program: Result<Program, String>,
+    /// The process, while it waits for an operation.
+    idle: Option<ClientProcess>,
+    sink: StreamSink,
+    last_id: u64,
+    has_responded: bool,
+    /// The number of exits since the last outcome.
+    exits: u32,
+    /// True if the last process exited during an operation.
+    must_pause: bool,
+    /// True if a process has printed an outcome only after its input had ended.
+    seems_buffered: bool,
+}
+
+impl ProgramTransport {
+    pub(super) fn new(
+        mut program: Result<Program, String>,
+        topology: &Topology,
+        context: &ClientContext,
+    ) -> ProgramTransport {
+        if let Ok(program) = &mut program {
+            let nodes: Json = topology.nodes.iter().map(messages::node).collect();
+            for (name, value) in [
+                ("SQUALL_NODES", nodes.to_string()),
+                ("SQUALL_CLIENT", ClientId(context.ordinal).to_string()),
+            ] {
+                if program.env.iter().all(|(known, _)| known != name) {
+                    program.env.push((name.to_string(), value));
+                }
+            }
+        }
+        ProgramTransport {
+            program,
+            idle: None,
+            sink: context.sink.clone(),
+            last_id: 0,
+            has_responded: false,
+            exits: 0,
+            must_pause: false,
+            seems_buffered: false,
+        }
+    }
+
+    async fn start(&mut self) -> ClientProcess {
+        if std::mem::take(&mut self.must_pause) {
+            SimEnv::sleep(RESTART_DELAY).await;
+        }
+        let program = match self.program.clone() {
+            Ok(program) => program,
+            Err(reason) => return abort(reason).await,
+        };
+        let started = StreamEvent::new(ClientEvent::ProgramStarted);
+        self.sink.record_event(started);
+        ClientProcess::start(program)
+    }
+
+    async fn on_exit(&mut self, exit: Exit, process: ClientProcess, request: &Request) -> String {
+        (self.exits, self.must_pause) = (self.exits + 1, true);
+        if self.exits < EXITS_MAX {
+            return format!("the client program {exit}: {}", process.last_error());
+        }
+        abort(format!(
+            "the client program exited {EXITS_MAX} times in a row without printing an outcome. The \
+             last time, it {exit} during `{request}`. It must report errors as `fail` or `unknown` \
+             and continue, also while the nodes are down. {}",
+            process.log_excerpt()
+        ))
+        .await
+    }
+
+    /// Ends the run if the program only prints its outcome once its input ends. A slow program may
+    /// do that by chance, so it takes two such observations, after different times.
+    async fn check_buffering(&mut self, mut process: ClientProcess) {
+        if self.seems_buffered
+            && let Ok(Event::Line(_)) = timeout::<SimEnv, _>(FLUSH_WAIT * 2, process.next()).await
+        {
+            return;
+        }
+        process.close_input();
+        if let Ok(Event::Line(_)) = timeout::<SimEnv, _>(FLUSH_WAIT, process.next()).await
+            && std::mem::replace(&mut self.seems_buffered, true)
+        {
+            let reason = "the client program printed its outcome only after its input had ended. \
+                          It must read one line at a time, end each outcome with a newline, and \
+                          flush its standard output";
+            abort(reason.to_string()).await
+        }
+    }
+}
+
+impl Transport for ProgramTransport {
+    async fn attempt(&mut self, request: &Request, node: &NodeInfo, limit: Duration) -> Attempted {
+        // If this future is dropped, so is the process, and no late outcome can be misattributed.
+        let (mut process, allowed) = match self.idle.take().filter(ClientProcess::is_running) {
+            Some(process) => (process, limit + GRACE),
+            None => (self.start().await, limit + GRACE + STARTUP),
+        };
+        self.last_id += 1;
+        process.send(messages::operation(self.last_id, request, node, limit));
+        let error = match timeout::<SimEnv, _>(allowed, process.next()).await {
+            Ok(Event::Line(line)) => {
+                return match messages::outcome(self.last_id, request, &line) {
+                    Ok(outcome) => {
+                        (self.idle, self.has_responded, self.exits) = (Some(process), true, 0);
+                        outcome
+                    }
+                    Err(problem) => {
+                        let line = shorten(&line);
+                        abort(format!(
+                            "the client program printed `{line}` for `{request}`, but {problem}"
+                        ))
+                        .await
+                    }
+                };
+            }
+            Ok(Event::Exited(exit)) => self.on_exit(exit, process, request).await,
+            Err(_) => {
+                if !self.has_responded {
+                    self.check_buffering(process).await;
+                }
+                "the client program printed no outcome in time, and was killed".to_string()
+            }
+        };
+        Err(AttemptError::Unknown(error))
+    }
+
+    fn close(&mut self) {
+        self.idle = None;
+    }
+}

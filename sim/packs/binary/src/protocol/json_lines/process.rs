@@ -1,0 +1,162 @@
+//! One process of a client program.
+
+use crate::protocol::node_choice::shorten;
+use squall_env::Env;
+use squall_machine::{AbortKind, Process};
+use squall_run::{BoxFuture, SimEnv};
+use squall_supervisor::{Exit, OutputStream, Program, run_with_input};
+use std::{
+    collections::VecDeque,
+    future::{pending, poll_fn},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    task::Poll,
+};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+
+/// The number of lines of standard error that an error message shows.
+const LOG_LINES: usize = 12;
+
+pub(super) enum Event {
+    /// The program printed a line in response to an operation.
+    Line(String),
+    Exited(Exit),
+}
+
+#[derive(Default)]
+struct Output {
+    /// True from the sending of an operation until the next line of standard output.
+    awaits_line: bool,
+    /// The first line of standard output that no operation waited for.
+    unexpected: Option<String>,
+    /// The last lines of standard error.
+    log: VecDeque<String>,
+}
+
+/// A running client program. Dropping this kills it at once.
+pub(super) struct ClientProcess {
+    /// The supervisor's future, until the program exits. A task polls it, so that the program also
+    /// runs between operations.
+    supervisor: Arc<Mutex<Option<BoxFuture<'static, Exit>>>>,
+    input: Option<UnboundedSender<Vec<u8>>>,
+    events: UnboundedReceiver<Event>,
+    output: Arc<Mutex<Output>>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Ends the run without a verdict.
+pub(super) async fn abort<T>(reason: String) -> T {
+    let process = Process::running().expect("a client runs in a simulated process");
+    process.abort_run(AbortKind::Client, &reason);
+    pending().await
+}
+
+impl ClientProcess {
+    pub(super) fn start(program: Program) -> ClientProcess {
+        let ((input, stdin), (sender, events)) = (unbounded_channel(), unbounded_channel());
+        let output = Arc::<Mutex<Output>>::default();
+        let (shared, lines) = (output.clone(), sender.clone());
+        let on_output = move |stream, line: &str| {
+            let mut output = lock(&shared);
+            if line.trim().is_empty() {
+                return;
+            }
+            if stream == OutputStream::Stderr {
+                if output.log.len() == LOG_LINES {
+                    output.log.pop_front();
+                }
+                output.log.push_back(shorten(line));
+            } else if std::mem::take(&mut output.awaits_line) {
+                _ = lines.send(Event::Line(line.to_string()));
+            } else {
+                output.unexpected.get_or_insert_with(|| shorten(line));
+            }
+        };
+        let future: BoxFuture<'static, Exit> = Box::pin(run_with_input(program, stdin, on_output));
+        let supervisor = Arc::new(Mutex::new(Some(future)));
+        let (polled, shared) = (supervisor.clone(), output.clone());
+        drop(SimEnv::spawn(async move {
+            let ended = poll_fn(|cx| {
+                let mut slot = lock(&polled);
+                let Some(future) = slot.as_mut() else {
+                    return Poll::Ready(Ok(None));
+                };
+                let exit = future.as_mut().poll(cx);
+                if exit.is_ready() {
+                    *slot = None;
+                }
+                match lock(&shared).unexpected.take() {
+                    Some(line) => Poll::Ready(Err(line)),
+                    None => exit.map(|exit| Ok(Some(exit))),
+                }
+            });
+            match ended.await {
+                Ok(Some(exit)) => _ = sender.send(Event::Exited(exit)),
+                Ok(None) => {}
+                Err(line) => abort(format!(
+                    "the client program printed `{line}` although it had already printed a line \
+                         for its operation. It must print exactly one line for each operation, and \
+                         its logs to standard error"
+                ))
+                .await,
+            }
+        }));
+        ClientProcess {
+            supervisor,
+            input: Some(input),
+            events,
+            output,
+        }
+    }
+
+    pub(super) fn is_running(&self) -> bool {
+        lock(&self.supervisor).is_some()
+    }
+
+    /// Writes a line to the program's standard input.
+    pub(super) fn send(&mut self, line: String) {
+        lock(&self.output).awaits_line = true;
+        if let Some(input) = &self.input {
+            _ = input.send((line + "\n").into_bytes());
+        }
+    }
+
+    pub(super) fn close_input(&mut self) {
+        self.input = None;
+    }
+
+    pub(super) async fn next(&mut self) -> Event {
+        match self.events.recv().await {
+            Some(event) => event,
+            None => pending().await,
+        }
+    }
+
+    /// Returns the last line of standard error.
+    pub(super) fn last_error(&self) -> String {
+        let last = lock(&self.output).log.back().cloned();
+        last.unwrap_or_else(|| "it printed no error".to_string())
+    }
+
+    /// Describes the end of standard error.
+    pub(super) fn log_excerpt(&self) -> String {
+        let output = lock(&self.output);
+        let lines: String = output
+            .log
+            .iter()
+            .map(|line| format!("\n    {line}"))
+            .collect();
+        match lines.is_empty() {
+            true => "It printed nothing to standard error.".to_string(),
+            false => format!("Its standard error ended with:{lines}"),
+        }
+    }
+}
+
+impl Drop for ClientProcess {
+    fn drop(&mut self) {
+        drop(lock(&self.supervisor).take());
+    }
+}

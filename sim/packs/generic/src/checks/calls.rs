@@ -1,0 +1,169 @@
+//! The operations of a history in their typed form, grouped for the checkers.
+
+use crate::{
+    request::{Guarantee, Request, Verb, Workload},
+    response::Response,
+};
+use squall_history::{CompletedOp, EntryKind, OpEnd, SimTime, View};
+use squall_judge::{Verdict, Witness};
+use std::{collections::BTreeMap, fmt};
+
+/// One operation.
+#[derive(Clone, Copy)]
+pub(super) struct Call<'v> {
+    pub(super) op: &'v CompletedOp,
+    pub(super) request: &'v Request,
+    /// The response, if the operation succeeded.
+    pub(super) response: Option<&'v Response>,
+    /// True if the operation was invoked after the load had stopped.
+    pub(super) is_final: bool,
+}
+
+impl<'v> Call<'v> {
+    pub(super) fn is_unknown(&self) -> bool {
+        self.op.end == OpEnd::Open
+    }
+
+    /// Returns whether the operation may have changed its object.
+    pub(super) fn may_have_applied(&self) -> bool {
+        self.is_unknown()
+            || self
+                .response
+                .is_some_and(|r| *r != Response::Applied(false))
+    }
+
+    /// Returns whether the service confirmed that the operation changed its object.
+    pub(super) fn is_acknowledged(&self) -> bool {
+        self.response.is_some_and(|response| {
+            !matches!(response, Response::Applied(false) | Response::Absent)
+        })
+    }
+
+    /// Returns the time of the outcome, or of the invocation if the outcome is unknown.
+    pub(super) fn ended(&self) -> SimTime {
+        match self.op.end {
+            OpEnd::Ok(at, _) | OpEnd::Fail(at) => at,
+            OpEnd::Open => self.op.invoked,
+        }
+    }
+
+    /// Returns the steps of a transaction, or else the operation itself.
+    pub(super) fn accesses(self) -> impl Iterator<Item = Access<'v>> {
+        let steps = self.request.accesses().enumerate();
+        steps.map(move |(step, (verb, key, value))| Access {
+            call: self,
+            verb,
+            key,
+            value,
+            observed: self.response.map_or(&[], |response| response.values(step)),
+        })
+    }
+}
+
+impl fmt::Display for Call<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}'s {} ({})", self.op.client, self.op.id, self.request)
+    }
+}
+
+/// The part of an operation that concerns one key.
+#[derive(Clone, Copy)]
+pub(super) struct Access<'v> {
+    pub(super) call: Call<'v>,
+    pub(super) verb: Verb,
+    pub(super) key: &'v str,
+    /// The value that is stored. It is empty if there is none.
+    pub(super) value: &'v str,
+    /// The values that a read or a dequeue returned.
+    pub(super) observed: &'v [String],
+}
+
+impl Access<'_> {
+    /// Returns whether this is a read or a dequeue.
+    pub(super) fn observes(&self) -> bool {
+        matches!(self.verb, Verb::Read | Verb::Dequeue)
+    }
+}
+
+/// One key, with its accesses in order of invocation.
+pub(super) struct Object<'v> {
+    pub(super) workload: Workload,
+    pub(super) key: &'v str,
+    /// The weakest guarantee among the key's requests.
+    pub(super) guarantee: Guarantee,
+    pub(super) accesses: Vec<Access<'v>>,
+}
+
+impl<'v> Object<'v> {
+    pub(super) fn writes(&self) -> impl Iterator<Item = &Access<'v>> {
+        self.accesses.iter().filter(|access| !access.observes())
+    }
+
+    /// Returns the reads and dequeues that succeeded.
+    pub(super) fn reads(&self) -> impl Iterator<Item = &Access<'v>> {
+        let accesses = self.accesses.iter();
+        accesses.filter(|access| access.observes() && access.call.response.is_some())
+    }
+}
+
+/// Returns the operations of a history, in order of invocation.
+pub(super) fn calls<'v>(view: &'v View<'_>) -> Vec<Call<'v>> {
+    let mut entries = view.entries();
+    let marker = entries.find(|(_, entry)| matches!(entry.what, EntryKind::FinalReads));
+    let call = |op: &'v CompletedOp| {
+        Some(Call {
+            op,
+            request: op.ask.get()?,
+            response: op.output().and_then(|output| output.get()),
+            is_final: marker.is_some_and(|(index, _)| op.invoked_at > index),
+        })
+    };
+    view.ops().iter().filter_map(call).collect()
+}
+
+/// Groups operations by key.
+pub(super) fn objects<'v>(calls: &[Call<'v>]) -> Vec<Object<'v>> {
+    let mut objects: BTreeMap<(Workload, &str), Object<'v>> = BTreeMap::new();
+    for access in calls.iter().flat_map(|call| call.accesses()) {
+        let (request, key) = (access.call.request, access.key);
+        let object = objects.entry((request.workload, key)).or_insert(Object {
+            workload: request.workload,
+            key,
+            guarantee: request.guarantee,
+            accesses: Vec::new(),
+        });
+        object.guarantee = object.guarantee.min(request.guarantee);
+        object.accesses.push(access);
+    }
+    objects.into_values().collect()
+}
+
+/// Returns whether any request of a history satisfies `predicate`.
+pub(super) fn any_request(view: &View<'_>, predicate: impl Fn(&Request) -> bool) -> bool {
+    view.requests().any(|op| op.get().is_some_and(&predicate))
+}
+
+/// Returns the first violation among `verdicts`, or else the first unknown verdict.
+pub(super) fn worst(verdicts: impl IntoIterator<Item = Verdict>) -> Verdict {
+    let mut worst = Verdict::Valid;
+    for verdict in verdicts {
+        match verdict {
+            Verdict::Invalid(_) => return verdict,
+            Verdict::Unknown(_) if worst == Verdict::Valid => worst = verdict,
+            _ => {}
+        }
+    }
+    worst
+}
+
+/// Returns a violation that `calls` demonstrate. It becomes certain when the last of them ends.
+pub(super) fn violation(kind: &'static str, summary: String, calls: &[Call<'_>]) -> Verdict {
+    Verdict::Invalid(Box::new(Witness {
+        kind,
+        summary,
+        details: vec![],
+        at: calls.iter().map(Call::ended).max().unwrap_or(SimTime(0)),
+        ops: calls.iter().map(|call| call.op.id).collect(),
+        surviving: vec![],
+    }))
+}

@@ -1,0 +1,225 @@
+//! The `client-setup` checker: the client and the service understand each other.
+//!
+//! A wrong path or a misread response would otherwise look like an outage or like lost data. This
+//! checker never reports a violation. Its `unknown` verdict suppresses those of the other checkers,
+//! so each rule needs evidence that faults do not explain.
+
+use super::calls::{Call, Object, any_request, calls, objects};
+use crate::{
+    request::{Verb, Workload},
+    response::{Response, show},
+};
+use squall_history::{ClientId, EntryKind, Observation, OpId, OpRequest, View};
+use squall_judge::{Checker, PRECONDITION, Verdict};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The number of unsuccessful attempts that show that an essential operation cannot succeed.
+const FEW: usize = 3;
+
+/// The number of acknowledged writes that must go unseen to show that reads do not work.
+const UNSEEN_MIN: usize = 5;
+
+/// The number of attempts that show that an optional operation never has its effect.
+const MANY: usize = 20;
+
+/// The maximum number of different errors in a message.
+const ERRORS_SHOWN: usize = 3;
+
+const ADVICE: &str = "Check the client in the system file";
+
+pub(super) const CHECKER: Checker = Checker {
+    name: PRECONDITION,
+    about: "operations reach the service, and reads return what was written at least once",
+    client_side: true,
+    prefix: false,
+    applies: &|view| any_request(view, |_| true),
+    check: &|view| problem(view).map_or(Verdict::Valid, Verdict::Unknown),
+};
+
+fn problem(view: &View<'_>) -> Option<String> {
+    let calls = calls(view);
+    if calls.iter().all(|call| call.response.is_none()) {
+        let errors = errors(view, &calls);
+        return Some(format!("no operation succeeded. {ADVICE}. {errors}"));
+    }
+    let problem = Workload::ALL.into_iter().find_map(|workload| {
+        let own = calls
+            .iter()
+            .filter(|call| call.request.workload == workload);
+        let own: Vec<Call<'_>> = own.copied().collect();
+        let problem = never_succeeds(view, &calls, &own)
+            .or_else(|| never_applies(&own))
+            .or_else(|| misreads(view, &objects(&own)))?;
+        Some((workload, problem))
+    });
+    problem.map(|(workload, problem)| format!("{}: {problem}", workload.name()))
+}
+
+/// Describes the most frequent errors of `calls`.
+fn errors(view: &View<'_>, calls: &[Call<'_>]) -> String {
+    let ids: BTreeSet<OpId> = calls.iter().map(|call| call.op.id).collect();
+    // Errors that differ only in their digits, such as node and key numbers, count as the same.
+    let mut groups: BTreeMap<String, (usize, &str)> = BTreeMap::new();
+    for (_, entry) in view.entries() {
+        if let EntryKind::Fail { op, why, .. } | EntryKind::Info { op, why } = &entry.what
+            && ids.contains(op)
+        {
+            let shape = why.replace(|c: char| c.is_ascii_digit(), "");
+            groups.entry(shape).or_insert((0, why)).0 += 1;
+        }
+    }
+    let mut groups: Vec<(usize, &str)> = groups.into_values().collect();
+    groups.sort_by_key(|(count, _)| std::cmp::Reverse(*count));
+    let shown = groups.iter().take(ERRORS_SHOWN);
+    let shown: Vec<String> = shown
+        .map(|(count, why)| format!("{why} ({count}x)"))
+        .collect();
+    match shown.is_empty() {
+        true => "No operation completed".to_string(),
+        false => format!("The errors were: {}", shown.join("; ")),
+    }
+}
+
+/// Finds a kind of operation among `own` that never succeeded although the service was reachable.
+fn never_succeeds(view: &View<'_>, all: &[Call<'_>], own: &[Call<'_>]) -> Option<String> {
+    let unsuccessful = |selects: &dyn Fn(&Call<'_>) -> bool| {
+        let calls: Vec<Call<'_>> = own.iter().copied().filter(|call| selects(call)).collect();
+        calls
+            .iter()
+            .all(|call| call.response.is_none())
+            .then_some(calls)
+    };
+    let report = |what: &str, calls: &[Call<'_>]| {
+        let errors = errors(view, calls);
+        format!("no {what} succeeded, although other operations did. {ADVICE}. {errors}")
+    };
+    let mut entries = view.entries();
+    let healed = entries.find(|(_, entry)| matches!(entry.what, EntryKind::Healed { .. }));
+    let mut recent = all
+        .iter()
+        .filter(|call| healed.is_none_or(|(at, _)| call.op.invoked_at > at));
+    if let Some(writes) = unsuccessful(&|call| call.request.changes_stored_state())
+        && writes.len() >= FEW
+        && recent.any(|call| call.response.is_some())
+    {
+        return Some(report(&format!("`{}`", writes[0].request.verb()), &writes));
+    }
+    let mut last_succeeded: BTreeMap<ClientId, bool> = BTreeMap::new();
+    let mut attempts_after_success: BTreeMap<Verb, usize> = BTreeMap::new();
+    for call in own {
+        if last_succeeded.insert(call.op.client, call.response.is_some()) == Some(true) {
+            *attempts_after_success.entry(call.request.op).or_default() += 1;
+        }
+    }
+    attempts_after_success
+        .into_iter()
+        .find_map(|(verb, attempts)| {
+            let needed = match verb {
+                Verb::Read | Verb::Dequeue => FEW,
+                // A client repeats its first release until it succeeds.
+                Verb::Release => 1,
+                _ => MANY / 2,
+            };
+            let calls = unsuccessful(&|call| call.request.op == verb)?;
+            (attempts >= needed).then(|| report(&format!("`{}`", verb.name()), &calls))
+        })
+}
+
+/// Finds a conditional operation whose condition never held.
+fn never_applies(calls: &[Call<'_>]) -> Option<String> {
+    let rules = [
+        (Verb::Acquire, 1, "the lock was taken"),
+        (Verb::Cas, MANY, "the key had another value"),
+        (Verb::Delete, MANY / 2, "the key did not exist"),
+    ];
+    rules.into_iter().find_map(|(verb, needed, reason)| {
+        let completed = calls.iter().filter(|call| {
+            call.request.op == verb && call.response.is_some() && call.request.expected != "0"
+        });
+        let count = completed.clone().count();
+        (count >= needed && !completed.clone().any(Call::is_acknowledged)).then(|| {
+            let verb = verb.name();
+            format!("every `{verb}` ({count}) reported that {reason}. {ADVICE}")
+        })
+    })
+}
+
+/// Finds evidence that reads do not return what the service stores.
+fn misreads(view: &View<'_>, objects: &[Object<'_>]) -> Option<String> {
+    let writes = objects.iter().flat_map(Object::writes);
+    let written: BTreeSet<&str> = writes.map(|w| w.value).filter(|v| !v.is_empty()).collect();
+    for object in objects {
+        let first_write = object.writes().find(|write| write.call.may_have_applied());
+        let first_write = first_write.map_or(usize::MAX, |write| write.call.op.invoked_at);
+        for read in object
+            .reads()
+            .filter(|read| read.call.op.ended_at < first_write)
+        {
+            if let Some(value) = read.observed.iter().find(|v| !written.contains(v.as_str())) {
+                return Some(format!(
+                    "{} returned {} before anything was written there. {ADVICE}: it must report a \
+                     missing value as null or `not_found`, and the service must start empty",
+                    read.call,
+                    show(value)
+                ));
+            }
+        }
+    }
+    let reads = || objects.iter().flat_map(Object::reads);
+    let values = || reads().flat_map(|read| read.observed.iter().map(move |value| (read, value)));
+    if values().any(|(_, value)| written.contains(value.as_str()))
+        || reads().any(|read| matches!(read.call.response, Some(Response::Count(1..))))
+    {
+        return None;
+    }
+    let wraps = |value: &str| written.iter().any(|written| value.contains(written));
+    if let Some((read, value)) = values().take(MANY).find(|(_, value)| wraps(value)) {
+        return Some(format!(
+            "{} returned {}, and no read returned exactly what was written. {ADVICE}: it must \
+             extract the value from the response",
+            read.call,
+            show(value)
+        ));
+    }
+    let unseen = unseen_writes(view, objects);
+    // A run that is still in progress may not have gathered enough evidence yet.
+    let needed = if view.is_complete() { UNSEEN_MIN } else { 1 };
+    let (write, read) = unseen.first().filter(|_| unseen.len() >= needed)?;
+    Some(format!(
+        "no read ever returned a written value. For example, {write} was acknowledged, and then \
+         {read} returned {}. {ADVICE}",
+        read.response?
+    ))
+}
+
+/// Returns each acknowledged write with the next read of its key, if no node stopped between them.
+fn unseen_writes<'v>(view: &View<'_>, objects: &[Object<'v>]) -> Vec<(Call<'v>, Call<'v>)> {
+    let stops = view.entries().filter(|(_, entry)| {
+        matches!(
+            &entry.what,
+            EntryKind::Node {
+                saw: Observation::Stopped,
+                ..
+            }
+        )
+    });
+    let stops: Vec<usize> = stops.map(|(index, _)| index).collect();
+    let stops_before = |index: usize| stops.partition_point(|stop| *stop < index);
+    let mut pairs = Vec::new();
+    for object in objects {
+        let reads: Vec<Call<'v>> = object.reads().map(|read| read.call).collect();
+        let stores = object.writes().filter(|write| write.verb != Verb::Delete);
+        for write in stores.map(|write| write.call).filter(Call::is_acknowledged) {
+            let next = reads.partition_point(|read| read.op.invoked_at < write.op.ended_at);
+            pairs.extend(
+                reads
+                    .get(next)
+                    .map(|read| (write, *read))
+                    .filter(|(_, read)| {
+                        stops_before(write.op.invoked_at) == stops_before(read.op.ended_at)
+                    }),
+            );
+        }
+    }
+    pairs
+}

@@ -1,0 +1,106 @@
+//! The `known-values` checker: reads return only what was written, and nothing twice.
+//!
+//! It needs no order of the operations, so it applies under every guarantee. The `isolation`
+//! checker covers lists.
+
+use super::calls::{Call, Object, any_request, calls, objects, violation, worst};
+use crate::{
+    request::{Guarantee, Workload},
+    response::{Response, show},
+};
+use squall_judge::{Checker, Verdict};
+use std::collections::BTreeMap;
+
+pub(super) const CHECKER: Checker = Checker {
+    name: "known-values",
+    about: "every value that is read was written by an operation that did not fail, and no write \
+            takes effect twice",
+    client_side: true,
+    prefix: true,
+    applies: &|view| {
+        any_request(view, |op| {
+            !matches!(op.workload, Workload::Lock | Workload::ListAppend)
+        })
+    },
+    check: &|view| {
+        let objects = objects(&calls(view));
+        worst(objects.iter().map(|object| match object.workload {
+            Workload::Lock | Workload::ListAppend => Verdict::Valid,
+            Workload::Counter => check_counter(object),
+            _ => check_values(object),
+        }))
+    },
+};
+
+fn check_counter(counter: &Object<'_>) -> Verdict {
+    let applied = counter.writes().filter(|add| add.call.may_have_applied());
+    let invocations: Vec<usize> = applied.map(|add| add.call.op.invoked_at).collect();
+    for read in counter.reads().map(|read| read.call) {
+        let most = invocations.partition_point(|invoked| *invoked < read.op.ended_at) as i64;
+        if let Some(Response::Count(count)) = read.response
+            && !(0..=most).contains(count)
+        {
+            let kind = if *count < 0 {
+                "unknown-value"
+            } else {
+                "duplicate"
+            };
+            let summary = format!(
+                "{read} returned {count}, but at most {most} increments can have taken effect"
+            );
+            return violation(kind, summary, &[read]);
+        }
+    }
+    Verdict::Valid
+}
+
+fn check_values(object: &Object<'_>) -> Verdict {
+    let mut writes: BTreeMap<&str, Vec<Call<'_>>> = BTreeMap::new();
+    for write in object.writes().filter(|write| !write.value.is_empty()) {
+        writes.entry(write.value).or_default().push(write.call);
+    }
+    // The reads that returned each value: for a set, only the current one.
+    let mut readers: BTreeMap<&str, Vec<Call<'_>>> = BTreeMap::new();
+    for access in object.reads() {
+        let read = access.call;
+        for value in access.observed {
+            let writers = writes.get(value.as_str()).map_or(&[][..], Vec::as_slice);
+            let earlier = || {
+                writers
+                    .iter()
+                    .filter(|w| w.op.invoked_at < read.op.ended_at)
+            };
+            let applied = earlier().filter(|write| write.may_have_applied()).count();
+            let returned = || format!("{read} returned {}", show(value));
+            let Some(write) = earlier().next() else {
+                let summary = format!("{}, which no operation had written there", returned());
+                return violation("unknown-value", summary, &[read]);
+            };
+            if applied == 0 {
+                let summary = format!("{}, but {write} reported no effect", returned());
+                return violation("failed-write", summary, &[*write, read]);
+            }
+            let readers = readers.entry(value).or_default();
+            if object.workload != Workload::Queue {
+                readers.retain(|other| other.op.id == read.op.id);
+            }
+            readers.push(read);
+            let allowed = match (object.workload, object.guarantee) {
+                (Workload::Queue, Guarantee::AtLeastOnce) => continue,
+                (Workload::Queue, _) => writers.iter().filter(|w| w.may_have_applied()).count(),
+                _ => 1,
+            };
+            if readers.len() > allowed {
+                let first = readers[0];
+                return match first.op.id == read.op.id {
+                    true => violation("duplicate", returned() + " twice", &[*write, read]),
+                    false => {
+                        let summary = format!("{}, which {first} also returned", returned());
+                        violation("duplicate", summary, &[*write, first, read])
+                    }
+                };
+            }
+        }
+    }
+    Verdict::Valid
+}

@@ -1,0 +1,144 @@
+//! The `mutual-exclusion` checker: a lock has one holder at a time, and fencing tokens increase.
+//!
+//! A client counts as the holder for the shortest time in which it may rely on the lock: until it
+//! first invokes the release, whatever the outcome. Operations with an unknown outcome therefore
+//! never enter the search.
+
+use super::{
+    calls::{Call, any_request, calls},
+    raw::{check_model, from_calls, raw_call},
+};
+use crate::{
+    request::{Verb, Workload},
+    response::{ClientEvent, Response, show},
+};
+use squall_history::{ClientId, OpId, Ownership, View};
+use squall_judge::{Checker, Verdict};
+use squall_linear::{CallId, RawCall, RawOutcome, Value};
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) const CHECKER: Checker = Checker {
+    name: "mutual-exclusion",
+    about: "no two clients hold a lock at the same time, and fencing tokens increase",
+    client_side: true,
+    prefix: false,
+    applies: &|view| any_request(view, |op| op.workload == Workload::Lock),
+    check: &check,
+};
+
+/// A period in which a client held a lock.
+struct Hold<'v> {
+    acquire: Call<'v>,
+    /// The first attempt to release the lock. It is `None` if there was none, or if the client's
+    /// program was restarted before it, which may have ended the hold at any time.
+    release: Option<Call<'v>>,
+}
+
+fn holds<'v>(view: &'v View<'_>) -> Vec<Hold<'v>> {
+    let events = view.stream_events();
+    let starts = events.filter(|(.., event)| event.get() == Some(&ClientEvent::ProgramStarted));
+    let starts: BTreeSet<OpId> = starts.map(|(_, _, op, _)| op).collect();
+    let mut holds: Vec<Hold<'v>> = Vec::new();
+    // The indexes in `holds` of the locks that each client holds.
+    let mut held: BTreeMap<ClientId, Vec<usize>> = BTreeMap::new();
+    for call in calls(view) {
+        let (request, held) = (call.request, held.entry(call.op.client).or_default());
+        if starts.contains(&call.op.id) {
+            held.clear();
+        }
+        if request.op == Verb::Acquire && call.response.is_some_and(Response::is_granted) {
+            held.push(holds.len());
+            holds.push(Hold {
+                acquire: call,
+                release: None,
+            });
+        } else if request.op == Verb::Release {
+            held.retain(|index| {
+                let hold = &mut holds[*index];
+                let acquire = hold.acquire.request;
+                if (&acquire.key, &acquire.owner) == (&request.key, &request.owner) {
+                    hold.release = Some(call);
+                }
+                hold.release.is_none()
+            });
+        }
+    }
+    holds
+}
+
+/// Returns the acquire and an instantaneous release. Positions are spread out to make room for it.
+fn raw_calls(hold: &Hold<'_>) -> [RawCall; 2] {
+    let mut acquire = raw_call(hold.acquire, Value::text(&hold.acquire.op.id.to_string()));
+    (acquire.invoked, acquire.returned) = (acquire.invoked * 3, acquire.returned * 3);
+    let released = hold
+        .release
+        .map_or(acquire.returned, |r| r.op.invoked_at * 3);
+    let release = RawCall {
+        id: CallId(u64::MAX / 2 + acquire.id.0),
+        kind: "release".into(),
+        end: RawOutcome::Ok(None),
+        invoked: released + 1,
+        returned: released + 2,
+        ..acquire.clone()
+    };
+    [acquire, release]
+}
+
+fn check(view: &View<'_>) -> Verdict {
+    let holds = holds(view);
+    let mut raw: Vec<RawCall> = holds.iter().flat_map(raw_calls).collect();
+    raw.sort_by_key(|call| call.invoked);
+    let history = from_calls(raw);
+    let (kind, mut witness) = match check_model(view, "mutex", &history) {
+        Verdict::Invalid(witness) => ("two-holders", witness),
+        _ => match check_model(view, "fenced-mutex", &history) {
+            Verdict::Invalid(witness) => ("token-order", witness),
+            other => return other,
+        },
+    };
+    // The model's own explanation refers to the synthetic releases, so describe the holds instead.
+    let involved = holds
+        .iter()
+        .filter(|hold| witness.ops.contains(&hold.acquire.op.id));
+    let involved: Vec<&Hold<'_>> = involved.collect();
+    let descriptions: Vec<String> = involved.iter().map(|hold| describe(hold)).collect();
+    let problem = match kind {
+        "two-holders" => "two clients held a lock at once",
+        _ => "a fencing token did not increase",
+    };
+    witness.summary = match descriptions.is_empty() {
+        true => problem.to_string(),
+        false => format!("{problem}: {}", descriptions.join("; ")),
+    };
+    let ops = involved
+        .iter()
+        .flat_map(|hold| [Some(hold.acquire), hold.release]);
+    let ops: Vec<Call<'_>> = ops.flatten().collect();
+    witness.at = ops.iter().map(Call::ended).max().unwrap_or(witness.at);
+    witness.ops = ops.iter().map(|call| call.op.id).collect();
+    (witness.kind, witness.details, witness.surviving) = (kind, vec![], vec![]);
+    Verdict::Invalid(witness)
+}
+
+fn describe(Hold { acquire, release }: &Hold<'_>) -> String {
+    let (client, key) = (acquire.op.client, show(&acquire.request.key));
+    let mut text = format!("{client} acquired {key} at {}", acquire.ended());
+    if let Some(Response::Token(token)) = acquire.response {
+        text += &format!(" with token {token}");
+    }
+    if let Some(release) = release {
+        text += &format!(" and began to release it at {}", release.op.invoked);
+    }
+    text
+}
+
+/// Returns the periods in which clients held locks.
+pub(crate) fn lock_owners(view: &View<'_>) -> Vec<Ownership> {
+    let period = |Hold { acquire, release }| Ownership {
+        what: acquire.request.key.clone(),
+        owner: acquire.op.client.to_string(),
+        from: acquire.ended(),
+        to: release.map_or(acquire.ended(), |release| release.op.invoked),
+    };
+    holds(view).into_iter().map(period).collect()
+}

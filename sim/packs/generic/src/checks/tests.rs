@@ -1,0 +1,443 @@
+//! Runs every workload against an in-memory service, with and without a planted fault.
+
+use crate::{ClientEvent, Generic, Request, Response, Verb, Workload};
+use squall_env::Env;
+use squall_history::{Codec, Failure, Op, OpResponse, Outcome, SeededStream, StreamEvent, stream};
+use squall_judge::{CheckResults, Verdict, VerdictKind, check_history};
+use squall_run::{
+    BoxFuture, Capabilities, Checker, Client, ClientContext, FinalReads, NodeContext, Pack, SimEnv,
+    StreamSink,
+};
+use squall_scenario::{Vocabulary, workloads::WorkloadKind};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Fault {
+    None,
+    /// Many operations have an unknown outcome, and half of those take effect.
+    Timeouts,
+    /// Reads return the state of 30 operations ago.
+    StaleReads,
+    /// All data is lost once, and later writes are acknowledged but dropped.
+    DataLoss,
+    /// Some writes take effect twice.
+    Duplicates,
+    /// Some writes take effect although they report a failure.
+    WrongFailures,
+    /// Dequeues return the newest value.
+    Lifo,
+    /// Locks are sometimes freed while they are held.
+    Expiry,
+    /// Like `Expiry`, but only because the holder's program restarts.
+    SessionEnd,
+    /// Fencing tokens sometimes start again from 1.
+    TokenReset,
+    /// Transactions read from the state of 3 operations ago.
+    OldSnapshots,
+    /// This operation always fails.
+    Rejects(Verb),
+    /// Every operation fails.
+    Unreachable,
+    /// Reads find nothing.
+    BlindReads,
+    /// Reads return their value inside a JSON object.
+    WrappedReads,
+    /// Reads of a missing key return a message.
+    MissingAsText,
+}
+
+type Data = BTreeMap<String, Vec<String>>;
+
+struct Store {
+    fault: Fault,
+    data: Data,
+    past: Vec<Data>,
+    token: i64,
+    rng: SeededStream,
+}
+
+impl Store {
+    fn read(&self, key: &str) -> Vec<String> {
+        let lag = match self.fault {
+            Fault::StaleReads => 30,
+            Fault::OldSnapshots => 3,
+            Fault::BlindReads => return vec![],
+            _ => return self.data.get(key).cloned().unwrap_or_default(),
+        };
+        // The lag ends with the load, because each final read adds to `past`.
+        let old = &self.past[self.past.len().saturating_sub(lag)];
+        old.get(key).cloned().unwrap_or_default()
+    }
+
+    fn apply(&mut self, request: &Request) -> Response {
+        if request.op == Verb::Read {
+            let values = self.read(&request.key);
+            return match (request.workload, values.last(), self.fault) {
+                (Workload::Register, Some(value), Fault::WrappedReads) => {
+                    Response::Value(Some(format!("{{\"value\":\"{value}\"}}")))
+                }
+                (Workload::Register, None, Fault::MissingAsText) => {
+                    Response::Value(Some("no such key".to_string()))
+                }
+                (Workload::Register, value, _) => Response::Value(value.cloned()),
+                (Workload::Counter, ..) => Response::Count(values.len() as i64),
+                _ => Response::List(values),
+            };
+        }
+        if request.op == Verb::Txn {
+            let mut own = Data::new();
+            let steps = request.steps.iter().map(|step| {
+                let snapshot = self.read(&step.key);
+                let list = own.entry(step.key.clone()).or_insert(snapshot);
+                if step.op == Verb::Read {
+                    return list.clone();
+                }
+                list.push(step.value.clone());
+                let stored = self.data.entry(step.key.clone()).or_default();
+                stored.push(step.value.clone());
+                vec![]
+            });
+            return Response::Steps(steps.collect());
+        }
+        let values = self.data.entry(request.key.clone()).or_default();
+        match request.op {
+            Verb::Cas if values.last() != Some(&request.expected) => Response::Applied(false),
+            Verb::Acquire if !values.is_empty() => Response::Applied(false),
+            Verb::Cas => {
+                values.push(request.value.clone());
+                Response::Applied(true)
+            }
+            Verb::Acquire => {
+                values.push(request.owner.clone());
+                self.token += 1;
+                Response::Token(self.token)
+            }
+            Verb::Release => {
+                values.retain(|owner| *owner != request.owner);
+                Response::Done
+            }
+            Verb::Delete => {
+                values.clear();
+                Response::Done
+            }
+            Verb::Dequeue if self.fault == Fault::Lifo => Response::Value(values.pop()),
+            Verb::Dequeue => Response::Value((!values.is_empty()).then(|| values.remove(0))),
+            _ => {
+                values.push(request.value.clone());
+                Response::Done
+            }
+        }
+    }
+
+    fn perform(&mut self, request: &Request) -> Outcome<Response> {
+        let failure = Outcome::Fail(Failure {
+            code: "unavailable",
+            why: "405 Method Not Allowed".to_string(),
+        });
+        self.past.push(self.data.clone());
+        let (is_rare, stores) = (self.rng.ratio(1, 8), !request.value.is_empty());
+        match self.fault {
+            Fault::Unreachable => return failure,
+            Fault::Rejects(verb) if verb == request.op => return failure,
+            Fault::Timeouts if is_rare => {
+                if self.rng.ratio(1, 2) {
+                    self.apply(request);
+                }
+                return Outcome::Info("timed out".to_string());
+            }
+            Fault::WrongFailures if is_rare && stores => {
+                self.apply(request);
+                return failure;
+            }
+            Fault::Duplicates if is_rare && (stores || request.op == Verb::Increment) => {
+                self.apply(request);
+            }
+            Fault::DataLoss if self.past.len() > 100 => self.data.clear(),
+            Fault::Expiry if is_rare => self.data.clear(),
+            Fault::TokenReset if is_rare => self.token = 0,
+            _ => {}
+        }
+        Outcome::Ok(OpResponse {
+            output: self.apply(request),
+            position: None,
+        })
+    }
+}
+
+struct InMemory(Arc<Mutex<Store>>);
+
+struct InMemoryClient {
+    store: Arc<Mutex<Store>>,
+    sink: StreamSink,
+    has_restarted: bool,
+}
+
+impl Client for InMemoryClient {
+    fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome> {
+        Box::pin(async move {
+            if std::mem::take(&mut self.has_restarted) {
+                let event = StreamEvent::new(ClientEvent::ProgramStarted);
+                self.sink.record_event(event);
+            }
+            let delay = |store: &Mutex<Store>| store.lock().unwrap().rng.in_range(1..=5);
+            SimEnv::sleep(Duration::from_millis(delay(&self.store))).await;
+            let outcome = self.store.lock().unwrap().perform(op.get().unwrap());
+            SimEnv::sleep(Duration::from_millis(delay(&self.store))).await;
+            let mut store = self.store.lock().unwrap();
+            let is_granted = matches!(&outcome, Outcome::Ok(ok) if ok.output.is_granted());
+            if store.fault == Fault::SessionEnd && is_granted {
+                store.data.clear();
+                self.has_restarted = true;
+            }
+            outcome.untyped()
+        })
+    }
+}
+
+impl Pack for InMemory {
+    fn name(&self) -> &'static str {
+        Generic.name()
+    }
+    fn about(&self) -> &'static str {
+        Generic.about()
+    }
+    fn gives(&self) -> Capabilities {
+        Generic.gives()
+    }
+    fn workloads(&self) -> &'static [WorkloadKind] {
+        Generic.workloads()
+    }
+    fn checkers(&self) -> &'static [Checker] {
+        Generic.checkers()
+    }
+    fn dialect(&self) -> Codec {
+        Generic.dialect()
+    }
+    fn leftovers(&self) -> Box<dyn FinalReads> {
+        Generic.leftovers()
+    }
+    fn boot(&self, _node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
+        Box::pin(std::future::pending())
+    }
+    fn client(&self, client: ClientContext) -> Box<dyn Client> {
+        Box::new(InMemoryClient {
+            store: self.0.clone(),
+            sink: client.sink,
+            has_restarted: false,
+        })
+    }
+}
+
+fn parse(workload: &str) -> Result<squall_scenario::Scenario, String> {
+    let yaml = format!(
+        "format: 1\nname: test\nduration: 1s\nliveness: {{ within: 3s }}\n\
+         workloads: [{{ {workload} }}]\n"
+    );
+    let vocabulary = Vocabulary {
+        services: vec![Arc::new(squall_run::service(&Generic))],
+    };
+    squall_scenario::parse("test", &yaml, &vocabulary).map_err(|errors| errors.to_string())
+}
+
+/// Runs a workload, and checks its history after saving and reading it.
+fn run(workload: &str, fault: Fault) -> CheckResults {
+    let plan = squall_scenario::plan(&parse(workload).unwrap(), 1);
+    let store = Store {
+        fault,
+        data: Data::new(),
+        past: Vec::new(),
+        token: 0,
+        rng: stream(1, "store"),
+    };
+    let run = squall_run::run(&plan, Arc::new(InMemory(Arc::new(Mutex::new(store))))).unwrap();
+    let mut saved = Vec::new();
+    squall_history::write_jsonl(&run.history, &mut saved).unwrap();
+    let history = squall_history::read_jsonl(&saved[..], Generic.dialect()).unwrap();
+    assert!(history == run.history);
+    check_history(&history, &[], Generic.checkers())
+}
+
+#[track_caller]
+fn assert_valid(workload: &str, fault: Fault) {
+    let results = run(workload, fault);
+    let verdicts = &results.verdicts;
+    assert_eq!(
+        results.verdict(),
+        VerdictKind::Valid,
+        "{workload} {fault:?}: {verdicts:#?}"
+    );
+}
+
+#[track_caller]
+fn assert_violates(workload: &str, fault: Fault, checker: &str, kind: &str) {
+    let verdicts = run(workload, fault).verdicts;
+    let found = verdicts.iter().any(|(name, verdict)| {
+        matches!(verdict, Verdict::Invalid(witness)
+            if *name == checker && witness.kind.starts_with(kind) && !witness.ops.is_empty())
+    });
+    assert!(found, "{workload} {fault:?}: {verdicts:#?}");
+}
+
+#[track_caller]
+fn assert_misconfigured(workload: &str, fault: Fault, expected: &str) {
+    let results = run(workload, fault);
+    let verdicts = &results.verdicts;
+    assert_eq!(
+        results.verdict(),
+        VerdictKind::Unknown,
+        "{fault:?}: {verdicts:#?}"
+    );
+    let is_explained = matches!(&verdicts[0].1, Verdict::Unknown(why) if why.contains(expected));
+    assert!(is_explained, "{fault:?}: {verdicts:#?}");
+}
+
+const ALL_REGISTER_OPS: &str = "register: { mix: { read: 3, write: 2, cas: 2, delete: 1 } }";
+
+#[test]
+fn a_correct_service_passes_every_workload_despite_unknown_outcomes() {
+    for workload in [
+        ALL_REGISTER_OPS,
+        "register: { keys: 1, value_size: 0B..100B }",
+        "register: { consistency: eventual, mix: { read: 1, write: 1, delete: 1 } }",
+        "set: {}",
+        "counter: {}",
+        "queue: { mix: { enqueue: 2, dequeue: 1 } }",
+        "queue: { delivery: unordered }",
+        "queue: { delivery: at-least-once }",
+        "lock: { keys: 2 }",
+        "list-append: {}",
+        "list-append: { max_steps: 4 }",
+    ] {
+        assert_valid(workload, Fault::None);
+        assert_valid(workload, Fault::Timeouts);
+    }
+}
+
+#[test]
+fn stale_reads_violate_only_the_strong_guarantees() {
+    for name in ["register", "set", "counter"] {
+        let strong = format!("{name}: {{}}");
+        assert_violates(&strong, Fault::StaleReads, "linearizable", "no-order");
+        let weak = format!("{name}: {{ consistency: eventual, settle: 40s }}");
+        assert_valid(&weak, Fault::StaleReads);
+    }
+    assert_violates("list-append: {}", Fault::StaleReads, "isolation", "G");
+    let weak = "list-append: { isolation: serializable, settle: 40s }";
+    assert_valid(weak, Fault::StaleReads);
+}
+
+#[test]
+fn lost_writes_are_found_under_every_guarantee() {
+    for workload in [
+        "register: { consistency: eventual }",
+        "set: { consistency: eventual }",
+        "counter: { consistency: eventual }",
+        "queue: { delivery: at-least-once }",
+        "list-append: { isolation: read-committed }",
+    ] {
+        assert_violates(workload, Fault::DataLoss, "durable", "lost-write");
+    }
+}
+
+#[test]
+fn duplicates_are_allowed_only_with_at_least_once_delivery() {
+    for workload in ["set: {}", "counter: {}", "queue: { delivery: unordered }"] {
+        assert_violates(workload, Fault::Duplicates, "known-values", "duplicate");
+    }
+    assert_valid("queue: { delivery: at-least-once }", Fault::Duplicates);
+}
+
+#[test]
+fn a_failed_write_must_not_be_read() {
+    let workload = "register: { consistency: eventual }";
+    assert_violates(
+        workload,
+        Fault::WrongFailures,
+        "known-values",
+        "failed-write",
+    );
+}
+
+#[test]
+fn only_a_fifo_queue_must_keep_its_order() {
+    assert_violates("queue: {}", Fault::Lifo, "linearizable", "no-order");
+    assert_valid("queue: { delivery: unordered }", Fault::Lifo);
+}
+
+#[test]
+fn a_lock_has_one_holder_and_increasing_tokens() {
+    assert_violates("lock: {}", Fault::Expiry, "mutual-exclusion", "two-holders");
+    assert_violates(
+        "lock: {}",
+        Fault::TokenReset,
+        "mutual-exclusion",
+        "token-order",
+    );
+    assert_valid("lock: {}", Fault::SessionEnd);
+}
+
+#[test]
+fn transactions_are_checked_at_their_isolation_level() {
+    let workload = "list-append: { max_steps: 4, isolation: snapshot-isolation }";
+    assert_violates(workload, Fault::OldSnapshots, "isolation", "");
+}
+
+#[test]
+fn a_misconfigured_client_gets_an_explanation_instead_of_a_verdict() {
+    let rejected = "405 Method Not Allowed";
+    for fault in [
+        Fault::Unreachable,
+        Fault::Rejects(Verb::Write),
+        Fault::Rejects(Verb::Read),
+    ] {
+        assert_misconfigured("register: {}", fault, rejected);
+    }
+    assert_misconfigured(ALL_REGISTER_OPS, Fault::Rejects(Verb::Cas), "no `cas`");
+    assert_misconfigured("lock: {}", Fault::Rejects(Verb::Release), "no `release`");
+    for workload in ["register: {}", "set: {}", "counter: {}", "list-append: {}"] {
+        assert_misconfigured(workload, Fault::BlindReads, "no read ever returned");
+    }
+    assert_misconfigured("register: {}", Fault::WrappedReads, "extract the value");
+    assert_misconfigured("register: {}", Fault::MissingAsText, "a missing value");
+}
+
+#[test]
+fn scripts_run_and_are_validated() {
+    let script = |op: &str| format!("script: {{ ops: [{{ at: 0s, op: {{ {op} }} }}] }}");
+    let add = script("workload: set, op: add, key: s, value: 7");
+    assert_valid(&add, Fault::None);
+    for (op, expected) in [
+        ("workload: set, op: cas, key: s", "`set` has no `cas`"),
+        ("workload: set, op: add, key: s", "`add` needs `value`"),
+        (
+            "workload: set, op: read, key: s, owner: a",
+            "takes no `owner`",
+        ),
+        (
+            "workload: lock, op: acquire, key: s, owner: a, guarantee: eventual",
+            "does not apply",
+        ),
+    ] {
+        let error = parse(&script(op)).unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
+fn contradictory_options_are_rejected() {
+    for (workload, expected) in [
+        ("set: { settle: 5s }", "`settle` has no effect"),
+        ("set: { consistency: eventual, settle: 11m }", "at most 10m"),
+        (
+            "register: { consistency: eventual, mix: { cas: 1 } }",
+            "`cas` cannot be checked",
+        ),
+    ] {
+        let error = parse(workload).unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    }
+}

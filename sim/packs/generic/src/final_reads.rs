@@ -1,0 +1,188 @@
+//! Chooses the operations at the end of a run: a write that shows recovery, a read of every key,
+//! and further reads of the keys that may still catch up.
+
+use crate::{
+    request::{Request, Verb, Workload},
+    response::Response,
+    workloads::unique_value,
+};
+use squall_history::{Op, OpRequest, OpResponse};
+use squall_run::FinalReads;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+/// The number of deliveries per enqueued value after which draining stops, because the queue may
+/// never become empty.
+const DELIVERIES_MAX: u64 = 4;
+
+#[derive(Default)]
+pub(crate) struct Tracker {
+    keys: BTreeMap<(Workload, String), KeyState>,
+    last_write: Option<Request>,
+    /// The number of invocations and responses so far.
+    clock: u64,
+}
+
+/// What the final read of one key should return.
+struct KeyState {
+    read: Request,
+    /// The clock values at which the write of each value was invoked and acknowledged.
+    writes: BTreeMap<String, (u64, Option<u64>)>,
+    /// The values that reads or dequeues have returned.
+    observed: BTreeSet<String>,
+    attempted_writes: u64,
+    acknowledged_writes: u64,
+    deliveries: u64,
+    /// True if a read since the last write has reflected all acknowledged writes.
+    is_settled: bool,
+}
+
+impl KeyState {
+    fn acknowledged(&self) -> impl Iterator<Item = (&String, u64)> {
+        let writes = self.writes.iter();
+        writes.filter_map(|(value, (invoked, done))| done.map(|_| (value, *invoked)))
+    }
+
+    /// Returns whether a response with `values` reflects every acknowledged write.
+    fn is_complete(&self, response: &Response, values: &[String]) -> bool {
+        let mut acknowledged = self.acknowledged();
+        match (self.read.workload, response) {
+            (_, Response::Count(count)) => {
+                u64::try_from(*count).is_ok_and(|count| count >= self.acknowledged_writes)
+            }
+            (Workload::Register, _) => {
+                let latest = acknowledged.max_by_key(|(_, invoked)| *invoked);
+                latest.is_none_or(|(last, invoked)| match values.first() {
+                    None => last.is_empty(),
+                    Some(value) => {
+                        let write = self.writes.get(value);
+                        write.is_some_and(|(_, done)| done.is_none_or(|done| done > invoked))
+                    }
+                })
+            }
+            (Workload::Queue, _) => acknowledged.all(|(value, _)| self.observed.contains(value)),
+            _ => {
+                let present: BTreeSet<&String> = values.iter().collect();
+                let mut known = acknowledged.map(|(value, _)| value).chain(&self.observed);
+                known.all(|value| present.contains(value))
+            }
+        }
+    }
+}
+
+impl FinalReads for Tracker {
+    fn asked(&mut self, op: &Op) {
+        let Some(request) = op.get::<Request>() else {
+            return;
+        };
+        self.clock += 1;
+        if request.changes_stored_state() {
+            self.last_write = Some(request.clone());
+        }
+        if request.workload == Workload::Lock {
+            return;
+        }
+        for (verb, key, value) in request.accesses() {
+            let entry = self.keys.entry((request.workload, key.to_string()));
+            let state = entry.or_insert_with(|| KeyState {
+                read: request.inspection(key),
+                writes: BTreeMap::new(),
+                observed: BTreeSet::new(),
+                attempted_writes: 0,
+                acknowledged_writes: 0,
+                deliveries: 0,
+                is_settled: false,
+            });
+            state.read.guarantee = state.read.guarantee.min(request.guarantee);
+            state.read.settle_ms = state.read.settle_ms.max(request.settle_ms);
+            if !matches!(verb, Verb::Read | Verb::Dequeue) {
+                state.attempted_writes += 1;
+                if state.read.settle_ms > 0 {
+                    state.writes.insert(value.to_string(), (self.clock, None));
+                }
+            }
+        }
+    }
+
+    fn answered(&mut self, op: &Op, answer: &OpResponse) {
+        let (Some(request), Some(response)) = (op.get::<Request>(), answer.output.get()) else {
+            return;
+        };
+        self.clock += 1;
+        for (step, (verb, key, value)) in request.accesses().enumerate() {
+            let Some(state) = self.keys.get_mut(&(request.workload, key.to_string())) else {
+                continue;
+            };
+            let values = Response::values(response, step);
+            state.deliveries += u64::from(verb == Verb::Dequeue && !values.is_empty());
+            if state.read.settle_ms == 0 {
+                continue;
+            }
+            if matches!(verb, Verb::Read | Verb::Dequeue) {
+                if matches!(request.workload, Workload::Set | Workload::Queue) {
+                    state.observed.extend(values.iter().cloned());
+                }
+                state.is_settled = state.is_complete(response, values);
+            } else if !matches!(response, Response::Applied(false) | Response::Absent) {
+                state.acknowledged_writes += 1;
+                state.is_settled = false;
+                if let Some((_, done)) = state.writes.get_mut(value) {
+                    *done = Some(self.clock);
+                }
+            }
+        }
+    }
+
+    fn reads(&self) -> Vec<Op> {
+        let states = self.keys.values();
+        states.map(|state| Op::new(state.read.clone())).collect()
+    }
+
+    fn repeats(&self, read: &Op, response: &OpResponse) -> bool {
+        let is_delivery = matches!(response.output.get(), Some(Response::Value(Some(_))));
+        let dequeue = read
+            .get::<Request>()
+            .filter(|read| read.op == Verb::Dequeue);
+        let state = dequeue.and_then(|read| self.keys.get(&(read.workload, read.key.clone())));
+        is_delivery
+            && state
+                .is_some_and(|state| state.deliveries <= state.attempted_writes * DELIVERIES_MAX)
+    }
+
+    fn looks(&self) -> Vec<Op> {
+        let weak = self.keys.values().filter(|state| state.read.settle_ms > 0);
+        weak.filter(|state| !state.is_settled)
+            .map(|state| Op::new(state.read.clone()))
+            .collect()
+    }
+
+    fn polls_follow_reads(&self) -> bool {
+        true
+    }
+
+    fn lives(&self) -> Duration {
+        let longest = self.keys.values().map(|state| state.read.settle_ms).max();
+        Duration::from_millis(longest.unwrap_or(0).into())
+    }
+
+    /// Repeats the last write with a new value.
+    fn write_probe(&self, attempt: u64) -> Option<Op> {
+        let last = self.last_write.as_ref()?;
+        let value = unique_value(0, attempt);
+        let (_, key, _) = last.accesses().find(|(verb, ..)| *verb != Verb::Read)?;
+        Some(Op::new(match last.op {
+            Verb::Txn => last.transaction(Verb::Append, key, value),
+            Verb::Acquire => Request {
+                owner: value,
+                ..last.clone()
+            },
+            _ if last.value.is_empty() => last.clone(),
+            _ => Request {
+                value,
+                ..last.clone()
+            },
+        }))
+    }
+}

@@ -1,0 +1,177 @@
+//! The results of operations, and their conversion from the JSON that clients produce.
+
+use crate::request::{Request, Verb, Workload};
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+use squall_history::abbreviate;
+use std::fmt;
+
+/// The number of items that are displayed from the end of a list.
+const ITEMS_SHOWN: usize = 8;
+
+/// The result of a successful operation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Response {
+    /// The operation has no result.
+    Done,
+    /// A delete found that the key did not exist.
+    Absent,
+    /// The value of a register, or the one that was dequeued.
+    Value(Option<String>),
+    /// The contents of a set or a list.
+    List(Vec<String>),
+    /// The value of a counter.
+    Count(i64),
+    /// Whether a compare-and-swap or an acquire took effect.
+    Applied(bool),
+    /// A lock was acquired with this fencing token.
+    Token(i64),
+    /// The list that each step of a transaction read. It is empty for an append.
+    Steps(Vec<Vec<String>>),
+}
+
+impl Response {
+    /// Converts the `value` that a client returned for `request`. Numbers and strings are
+    /// interchangeable, and `null` stands for an empty object.
+    ///
+    /// # Errors
+    /// Describes the expected form, if `value` is missing or has another.
+    pub fn from_json(request: &Request, value: Option<&Json>) -> Result<Response, &'static str> {
+        let (response, expected) = match (request.workload, request.op) {
+            (Workload::Register, Verb::Read) | (_, Verb::Dequeue) => (
+                value.and_then(|value| match value {
+                    Json::Null => Some(Response::Value(None)),
+                    _ => Some(Response::Value(Some(text(value)?))),
+                }),
+                "a string, a number or null",
+            ),
+            (Workload::Counter, Verb::Read) => (
+                value.and_then(|value| match value {
+                    Json::Null => Some(Response::Count(0)),
+                    _ => text(value)?.parse().ok().map(Response::Count),
+                }),
+                "an integer or null",
+            ),
+            (_, Verb::Read) => (
+                value.and_then(list).map(Response::List),
+                "a list of strings or numbers",
+            ),
+            (_, Verb::Cas | Verb::Acquire) => (
+                value.and_then(Json::as_bool).map(Response::Applied),
+                "true or false",
+            ),
+            (_, Verb::Txn) => (
+                value.and_then(|value| steps(request, value)),
+                "a list with one item per step: a list for a read, and null for an append",
+            ),
+            _ => return Ok(Response::Done),
+        };
+        response.ok_or(expected)
+    }
+
+    /// Returns the response to an acquire that got this fencing token, or `None` unless it is an
+    /// integer.
+    pub fn from_token(token: &Json) -> Option<Response> {
+        text(token)?.parse().ok().map(Response::Token)
+    }
+
+    /// Returns whether an acquire took the lock.
+    pub(crate) fn is_granted(&self) -> bool {
+        matches!(self, Response::Applied(true) | Response::Token(_))
+    }
+
+    /// Returns the values that step number `step` of the request observed.
+    pub(crate) fn values(&self, step: usize) -> &[String] {
+        match self {
+            Response::Value(value) => value.as_slice(),
+            Response::List(values) => values,
+            Response::Steps(steps) => steps.get(step).map_or(&[], Vec::as_slice),
+            _ => &[],
+        }
+    }
+}
+
+fn text(value: &Json) -> Option<String> {
+    match value {
+        Json::String(text) => Some(text.clone()),
+        Json::Number(number) => {
+            // Languages without an integer type may print 7 as 7.0.
+            let text = number.to_string();
+            Some(text.strip_suffix(".0").unwrap_or(&text).to_string())
+        }
+        _ => None,
+    }
+}
+
+fn list(value: &Json) -> Option<Vec<String>> {
+    match value {
+        Json::Null => Some(Vec::new()),
+        _ => value.as_array()?.iter().map(text).collect(),
+    }
+}
+
+fn steps(request: &Request, value: &Json) -> Option<Response> {
+    let items = value.as_array()?;
+    let results = request.steps.iter().zip(items);
+    let results = results.map(|(step, item)| match step.op {
+        Verb::Read => list(item),
+        _ => Some(Vec::new()),
+    });
+    let results = results.collect::<Option<_>>()?;
+    (items.len() == request.steps.len()).then_some(Response::Steps(results))
+}
+
+/// Returns a value for display. Anything but letters and digits is quoted and escaped.
+pub(crate) fn show(value: &str) -> String {
+    match !value.is_empty() && value.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+        true => abbreviate(value),
+        false => format!("{:?}", abbreviate(value)),
+    }
+}
+
+fn show_list(values: &[String]) -> String {
+    let omitted = values.len().saturating_sub(ITEMS_SHOWN);
+    let shown: Vec<String> = values[omitted..].iter().map(|value| show(value)).collect();
+    match omitted {
+        0 => format!("[{}]", shown.join(" ")),
+        _ => format!("[({omitted} more) {}]", shown.join(" ")),
+    }
+}
+
+impl fmt::Display for Response {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Response::Done => write!(f, "ok"),
+            Response::Absent => write!(f, "not found"),
+            Response::Value(None) => write!(f, "null"),
+            Response::Value(Some(value)) => write!(f, "{}", show(value)),
+            Response::List(values) => write!(f, "{}", show_list(values)),
+            Response::Count(count) => write!(f, "{count}"),
+            Response::Applied(applied) => write!(f, "{applied}"),
+            Response::Token(token) => write!(f, "token {token}"),
+            Response::Steps(steps) => {
+                let lists: Vec<String> = steps.iter().map(|values| show_list(values)).collect();
+                write!(f, "{}", lists.join("; "))
+            }
+        }
+    }
+}
+
+/// An event that a client records during an operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum ClientEvent {
+    /// The client started its program, so any earlier session with the service has ended.
+    ProgramStarted,
+}
+
+impl fmt::Display for ClientEvent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ClientEvent::ProgramStarted => write!(f, "client program started"),
+        }
+    }
+}

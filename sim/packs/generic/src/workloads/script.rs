@@ -1,0 +1,47 @@
+//! The syntax of requests in a `script` workload.
+
+use crate::request::{Request, Verb, Workload};
+use serde_json::json;
+use squall_history::Op;
+use squall_scenario::{as_written, workloads::ScriptSyntax, yaml::Diagnostic};
+
+pub(super) static SYNTAX: ScriptSyntax = ScriptSyntax {
+    example: "script: { ops: [ { at: 1s, op: { workload: set, op: add, key: set1, value: 7 } } ] }",
+    about: "op: an operation with the fields of the client protocol, and optionally `guarantee` \
+            and `settle_ms`",
+    keys: &["op"],
+    read: |decoder, _, node| {
+        let request: Request = decoder.typed(node)?;
+        match request.validate() {
+            Ok(()) => Some(Op::new(request)),
+            Err(message) => decoder.error(Diagnostic::new(node.place, message)),
+        }
+    },
+    write: |op| as_written(op.get::<Request>()?).map(|yaml| ("op", yaml)),
+    schemas: |_| {
+        let workload = json!({ "enum": Workload::ALL.map(Workload::name) });
+        let schema = json!({
+            "type": "object",
+            "required": ["workload", "op"],
+            "properties": { "workload": workload },
+        });
+        [("op".to_string(), schema)].into_iter().collect()
+    },
+    probe: &|ops| {
+        let mut requests = ops.iter().filter_map(|op| op.get::<Request>());
+        let inspection = |request: &Request| Some(request.inspection(request.accesses().next()?.1));
+        Op::new(requests.find_map(inspection).unwrap_or_else(placeholder))
+    },
+    // Generated values are already short, and must stay numeric.
+    renamed: |op, _| op.clone(),
+};
+
+fn placeholder() -> Request {
+    Request::new(Workload::Register, Verb::Read, "placeholder")
+}
+
+/// Returns whether `request` is the read that represents a script's liveness probe when the
+/// script's operations are unknown. It does not imply that the script uses registers.
+pub fn is_placeholder(request: &Request) -> bool {
+    *request == placeholder()
+}
