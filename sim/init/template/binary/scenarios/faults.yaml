@@ -6,7 +6,7 @@ workloads:
   - register: { clients: 2, keys: 3, think: 100ms }
 duration: 15s
 faults:
-  - { at: 3s, stop: { target: one, restart_after: 1s } }
+  - { at: 2s, stop: { target: one, grace: 1s, restart_after: 1s } }
   - { at: 6s, kill: { target: one, restart_after: 1s } }
   - { at: 9s, pause: { target: one, for: 1s } }
 @PARTITION@  - { at: 13s, kill: { target: all, power_loss: true, restart_after: 1s } }

@@ -8,8 +8,6 @@ duration: 12s
 swarm:
   # Remove `kinds` to draw from every kind of fault, including disk errors and damage.
   kinds: [@KINDS@]
-  aimed: { every: 1s..3s }
-  short_runs: { share: 75%, duration: 4s..6s }
-  fault_free: 40%
+  pick: 2..4
+@AIMED@  fault_free: 30%
   vary: [latency, client-timeout]
-sometimes: [node-restarted]
