@@ -6,6 +6,8 @@ mod generic;
 mod http;
 mod json_lines;
 mod node_choice;
+#[cfg(test)]
+mod tests;
 
 use crate::{
     file::{Document, NodeInfo, ProtocolName, SystemFile},

@@ -21,7 +21,7 @@ const HEADERS_MAX: usize = 128;
 
 pub(super) struct HttpResponse {
     pub(super) status: u16,
-    headers: Vec<(String, String)>,
+    pub(super) headers: Vec<(String, String)>,
     /// The body. Bytes that are not UTF-8 are replaced.
     pub(super) body: String,
     /// True if the connection can carry another request.

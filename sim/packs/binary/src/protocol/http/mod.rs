@@ -3,6 +3,8 @@
 mod connection;
 mod extract;
 mod render;
+#[cfg(test)]
+mod tests;
 
 use super::node_choice::{Attempted, Transport};
 use crate::file::{Fields, Http, Meaning, NodeInfo, RequestTemplate};

@@ -1,0 +1,53 @@
+// A client program for the registers of server.c. The argument selects a behavior.
+#define _GNU_SOURCE
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+// Copies the string that follows `key` in a line of JSON.
+static void field(const char *line, const char *key, char *value) {
+    const char *found = strstr(line, key);
+    if (found) sscanf(found + strlen(key), ":\"%31[^\"]", value);
+}
+
+static void perform(const char *line) {
+    char op[32] = "", key[32] = "", value[32] = "", host[32] = "", response[256] = "";
+    field(line, "\"op\"", op), field(line, "\"key\"", key);
+    field(line, "\"value\"", value), field(line, "\"host\"", host);
+    struct sockaddr_in address = {AF_INET, htons(80), {inet_addr(host)}, {0}};
+    int fd = socket(AF_INET, SOCK_STREAM, 0), status = 0;
+    if (connect(fd, (void *)&address, sizeof address)) {
+        puts("{\"outcome\":\"fail\",\"error\":\"cannot connect\"}");
+        close(fd);
+        return;
+    }
+    dprintf(fd, "%s /kv/%s HTTP/1.0\r\nContent-Length: %zu\r\n\r\n%s", strcmp(op, "read") ? "PUT" : "GET", key,
+            strlen(value), value);
+    if (read(fd, response, sizeof response - 1) <= 0 || sscanf(response, "HTTP/1.%*d %d", &status) != 1)
+        puts("{\"outcome\":\"unknown\"}");
+    else if (status == 200)
+        printf("{\"outcome\":\"ok\",\"value\":%s}\n", strstr(response, "\r\n\r\n") + 4);
+    else
+        puts("{\"outcome\":\"ok\",\"value\":null}");
+    close(fd);
+}
+
+int main(int argc, char **argv) {
+    const char *mode = argv[argc - 1];
+    char line[1024];
+    fprintf(stderr, "%s knows %s\n", getenv("SQUALL_CLIENT"), getenv("SQUALL_NODES"));
+    if (!strcmp(mode, "crash")) return 3;
+    if (!strcmp(mode, "banner")) puts("connected");
+    if (!strcmp(mode, "slow-start")) sleep(3);
+    for (int count = 1; fgets(line, sizeof line, stdin); count++) {
+        if (count == 8 && !strcmp(mode, "hang")) sleep(60);
+        if (count == 8 && !strcmp(mode, "exit")) return 1;
+        if (!strcmp(mode, "no-value")) puts("{\"outcome\":\"ok\"}");
+        else perform(line);
+        if (!strcmp(mode, "twice")) perform(line);
+        if (strcmp(mode, "buffered")) fflush(stdout);
+    }
+    return 0;
+}

@@ -1,0 +1,149 @@
+//! Tests of the generic protocols: their keys in a system file, and runs of small C programs.
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod runs;
+
+use crate::{BinaryPack, Overrides, SystemFile};
+use squall_run::{Pack, service};
+use squall_scenario::{Scenario, Vocabulary};
+use std::{path::Path, sync::Arc};
+
+const REGISTER: &str = "register: { read: 'GET /kv/{key}', write: 'PUT /kv/{key}' }";
+
+fn http(keys: &str) -> String {
+    format!("protocol: http\nhttp: {{ {keys} }}\n")
+}
+
+fn system_file(dir: &Path, keys: &str) -> Result<SystemFile, String> {
+    let source =
+        format!("format: 1\nname: test\nbinary: ./server\nports: {{ client: 80 }}\n{keys}");
+    SystemFile::parse(&dir.join("s.yaml"), &source).map_err(|error| error.to_string())
+}
+
+fn scenario(pack: &BinaryPack, keys: &str) -> Result<Scenario, String> {
+    let vocabulary = Vocabulary {
+        services: vec![Arc::new(service(pack))],
+    };
+    let (source, limits) = (
+        format!("format: 1\nname: x\n{keys}"),
+        pack.binary_system().unwrap(),
+    );
+    squall_scenario::parse_for_binaries("x.yaml", &source, &vocabulary, &limits)
+        .map_err(|errors| errors.to_string())
+}
+
+#[test]
+fn errors_in_the_client_sections_have_a_location() {
+    let program = |keys: &str| format!("protocol: json-lines\nclient: {{ binary: c, {keys} }}");
+    let write = |template: &str| {
+        http(&format!(
+            "register: {{ read: 'GET /{{key}}', write: {template} }}"
+        ))
+    };
+    let put = |keys: &str| write(&format!("{{ method: PUT, path: '/{{key}}', {keys} }}"));
+    let general = |keys: &str| http(&format!("{REGISTER}, {keys}"));
+    for (keys, expected) in [
+        ("protocol: http".to_string(), "needs the key `http`"),
+        ("protocol: json-lines".to_string(), "needs the key `client`"),
+        (
+            http(REGISTER).replace("protocol: http", "protocol: etcd"),
+            "`http` has no effect",
+        ),
+        (
+            http(REGISTER) + "extensions: [hello]",
+            "`extensions` has no effect",
+        ),
+        (program(""), "at least one workload"),
+        (program("workloads: [regster]"), "did you mean `register`"),
+        (
+            program("workloads: [set], args: ['{ip}']"),
+            "no placeholder `{ip}`",
+        ),
+        (http(""), "at least one workload"),
+        (http("set: { add: 'POST /s' }"), "needs the key `read`"),
+        (write("/kv"), "needs a method and a path"),
+        (write("'PUT http://a/{key}'"), "must start with `/`"),
+        (write("'PUT /{kye}'"), "did you mean `key`"),
+        (write("'PUT /{key:hex}'"), "no modifier `hex`"),
+        (
+            write("'PUT /{key}/{owner}'"),
+            "`{owner}` has no value in `write`",
+        ),
+        (write("'PUT /kv'"), "does not use `{key}`, but `read` does"),
+        (put("body: constant"), "must use `{value}`"),
+        (put("json: { v: {value} }"), "put it in quotes"),
+        (put("json: '{value}', body: b"), "only one of"),
+        (
+            put("value: { pointer: /a }"),
+            "`value` has no effect in `write`",
+        ),
+        (put("value: { pointer: a.b }"), "for example `/a/b`"),
+        (put("not_found: [410]"), "`not_found` has no effect"),
+        (
+            put("headers: { Content-Length: 3 }"),
+            "frames the body itself",
+        ),
+        (put("headers: { A: \"b\\nc\" }"), "a single line"),
+        (general("fail: [99]"), "a status from 200 to 599"),
+        (general("fail: [{}]"), "needs `status` or `body`"),
+        (
+            general("headers: { A: '{value}' }"),
+            "has no value in the headers",
+        ),
+        (
+            general("setup: ['PUT /{value}']"),
+            "has no value in `setup`",
+        ),
+    ] {
+        let error = system_file("".as_ref(), &keys).err().unwrap_or_default();
+        assert!(
+            error.contains(expected) && error.contains("s.yaml:"),
+            "{keys}: {error}"
+        );
+    }
+}
+
+#[test]
+fn scenarios_can_use_only_what_the_client_supports() {
+    let program = "protocol: json-lines\nclient: { binary: c, workloads: [set] }";
+    let keyless = &http("counter: { increment: POST /n, read: GET /n }")[..];
+    let lists = &http("list-append: { append: 'POST /{key}', read: 'GET /{key}' }")[..];
+    let registers = &http(REGISTER)[..];
+    let script = "script: { ops: [{ at: 0s, op: { workload: set, op: read, key: s } }] }";
+    for (system, workload, expected) in [
+        (program, "set: { keys: 2 }", ""),
+        (program, script, ""),
+        (program, "queue: {}", "not listed in `client.workloads`"),
+        (registers, "register: {}", ""),
+        (registers, script, "`http` has no requests for it"),
+        (
+            registers,
+            "register: { mix: { cas: 1 } }",
+            "its `mix` has `cas`",
+        ),
+        (keyless, "counter: {}", ""),
+        (keyless, "counter: { keys: 2 }", "must have `keys: 1`"),
+        (
+            lists,
+            "list-append: { max_steps: 2 }",
+            "`max_steps` must be 1",
+        ),
+        (
+            program,
+            "set: {} }]\nfaults: [{ at: 1s, grow: {}",
+            "`grow` has no effect",
+        ),
+    ] {
+        let pack = BinaryPack::new(
+            system_file("".as_ref(), system).unwrap(),
+            &Overrides::default(),
+        );
+        let parsed = scenario(
+            &pack,
+            &format!("duration: 5s\nworkloads: [{{ {workload} }}]"),
+        );
+        let error = parsed.err().unwrap_or_default();
+        let is_expected = error.contains(expected) && error.is_empty() == expected.is_empty();
+        assert!(is_expected, "{workload}: {error}");
+    }
+}

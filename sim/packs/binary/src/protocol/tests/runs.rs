@@ -1,0 +1,249 @@
+//! Runs `server.c` with HTTP templates, and with the client program `client.c`.
+
+use super::{REGISTER, http, scenario, system_file};
+use crate::{BinaryPack, Overrides};
+use squall_history::{EntryKind, Party, SimTime};
+use squall_judge::{Verdict, VerdictKind, check_history};
+use squall_run::{BinaryRecorder, Pack, Run, RunOptions};
+use std::{fs, process::Command, sync::Arc};
+use tempfile::TempDir;
+
+const LOAD: &str = "workloads: [register: { clients: 2, keys: 2, think: 30ms }]\n";
+const ONE_NODE: &str = "duration: 1s\ncluster: { nodes: 1 }\nliveness: { within: 8s }\n";
+const KILL: &str = "faults: [{ at: 500ms, restart: { target: n1 } }]\n";
+
+/// A directory with the compiled programs.
+struct Programs(TempDir);
+
+struct Finished {
+    run: Run,
+    verdicts: Vec<(&'static str, Verdict)>,
+    client_log: String,
+}
+
+impl Programs {
+    fn build() -> Programs {
+        let dir = tempfile::tempdir().unwrap();
+        for (name, source) in [
+            ("server", include_str!("server.c")),
+            ("client", include_str!("client.c")),
+        ] {
+            let file = format!("{name}.c");
+            fs::write(dir.path().join(&file), source).unwrap();
+            let mut cc = Command::new("cc");
+            cc.args(["-pthread", "-o", name, &file]).current_dir(&dir);
+            assert!(cc.status().unwrap().success());
+        }
+        Programs(dir)
+    }
+
+    fn pack(&self, server: &str, client: &str) -> BinaryPack {
+        let keys = format!("args: [{server}, '{{name}}']\n{client}");
+        BinaryPack::new(
+            system_file(self.0.path(), &keys).unwrap(),
+            &Overrides::default(),
+        )
+    }
+
+    fn run(&self, server: &str, client: &str, keys: &[&str]) -> Result<Finished, String> {
+        let pack = Arc::new(self.pack(server, client));
+        pack.check_runnable().map_err(|error| error.to_string())?;
+        let plan = squall_scenario::plan(&scenario(&pack, &keys.concat())?, 1);
+        let recorder = BinaryRecorder::new(tempfile::tempfile().unwrap(), SimTime(0)..=SimTime(0));
+        let (recorder, mut options) = (Arc::new(recorder.unwrap()), RunOptions::default());
+        options.binaries = Some(recorder.clone());
+        let (run, _) =
+            squall_run::run_with(&plan, pack.clone(), options).map_err(|e| e.to_string())?;
+        let output = recorder.output().into_iter();
+        let of_clients = output.filter(|line| matches!(line.from, Party::Client(_)));
+        Ok(Finished {
+            verdicts: check_history(&run.history, &[], pack.checkers()).verdicts,
+            client_log: of_clients.map(|line| line.text + "\n").collect(),
+            run,
+        })
+    }
+}
+
+impl Finished {
+    #[track_caller]
+    fn expect(self, expected: VerdictKind) -> Finished {
+        let worst = squall_judge::worst_verdict(self.verdicts.iter().map(|(_, verdict)| verdict));
+        assert_eq!(worst, expected, "{:#?}", self.verdicts);
+        self
+    }
+
+    /// Returns the number of unknown outcomes whose reason contains `text`.
+    fn unknown(&self, text: &str) -> usize {
+        let entries = self.run.history.iter();
+        entries
+            .filter(
+                |entry| matches!(&entry.what, EntryKind::Info { why, .. } if why.contains(text)),
+            )
+            .count()
+    }
+}
+
+fn program(mode: &str) -> String {
+    format!(
+        "protocol: json-lines\nclient: {{ binary: ./client, args: [{mode}], workloads: [register] }}"
+    )
+}
+
+#[test]
+fn both_protocols_pass_a_correct_store_repeatably_and_detect_lost_data() {
+    let programs = Programs::build();
+    for client in [http(REGISTER), program("plain")] {
+        let run = |faults| {
+            programs
+                .run("plain", &client, &[ONE_NODE, LOAD, faults])
+                .unwrap()
+        };
+        let first = run("").expect(VerdictKind::Valid);
+        assert_eq!(first.run.digest, run("").run.digest);
+        run(KILL).expect(VerdictKind::Invalid);
+    }
+}
+
+#[test]
+fn responses_can_have_any_framing() {
+    let programs = Programs::build();
+    for server in ["chunked", "http-1.0", "close-idle"] {
+        let finished = programs
+            .run(server, &http(REGISTER), &[ONE_NODE, LOAD])
+            .unwrap();
+        assert_eq!(
+            finished.expect(VerdictKind::Valid).unknown(""),
+            0,
+            "{server}"
+        );
+    }
+}
+
+#[test]
+fn redirects_lead_to_the_only_node_with_data() {
+    let programs = Programs::build();
+    let keys = [
+        "duration: 1s\ncluster: { nodes: 3 }\nclients: { sticky: n2 }\n",
+        LOAD,
+    ];
+    let finished = programs.run("redirect", &http(REGISTER), &keys).unwrap();
+    assert_eq!(finished.expect(VerdictKind::Valid).unknown(""), 0);
+}
+
+#[test]
+fn a_write_that_may_have_taken_effect_is_never_sent_again() {
+    let programs = Programs::build();
+    let client = http("counter: { increment: POST /count, read: GET /count }");
+    let load = "workloads: [counter: { clients: 2, think: 30ms }]";
+    for (server, reason) in [
+        ("hang-up", "connection was closed"),
+        ("see-other", "302 Found"),
+    ] {
+        let finished = programs.run(server, &client, &[ONE_NODE, load]).unwrap();
+        assert!(
+            finished.expect(VerdictKind::Valid).unknown(reason) > 0,
+            "{server}"
+        );
+    }
+}
+
+#[test]
+fn a_json_api_works_after_its_setup_request() {
+    let client = http(
+        "setup: [PUT /table], register: { \
+         read: { method: GET, path: '/kv/{key}', value: { pointer: /rows/0/v } }, \
+         write: { method: PUT, path: '/kv/{key}', json: { v: '{value:number}', sync: true } } }",
+    );
+    let finished = Programs::build().run("json", &client, &[ONE_NODE, LOAD]);
+    finished.unwrap().expect(VerdictKind::Valid);
+}
+
+#[test]
+fn a_wrong_template_is_explained() {
+    let programs = Programs::build();
+    for (right, wrong, expected) in [
+        ("PUT /kv", "POST /kv", "405 Method Not Allowed"),
+        ("PUT /kv", "PUT /keys", "404 Not Found"),
+        (
+            "GET /kv",
+            "GET /keys",
+            "no read ever returned a written value",
+        ),
+    ] {
+        let client = http(&REGISTER.replace(right, wrong));
+        let finished = programs.run("plain", &client, &[ONE_NODE, LOAD]).unwrap();
+        let explanation = format!("{:?}", finished.expect(VerdictKind::Unknown).verdicts[0]);
+        assert!(explanation.contains(expected), "{explanation}");
+    }
+}
+
+#[test]
+fn a_program_that_hangs_or_exits_is_restarted() {
+    let programs = Programs::build();
+    for (mode, reason) in [("hang", "was killed"), ("exit", "exited with code 1")] {
+        let finished = programs
+            .run("plain", &program(mode), &[ONE_NODE, LOAD])
+            .unwrap();
+        assert!(
+            finished.expect(VerdictKind::Valid).unknown(reason) > 0,
+            "{mode}"
+        );
+    }
+    let slow = programs
+        .run("plain", &program("slow-start"), &[ONE_NODE, LOAD])
+        .unwrap();
+    assert_eq!(slow.expect(VerdictKind::Valid).unknown(""), 0);
+}
+
+#[test]
+fn faults_kill_and_pause_the_program_and_its_log_is_recorded() {
+    let faults = "faults:\n- { at: 200ms, kill: { target: c1, restart_after: 100ms } }\n\
+                  - { at: 300ms, pause: { target: c2, for: 500ms } }\n";
+    let finished = Programs::build().run("plain", &program("plain"), &[ONE_NODE, LOAD, faults]);
+    let log = finished.unwrap().expect(VerdictKind::Valid).client_log;
+    // c1 starts, is restarted by the fault, and starts again for the final reads.
+    assert_eq!(log.matches("c1 knows").count(), 3, "{log}");
+    assert_eq!(log.matches("c2 knows").count(), 1, "{log}");
+    assert!(
+        log.contains(r#""name":"n1""#) && !log.contains("outcome"),
+        "{log}"
+    );
+}
+
+#[test]
+fn a_program_that_breaks_the_protocol_ends_the_run_without_a_verdict() {
+    let programs = Programs::build();
+    for (mode, expected) in [
+        ("banner", "logs to standard error"),
+        ("twice", "exactly one line"),
+        ("no-value", "needs a `value`"),
+        ("buffered", "flush its standard output"),
+        ("crash", "exited with code 3"),
+    ] {
+        let error = programs
+            .run("plain", &program(mode), &[ONE_NODE, LOAD])
+            .err();
+        let error = error.unwrap_or_default();
+        assert!(error.contains(expected), "{mode}: {error}");
+    }
+}
+
+#[test]
+fn the_program_must_exist_and_is_part_of_the_fingerprint() {
+    let programs = Programs::build();
+    let before = programs.pack("plain", &program("plain")).environment();
+    let path = |name: &str| programs.0.path().join(name);
+    fs::copy(path("server"), path("client")).unwrap();
+    assert_ne!(
+        before,
+        programs.pack("plain", &program("plain")).environment()
+    );
+    fs::remove_file(path("client")).unwrap();
+    let error = programs.pack("plain", &program("plain")).check_runnable();
+    assert!(
+        error
+            .unwrap_err()
+            .to_string()
+            .contains("needs a client program")
+    );
+}
