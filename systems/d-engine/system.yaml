@@ -16,6 +16,10 @@ files:
     db_root_dir = "db"
     log_dir = "logs"
 
+    # A starting node waits for all of its peers, and by default checks again only after 3 s.
+    [retry.membership]
+    base_delay_ms = 100
+
     [raft.snapshot]
     enable = false
     snapshots_dir = "db/snapshots"
@@ -23,8 +27,6 @@ ready: health check passed
 roles:
   leader: '→ Leader \(term (?<term>\d+)'
   follower: '→ Follower \(term (?<term>\d+)'
-# A starting node exits if it cannot reach all of its peers.
-restart: on-exit
 protocol: json-lines
 client:
   binary: d-engine-client

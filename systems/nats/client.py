@@ -67,6 +67,8 @@ class Client:
         try:
             return {"outcome": "ok", "value": await asyncio.wait_for(self.send(op), op["timeout_ms"] / 1000)}
         except NoStreamResponseError as error:
+            # The stream has no leader, or no longer exists.
+            self.streams.discard(op["key"])
             return {"outcome": "fail", "error": str(error)}
         except (Error, OSError) as error:
             if isinstance(error, TimeoutError):
@@ -84,6 +86,7 @@ def main() -> None:
     with asyncio.Runner() as runner:
         for line in sys.stdin:
             print(json.dumps(runner.run(client.perform(json.loads(line)))), flush=True)
+        runner.run(client.disconnect())
 
 
 if __name__ == "__main__":
