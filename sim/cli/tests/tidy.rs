@@ -458,6 +458,10 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
     ("sim/bench/src/checker.rs", "measures the etcd model"),
     ("sim/bench/src/differential.rs", "tests the etcd model"),
     ("sim/cli/src/main.rs", "registers the built-in packs"),
+    (
+        "sim/supervisor/src/linux/calls/table.rs",
+        "names the system calls of inotify",
+    ),
     ("sim/cli/commands/src/lib.rs", "uses the feature `etcd`"),
     (
         "sim/cli/commands/src/commands/mod.rs",

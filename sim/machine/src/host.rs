@@ -12,6 +12,8 @@ pub(crate) struct Host {
     pub(crate) pauses: u32,
     pub(crate) clock: Clock,
     pub(crate) disk: DiskState,
+    /// The file system in memory.
+    pub(crate) memory: DiskState,
     /// The running process, if any.
     pub(crate) boot: Option<Arc<Boot>>,
     /// The armed failpoints.

@@ -92,7 +92,7 @@ pub use clock::{SimSleep, WALL_START};
 pub use compat::*;
 pub use disk::{
     BlockingSync, DiskGuarantees, DiskProfile, FileAttributes, FileStatus, SECTOR, SimDir, SimDisk,
-    SimFile,
+    SimFile, Volume,
 };
 pub use env::SimEnv;
 pub use failpoint_state::FailpointHit;

@@ -137,6 +137,7 @@ impl Machine {
                     pauses: 0,
                     clock: Clock::new(start),
                     disk: DiskState::new(config.disk.clone(), DiskState::rngs(seed, &label)),
+                    memory: DiskState::in_memory(),
                     boot: None,
                     failpoints: Vec::new(),
                     saw_injected_error: false,

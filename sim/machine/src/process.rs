@@ -434,6 +434,7 @@ impl Machine {
             let entry = &mut state.hosts[host.0];
             if let Some(loss_mode) = loss_mode {
                 state.net.nics[host.0].powered = false;
+                entry.memory.clear_memory();
                 let files = entry.disk.power_loss(loss_mode);
                 if !files.is_empty() {
                     state.observe(now, host.0, Observation::Lost { files });

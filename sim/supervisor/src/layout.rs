@@ -9,6 +9,17 @@ use std::{
 /// The host's directories that every program can read.
 const SYSTEM_DIRS: [&str; 5] = ["/bin", "/lib", "/lib64", "/sbin", "/usr"];
 
+/// The host's public certificates and TLS settings, which every program can read if they exist.
+const TLS_FILES: [&str; 7] = [
+    "/etc/crypto-policies",
+    "/etc/pki/ca-trust",
+    "/etc/pki/tls/certs",
+    "/etc/pki/tls/openssl.cnf",
+    "/etc/ssl/cert.pem",
+    "/etc/ssl/certs",
+    "/etc/ssl/openssl.cnf",
+];
+
 pub(crate) struct Layout {
     /// The path at which the program sees its executable.
     pub(crate) executable: String,
@@ -31,10 +42,14 @@ impl Layout {
                 }
                 _ => ((format!("{INSTALL_DIR}/bin"), dir), "bin"),
             };
-        let system = SYSTEM_DIRS.map(|dir| (dir.to_string(), Path::new(dir)));
+        let tls = TLS_FILES
+            .into_iter()
+            .filter(|path| Path::new(path).exists());
+        let system = SYSTEM_DIRS.into_iter().chain(tls);
+        let system = system.map(|path| (path.to_string(), Path::new(path)));
         let own = program.mounts.iter();
         let own = own.map(|(at, path)| (at.trim_end_matches('/').to_string(), path.as_path()));
-        let mounts = system.into_iter().chain([installation]).chain(own);
+        let mounts = system.chain([installation]).chain(own);
         let name = real.file_name().unwrap_or_default().to_string_lossy();
         let executable = format!("{INSTALL_DIR}/{bin}/{name}");
         let mut layout = Layout {

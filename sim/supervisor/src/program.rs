@@ -4,7 +4,7 @@ use squall_machine::DiskGuarantees;
 use std::{fmt, path::PathBuf, time::SystemTime};
 
 /// The path at which a program sees its node's simulated disk. It is also the program's working
-/// directory, and the only place where it can write.
+/// directory, and the only place where what it writes can survive a power loss.
 pub const DATA_DIR: &str = "/data";
 
 /// The path at which a program sees its own installation, wherever that is on the host.

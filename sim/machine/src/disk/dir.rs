@@ -3,6 +3,7 @@
 use super::{
     DiskState, SyncTarget,
     handle::{BlockingSync, SimDisk, on_disk, sync},
+    volume::Volume,
 };
 use crate::process::Process;
 use squall_env::LocalInstant;
@@ -11,10 +12,16 @@ use std::{io, sync::Arc};
 /// An open directory. It stays valid when the directory is renamed.
 pub struct SimDir {
     pub(super) process: Arc<Process>,
+    pub(super) volume: Volume,
     pub(super) id: u64,
 }
 
 impl SimDir {
+    /// Returns the file system that holds the directory.
+    pub fn volume(&self) -> Volume {
+        self.volume
+    }
+
     fn target(&self, disk: &DiskState) -> SyncTarget {
         SyncTarget::Dir {
             dir: self.id,
@@ -28,6 +35,9 @@ impl SimDir {
     /// # Errors
     /// If a fault makes the sync fail.
     pub async fn sync(&self) -> io::Result<()> {
+        if self.volume == Volume::Memory {
+            return Ok(());
+        }
         let syncing = sync(&self.process, |disk| self.target(disk))?;
         syncing.await
     }
@@ -38,7 +48,7 @@ impl SimDir {
     /// # Errors
     /// If the process is dead.
     pub fn start_sync(&self) -> io::Result<BlockingSync> {
-        BlockingSync::start(&self.process, |disk| self.target(disk))
+        BlockingSync::start(&self.process, self.volume, |disk| self.target(disk))
     }
 }
 
@@ -49,10 +59,15 @@ impl SimDisk {
     /// `NotFound` if the path does not exist, or `NotADirectory` if it is not a directory.
     pub fn open_dir(&self, path: &str) -> io::Result<SimDir> {
         let id = on_disk(&self.process, |_, state, host| {
-            state.hosts[host].disk.names.current.dir(&self.path(path))
+            state.hosts[host]
+                .volume(self.volume)
+                .names
+                .current
+                .dir(&self.path(path))
         })?;
         Ok(SimDir {
             process: self.process.clone(),
+            volume: self.volume,
             id,
         })
     }
@@ -65,7 +80,10 @@ impl SimDisk {
     /// `NotADirectory` if its parent is not a directory.
     pub fn mkdir(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            state.hosts[host].disk.names.create_dir(&self.path(path))
+            state.hosts[host]
+                .volume(self.volume)
+                .names
+                .create_dir(&self.path(path))
         })
     }
 
@@ -77,7 +95,7 @@ impl SimDisk {
     pub fn rmdir(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
             state.hosts[host]
-                .disk
+                .volume(self.volume)
                 .names
                 .remove(&self.path(path), true)
                 .map(drop)

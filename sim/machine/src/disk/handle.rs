@@ -1,7 +1,7 @@
 //! A process's handles to its disk and its open files. The handles of a dead process have no
 //! effect.
 
-use super::{DiskState, SyncTarget, names::Node};
+use super::{DiskState, SyncTarget, names::Node, volume::Volume};
 use crate::{host::Host, machine::State, process::Process, tap::DeviceEvent};
 use squall_effect::DiskAccess;
 use squall_env::{Disk, File, LocalInstant, OpenMode};
@@ -19,6 +19,7 @@ use std::{
 #[derive(Clone)]
 pub struct SimDisk {
     pub(super) process: Arc<Process>,
+    pub(super) volume: Volume,
     /// The directory that paths are relative to, with a trailing slash. It is empty for the disk's
     /// root.
     root: Arc<str>,
@@ -27,6 +28,7 @@ pub struct SimDisk {
 /// An open file of a process.
 pub struct SimFile {
     pub(super) process: Arc<Process>,
+    pub(super) volume: Volume,
     pub(super) inode: u64,
 }
 
@@ -38,6 +40,7 @@ impl SimDisk {
     pub fn current() -> SimDisk {
         SimDisk {
             process: Process::current(),
+            volume: Volume::Disk,
             root: "".into(),
         }
     }
@@ -46,8 +49,18 @@ impl SimDisk {
     pub fn try_current() -> Option<SimDisk> {
         Process::try_current().map(|process| SimDisk {
             process,
+            volume: Volume::Disk,
             root: "".into(),
         })
+    }
+
+    /// Returns the root of one of this host's file systems.
+    pub fn volume(&self, volume: Volume) -> SimDisk {
+        SimDisk {
+            process: self.process.clone(),
+            volume,
+            root: "".into(),
+        }
     }
 }
 
@@ -68,11 +81,19 @@ impl SimDisk {
     pub fn lookup(&self, path: &str) -> io::Result<Option<u64>> {
         let path = &*self.path(path);
         on_disk(&self.process, |now, state, host| {
-            let Some(inode) = state.hosts[host].disk.names.current.get(path)?.inode() else {
+            let Some(inode) = state.hosts[host]
+                .volume(self.volume)
+                .names
+                .current
+                .get(path)?
+                .inode()
+            else {
                 return Ok(None);
             };
-            state.note_disk_read(now, host);
-            Ok(Some(state.hosts[host].disk.inode(inode).len() as u64))
+            note_read(state, now, host, self.volume);
+            Ok(Some(
+                state.hosts[host].volume(self.volume).inode(inode).len() as u64,
+            ))
         })
     }
 
@@ -84,8 +105,8 @@ impl SimDisk {
     pub fn read_dir(&self, dir: &str) -> io::Result<Vec<(String, bool)>> {
         let dir = &*self.path(dir);
         on_disk(&self.process, |now, state, host| {
-            state.note_disk_read(now, host);
-            let tree = &state.hosts[host].disk.names.current;
+            note_read(state, now, host, self.volume);
+            let tree = &state.hosts[host].volume(self.volume).names.current;
             Ok(tree
                 .children(tree.dir(dir)?)
                 .map(|(name, node)| (name.to_string(), node.inode().is_none()))
@@ -101,7 +122,9 @@ impl SimFile {
     /// # Errors
     /// If the process is dead.
     pub fn start_sync(&self) -> io::Result<BlockingSync> {
-        BlockingSync::start(&self.process, |disk| disk.file_target(self.inode))
+        BlockingSync::start(&self.process, self.volume, |disk| {
+            disk.file_target(self.inode)
+        })
     }
 
     /// Starts a sync and calls [`BlockingSync::finish`] at once. Returns the time at which the sync
@@ -145,8 +168,12 @@ pub struct BlockingSync {
 impl BlockingSync {
     pub(super) fn start(
         process: &Arc<Process>,
+        volume: Volume,
         target: impl FnOnce(&mut DiskState) -> SyncTarget,
     ) -> io::Result<BlockingSync> {
+        if volume == Volume::Memory {
+            return Err(io::ErrorKind::Unsupported.into());
+        }
         on_disk(process, |now, state, host| {
             let (ticket, at) = start_sync(state, now, host, target);
             state.hosts[host]
@@ -200,7 +227,7 @@ impl Drop for SimFile {
         let (_, mut state) = self.process.machine().lock();
         // A power loss may have removed the file while this handle was open.
         if let Some(inode) = state.hosts[self.process.host]
-            .disk
+            .volume(self.volume)
             .inodes
             .get_mut(&self.inode)
         {
@@ -252,9 +279,16 @@ impl Future for SyncFuture {
     }
 }
 
+/// Reports a read of `volume`, if that is the disk.
+fn note_read(state: &State, now: SimTime, host: usize, volume: Volume) {
+    if volume == Volume::Disk {
+        state.note_disk_read(now, host);
+    }
+}
+
 /// Returns an error if a fault makes this access fail.
-pub(super) fn check_fault(host: &mut Host, access: DiskAccess) -> io::Result<()> {
-    let Some((_, errno)) = host.disk.injected_error(access) else {
+pub(super) fn check_fault(host: &mut Host, volume: Volume, access: DiskAccess) -> io::Result<()> {
+    let Some((_, errno)) = host.volume(volume).injected_error(access) else {
         return Ok(());
     };
     host.saw_injected_error = true;
@@ -283,6 +317,7 @@ impl Disk for SimDisk {
     fn within(&self, dir: &str) -> SimDisk {
         SimDisk {
             process: self.process.clone(),
+            volume: self.volume,
             root: format!("{}/", self.path(dir)).into(),
         }
     }
@@ -290,7 +325,7 @@ impl Disk for SimDisk {
     async fn open(&self, path: &str, mode: OpenMode) -> io::Result<SimFile> {
         let path = &*self.path(path);
         let inode = on_disk(&self.process, |_, state, host| {
-            let disk = &mut state.hosts[host].disk;
+            let disk = state.hosts[host].volume(self.volume);
             let inode = match (disk.names.current.get(path), mode) {
                 (Ok(_), OpenMode::New) => Err(io::Error::new(
                     io::ErrorKind::AlreadyExists,
@@ -309,6 +344,7 @@ impl Disk for SimDisk {
         })?;
         Ok(SimFile {
             process: self.process.clone(),
+            volume: self.volume,
             inode,
         })
     }
@@ -316,7 +352,7 @@ impl Disk for SimDisk {
     async fn create_dir(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
             state.hosts[host]
-                .disk
+                .volume(self.volume)
                 .names
                 .create_dir_durably(&self.path(path))
         })
@@ -324,20 +360,22 @@ impl Disk for SimDisk {
 
     async fn rename(&self, from: &str, to: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = &mut state.hosts[host].disk;
+            let disk = state.hosts[host].volume(self.volume);
             let replaced = disk.names.rename(&self.path(from), &self.path(to))?;
             replaced
                 .into_iter()
                 .for_each(|node| free_space_of(disk, node));
+            disk.after_removal(self.volume);
             Ok(())
         })
     }
 
     async fn remove(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = &mut state.hosts[host].disk;
+            let disk = state.hosts[host].volume(self.volume);
             let removed = disk.names.remove(&self.path(path), false)?;
             free_space_of(disk, removed);
+            disk.after_removal(self.volume);
             Ok(())
         })
     }
@@ -352,8 +390,15 @@ impl Disk for SimDisk {
 
     async fn sync_dir(&self, dir: &str) -> io::Result<()> {
         let dir = on_disk(&self.process, |_, state, host| {
-            state.hosts[host].disk.names.current.dir(&self.path(dir))
+            state.hosts[host]
+                .volume(self.volume)
+                .names
+                .current
+                .dir(&self.path(dir))
         })?;
+        if self.volume == Volume::Memory {
+            return Ok(());
+        }
         sync(&self.process, |disk| SyncTarget::Dir {
             dir,
             upto: disk.names.changes,
@@ -375,9 +420,9 @@ fn free_space_of(disk: &mut DiskState, node: Node) {
 impl File for SimFile {
     async fn read_at(&self, offset: u64, len: usize) -> io::Result<Vec<u8>> {
         on_disk(&self.process, |now, state, host| {
-            state.note_disk_read(now, host);
-            check_fault(&mut state.hosts[host], DiskAccess::Read)?;
-            let disk = &mut state.hosts[host].disk;
+            note_read(state, now, host, self.volume);
+            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Read)?;
+            let disk = state.hosts[host].volume(self.volume);
             Ok(disk.inode(self.inode).read(offset as usize, len))
         })
     }
@@ -388,8 +433,8 @@ impl File for SimFile {
             return Ok(());
         }
         on_disk(&self.process, |_, state, host| {
-            check_fault(&mut state.hosts[host], DiskAccess::Write)?;
-            let disk = &mut state.hosts[host].disk;
+            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Write)?;
+            let disk = state.hosts[host].volume(self.volume);
             let end = disk.inode(self.inode).len();
             disk.allocate((offset as usize + data.len()).saturating_sub(end))?;
             disk.write(self.inode, offset as usize, &data);
@@ -399,8 +444,8 @@ impl File for SimFile {
 
     async fn append(&self, data: Vec<u8>) -> io::Result<u64> {
         on_disk(&self.process, |_, state, host| {
-            check_fault(&mut state.hosts[host], DiskAccess::Write)?;
-            let disk = &mut state.hosts[host].disk;
+            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Write)?;
+            let disk = state.hosts[host].volume(self.volume);
             disk.allocate(data.len())?;
             let end = disk.inode(self.inode).len();
             disk.write(self.inode, end, &data);
@@ -410,8 +455,8 @@ impl File for SimFile {
 
     async fn truncate(&self, len: u64) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            check_fault(&mut state.hosts[host], DiskAccess::Write)?;
-            let disk = &mut state.hosts[host].disk;
+            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Write)?;
+            let disk = state.hosts[host].volume(self.volume);
             let before = disk.inode(self.inode).len();
             // Extending a file creates a hole, which takes no space.
             disk.release(before.saturating_sub(len as usize));
@@ -422,8 +467,8 @@ impl File for SimFile {
 
     async fn allocate(&self, len: u64) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            check_fault(&mut state.hosts[host], DiskAccess::Write)?;
-            let disk = &mut state.hosts[host].disk;
+            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Write)?;
+            let disk = state.hosts[host].volume(self.volume);
             let before = disk.inode(self.inode).len();
             if before < len as usize {
                 disk.allocate(len as usize - before)?;
@@ -434,13 +479,19 @@ impl File for SimFile {
     }
 
     async fn sync_data(&self) -> io::Result<()> {
+        if self.volume == Volume::Memory {
+            return Ok(());
+        }
         let inode = self.inode;
         sync(&self.process, |disk| disk.file_target(inode))?.await
     }
 
     async fn len(&self) -> io::Result<u64> {
         on_disk(&self.process, |_, state, host| {
-            Ok(state.hosts[host].disk.inode(self.inode).len() as u64)
+            Ok(state.hosts[host]
+                .volume(self.volume)
+                .inode(self.inode)
+                .len() as u64)
         })
     }
 }

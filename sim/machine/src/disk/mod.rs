@@ -23,10 +23,12 @@ mod inode;
 mod loss_report;
 mod names;
 mod posix;
+mod volume;
 
 pub use dir::SimDir;
 pub use handle::{BlockingSync, SimDisk, SimFile};
 pub use posix::{DiskGuarantees, FileAttributes, FileStatus};
+pub use volume::Volume;
 
 use crate::queue::{Key, Queue, TimerEvent};
 use inode::{Inode, Undo};
@@ -127,6 +129,8 @@ pub(crate) struct DiskState {
     guarantees: DiskGuarantees,
     /// The permissions and times that a process has set.
     attributes: BTreeMap<Node, FileAttributes>,
+    /// The targets of the files that are symbolic links.
+    link_targets: BTreeMap<Node, String>,
     blocking: VecDeque<Blocking>,
     next_inode: u64,
     free_at: SimTime,
@@ -161,6 +165,7 @@ impl DiskState {
             names: Names::default(),
             guarantees: DiskGuarantees::default(),
             attributes: BTreeMap::new(),
+            link_targets: BTreeMap::new(),
             blocking: VecDeque::new(),
             next_inode: 1,
             free_at: SimTime(0),
@@ -376,8 +381,9 @@ impl DiskState {
         let named = self.names.inodes();
         self.inodes
             .retain(|id, inode| inode.handles > 0 || named.contains(id));
-        self.attributes
-            .retain(|node, _| node.inode().is_none_or(|id| self.inodes.contains_key(&id)));
+        let exists = |node: &Node| node.inode().is_none_or(|id| self.inodes.contains_key(&id));
+        self.attributes.retain(|node, _| exists(node));
+        self.link_targets.retain(|node, _| exists(node));
     }
 
     /// Applies a power loss. Syncs in flight never complete, and `mode` decides what happens to
@@ -446,6 +452,7 @@ impl DiskState {
         self.syncs.clear();
         self.inodes.clear();
         self.attributes.clear();
+        self.link_targets.clear();
         self.wiped = true;
     }
 }

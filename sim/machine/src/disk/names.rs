@@ -168,6 +168,14 @@ impl Node {
 }
 
 impl Names {
+    /// Returns an empty tree whose new directories have ids greater than `last_dir`.
+    pub(super) fn numbered_after(last_dir: u64) -> Names {
+        Names {
+            last_dir,
+            ..Names::default()
+        }
+    }
+
     fn record(&mut self, node: Node, from: Option<Entry>, to: Option<Entry>, needs_dirs: Vec<u64>) {
         self.changes += 1;
         let removed = to
@@ -347,6 +355,15 @@ impl Names {
         self.pending
             .iter()
             .for_each(|change| self.current.apply(change));
+    }
+
+    /// Returns the directories whose syncs together make all changes durable.
+    pub(super) fn changed_dirs(&self) -> BTreeSet<u64> {
+        let entries = self
+            .pending
+            .iter()
+            .filter_map(|change| change.to.as_ref().or(change.from.as_ref()));
+        entries.map(|(dir, _)| *dir).collect()
     }
 
     /// Returns the number of changes that are not durable.

@@ -1,11 +1,12 @@
-//! The file operations that only unmodified binaries need: metadata, hard links, sparse files and
-//! memory mappings.
+//! The file operations that only unmodified binaries need: metadata, links, sparse files, memory
+//! mappings and syncs of a whole disk.
 
 use super::{
-    DiskState,
+    DiskState, SyncTarget,
     dir::SimDir,
-    handle::{SimDisk, SimFile, check_fault, on_disk},
+    handle::{SimDisk, SimFile, check_fault, on_disk, sync},
     names::Node,
+    volume::Volume,
 };
 use squall_effect::DiskAccess;
 use squall_env::WallTime;
@@ -37,6 +38,8 @@ pub struct FileAttributes {
 pub struct FileStatus {
     /// A number that identifies the file or directory on its disk. It is never 0.
     pub id: u64,
+    /// The file system that holds it. Except for the roots, ids are unique across both.
+    pub volume: Volume,
     /// True for a directory.
     pub is_dir: bool,
     /// The length in bytes, which is 0 for a directory.
@@ -63,7 +66,7 @@ fn node_of(id: u64) -> Node {
 }
 
 impl DiskState {
-    fn status(&self, node: Node) -> FileStatus {
+    fn status(&self, volume: Volume, node: Node) -> FileStatus {
         let tree = &self.names.current;
         let (len, links) = match node {
             Node::File(inode) => (self.inodes[&inode].len(), tree.links(node)),
@@ -76,6 +79,7 @@ impl DiskState {
         };
         FileStatus {
             id: id_of(node),
+            volume,
             is_dir: node.inode().is_none(),
             len: len as u64,
             links: links as u64,
@@ -87,7 +91,7 @@ impl DiskState {
 impl SimDisk {
     fn with_state<T>(&self, act: impl FnOnce(&mut DiskState) -> io::Result<T>) -> io::Result<T> {
         on_disk(&self.process, |_, state, host| {
-            act(&mut state.hosts[host].disk)
+            act(state.hosts[host].volume(self.volume))
         })
     }
 
@@ -107,7 +111,9 @@ impl SimDisk {
     /// # Errors
     /// `NotFound`, or `NotADirectory` if an ancestor of `path` is a file.
     pub fn status(&self, path: &str) -> io::Result<FileStatus> {
-        self.with_state(|disk| Ok(disk.status(disk.names.current.get(&self.path(path))?)))
+        self.with_state(|disk| {
+            Ok(disk.status(self.volume, disk.names.current.get(&self.path(path))?))
+        })
     }
 
     /// Sets the attributes of the file or directory whose [`FileStatus::id`] is `id`.
@@ -161,6 +167,60 @@ impl SimDisk {
         })
     }
 
+    /// Makes the file whose [`FileStatus::id`] is `id` a symbolic link to `target`. Like attributes,
+    /// the target is durable at once. The disk itself does not follow links.
+    ///
+    /// # Errors
+    /// If the process is dead.
+    pub fn set_link_target(&self, id: u64, target: &str) -> io::Result<()> {
+        self.with_state(|disk| {
+            disk.link_targets.insert(node_of(id), target.to_string());
+            Ok(())
+        })
+    }
+
+    /// Returns the target of the symbolic link at `path`, or `None` if there is no such link.
+    pub fn link_target(&self, path: &str) -> Option<String> {
+        let target = self.with_state(|disk| {
+            if disk.link_targets.is_empty() {
+                return Ok(None);
+            }
+            let node = disk.names.current.get(&self.path(path))?;
+            Ok(disk.link_targets.get(&node).cloned())
+        });
+        target.ok().flatten()
+    }
+
+    /// Syncs every file and directory of the host's disk that has unsynced changes.
+    ///
+    /// # Errors
+    /// If a fault makes one of the syncs fail. The others still take place.
+    pub async fn sync_all(&self) -> io::Result<()> {
+        let (files, dirs) = on_disk(&self.process, |_, state, host| {
+            let disk = &state.hosts[host].disk;
+            let files = disk.inodes.iter().filter(|(_, inode)| inode.is_at_risk());
+            Ok((
+                Vec::from_iter(files.map(|(id, _)| *id)),
+                disk.names.changed_dirs(),
+            ))
+        })?;
+        let mut syncs = Vec::new();
+        for inode in files {
+            syncs.push(sync(&self.process, |disk| disk.file_target(inode))?);
+        }
+        for dir in dirs {
+            syncs.push(sync(&self.process, |disk| SyncTarget::Dir {
+                dir,
+                upto: disk.names.changes,
+            })?);
+        }
+        let mut result = Ok(());
+        for syncing in syncs {
+            result = result.and(syncing.await);
+        }
+        result
+    }
+
     /// Returns the number of bytes that can still be allocated, or `None` unless a fault limits
     /// the space.
     pub fn free_space(&self) -> Option<u64> {
@@ -176,7 +236,10 @@ impl SimDir {
     /// `NotFound` if the directory has been removed.
     pub fn current_path(&self) -> io::Result<String> {
         on_disk(&self.process, |_, state, host| {
-            let (tree, this) = (&state.hosts[host].disk.names.current, Node::Dir(self.id));
+            let (tree, this) = (
+                &state.hosts[host].volume(self.volume).names.current,
+                Node::Dir(self.id),
+            );
             if tree.get("")? == this {
                 return Ok(String::new());
             }
@@ -192,7 +255,9 @@ impl SimDir {
     /// If the process is dead.
     pub fn status(&self) -> io::Result<FileStatus> {
         on_disk(&self.process, |_, state, host| {
-            Ok(state.hosts[host].disk.status(Node::Dir(self.id)))
+            Ok(state.hosts[host]
+                .volume(self.volume)
+                .status(self.volume, Node::Dir(self.id)))
         })
     }
 }
@@ -204,7 +269,9 @@ impl SimFile {
     /// If the process is dead.
     pub fn status(&self) -> io::Result<FileStatus> {
         on_disk(&self.process, |_, state, host| {
-            Ok(state.hosts[host].disk.status(Node::File(self.inode)))
+            Ok(state.hosts[host]
+                .volume(self.volume)
+                .status(self.volume, Node::File(self.inode)))
         })
     }
 
@@ -218,8 +285,8 @@ impl SimFile {
     /// If a fault makes the write fail, or the disk is full.
     pub fn resize_sparse(&self, len: u64, allocate: bool) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            check_fault(&mut state.hosts[host], DiskAccess::Write)?;
-            let disk = &mut state.hosts[host].disk;
+            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Write)?;
+            let disk = state.hosts[host].volume(self.volume);
             let (before, len) = (disk.inode(self.inode).len(), len as usize);
             if allocate {
                 disk.allocate(len.saturating_sub(before))?;
@@ -237,7 +304,7 @@ impl SimFile {
     /// If the process is dead.
     pub fn with_cache<T>(&self, read: impl FnOnce(&[u8], u64) -> T) -> io::Result<T> {
         on_disk(&self.process, |_, state, host| {
-            let inode = state.hosts[host].disk.inode(self.inode);
+            let inode = state.hosts[host].volume(self.volume).inode(self.inode);
             Ok(read(inode.data(), inode.len() as u64))
         })
     }
@@ -249,7 +316,7 @@ impl SimFile {
     /// If the process is dead.
     pub fn write_to_cache(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = &mut state.hosts[host].disk;
+            let disk = state.hosts[host].volume(self.volume);
             disk.write(self.inode, offset as usize, bytes);
             Ok(())
         })

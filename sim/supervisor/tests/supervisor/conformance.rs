@@ -120,6 +120,13 @@ cases! { "processes":
     timers => Exit::Signal(libc::SIGALRM),
 }
 
+cases! { "special_files":
+    symbolic_links,
+    named_pipes,
+    own_descriptors,
+    notifications,
+}
+
 cases! { "sockets":
     udp_datagrams,
     udp_connections,

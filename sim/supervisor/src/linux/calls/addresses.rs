@@ -1,6 +1,6 @@
 //! Reads and writes the address arguments of socket calls.
 
-use super::paths::{path_text, resolve};
+use super::paths::{Last, path_text, resolve, status_of};
 use crate::linux::{
     fs::Location,
     kernel::{Kernel, Reply},
@@ -18,7 +18,11 @@ pub(super) fn read_address(k: &Kernel, address: u64, len: i32) -> Result<Address
 }
 
 /// Returns the location of the socket file in `address`, if it names one.
-pub(super) fn socket_file(k: &mut Kernel, address: &Address) -> Reply<Option<Location>> {
+pub(super) fn socket_file(
+    k: &mut Kernel,
+    address: &Address,
+    last: Last,
+) -> Reply<Option<Location>> {
     let Address::Unix(name) = address else {
         return Ok(None);
     };
@@ -29,14 +33,17 @@ pub(super) fn socket_file(k: &mut Kernel, address: &Address) -> Reply<Option<Loc
         k,
         libc::AT_FDCWD,
         &path_text(path.to_vec())?,
+        last,
     )?))
 }
 
 /// Reads an address to connect or send to, and looks up its socket file if it has one.
 pub(super) fn read_destination(k: &mut Kernel, address: u64, len: i32) -> Reply<Address> {
     let mut address = read_address(k, address, len)?;
-    if let (Some(location), Address::Unix(name)) = (socket_file(k, &address)?, &mut address) {
-        name.file = Some(k.fs.status(&location)?.inode);
+    if let (Some(location), Address::Unix(name)) =
+        (socket_file(k, &address, Last::Followed)?, &mut address)
+    {
+        name.file = Some(status_of(k, &location)?.id());
     }
     Ok(address)
 }

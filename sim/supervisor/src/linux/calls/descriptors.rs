@@ -1,6 +1,6 @@
 //! Creating, duplicating, configuring and closing descriptors.
 
-use super::{interfaces, locks};
+use super::{interfaces, locks, notify::report_descriptor};
 use crate::linux::{
     kernel::{Args, Kernel, Reply, unsupported},
     objects::{EventFd, Object, Pipe},
@@ -17,10 +17,13 @@ const F_OWNER_PGRP: u64 = 2;
 pub(super) fn close_descriptor(k: &mut Kernel, fd: i32) -> Result<(), Errno> {
     let id = k.files.id(fd)?;
     let status = k.files.get(fd)?.status(id)?;
+    if k.files.get(fd)?.is_writable() && k.files.is_last_reference(id) {
+        report_descriptor(k, fd, libc::IN_CLOSE_WRITE);
+    }
     let was_last = k.files.close(fd)?;
     k.locks.on_close(
         k.pid(),
-        (status.is_on_disk, status.inode),
+        (status.volume.is_some(), status.inode),
         was_last.then_some(id),
     );
     k.wakeups.note_change();
@@ -128,6 +131,12 @@ pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
             false => k.files.set_owner(id, value),
         },
         libc::F_SETFL => open.flags = open.flags & !SETTABLE | value & SETTABLE,
+        libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ if matches!(open.object, Object::Pipe(_)) => {
+            return match a.int(1) == libc::F_SETPIPE_SZ && value as usize > Pipe::CAPACITY {
+                true => Err(Errno::EPERM.into()),
+                false => Ok(Pipe::CAPACITY as i64),
+            };
+        }
         libc::F_GETLK | libc::F_SETLK | libc::F_SETLKW => return locks::fcntl(k, a),
         libc::F_OFD_GETLK | libc::F_OFD_SETLK | libc::F_OFD_SETLKW => return locks::fcntl(k, a),
         _ => return Err(Errno::EINVAL.into()),
@@ -152,6 +161,7 @@ pub(super) fn ioctl(k: &mut Kernel, a: Args) -> Reply {
                 }
                 Object::Socket(socket) => socket.transport.available() as u64,
                 Object::Pipe(pipe) => pipe.available() as u64,
+                Object::Inotify(instance) => instance.available() as u64,
                 Object::DataFile(_) | Object::ReadOnlyFile(_) => {
                     open.status(id)?.len.saturating_sub(open.offset)
                 }

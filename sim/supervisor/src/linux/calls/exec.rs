@@ -6,26 +6,25 @@
 
 use super::{
     descriptors::close_descriptor,
-    files::{open_data, read_data},
-    paths::{read_path, resolve},
+    files::read_data,
+    open::open_existing,
+    paths::{Last, read_path, resolve, status_of},
     robust,
 };
 use crate::{
     linux::{
         end::End,
-        fs::{EXECUTABLE_LINK, Location},
+        fs::Location,
         kernel::{Args, Kernel, Reply, Thread, TimerId, Wait},
         objects::{DataFile, Object, Status},
         tracee::{Launch, is_native_executable},
     },
-    program::DATA_DIR,
     script::{HEADER_LEN, SCRIPTS_MAX, Shebang},
 };
 use nix::{
     errno::Errno,
     sys::memfd::{MFdFlags, memfd_create},
 };
-use squall_env::OpenMode;
 use std::{ffi::CString, fs::File, io::Write, os::unix::fs::FileExt, sync::Arc};
 
 /// The longest argument or environment variable in bytes.
@@ -58,39 +57,23 @@ fn copy_to_host(k: &Kernel, source: &DataFile) -> Reply<File> {
 }
 
 fn open_path(k: &mut Kernel, dir: i32, path: &str) -> Reply<Image> {
-    let own = (path == EXECUTABLE_LINK).then(|| k.fs.outside.layout.executable.clone());
-    let location = resolve(k, dir, own.as_deref().unwrap_or(path))?;
-    require_executable(k.fs.status(&location)?)?;
-    Ok(match location {
-        Location::Data(path) => Image {
-            file: copy_to_host(k, &open_data(k, &path, OpenMode::Existing)?)?,
-            path: format!("{DATA_DIR}/{path}"),
-        },
-        Location::Outside(path) => match k.fs.outside.open(&path, &k.tracee.memory)? {
-            Object::ReadOnlyFile(open) => Image {
-                file: open.file,
-                path: k.fs.outside.layout.canonical(&path),
-            },
-            _ => return Err(Errno::EACCES.into()),
-        },
-    })
+    let location = resolve(k, dir, path, Last::Followed)?;
+    open_image(k, &location)
 }
 
-fn open_descriptor(k: &mut Kernel, fd: i32) -> Reply<Image> {
-    let id = k.files.id(fd)?;
-    require_executable(k.files.get(fd)?.status(id)?)?;
-    let file = match &k.files.get(fd)?.object {
-        Object::ReadOnlyFile(open) => open.file.try_clone().map_err(End::lost)?,
-        Object::DataFile(file) => {
-            let file = file.clone();
-            copy_to_host(k, &file)?
-        }
+fn open_image(k: &mut Kernel, location: &Location) -> Reply<Image> {
+    let status = status_of(k, location)?;
+    require_executable(status)?;
+    let file = match open_existing(k, location, status, libc::O_PATH)? {
+        Object::ReadOnlyFile(open) => open.file,
+        Object::DataFile(file) => copy_to_host(k, &file)?,
         _ => return Err(Errno::EACCES.into()),
     };
-    Ok(Image {
-        file,
-        path: format!("/dev/fd/{fd}"),
-    })
+    let path = match location {
+        Location::Outside(path) => k.fs.outside.layout.canonical(path),
+        _ => location.path(),
+    };
+    Ok(Image { file, path })
 }
 
 fn c_string(bytes: impl Into<Vec<u8>>) -> CString {
@@ -146,7 +129,7 @@ pub(super) fn execveat(k: &mut Kernel, a: Args) -> Reply {
         return Err(Errno::EINVAL.into());
     }
     let image = match path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
-        true => open_descriptor(k, dir)?,
+        true => open_image(k, &Location::Descriptor(dir))?,
         false => open_path(k, dir, &path)?,
     };
     let mut space = STRINGS_MAX;

@@ -1,15 +1,19 @@
-//! The contents of files on the node's disk: writing, resizing and syncing them.
+//! The contents of writable files: writing, resizing and syncing them.
 
-use super::paths::{locate, writable};
+use super::{
+    notify::{report_change, report_descriptor},
+    paths::{Last, locate, wait_for, writable},
+};
 use crate::linux::{
     end::End,
-    kernel::{Args, Kernel, OnSignal, Reply, Wait, unsupported},
+    kernel::{Args, Kernel, OnSignal, Reply, Stop, Wait, unsupported},
     objects::{DataFile, Directory, Object, Status},
     tracee::Buffers,
 };
 use futures_util::FutureExt;
 use nix::errno::Errno;
 use squall_env::{Disk, File, OpenMode};
+use squall_machine::{SimDisk, Volume};
 use std::{
     io,
     sync::Arc,
@@ -29,10 +33,12 @@ pub(super) fn at_once<T>(operation: impl Future<Output = io::Result<T>>) -> io::
         .expect("this disk operation must not wait")
 }
 
-pub(super) fn open_data(k: &Kernel, path: &str, mode: OpenMode) -> io::Result<DataFile> {
-    let file = at_once(k.fs.disk.open(path, mode))?;
+pub(super) fn open_data(disk: &SimDisk, path: &str, mode: OpenMode) -> io::Result<DataFile> {
+    let file = at_once(disk.open(path, mode))?;
+    let status = file.status()?;
     Ok(DataFile {
-        inode: file.status()?.id,
+        inode: status.id,
+        volume: status.volume,
         file: Arc::new(file),
     })
 }
@@ -109,13 +115,37 @@ pub(super) fn fsync(k: &mut Kernel, a: Args) -> Reply {
                 let files = vec![file.clone()];
                 start_sync(k, files)?;
             }
-            Object::Directory(Directory::Data(dir), _) => {
+            Object::Directory(Directory::Writable(dir), _) => {
                 let dir = dir.clone();
                 k.call().sync = Some(async move { dir.sync().await }.boxed());
             }
             Object::ReadOnlyFile(_) | Object::Directory(..) => {}
             _ => return Err(Errno::EINVAL.into()),
         }
+    }
+    await_sync(k)
+}
+
+/// Syncs the node's whole disk. As on Linux, errors are not reported.
+pub(super) fn sync(k: &mut Kernel, _: Args) -> Reply {
+    match sync_disk(k) {
+        Err(Stop::Failed(_)) => Ok(0),
+        result => result,
+    }
+}
+
+pub(super) fn syncfs(k: &mut Kernel, a: Args) -> Reply {
+    match k.files.get(a.int(0))?.status(0)?.volume {
+        Some(Volume::Disk) => sync_disk(k),
+        _ => Ok(0),
+    }
+}
+
+fn sync_disk(k: &mut Kernel) -> Reply {
+    if !k.call().has_waited {
+        k.mappings().write_back_all().map_err(End::lost)?;
+        let disk = k.fs.volume(Volume::Disk).clone();
+        k.call().sync = Some(async move { disk.sync_all().await }.boxed());
     }
     await_sync(k)
 }
@@ -165,15 +195,26 @@ pub(super) fn ftruncate(k: &mut Kernel, a: Args) -> Reply {
         Object::DataFile(file) if open.is_writable() => file.clone(),
         _ => return Err(Errno::EINVAL.into()),
     };
-    k.wait_for_disk()?;
-    resize(k, &file, len, false)
+    wait_for(k, file.volume)?;
+    resize(k, &file, len, false)?;
+    report_descriptor(k, a.int(0), libc::IN_MODIFY);
+    Ok(0)
 }
 
 pub(super) fn truncate(k: &mut Kernel, a: Args) -> Reply {
-    let (len, location) = (length_argument(a[1])?, locate(k, libc::AT_FDCWD, a[0])?);
-    let file = open_data(k, writable(&location)?, OpenMode::Existing)?;
-    k.wait_for_disk()?;
-    resize(k, &file, len, false)
+    let (len, location) = (
+        length_argument(a[1])?,
+        locate(k, libc::AT_FDCWD, a[0], Last::Followed)?,
+    );
+    let (disk, path) = writable(k, &location)?;
+    let file = open_data(&disk, path, OpenMode::Existing)?;
+    if file.status()?.kind() != libc::S_IFREG {
+        return Err(Errno::EINVAL.into());
+    }
+    wait_for(k, file.volume)?;
+    resize(k, &file, len, false)?;
+    report_change(k, &location, libc::IN_MODIFY);
+    Ok(0)
 }
 
 pub(super) fn fallocate(k: &mut Kernel, a: Args) -> Reply {
@@ -190,7 +231,7 @@ pub(super) fn fallocate(k: &mut Kernel, a: Args) -> Reply {
     if a.int(1) != 0 {
         return Err(Errno::EOPNOTSUPP.into());
     }
-    k.wait_for_disk()?;
+    wait_for(k, file.volume)?;
     match end > file.status()?.len {
         true => resize(k, &file, end, true),
         false => Ok(0),

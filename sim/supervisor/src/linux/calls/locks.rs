@@ -47,7 +47,7 @@ pub(super) fn flock(k: &mut Kernel, a: Args) -> Reply {
     let (id, operation) = (k.files.id(a.int(0))?, a.int(1) & !libc::LOCK_NB);
     let status = k.files.get(a.int(0))?.status(id)?;
     let lock = Lock {
-        file: (status.is_on_disk, status.inode),
+        file: (status.volume.is_some(), status.inode),
         owner: LockOwner::Flock(id),
         range: 0..u64::MAX,
         is_exclusive: operation == libc::LOCK_EX,
@@ -110,7 +110,7 @@ pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
     });
     let first = u64::try_from(start.saturating_add(len.min(0))).map_err(|_| Errno::EINVAL)?;
     let lock = Lock {
-        file: (status.is_on_disk, status.inode),
+        file: (status.volume.is_some(), status.inode),
         owner: if command >= libc::F_OFD_GETLK {
             LockOwner::OpenFile(id)
         } else {

@@ -1,24 +1,38 @@
-//! The metadata of files and file systems. The program's user owns everything on the node's disk.
+//! The metadata of files and file systems. The program's user owns everything that is writable.
 
-use super::paths::{locate, status_at, status_of_descriptor};
+use super::{
+    notify::report_change,
+    paths::{locate_with_flags, status_of},
+};
 use crate::linux::{
-    fs::{EXECUTABLE_LINK, Location},
+    fs::Location,
     kernel::{Args, Kernel, NANOS_PER_SECOND, Reply},
     objects::Status,
     tracee::USER_ID,
 };
 use nix::errno::Errno;
+use squall_machine::Volume;
 
 const BLOCK_SIZE: u64 = 4096;
 
 /// The size that a file system reports, in bytes.
 const DISK_SIZE: u64 = 64 << 30;
 
+fn status_of_descriptor(k: &mut Kernel, fd: i32) -> Result<Status, Errno> {
+    status_of(k, &Location::Descriptor(fd))
+}
+
+/// Returns the metadata for a directory, a path and the flags of an `*at` call.
+fn status_at(k: &mut Kernel, fd: i32, address: u64, flags: i32) -> Reply<Status> {
+    let location = locate_with_flags(k, fd, address, flags)?;
+    Ok(status_of(k, &location)?)
+}
+
 fn write_status(k: &Kernel, address: u64, status: Status) -> Reply {
-    let (device, owner) = if status.is_on_disk {
-        (2, u64::from(USER_ID))
-    } else {
-        (1, 0)
+    let (device, owner) = match status.volume {
+        None => (1, 0),
+        Some(Volume::Disk) => (2, u64::from(USER_ID)),
+        Some(Volume::Memory) => (3, u64::from(USER_ID)),
     };
     let second = NANOS_PER_SECOND as i64;
     let time = [
@@ -58,11 +72,15 @@ pub(super) fn fstatat(k: &mut Kernel, a: Args) -> Reply {
 fn write_file_system(k: &Kernel, address: u64, status: Status) -> Reply {
     const INODES: u64 = 1 << 22;
     const FLAGS_ARE_VALID: u64 = 0x20;
-    let (free, flags) = match status.is_on_disk {
-        true => (k.fs.disk.free_space().unwrap_or(DISK_SIZE / 2), 0),
-        false => (0, libc::ST_RDONLY),
+    let (free, flags) = match status.volume {
+        Some(volume) => (k.fs.volume(volume).free_space().unwrap_or(DISK_SIZE / 2), 0),
+        None => (0, libc::ST_RDONLY),
     };
-    let (kind, free) = (libc::EXT4_SUPER_MAGIC as u64, free / BLOCK_SIZE);
+    let kind = match status.volume {
+        Some(Volume::Memory) => libc::TMPFS_MAGIC,
+        _ => libc::EXT4_SUPER_MAGIC,
+    };
+    let (kind, free) = (kind as u64, free / BLOCK_SIZE);
     let sizes = [
         kind,
         BLOCK_SIZE,
@@ -96,42 +114,35 @@ pub(super) fn faccessat(k: &mut Kernel, a: Args) -> Reply {
     let status = status_at(k, a.int(0), a[1], a.int(3))?;
     match wanted & !(status.mode >> 6) {
         0 => Ok(0),
-        missing if missing & libc::W_OK as u32 != 0 && !status.is_on_disk => {
+        missing if missing & libc::W_OK as u32 != 0 && status.volume.is_none() => {
             Err(Errno::EROFS.into())
         }
         _ => Err(Errno::EACCES.into()),
     }
 }
 
-/// Reads the only symbolic link, which names the program's executable.
-pub(super) fn readlinkat(k: &mut Kernel, a: Args) -> Reply {
-    let location = locate(k, a.int(0), a[1])?;
-    if location != Location::Outside(EXECUTABLE_LINK.to_string()) || a.int(3) <= 0 {
-        k.fs.status(&location)?;
-        return Err(Errno::EINVAL.into());
-    }
-    let target = k.fs.outside.layout.executable.as_bytes();
-    let len = target.len().min(a.int(3) as usize);
-    k.memory().write(a[2], &target[..len])?;
-    Ok(len as i64)
-}
-
-fn change_mode(k: &Kernel, status: Status, mode: u64) -> Reply {
-    k.fs.store(Status {
-        mode: status.kind() | mode as u32 & 0o7777,
-        ..status
-    })?;
+/// Changes the metadata at `location` with `change`.
+fn update(k: &mut Kernel, location: &Location, change: impl FnOnce(&mut Status)) -> Reply {
+    let mut status = status_of(k, location)?;
+    change(&mut status);
+    k.fs.store(status)?;
+    report_change(k, location, libc::IN_ATTRIB);
     Ok(0)
 }
 
+fn change_mode(k: &mut Kernel, location: &Location, mode: u64) -> Reply {
+    update(k, location, |status| {
+        status.mode = status.kind() | mode as u32 & 0o7777
+    })
+}
+
 pub(super) fn fchmod(k: &mut Kernel, a: Args) -> Reply {
-    let status = status_of_descriptor(k, a.int(0))?;
-    change_mode(k, status, a[1])
+    change_mode(k, &Location::Descriptor(a.int(0)), a[1])
 }
 
 pub(super) fn fchmodat(k: &mut Kernel, a: Args) -> Reply {
-    let status = status_at(k, a.int(0), a[1], 0)?;
-    change_mode(k, status, a[2])
+    let location = locate_with_flags(k, a.int(0), a[1], 0)?;
+    change_mode(k, &location, a[2])
 }
 
 /// Accepts only the owner and group that a file already has.
@@ -140,7 +151,7 @@ fn change_owner(status: Status, ids: [u64; 2]) -> Reply {
         .iter()
         .all(|id| [USER_ID, u32::MAX].contains(&(*id as u32)))
     {
-        _ if !status.is_on_disk => Err(Errno::EROFS.into()),
+        _ if status.volume.is_none() => Err(Errno::EROFS.into()),
         true => Ok(0),
         false => Err(Errno::EPERM.into()),
     }
@@ -156,24 +167,27 @@ pub(super) fn fchownat(k: &mut Kernel, a: Args) -> Reply {
 
 /// Sets the modification time. A file has no separate access time.
 pub(super) fn utimensat(k: &mut Kernel, a: Args) -> Reply {
-    let status = match a[1] {
-        0 => status_of_descriptor(k, a.int(0))?,
-        path => status_at(k, a.int(0), path, a.int(3))?,
+    let location = match a[1] {
+        0 => Location::Descriptor(a.int(0)),
+        path => locate_with_flags(k, a.int(0), path, a.int(3))?,
     };
     let [seconds, nanos] = match a[2] {
         0 => [0, libc::UTIME_NOW],
         times => k.memory().read_words(times + 16)?.map(|word| word as i64),
     };
     let modified = match nanos {
-        libc::UTIME_NOW => k.clock.wall() as i64,
-        libc::UTIME_OMIT => status.modified,
-        0..1_000_000_000 => seconds
-            .saturating_mul(NANOS_PER_SECOND as i64)
-            .saturating_add(nanos),
+        libc::UTIME_NOW => Some(k.clock.wall() as i64),
+        libc::UTIME_OMIT => None,
+        0..1_000_000_000 => Some(
+            seconds
+                .saturating_mul(NANOS_PER_SECOND as i64)
+                .saturating_add(nanos),
+        ),
         _ => return Err(Errno::EINVAL.into()),
     };
-    k.fs.store(Status { modified, ..status })?;
-    Ok(0)
+    update(k, &location, |status| {
+        status.modified = modified.unwrap_or(status.modified)
+    })
 }
 
 pub(super) fn umask(k: &mut Kernel, a: Args) -> Reply {

@@ -1,140 +1,93 @@
-//! Opening, creating, renaming, removing and listing files and directories.
+//! Creating, renaming, removing and listing files, directories and links.
 
 use super::{
-    files::{at_once, open_data, resize},
-    paths::{directory, locate, read_path, resolve, writable},
-};
-use crate::{
-    linux::{
-        fs::Location,
-        kernel::{Args, Kernel, Reply},
-        objects::{Object, Status},
+    files::{at_once, open_data},
+    notify::{report_entry, report_unlinked},
+    paths::{
+        Last, directory, list, locate, open_dir, prepare_change, read_path, resolve, status_of,
+        writable,
     },
-    program::OutputStream,
+};
+use crate::linux::{
+    fs::{FileSystem, Location},
+    kernel::{Args, Kernel, Reply},
+    objects::{DataFile, Object, Status},
 };
 use nix::errno::Errno;
 use squall_env::{Disk, OpenMode};
-
-/// The flag that Linux sets on every file that is opened by its name.
-const O_LARGEFILE: i32 = 0o100_000;
 
 /// Converts two paths to the arguments of `renameat2` and `linkat`.
 pub(super) fn both_at(a: Args) -> Args {
     a.at().insert(2, libc::AT_FDCWD).insert(4, 0)
 }
 
-/// Sets the permissions and the time of a new file or directory.
-fn initialize(k: &Kernel, status: Status, mode: u64) -> Result<(), Errno> {
+/// Sets the type, the permissions and the time of a new file or directory.
+pub(super) fn initialize(k: &Kernel, status: Status, mode: u32) -> Result<(), Errno> {
+    let is_link = mode & libc::S_IFMT == libc::S_IFLNK;
     k.fs.store(Status {
-        mode: status.kind() | mode as u32 & 0o7777 & !k.fs.umask,
+        mode: if is_link { mode } else { mode & !k.fs.umask },
         modified: k.clock.wall() as i64,
         ..status
     })
 }
 
-/// Creates a file that has no contents, such as a socket file. `mode` includes its type.
-pub(super) fn create_special(k: &mut Kernel, location: &Location, mode: u32) -> Reply<Status> {
-    if k.fs.status(location).is_ok() {
+/// Creates an empty file. `mode` includes its type, which may be any but a directory.
+pub(super) fn create_file(k: &mut Kernel, location: &Location, mode: u32) -> Reply<DataFile> {
+    if status_of(k, location).is_ok() {
         return Err(Errno::EEXIST.into());
     }
-    let path = writable(location)?;
-    k.wait_for_disk()?;
-    let file = open_data(k, path, OpenMode::New)?;
-    initialize(
-        k,
-        Status {
-            mode,
-            ..file.status()?
-        },
-        mode.into(),
-    )?;
-    Ok(file.status()?)
-}
-
-/// Returns whether the owner of a file on the node's disk may open it with `flags`.
-fn may_open(status: Status, flags: i32) -> bool {
-    let needed = match flags & libc::O_ACCMODE {
-        libc::O_RDONLY => 0o400,
-        libc::O_WRONLY => 0o200,
-        _ => 0o600,
-    };
-    status.mode & needed == needed
-}
-
-fn open_object(k: &mut Kernel, location: &Location, flags: i32, mode: u64) -> Reply<Object> {
-    let has = |flag: i32| flags & flag == flag;
-    let writes = flags & libc::O_ACCMODE != libc::O_RDONLY || has(libc::O_TRUNC);
-    let status = match k.fs.status(location) {
-        Err(Errno::ENOENT) if has(libc::O_CREAT) => {
-            let path = writable(location)?;
-            k.wait_for_disk()?;
-            let file = open_data(k, path, OpenMode::New)?;
-            initialize(k, file.status()?, mode)?;
-            return Ok(Object::DataFile(file));
-        }
-        status => status?,
-    };
-    let errno = match location {
-        _ if has(libc::O_CREAT | libc::O_EXCL) => Errno::EEXIST,
-        _ if has(libc::O_TMPFILE) => Errno::EOPNOTSUPP,
-        _ if status.is_dir() && (writes || has(libc::O_CREAT)) => Errno::EISDIR,
-        _ if status.is_dir() => return Ok(Object::Directory(k.fs.open_dir(location)?, Vec::new())),
-        _ if has(libc::O_DIRECTORY) => Errno::ENOTDIR,
-        Location::Outside(_) if writes && status.mode & libc::S_IFMT != libc::S_IFCHR => {
-            Errno::EROFS
-        }
-        Location::Outside(path) => return Ok(k.fs.outside.open(path, &k.tracee.memory)?),
-        _ if status.kind() == libc::S_IFSOCK => Errno::ENXIO,
-        Location::Data(_) if !may_open(status, flags) => Errno::EACCES,
-        Location::Data(path) => {
-            let file = open_data(k, path, OpenMode::Existing)?;
-            if has(libc::O_TRUNC) {
-                k.wait_for_disk()?;
-                resize(k, &file, 0, false)?;
-            }
-            return Ok(Object::DataFile(file));
-        }
-    };
-    Err(errno.into())
-}
-
-pub(super) fn openat(k: &mut Kernel, a: Args) -> Reply {
-    const ONLY_FOR_OPENING: i32 = libc::O_CREAT | libc::O_EXCL | libc::O_TRUNC | libc::O_NOCTTY;
-    let (path, flags) = (read_path(k, a[1])?, a.int(2));
-    k.files.lowest_free(0)?;
-    let object = match path.as_str() {
-        "/dev/stdout" => Object::Output(OutputStream::Stdout),
-        "/dev/stderr" => Object::Output(OutputStream::Stderr),
-        _ if path.ends_with('/') && flags & libc::O_CREAT != 0 => return Err(Errno::EISDIR.into()),
-        _ => {
-            let location = resolve(k, a.int(0), &path)?;
-            open_object(k, &location, flags, a[3])?
-        }
-    };
-    Ok(k.files
-        .open(object, flags & !ONLY_FOR_OPENING | O_LARGEFILE)?
-        .into())
-}
-
-pub(super) fn creat(k: &mut Kernel, a: Args) -> Reply {
-    openat(
-        k,
-        a.at()
-            .insert(2, libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC),
-    )
+    let (disk, path) = prepare_change(k, location)?;
+    let file = open_data(&disk, path, OpenMode::New)?;
+    initialize(k, file.status()?, mode)?;
+    report_entry(k, location, file.status()?, libc::IN_CREATE);
+    Ok(file)
 }
 
 pub(super) fn mkdirat(k: &mut Kernel, a: Args) -> Reply {
-    let location = locate(k, a.int(0), a[1])?;
-    if k.fs.status(&location).is_ok() {
+    let location = locate(k, a.int(0), a[1], Last::Kept)?;
+    if status_of(k, &location).is_ok() {
         return Err(Errno::EEXIST.into());
     }
-    let path = writable(&location)?;
-    k.wait_for_disk()?;
-    k.fs.disk.mkdir(path)?;
-    let status = k.fs.status(&location)?;
-    initialize(k, status, a[2])?;
+    let (disk, path) = prepare_change(k, &location)?;
+    disk.mkdir(path)?;
+    let status = status_of(k, &location)?;
+    initialize(k, status, a[2] as u32 & 0o7777)?;
+    report_entry(k, &location, status, libc::IN_CREATE);
     Ok(0)
+}
+
+pub(super) fn mknodat(k: &mut Kernel, a: Args) -> Reply {
+    let (location, mode) = (locate(k, a.int(0), a[1], Last::Kept)?, a[2] as u32);
+    match mode & libc::S_IFMT {
+        0 | libc::S_IFREG | libc::S_IFIFO | libc::S_IFSOCK => create_file(k, &location, mode)?,
+        _ => return Err(Errno::EPERM.into()),
+    };
+    Ok(0)
+}
+
+pub(super) fn symlinkat(k: &mut Kernel, a: Args) -> Reply {
+    let (target, location) = (read_path(k, a[0])?, locate(k, a.int(1), a[2], Last::Kept)?);
+    if target.is_empty() {
+        return Err(Errno::ENOENT.into());
+    }
+    let file = create_file(k, &location, libc::S_IFLNK | 0o777)?;
+    k.fs.volume(file.volume)
+        .set_link_target(file.inode, &target)?;
+    Ok(0)
+}
+
+pub(super) fn readlinkat(k: &mut Kernel, a: Args) -> Reply {
+    let location = locate(k, a.int(0), a[1], Last::Kept)?;
+    status_of(k, &location)?;
+    let target = match location {
+        Location::Link(_, target) => Some(target),
+        Location::Writable(volume, path) => k.fs.volume(volume).link_target(&path),
+        _ => None,
+    };
+    let target = target.filter(|_| a.int(3) > 0).ok_or(Errno::EINVAL)?;
+    let len = target.len().min(a.int(3) as usize);
+    k.memory().write(a[2], &target.as_bytes()[..len])?;
+    Ok(len as i64)
 }
 
 fn last_component(path: &str) -> &str {
@@ -143,77 +96,107 @@ fn last_component(path: &str) -> &str {
 
 pub(super) fn unlinkat(k: &mut Kernel, a: Args) -> Reply {
     let name = read_path(k, a[1])?;
-    let location = resolve(k, a.int(0), &name)?;
-    let path = writable(&location)?;
-    k.fs.status(&location)?;
+    let location = resolve(k, a.int(0), &name, Last::Kept)?;
+    writable(k, &location)?;
+    let status = status_of(k, &location)?;
     match (a.int(2), last_component(&name)) {
         (libc::AT_REMOVEDIR, ".") => return Err(Errno::EINVAL.into()),
         (libc::AT_REMOVEDIR, "..") => return Err(Errno::ENOTEMPTY.into()),
+        (libc::AT_REMOVEDIR, _) if FileSystem::is_mount_point(&location) => {
+            return Err(Errno::EBUSY.into());
+        }
         _ => {}
     }
-    k.wait_for_disk()?;
+    let (disk, path) = prepare_change(k, &location)?;
     match a.int(2) {
-        0 => at_once(k.fs.disk.remove(path))?,
-        libc::AT_REMOVEDIR => k.fs.disk.rmdir(path)?,
+        0 => at_once(disk.remove(path))?,
+        libc::AT_REMOVEDIR => disk.rmdir(path)?,
         _ => return Err(Errno::EINVAL.into()),
     }
+    report_unlinked(k, status);
+    report_entry(k, &location, status, libc::IN_DELETE);
     Ok(0)
 }
 
-/// Returns the paths on the node's disk for the two names of `renameat2` or `linkat`. `check`
-/// receives the names as the program wrote them, and the metadata of the first.
-fn two_paths(
-    k: &mut Kernel,
-    a: Args,
-    check: fn(&str, &str, Status) -> Option<Errno>,
-) -> Reply<(String, String)> {
-    let (old, new) = (read_path(k, a[1])?, read_path(k, a[3])?);
-    match (resolve(k, a.int(0), &old)?, resolve(k, a.int(2), &new)?) {
-        (Location::Data(from), Location::Data(to)) => {
-            match check(&old, &new, k.fs.disk.status(&from)?.into()) {
-                Some(errno) => Err(errno.into()),
-                None => Ok((from, to)),
-            }
-        }
-        (Location::Outside(_), Location::Outside(_)) => Err(Errno::EROFS.into()),
-        _ => Err(Errno::EXDEV.into()),
+/// The two paths of `renameat2` or `linkat`, which are on the same writable file system.
+struct TwoPaths {
+    /// The paths as the program wrote them.
+    texts: [String; 2],
+    from: Location,
+    to: Location,
+    /// The metadata of `from`.
+    source: Status,
+}
+
+fn two_paths(k: &mut Kernel, a: Args, last: Last) -> Reply<TwoPaths> {
+    let texts = [read_path(k, a[1])?, read_path(k, a[3])?];
+    let from = resolve(k, a.int(0), &texts[0], last)?;
+    let to = resolve(k, a.int(2), &texts[1], Last::Kept)?;
+    let volume = |location: &Location| match location {
+        Location::Writable(volume, _) => Some(*volume),
+        _ => None,
+    };
+    if volume(&from) != volume(&to) {
+        return Err(Errno::EXDEV.into());
     }
+    writable(k, &from)?;
+    let source = status_of(k, &from)?;
+    Ok(TwoPaths {
+        texts,
+        from,
+        to,
+        source,
+    })
 }
 
 pub(super) fn renameat2(k: &mut Kernel, a: Args) -> Reply {
-    let (from, to) = two_paths(k, a, |old, new, source| {
-        match [old, new]
-            .iter()
-            .any(|path| matches!(last_component(path), "." | ".."))
-        {
-            true => Some(Errno::EBUSY),
-            false => (new.ends_with('/') && !source.is_dir()).then_some(Errno::ENOTDIR),
-        }
-    })?;
-    k.wait_for_disk()?;
-    let source = k.fs.disk.status(&from)?;
-    match (a[4] as u32, k.fs.disk.status(&to)) {
-        (libc::RENAME_NOREPLACE, Ok(_)) => return Err(Errno::EEXIST.into()),
+    let TwoPaths {
+        texts,
+        from,
+        to,
+        source,
+    } = two_paths(k, a, Last::Kept)?;
+    if (texts.iter()).any(|path| matches!(last_component(path), "." | ".."))
+        || [&from, &to].into_iter().any(FileSystem::is_mount_point)
+    {
+        return Err(Errno::EBUSY.into());
+    }
+    if texts[1].ends_with('/') && !source.is_dir() {
+        return Err(Errno::ENOTDIR.into());
+    }
+    let ((disk, old), (_, new)) = (prepare_change(k, &from)?, writable(k, &to)?);
+    let replaced = status_of(k, &to).ok();
+    match (a[4] as u32, replaced) {
+        (libc::RENAME_NOREPLACE, Some(_)) => return Err(Errno::EEXIST.into()),
         // Both are names of the same file.
-        (0, Ok(target)) if target.id == source.id => {}
-        (0 | libc::RENAME_NOREPLACE, _) => at_once(k.fs.disk.rename(&from, &to))?,
+        (0, Some(target)) if target.inode == source.inode => return Ok(0),
+        (0 | libc::RENAME_NOREPLACE, _) => at_once(disk.rename(old, new))?,
         _ => return Err(Errno::EINVAL.into()),
     }
+    report_entry(k, &from, source, libc::IN_MOVED_FROM);
+    report_entry(k, &to, source, libc::IN_MOVED_TO);
+    k.fs.notifier.report(source.id(), libc::IN_MOVE_SELF, "");
+    replaced
+        .into_iter()
+        .for_each(|status| report_unlinked(k, status));
     Ok(0)
 }
 
 pub(super) fn linkat(k: &mut Kernel, a: Args) -> Reply {
-    let (from, to) = two_paths(k, a, |_, new, _| {
-        new.ends_with('/').then_some(Errno::ENOENT)
-    })?;
-    k.wait_for_disk()?;
-    k.fs.disk.hard_link(&from, &to)?;
+    let paths = two_paths(k, a, Last::kept_if(a.int(4) & libc::AT_SYMLINK_FOLLOW == 0))?;
+    if paths.texts[1].ends_with('/') {
+        return Err(Errno::ENOENT.into());
+    }
+    let ((disk, old), (_, new)) = (prepare_change(k, &paths.from)?, writable(k, &paths.to)?);
+    disk.hard_link(old, new)?;
+    k.fs.notifier.report(paths.source.id(), libc::IN_ATTRIB, "");
+    report_entry(k, &paths.to, paths.source, libc::IN_CREATE);
     Ok(0)
 }
 
 pub(super) fn chdir(k: &mut Kernel, a: Args) -> Reply {
-    let location = locate(k, libc::AT_FDCWD, a[0])?;
-    k.fs.working_dir = k.fs.open_dir(&location)?;
+    let location = locate(k, libc::AT_FDCWD, a[0], Last::Followed)?;
+    k.fs.working_dir = open_dir(k, &location)?;
     Ok(0)
 }
 
@@ -234,11 +217,15 @@ pub(super) fn getcwd(k: &mut Kernel, a: Args) -> Reply {
 /// Reads directory entries. The descriptor's offset is the index of the next one.
 pub(super) fn getdents64(k: &mut Kernel, a: Args) -> Reply {
     let open = k.files.get(a.int(0))?;
-    let Object::Directory(dir, entries) = &mut open.object else {
+    let is_listed = open.offset > 0
+        && matches!(&open.object, Object::Directory(_, entries) if !entries.is_empty());
+    let listed = (!is_listed).then(|| list(k, a.int(0))).transpose()?;
+    let open = k.files.get(a.int(0))?;
+    let Object::Directory(_, entries) = &mut open.object else {
         return Err(Errno::ENOTDIR.into());
     };
-    if open.offset == 0 || entries.is_empty() {
-        *entries = k.fs.list(dir)?;
+    if let Some(listed) = listed {
+        *entries = listed;
     }
     let mut bytes = Vec::new();
     for entry in entries.iter().skip(open.offset as usize) {

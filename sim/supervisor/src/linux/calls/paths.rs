@@ -1,11 +1,37 @@
-//! Reads and resolves the path arguments of system calls.
+//! Reads and resolves the path arguments of system calls, and looks up what they refer to.
 
+use super::proc_files::{self, ProcEntry};
 use crate::linux::{
     fs::Location,
     kernel::{Kernel, Reply, unsupported},
-    objects::{Directory, Object, Status},
+    objects::{DirEntry, Directory, Object, Status, errno_of},
 };
 use nix::errno::Errno;
+use squall_machine::{SimDisk, Volume};
+use std::sync::Arc;
+
+/// The longest name of a directory entry in bytes.
+const NAME_MAX: usize = 255;
+
+/// The most symbolic links that one path may lead through.
+const LINKS_MAX: usize = 40;
+
+/// The treatment of a symbolic link that is the last component of a path.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Last {
+    Followed,
+    Kept,
+}
+
+impl Last {
+    pub(super) fn kept_if(condition: bool) -> Last {
+        if condition {
+            Last::Kept
+        } else {
+            Last::Followed
+        }
+    }
+}
 
 pub(super) fn read_path(k: &Kernel, address: u64) -> Reply<String> {
     path_text(k.memory().read_string(address, libc::PATH_MAX as usize)?)
@@ -26,46 +52,200 @@ pub(super) fn directory(k: &mut Kernel, fd: i32) -> Result<Directory, Errno> {
     }
 }
 
-pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str) -> Result<Location, Errno> {
-    let start = directory(
-        k,
-        if path.starts_with('/') {
-            libc::AT_FDCWD
-        } else {
-            fd
-        },
-    )?;
-    k.fs.resolve(&start, path)
+/// The result of looking up one component of a path.
+enum Step {
+    Found(Location),
+    /// The component is a symbolic link with this target.
+    Follow(String),
+}
+
+/// Looks up an absolute path whose ancestors are not symbolic links, other than the host's.
+fn step(k: &mut Kernel, path: &str, last: Last) -> Step {
+    let location = k.fs.locate(path);
+    let target = match (&location, proc_files::find(k, path), last) {
+        (Location::Writable(volume, path), _, Last::Followed) => {
+            k.fs.volume(*volume).link_target(path)
+        }
+        (Location::Writable(..), ..) => None,
+        (_, Some(ProcEntry::Descriptor(fd, _)), Last::Followed) => {
+            return Step::Found(Location::Descriptor(fd));
+        }
+        (_, Some(ProcEntry::Link(target) | ProcEntry::Descriptor(_, target)), _) => Some(target),
+        _ => k.fs.outside.link_target(path, last == Last::Kept),
+    };
+    match (target, last) {
+        (None, _) => Step::Found(location),
+        (Some(target), Last::Kept) => Step::Found(Location::Link(path.to_string(), target)),
+        (Some(target), Last::Followed) => Step::Follow(target),
+    }
+}
+
+/// Resolves `path` from the directory `fd`. Its last component need not exist.
+pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result<Location, Errno> {
+    // The resolved part of the path, without a trailing slash.
+    let mut done = match path.as_bytes().first() {
+        None => return Err(Errno::ENOENT),
+        Some(b'/') => String::new(),
+        Some(_) => directory(k, fd)?.path()?.trim_end_matches('/').to_string(),
+    };
+    let reversed = |path: &str| {
+        let names = path.rsplit('/').filter(|name| !name.is_empty());
+        names.map(String::from).collect::<Vec<_>>()
+    };
+    let at = |k: &Kernel, done: &str| k.fs.locate(if done.is_empty() { "/" } else { done });
+    let (mut names, mut links, mut location) = (reversed(path), 0, at(k, &done));
+    while let Some(name) = names.pop() {
+        if name.len() > NAME_MAX {
+            return Err(Errno::ENAMETOOLONG);
+        }
+        if matches!(name.as_str(), "." | "..") {
+            if !status_of(k, &location)?.is_dir() {
+                return Err(Errno::ENOTDIR);
+            }
+            if name == ".." {
+                done.truncate(done.rfind('/').unwrap_or(0));
+            }
+            location = at(k, &done);
+            continue;
+        }
+        let next = format!("{done}/{name}");
+        let is_kept = last == Last::Kept && names.is_empty() && !path.ends_with('/');
+        match step(k, &next, Last::kept_if(is_kept)) {
+            Step::Found(found) => (done, location) = (next, found),
+            Step::Follow(_) if links == LINKS_MAX => return Err(Errno::ELOOP),
+            Step::Follow(target) => {
+                links += 1;
+                names.extend(reversed(&target));
+                if target.starts_with('/') {
+                    done.clear();
+                    location = at(k, &done);
+                }
+            }
+        }
+    }
+    if path.ends_with('/') && status_of(k, &location).is_ok_and(|status| !status.is_dir()) {
+        return Err(Errno::ENOTDIR);
+    }
+    Ok(location)
 }
 
 /// Resolves the path at `address` from the directory `fd`.
-pub(super) fn locate(k: &mut Kernel, fd: i32, address: u64) -> Reply<Location> {
+pub(super) fn locate(k: &mut Kernel, fd: i32, address: u64, last: Last) -> Reply<Location> {
     let path = read_path(k, address)?;
-    Ok(resolve(k, fd, &path)?)
+    Ok(resolve(k, fd, &path, last)?)
 }
 
-/// Returns the path of `location` on the node's disk. Everything else is read-only.
-pub(super) fn writable(location: &Location) -> Result<&str, Errno> {
-    match location {
-        Location::Data(path) => Ok(path),
-        Location::Outside(_) => Err(Errno::EROFS),
-    }
-}
-
-pub(super) fn status_of_descriptor(k: &mut Kernel, fd: i32) -> Result<Status, Errno> {
-    let id = k.files.id(fd)?;
-    k.files.get(fd)?.status(id)
-}
-
-/// Returns the metadata for a directory, a path and the flags of an `*at` call.
-pub(super) fn status_at(k: &mut Kernel, fd: i32, address: u64, flags: i32) -> Reply<Status> {
-    let path = read_path(k, address)?;
-    if !path.is_empty() || flags & libc::AT_EMPTY_PATH == 0 {
-        let location = resolve(k, fd, &path)?;
-        return Ok(k.fs.status(&location)?);
-    }
-    Ok(match fd {
-        libc::AT_FDCWD => k.fs.working_dir.status()?,
-        _ => status_of_descriptor(k, fd)?,
+/// Resolves the directory, the path and the flags of an `*at` call.
+pub(super) fn locate_with_flags(
+    k: &mut Kernel,
+    fd: i32,
+    address: u64,
+    flags: i32,
+) -> Reply<Location> {
+    let (path, last) = (
+        read_path(k, address)?,
+        Last::kept_if(flags & libc::AT_SYMLINK_NOFOLLOW != 0),
+    );
+    Ok(match path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
+        true if fd == libc::AT_FDCWD => resolve(k, fd, ".", last)?,
+        true => Location::Descriptor(fd),
+        false => resolve(k, fd, &path, last)?,
     })
+}
+
+/// Returns the file system of `location` and the path there, unless it is read-only.
+pub(super) fn writable<'l>(
+    k: &Kernel,
+    location: &'l Location,
+) -> Result<(SimDisk, &'l str), Errno> {
+    match location {
+        Location::Writable(volume, path) => Ok((k.fs.volume(*volume).clone(), path)),
+        _ => Err(Errno::EROFS),
+    }
+}
+
+/// Makes the current call wait for the time that a change to `volume` takes.
+pub(super) fn wait_for(k: &mut Kernel, volume: Volume) -> Reply<()> {
+    match volume {
+        Volume::Disk => k.wait_for_disk(),
+        Volume::Memory => Ok(()),
+    }
+}
+
+/// Like [`writable`], but first waits for the time that a change there takes.
+pub(super) fn prepare_change<'l>(
+    k: &mut Kernel,
+    location: &'l Location,
+) -> Reply<(SimDisk, &'l str)> {
+    if let Location::Writable(volume, _) = location {
+        wait_for(k, *volume)?;
+    }
+    Ok(writable(k, location)?)
+}
+
+pub(super) fn status_of(k: &mut Kernel, location: &Location) -> Result<Status, Errno> {
+    let (path, mode, len) = match location {
+        Location::Writable(volume, path) => {
+            let disk = k.fs.volume(*volume);
+            let mut status = Status::from(disk.status(path).map_err(errno_of)?);
+            if status.kind() == libc::S_IFLNK {
+                status.len = disk
+                    .link_target(path)
+                    .map_or(0, |target| target.len() as u64);
+            }
+            return Ok(status);
+        }
+        Location::Descriptor(fd) => {
+            let id = k.files.id(*fd)?;
+            return k.files.get(*fd)?.status(id);
+        }
+        Location::Link(path, target) => (path, libc::S_IFLNK | 0o777, target.len()),
+        Location::Outside(path) => match proc_files::find(k, path) {
+            None => return k.fs.outside.status(path),
+            Some(ProcEntry::Directory(_)) => (path, libc::S_IFDIR | 0o555, 0),
+            Some(_) => (path, libc::S_IFREG | 0o444, 0),
+        },
+    };
+    Ok(Status::fixed(
+        k.fs.outside.inode(path.as_ref()),
+        mode,
+        len as u64,
+    ))
+}
+
+pub(super) fn open_dir(k: &mut Kernel, location: &Location) -> Result<Directory, Errno> {
+    match (location, status_of(k, location)?) {
+        (_, status) if !status.is_dir() => Err(Errno::ENOTDIR),
+        (Location::Writable(volume, path), _) => {
+            let dir = k.fs.volume(*volume).open_dir(path).map_err(errno_of)?;
+            Ok(Directory::Writable(Arc::new(dir)))
+        }
+        (_, status) => Ok(Directory::Outside(location.path(), status)),
+    }
+}
+
+/// Returns `.`, `..` and then the entries of the directory `fd`.
+pub(super) fn list(k: &mut Kernel, fd: i32) -> Result<Vec<DirEntry>, Errno> {
+    let mut names = vec![".".to_string(), "..".to_string()];
+    match resolve(k, fd, ".", Last::Followed)? {
+        Location::Writable(volume, path) => {
+            let entries = k.fs.volume(volume).read_dir(&path).map_err(errno_of)?;
+            names.extend(entries.into_iter().map(|(name, _)| name));
+        }
+        other => match (other.path(), proc_files::find(k, &other.path())) {
+            (_, Some(ProcEntry::Directory(entries))) => names.extend(entries),
+            (path, _) => {
+                names.extend(k.fs.outside.list(&path)?);
+                if path == "/proc" {
+                    names.extend(proc_files::top_level(k));
+                }
+            }
+        },
+    }
+    let entry = |name: String| {
+        let location = resolve(k, fd, &name, Last::Kept).ok()?;
+        let status = status_of(k, &location).ok()?;
+        Some(DirEntry { name, status })
+    };
+    Ok(names.into_iter().filter_map(entry).collect())
 }

@@ -3,7 +3,8 @@
 use super::{
     addresses::{read_address, read_destination, socket_file, write_sized},
     descriptors::CREATION_FLAGS,
-    names::create_special,
+    names::create_file,
+    paths::Last,
 };
 use crate::linux::{
     kernel::{Args, Kernel, NANOS_PER_SECOND, OnSignal, Reply, Stop, Wait},
@@ -80,11 +81,12 @@ pub(super) fn bind(k: &mut Kernel, a: Args) -> Reply {
     let own = socket_of(&mut k.files, a.int(0))?.transport.local_address();
     let (mut address, pid) = (read_address(k, a[1], a.int(2))?, k.pid());
     if own == Address::Unix(UnixName::default())
-        && let (Some(location), Address::Unix(name)) = (socket_file(k, &address)?, &mut address)
+        && let (Some(location), Address::Unix(name)) =
+            (socket_file(k, &address, Last::Kept)?, &mut address)
     {
-        name.file = match create_special(k, &location, libc::S_IFSOCK | 0o777) {
+        name.file = match create_file(k, &location, libc::S_IFSOCK | 0o777) {
             Err(Stop::Failed(Errno::EEXIST)) => return Err(Errno::EADDRINUSE.into()),
-            created => Some(created?.inode),
+            created => Some(created?.status()?.id()),
         };
     }
     socket_of(&mut k.files, a.int(0))?

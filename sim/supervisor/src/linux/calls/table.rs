@@ -5,11 +5,12 @@ use super::{
     socket_options, sockets, threads, time, transfer,
 };
 use super::{exec, exit, processes, segments, signal_fd, timers};
-use super::{messages, timerfd};
+use super::{messages, notify, open, timerfd};
 use crate::linux::{
     kernel::{Args, Kernel, Reply, unsupported},
     tracee::USER_ID,
 };
+use libc::AT_SYMLINK_NOFOLLOW;
 use nix::errno::Errno;
 use syscalls::Sysno;
 
@@ -196,14 +197,21 @@ fn classify(call: Sysno) -> Class {
         S::truncate => Simulated(files::truncate),
         S::fallocate => Simulated(files::fallocate),
         S::fsync | S::fdatasync => Simulated(files::fsync),
+        S::sync => Simulated(files::sync),
+        S::syncfs => Simulated(files::syncfs),
         // These are hints, and guarantee nothing about durability.
         S::fadvise64 | S::readahead | S::sync_file_range => Simulated(files::advise),
         S::flock => Simulated(locks::flock),
 
         // Names.
-        S::open => Simulated(|k, a| names::openat(k, a.at())),
-        S::creat => Simulated(names::creat),
-        S::openat => Simulated(names::openat),
+        S::open => Simulated(|k, a| open::openat(k, a.at())),
+        S::creat => Simulated(open::creat),
+        S::openat => Simulated(open::openat),
+        S::memfd_create => Simulated(open::memfd_create),
+        S::mknod => Simulated(|k, a| names::mknodat(k, a.at())),
+        S::mknodat => Simulated(names::mknodat),
+        S::symlink => Simulated(|k, a| names::symlinkat(k, a.insert(1, libc::AT_FDCWD))),
+        S::symlinkat => Simulated(names::symlinkat),
         S::mkdir => Simulated(|k, a| names::mkdirat(k, a.at())),
         S::mkdirat => Simulated(names::mkdirat),
         S::unlink => Simulated(|k, a| names::unlinkat(k, a.at().insert(2, 0))),
@@ -220,7 +228,8 @@ fn classify(call: Sysno) -> Class {
         S::getdents64 => Simulated(names::getdents64),
 
         // Metadata.
-        S::stat | S::lstat => Simulated(|k, a| metadata::fstatat(k, a.at().insert(3, 0))),
+        S::stat => Simulated(|k, a| metadata::fstatat(k, a.at().insert(3, 0))),
+        S::lstat => Simulated(|k, a| metadata::fstatat(k, a.at().insert(3, AT_SYMLINK_NOFOLLOW))),
         S::fstat => Simulated(metadata::fstat),
         S::newfstatat => Simulated(metadata::fstatat),
         S::statfs => Simulated(metadata::statfs),
@@ -228,16 +237,21 @@ fn classify(call: Sysno) -> Class {
         S::access => Simulated(|k, a| metadata::faccessat(k, a.at().insert(3, 0))),
         S::faccessat => Simulated(|k, a| metadata::faccessat(k, a.insert(3, 0))),
         S::faccessat2 => Simulated(metadata::faccessat),
-        S::readlink => Simulated(|k, a| metadata::readlinkat(k, a.at())),
-        S::readlinkat => Simulated(metadata::readlinkat),
+        S::readlink => Simulated(|k, a| names::readlinkat(k, a.at())),
+        S::readlinkat => Simulated(names::readlinkat),
         S::chmod => Simulated(|k, a| metadata::fchmodat(k, a.at())),
         S::fchmodat => Simulated(metadata::fchmodat),
         S::fchmod => Simulated(metadata::fchmod),
-        S::chown | S::lchown => Simulated(|k, a| metadata::fchownat(k, a.at().insert(4, 0))),
+        S::chown => Simulated(|k, a| metadata::fchownat(k, a.at().insert(4, 0))),
+        S::lchown => Simulated(|k, a| metadata::fchownat(k, a.at().insert(4, AT_SYMLINK_NOFOLLOW))),
         S::fchownat => Simulated(metadata::fchownat),
         S::fchown => Simulated(metadata::fchown),
         S::utimensat => Simulated(metadata::utimensat),
         S::umask => Simulated(metadata::umask),
+        S::inotify_init => Simulated(|k, a| notify::create(k, a.insert(0, 0))),
+        S::inotify_init1 => Simulated(notify::create),
+        S::inotify_add_watch => Simulated(notify::subscribe),
+        S::inotify_rm_watch => Simulated(notify::unsubscribe),
 
         // Newer or optional calls, for which libraries fall back to older ones.
         S::clone3 | S::rseq | S::statx | S::membarrier | S::openat2 | S::fchmodat2 | S::preadv2
@@ -249,21 +263,18 @@ fn classify(call: Sysno) -> Class {
         S::getxattr | S::lgetxattr | S::fgetxattr | S::setxattr | S::lsetxattr | S::fsetxattr
         | S::listxattr | S::llistxattr | S::flistxattr | S::removexattr | S::lremovexattr
         | S::fremovexattr => Unavailable(Errno::EOPNOTSUPP),
+        // This is the error for descriptors that cannot be spliced.
+        S::splice | S::tee | S::vmsplice => Unavailable(Errno::EINVAL),
 
         // Calls that need privileges.
         S::acct | S::adjtimex | S::bpf | S::chroot | S::clock_adjtime | S::clock_settime
         | S::delete_module | S::finit_module | S::init_module | S::ioperm | S::iopl | S::kexec_load
         | S::mount | S::pivot_root | S::reboot | S::sched_setscheduler | S::setdomainname
         | S::setgroups | S::sethostname | S::setns | S::settimeofday | S::swapoff
-        | S::swapon | S::umount2 | S::unshare => Unavailable(Errno::EPERM),
+        | S::swapon | S::umount2 | S::fanotify_init | S::unshare => Unavailable(Errno::EPERM),
 
-        S::symlink | S::symlinkat => Unsupported("symbolic links"),
-        S::mknod | S::mknodat => Unsupported("named pipes and devices"),
-        S::inotify_init | S::inotify_init1 | S::fanotify_init => Unsupported("file notifications"),
-        S::splice | S::tee | S::vmsplice => Unsupported("copies inside the kernel"),
-        S::sync | S::syncfs => Unsupported("syncs of a whole file system"),
-        S::semget | S::msgget | S::mq_open | S::memfd_create => {
-            Unsupported("System V semaphores, message queues and memory files")
+        S::semget | S::msgget | S::mq_open => {
+            Unsupported("System V semaphores and message queues")
         }
         S::ptrace | S::process_vm_readv | S::process_vm_writev => Unsupported("debugging"),
         _ => Unsupported("this call"),

@@ -2,6 +2,8 @@
 
 use super::{
     files::{await_sync, read_data, start_sync, write_data},
+    notify::report_descriptor,
+    paths::wait_for,
     signal_fd,
     sockets::{socket_of, would_block},
 };
@@ -122,6 +124,7 @@ fn receive(k: &mut Kernel, request: Request) -> Reply {
         Object::SignalFd(_) => return signal_fd::read(k, request.fd, &request.buffers),
         Object::Pipe(pipe) => pipe.read(len),
         Object::EventFd(event) => event.read(len),
+        Object::Inotify(instance) => instance.read(len),
         Object::TimerFd(timer) => timer.read(k.clock.readings(), len),
         _ => Err(Errno::EINVAL),
     };
@@ -178,17 +181,18 @@ pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i6
     }
 }
 
-/// Writes to a file on the node's disk, after the time that this takes.
+/// Writes to a file, after the time that this takes.
 fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
     let len = request.buffers.len();
     if len > 0 && k.call().sync.is_none() {
-        k.wait_for_disk()?;
+        wait_for(k, file.volume)?;
         let open = k.files.get(request.fd)?;
         let offset = match open.has_flag(libc::O_APPEND) {
             true => file.status()?.len,
             false => request.offset.unwrap_or(open.offset),
         };
         write_data(k, &file, offset, &request.buffers)?;
+        report_descriptor(k, request.fd, libc::IN_MODIFY);
         let open = k.files.get(request.fd)?;
         if request.offset.is_none() {
             open.offset = offset + len as u64;

@@ -3,19 +3,85 @@
 use super::{KERNEL_RELEASE, MEMORY_SIZE};
 use crate::{
     linux::{
-        objects::NAME_SERVER,
+        objects::{Interface, NAME_SERVER, interfaces},
         tracee::{Memory, USER_ID},
     },
     program::DATA_DIR,
 };
 use squall_machine::{BACKLOG, Process};
-use std::{collections::BTreeMap, io};
+use std::{collections::BTreeMap, io, net::Ipv4Addr};
 
-/// The path of the only generated file whose content changes.
-pub(super) const MAPS_PATH: &str = "/proc/self/maps";
+/// The file systems, each with its mount point, type and access mode.
+const MOUNTS: [(&str, &str, &str); 8] = [
+    ("/", "ext4", "ro"),
+    ("/proc", "proc", "ro"),
+    (DATA_DIR, "ext4", "rw"),
+    ("/dev/shm", "tmpfs", "rw"),
+    ("/run", "tmpfs", "rw"),
+    ("/tmp", "tmpfs", "rw"),
+    ("/var/log", "tmpfs", "rw"),
+    ("/var/tmp", "tmpfs", "rw"),
+];
+
+/// The files that are the same on every node.
+const CONSTANT_FILES: [(&str, &str); 11] = [
+    (
+        "/etc/os-release",
+        "NAME=Squall\nID=squall\nPRETTY_NAME=Squall\n",
+    ),
+    (
+        "/etc/protocols",
+        "ip 0 IP\nicmp 1 ICMP\ntcp 6 TCP\nudp 17 UDP\nipv6 41 IPv6\n",
+    ),
+    (
+        "/etc/services",
+        "domain 53/tcp\ndomain 53/udp\nhttp 80/tcp\nhttps 443/tcp\n",
+    ),
+    ("/etc/timezone", "Etc/UTC\n"),
+    ("/proc/loadavg", "0.00 0.00 0.00 1/1 1\n"),
+    (
+        "/proc/net/route",
+        "Iface\tDestination\tGateway\tFlags\tRefCnt\tUse\tMetric\tMask\tMTU\tWindow\tIRTT\n\
+         eth0\t00000000\t00000000\t0001\t0\t0\t0\t00000000\t0\t0\t0\n",
+    ),
+    ("/proc/sys/fs/file-max", "1048576\n"),
+    ("/proc/sys/kernel/pid_max", "4194304\n"),
+    ("/proc/sys/net/ipv4/ip_local_port_range", "32768\t60999\n"),
+    ("/proc/sys/vm/max_map_count", "1048576\n"),
+    ("/proc/sys/vm/overcommit_memory", "1\n"),
+];
+
+/// Returns the contents of `/proc/mounts` and of `mountinfo`.
+fn mount_tables() -> (String, String) {
+    let lines = (1..).zip(MOUNTS).map(|(id, (at, kind, mode))| {
+        (
+            format!("{kind} {at} {kind} {mode} 0 0\n"),
+            format!("{id} 1 0:{id} / {at} {mode} - {kind} {kind} {mode}\n"),
+        )
+    });
+    lines.collect()
+}
+
+/// Returns the contents of `/proc/net/if_inet6`.
+fn ipv6_addresses(ip: Ipv4Addr) -> String {
+    let line = |interface: Interface| {
+        let Interface {
+            index,
+            name,
+            ipv6: (ip, prefix),
+            ..
+        } = interface;
+        let scope = if interface.is_loopback() { 0x10 } else { 0 };
+        format!(
+            "{:032x} {index:02x} {prefix:02x} {scope:02x} 80 {name:>8}\n",
+            ip.to_bits()
+        )
+    };
+    interfaces(ip).map(line).concat()
+}
 
 /// Returns the generated files by path.
-pub(super) fn files(process: &Process, cpus: u32) -> BTreeMap<&'static str, String> {
+pub(super) fn files(process: &Process, ip: Ipv4Addr, cpus: u32) -> BTreeMap<&'static str, String> {
     let hosts = process.hosts().into_iter();
     let hosts: String = hosts.map(|(name, ip)| format!("{ip} {name}\n")).collect();
     let cpu_range = match cpus {
@@ -23,13 +89,17 @@ pub(super) fn files(process: &Process, cpus: u32) -> BTreeMap<&'static str, Stri
         _ => format!("0-{}\n", cpus - 1),
     };
     let cpu_info = (0..cpus)
-        .map(|cpu| format!("processor\t: {cpu}\n\n"))
+        .map(|cpu| format!("processor\t: {cpu}\nmodel name\t: Squall\ncpu MHz\t\t: 1000.000\n\n"))
         .collect();
     let (total, free) = (MEMORY_SIZE >> 10, MEMORY_SIZE >> 11);
-    let memory_info =
-        format!("MemTotal: {total} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\n");
+    let memory_info = format!(
+        "MemTotal: {total} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\n\
+ Buffers: 0 kB\nCached: 0 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n"
+    );
     let user = format!("squall:x:{USER_ID}:{USER_ID}::{DATA_DIR}:/bin/false\n");
-    BTreeMap::from([
+    let (mounts, mount_info) = mount_tables();
+    let (host_id, boot) = (ip.to_bits(), process.incarnation);
+    let mut files = BTreeMap::from([
         ("/etc/group", format!("root:x:0:\nsquall:x:{USER_ID}:\n")),
         ("/etc/hostname", format!("{}\n", process.host_name())),
         (
@@ -50,7 +120,15 @@ pub(super) fn files(process: &Process, cpus: u32) -> BTreeMap<&'static str, Stri
         ),
         ("/proc/cpuinfo", cpu_info),
         ("/proc/meminfo", memory_info),
-        (MAPS_PATH, String::new()),
+        ("/proc/mountinfo", mount_info),
+        ("/proc/mounts", mounts),
+        ("/proc/net/if_inet6", ipv6_addresses(ip)),
+        ("/proc/version", format!("Linux version {KERNEL_RELEASE}\n")),
+        (
+            "/proc/sys/kernel/random/boot_id",
+            format!("{host_id:08x}-0000-4000-8000-{boot:012x}\n"),
+        ),
+        ("/etc/machine-id", format!("{host_id:032x}\n")),
         (
             "/proc/sys/kernel/hostname",
             format!("{}\n", process.host_name()),
@@ -59,11 +137,13 @@ pub(super) fn files(process: &Process, cpus: u32) -> BTreeMap<&'static str, Stri
         ("/proc/sys/net/core/somaxconn", format!("{BACKLOG}\n")),
         ("/sys/devices/system/cpu/online", cpu_range.clone()),
         ("/sys/devices/system/cpu/possible", cpu_range),
-    ])
+    ]);
+    files.extend(CONSTANT_FILES.map(|(path, text)| (path, text.to_string())));
+    files
 }
 
 /// Returns the program's memory mappings, without the host's paths and inode numbers.
-pub(super) fn maps(memory: &Memory) -> io::Result<String> {
+pub(crate) fn maps(memory: &Memory) -> io::Result<String> {
     let lines = memory.regions()?.into_iter().map(|region| {
         let is_named = ["[heap]", "[stack]"].contains(&region.name.as_str());
         let name = if is_named { &region.name } else { "" };

@@ -1,4 +1,5 @@
-//! The file system that a program sees: its node's disk at `/data`, and read-only files around it.
+//! The file system that a program sees: its node's disk at `/data`, a few directories in memory, and
+//! read-only files around them.
 
 mod generated;
 mod locks;
@@ -6,10 +7,11 @@ mod mappings;
 mod namespace;
 mod outside;
 
+pub(crate) use generated::maps;
 pub(crate) use locks::{Lock, LockOwner, Locks};
 pub(crate) use mappings::Mappings;
 pub(crate) use namespace::{FileSystem, Location};
-pub(crate) use outside::{EXECUTABLE_LINK, Outside};
+pub(crate) use outside::Outside;
 
 /// The size in bytes of the memory that programs see.
 pub(crate) const MEMORY_SIZE: u64 = 8 << 30;

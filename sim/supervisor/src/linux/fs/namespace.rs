@@ -1,127 +1,115 @@
-//! Resolves paths, and reads metadata and directories on either side of `/data`.
+//! The file systems that a program sees, and the one in which each path lies.
 
-use super::outside::Outside;
+use super::outside::{MEMORY_DIRS, Outside};
 use crate::{
     layout::below,
-    linux::objects::{DirEntry, Directory, Status, errno_of},
+    linux::objects::{Directory, NamedPipes, Notifier, Status, absolute_path, errno_of},
     program::DATA_DIR,
 };
+use futures_util::FutureExt;
 use nix::errno::Errno;
-use squall_env::WallTime;
-use squall_machine::{FileAttributes, SimDisk};
+use squall_env::{Disk, WallTime};
+use squall_machine::{FileAttributes, SimDisk, Volume};
 use std::{io, sync::Arc};
 
-/// The longest name of a directory entry in bytes.
-const NAME_MAX: usize = 255;
-
-/// A normalized path.
+/// The thing that a resolved path refers to. It need not exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Location {
-    /// A path on the node's disk, relative to its root.
-    Data(String),
+    /// A path on one of the node's file systems, relative to its root.
+    Writable(Volume, String),
     /// Any other path. It is absolute.
     Outside(String),
+    /// The absolute path and the target of a read-only symbolic link.
+    Link(String, String),
+    /// The open file of a descriptor, which was named through `/proc/self/fd`.
+    Descriptor(i32),
 }
 
 impl Location {
-    fn new(components: &[&str]) -> Location {
-        let path = format!("/{}", components.join("/"));
-        match below(&path, DATA_DIR) {
-            Some(rest) => Location::Data(rest.to_string()),
-            None => Location::Outside(path),
+    /// Returns the absolute path.
+    pub(crate) fn path(&self) -> String {
+        match self {
+            Location::Writable(volume, path) => absolute_path(*volume, path),
+            Location::Outside(path) | Location::Link(path, _) => path.clone(),
+            Location::Descriptor(fd) => format!("/proc/self/fd/{fd}"),
         }
     }
 }
 
 pub(crate) struct FileSystem {
-    pub(crate) disk: SimDisk,
+    disk: SimDisk,
+    memory: SimDisk,
     pub(crate) outside: Outside,
+    /// The mount points below the directories in memory.
+    nested_mounts: Vec<String>,
+    pub(crate) named_pipes: NamedPipes,
+    pub(crate) notifier: Notifier,
     pub(crate) working_dir: Directory,
     pub(crate) umask: u32,
 }
 
 impl FileSystem {
     pub(crate) fn new(disk: SimDisk, outside: Outside) -> io::Result<FileSystem> {
-        Ok(FileSystem {
-            working_dir: Directory::Data(Arc::new(disk.open_dir("")?)),
+        let is_nested = |at: &&String| MEMORY_DIRS.iter().any(|dir| below(at, dir).is_some());
+        let mounts = outside.layout.mounts.keys().filter(is_nested);
+        let fs = FileSystem {
+            working_dir: Directory::Writable(Arc::new(disk.open_dir("")?)),
+            memory: disk.volume(Volume::Memory),
             disk,
+            nested_mounts: mounts.cloned().collect(),
             outside,
+            named_pipes: NamedPipes::default(),
+            notifier: Notifier::default(),
             umask: 0o022,
-        })
-    }
-
-    /// Resolves `path` from the directory `start`. Its last component need not exist.
-    pub(crate) fn resolve(&mut self, start: &Directory, path: &str) -> Result<Location, Errno> {
-        let absolute = match path.as_bytes().first() {
-            None => return Err(Errno::ENOENT),
-            Some(b'/') => path.to_string(),
-            Some(_) => format!("{}/{path}", start.path()?),
         };
-        let mut components = Vec::new();
-        for name in absolute.split('/').filter(|name| !name.is_empty()) {
-            match name {
-                "." | ".." => {
-                    if !self.status(&Location::new(&components))?.is_dir() {
-                        return Err(Errno::ENOTDIR);
-                    }
-                    components.truncate(components.len().saturating_sub(name.len() - 1));
-                }
-                _ if name.len() > NAME_MAX => return Err(Errno::ENAMETOOLONG),
-                _ => components.push(name),
-            }
+        for dir in MEMORY_DIRS {
+            fs.memory.create_dir(dir).now_or_never().transpose()?;
+            let status = Status::from(fs.memory.status(dir)?);
+            fs.store(Status {
+                mode: 0o1777,
+                ..status
+            })?;
         }
-        let location = Location::new(&components);
-        if path.ends_with('/') && self.status(&location).is_ok_and(|status| !status.is_dir()) {
-            return Err(Errno::ENOTDIR);
+        // As on Linux, a mount covers an entry of its parent directory. An earlier boot may have
+        // replaced that parent, in which case only the mount itself can be reached.
+        for at in &fs.nested_mounts {
+            _ = fs.memory.create_dir(at).now_or_never();
         }
-        Ok(location)
+        Ok(fs)
     }
 
-    pub(crate) fn status(&mut self, location: &Location) -> Result<Status, Errno> {
-        match location {
-            Location::Data(path) => self.disk.status(path).map(Status::from).map_err(errno_of),
-            Location::Outside(path) => self.outside.status(path),
+    pub(crate) fn volume(&self, volume: Volume) -> &SimDisk {
+        match volume {
+            Volume::Disk => &self.disk,
+            Volume::Memory => &self.memory,
         }
     }
 
-    pub(crate) fn open_dir(&mut self, location: &Location) -> Result<Directory, Errno> {
-        match (location, self.status(location)?) {
-            (_, status) if !status.is_dir() => Err(Errno::ENOTDIR),
-            (Location::Outside(path), status) => Ok(Directory::Outside(path.clone(), status)),
-            (Location::Data(path), _) => Ok(Directory::Data(Arc::new(
-                self.disk.open_dir(path).map_err(errno_of)?,
-            ))),
+    /// Returns the location of a normalized, absolute path. No link is followed.
+    pub(crate) fn locate(&self, path: &str) -> Location {
+        let contains = |dir: &str| below(path, dir).is_some();
+        let is_in_memory = MEMORY_DIRS.into_iter().any(contains)
+            && !self.nested_mounts.iter().any(|at| contains(at));
+        match below(path, DATA_DIR) {
+            Some(rest) => Location::Writable(Volume::Disk, rest.to_string()),
+            None if is_in_memory => Location::Writable(Volume::Memory, path[1..].to_string()),
+            None => Location::Outside(path.to_string()),
         }
     }
 
-    /// Returns `.`, `..` and then the entries of `dir` sorted by name.
-    pub(crate) fn list(&mut self, dir: &Directory) -> Result<Vec<DirEntry>, Errno> {
-        let mut names = vec![".".to_string(), "..".to_string()];
-        match self.resolve(dir, ".")? {
-            Location::Outside(path) => names.extend(self.outside.list(&path)?),
-            Location::Data(path) => {
-                let entries = self.disk.read_dir(&path).map_err(errno_of)?;
-                names.extend(entries.into_iter().map(|(name, _)| name));
-            }
-        }
-        let entry = |name: String| {
-            let location = self.resolve(dir, &name).ok()?;
-            let status = self.status(&location).ok()?;
-            Some(DirEntry { name, status })
-        };
-        Ok(names.into_iter().filter_map(entry).collect())
+    /// Returns whether `location` is the top of a writable file system, which cannot be removed.
+    pub(crate) fn is_mount_point(location: &Location) -> bool {
+        let path = location.path();
+        path == DATA_DIR || MEMORY_DIRS.contains(&path.as_str())
     }
 
     /// Stores the type, the permissions and the modification time in `status`.
     pub(crate) fn store(&self, status: Status) -> Result<(), Errno> {
-        if !status.is_on_disk {
-            return Err(Errno::EROFS);
-        }
         let attributes = FileAttributes {
             mode: status.mode,
             modified: WallTime(status.modified),
         };
-        self.disk
+        self.volume(status.volume.ok_or(Errno::EROFS)?)
             .set_attributes(status.inode, attributes)
             .map_err(errno_of)
     }

@@ -1,27 +1,21 @@
 //! The read-only part of the file system: the host's programs and libraries, the program's own
 //! installation and mounts, generated files and devices.
 //!
-//! Symbolic links on the host appear as their targets. Times, owners and inode numbers are
-//! replaced, so that two copies of an installation give the same run.
+//! A symbolic link on the host appears as its target if the program cannot see that. Times, owners
+//! and inode numbers are replaced, so that two copies of an installation give the same run.
 
-use super::generated::{self, MAPS_PATH};
+use super::generated;
 use crate::{
     layout::{Layout, below},
-    linux::{
-        objects::{Device, Directory, Object, ReadOnlyFile, Status, errno_of},
-        tracee::Memory,
-    },
+    linux::objects::{Device, Directory, Object, ReadOnlyFile, Status, errno_of},
     program::{DATA_DIR, Program},
 };
-use nix::{
-    errno::Errno,
-    sys::memfd::{MFdFlags, memfd_create},
-};
+use nix::errno::Errno;
 use squall_machine::Process;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File},
-    io::Write,
+    net::Ipv4Addr,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
@@ -29,11 +23,18 @@ use std::{
 /// The host's directories that no link or mount can reach.
 const HIDDEN_DIRS: [&str; 3] = ["/dev", "/proc", "/sys"];
 
-/// The only symbolic link. Its target is the program's executable.
-pub(crate) const EXECUTABLE_LINK: &str = "/proc/self/exe";
+/// The writable directories that are in memory.
+pub(super) const MEMORY_DIRS: [&str; 5] = ["/dev/shm", "/run", "/tmp", "/var/log", "/var/tmp"];
 
-/// Directories that always exist.
-const OTHER_DIRS: [&str; 3] = [DATA_DIR, "/tmp", "/var/tmp"];
+/// The symbolic links that always exist, with their targets.
+const LINKS: [(&str, &str); 6] = [
+    ("/dev/fd", "/proc/self/fd"),
+    ("/dev/stderr", "/proc/self/fd/2"),
+    ("/dev/stdin", "/proc/self/fd/0"),
+    ("/dev/stdout", "/proc/self/fd/1"),
+    ("/etc/mtab", "/proc/mounts"),
+    ("/var/run", "/run"),
+];
 
 const DEVICES: [(&str, Device); 4] = [
     ("/dev/null", Device::Null),
@@ -59,10 +60,10 @@ pub(crate) struct Outside {
 }
 
 impl Outside {
-    pub(crate) fn new(program: &Program, process: &Process) -> Outside {
+    pub(crate) fn new(program: &Program, process: &Process, ip: Ipv4Addr) -> Outside {
         Outside {
             layout: Layout::new(program),
-            generated: generated::files(process, program.cpus),
+            generated: generated::files(process, ip, program.cpus),
             inodes: BTreeMap::new(),
         }
     }
@@ -75,7 +76,9 @@ impl Outside {
             .keys()
             .map(String::as_str)
             .chain(self.generated.keys().copied());
-        paths.chain(DEVICES.map(|(path, _)| path)).chain(OTHER_DIRS)
+        let paths = paths.chain(DEVICES.map(|(path, _)| path));
+        let paths = paths.chain(LINKS.map(|(path, _)| path));
+        paths.chain(MEMORY_DIRS).chain([DATA_DIR])
     }
 
     fn find_on_host(&self, path: &str) -> Result<Entry, Errno> {
@@ -91,9 +94,6 @@ impl Outside {
     }
 
     fn find(&self, path: &str) -> Result<Entry, Errno> {
-        if path == EXECUTABLE_LINK {
-            return self.find_on_host(&self.layout.executable);
-        }
         if let Some((_, device)) = DEVICES.iter().find(|(at, _)| *at == path) {
             return Ok(Entry::Device(*device));
         }
@@ -121,12 +121,33 @@ impl Outside {
             }
             Entry::Host(..) | Entry::Ancestor => (Path::new(path), libc::S_IFDIR | 0o555, 0),
         };
+        Status::fixed(self.inode(key), mode, len)
+    }
+
+    /// Returns the inode number of the file whose canonical path is `key`.
+    pub(crate) fn inode(&mut self, key: &Path) -> u64 {
         let next = 16 + self.inodes.len() as u64;
-        Status::fixed(
-            *self.inodes.entry(key.to_path_buf()).or_insert(next),
-            mode,
-            len,
-        )
+        *self.inodes.entry(key.to_path_buf()).or_insert(next)
+    }
+
+    /// Returns the target of the symbolic link at `path`. The host's links are included only if
+    /// `includes_host` is true, because the host follows them itself.
+    pub(crate) fn link_target(&self, path: &str, includes_host: bool) -> Option<String> {
+        if let Some((_, target)) = LINKS.iter().find(|(at, _)| *at == path) {
+            // A mount below a link makes it a directory.
+            let is_covered = self
+                .layout
+                .mounts
+                .keys()
+                .any(|at| below(at, path).is_some());
+            return (!is_covered).then(|| target.to_string());
+        }
+        let is_link = includes_host
+            && !self.layout.mounts.contains_key(path)
+            && self.layout.host_path(path)?.is_symlink();
+        is_link
+            .then(|| self.layout.canonical(path))
+            .filter(|target| target != path)
     }
 
     /// Returns the metadata of the entry at the normalized, absolute `path`.
@@ -136,11 +157,8 @@ impl Outside {
     }
 
     /// Opens the entry at `path` for reading.
-    pub(crate) fn open(&mut self, path: &str, memory: &Memory) -> Result<Object, Errno> {
-        let entry = match path {
-            MAPS_PATH => Entry::Generated(generated::maps(memory).map_err(errno_of)?),
-            _ => self.find(path)?,
-        };
+    pub(crate) fn open(&mut self, path: &str) -> Result<Object, Errno> {
+        let entry = self.find(path)?;
         let status = self.status_of(path, &entry);
         let file = match entry {
             Entry::Device(device) => return Ok(Object::Device(device)),
@@ -148,9 +166,7 @@ impl Outside {
                 File::open(real).map_err(errno_of)?
             }
             Entry::Generated(text) => {
-                let mut file = File::from(memfd_create("squall-file", MFdFlags::MFD_CLOEXEC)?);
-                file.write_all(text.as_bytes()).map_err(errno_of)?;
-                file
+                return ReadOnlyFile::generated(text.as_bytes(), status).map(Object::ReadOnlyFile);
             }
             Entry::Host(..) | Entry::Ancestor => {
                 let directory = Directory::Outside(path.to_string(), status);

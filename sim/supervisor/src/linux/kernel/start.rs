@@ -121,7 +121,8 @@ impl Kernel {
         };
         let disk = SimDisk::current();
         disk.set_guarantees(program.disk).map_err(failed)?;
-        let mut outside = Outside::new(program, &process);
+        let net = Network::new(&process);
+        let mut outside = Outside::new(program, &process, net.ip());
         let mut entropy = stream("entropy");
         let random = random_bytes(&mut entropy, 16).as_chunks().0[0];
         let (tracee, main) = launch(program, &mut outside.layout, random)?;
@@ -147,7 +148,7 @@ impl Kernel {
             locks: Locks::default(),
             segments: Segments::default(),
             mappings: Arc::default(),
-            net: Network::new(&process),
+            net,
             timer_fds: TimerFds::default(),
             output: Output::new(process.clone(), on_line, input.is_some()),
             input,

@@ -1,7 +1,7 @@
 //! A thread of the program, its system call in progress, and what it waits for.
 
 use super::{clock::Deadline, signals::Pending};
-use crate::linux::{fs::Lock, tracee::TracedThread};
+use crate::linux::{fs::Lock, objects::Pipe, tracee::TracedThread};
 use futures_util::future::BoxFuture;
 use std::io;
 
@@ -75,6 +75,8 @@ pub(crate) struct Call {
     pub(crate) transferred: usize,
     pub(crate) futex: Option<FutexWait>,
     pub(crate) sync: Option<BoxFuture<'static, io::Result<()>>>,
+    /// The end of a named pipe that waits for the other end to be opened.
+    pub(crate) pipe: Option<Pipe>,
     /// The signal mask that applies while the call waits, if it is not the thread's own.
     pub(crate) signal_mask: Option<u64>,
     /// The address at which an interrupted sleep reports the time left, or 0.

@@ -2,15 +2,18 @@
 
 use super::errors::errno_of;
 use crate::program::DATA_DIR;
-use nix::errno::Errno;
-use squall_machine::{FileStatus, SimDir, SimFile};
+use nix::{
+    errno::Errno,
+    sys::memfd::{MFdFlags, memfd_create},
+};
+use squall_machine::{FileStatus, SimDir, SimFile, Volume};
 use std::{fs::File, os::unix::fs::FileExt, sync::Arc};
 
 /// The metadata that `stat` reports.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Status {
-    /// True for a file or directory on the node's disk.
-    pub(crate) is_on_disk: bool,
+    /// The file system, if it is a writable one.
+    pub(crate) volume: Option<Volume>,
     pub(crate) inode: u64,
     /// The file type and permission bits.
     pub(crate) mode: u32,
@@ -27,17 +30,22 @@ impl Status {
     /// The size that directories report.
     const DIR_LEN: u64 = 4096;
 
-    /// Returns the metadata of something that is not on the node's disk.
+    /// Returns the metadata of something that is not on a writable file system.
     pub(crate) fn fixed(inode: u64, mode: u32, len: u64) -> Status {
         let is_dir = mode & libc::S_IFMT == libc::S_IFDIR;
         Status {
-            is_on_disk: false,
+            volume: None,
             inode,
             mode,
             links: if is_dir { 2 } else { 1 },
             len: if is_dir { Status::DIR_LEN } else { len },
             modified: Status::INSTALLED_AT,
         }
+    }
+
+    /// Returns a number that identifies the file across all file systems.
+    pub(crate) fn id(&self) -> u64 {
+        self.inode << 1 | u64::from(self.volume.is_some())
     }
 
     /// Returns the `S_IF` constant of the file's type.
@@ -60,7 +68,7 @@ impl From<FileStatus> for Status {
             (false, kind) => (kind, status.len),
         };
         Status {
-            is_on_disk: true,
+            volume: Some(status.volume),
             inode: status.id,
             mode: kind | mode,
             links: status.links,
@@ -72,11 +80,18 @@ impl From<FileStatus> for Status {
     }
 }
 
-/// A regular file on the node's disk.
+/// Returns the path at which a program sees `path` of a writable file system.
+pub(crate) fn absolute_path(volume: Volume, path: &str) -> String {
+    let root = if volume == Volume::Disk { DATA_DIR } else { "" };
+    format!("{root}/{path}").trim_end_matches('/').to_string()
+}
+
+/// A file on a writable file system.
 #[derive(Clone)]
 pub(crate) struct DataFile {
     pub(crate) file: Arc<SimFile>,
     pub(crate) inode: u64,
+    pub(crate) volume: Volume,
 }
 
 impl DataFile {
@@ -85,13 +100,31 @@ impl DataFile {
     }
 }
 
-/// A file outside the node's disk: one of the host's, or a generated one.
+/// A file that cannot be written: one of the host's, or a generated one.
 pub(crate) struct ReadOnlyFile {
     pub(crate) file: File,
     pub(crate) status: Status,
 }
 
 impl ReadOnlyFile {
+    /// Returns a file that contains `bytes`.
+    pub(crate) fn generated(bytes: &[u8], status: Status) -> Result<ReadOnlyFile, Errno> {
+        let file = File::from(memfd_create("squall-file", MFdFlags::MFD_CLOEXEC)?);
+        file.write_all_at(bytes, 0).map_err(errno_of)?;
+        let status = Status {
+            len: bytes.len() as u64,
+            ..status
+        };
+        Ok(ReadOnlyFile { file, status })
+    }
+
+    pub(crate) fn duplicate(&self) -> Result<ReadOnlyFile, Errno> {
+        Ok(ReadOnlyFile {
+            file: self.file.try_clone().map_err(errno_of)?,
+            status: self.status,
+        })
+    }
+
     pub(crate) fn read(&self, offset: u64, len: usize) -> Result<Vec<u8>, Errno> {
         let mut bytes = vec![0; len.min(self.status.len.saturating_sub(offset) as usize)];
         self.file
@@ -111,8 +144,8 @@ pub(crate) struct DirEntry {
 /// An open directory, or the working directory.
 #[derive(Clone)]
 pub(crate) enum Directory {
-    /// A directory on the node's disk.
-    Data(Arc<SimDir>),
+    /// A directory on a writable file system.
+    Writable(Arc<SimDir>),
     /// The read-only directory at this absolute path.
     Outside(String, Status),
 }
@@ -121,17 +154,17 @@ impl Directory {
     /// Returns the directory's current absolute path.
     pub(crate) fn path(&self) -> Result<String, Errno> {
         match self {
-            Directory::Data(dir) => {
-                let path = format!("{DATA_DIR}/{}", dir.current_path().map_err(errno_of)?);
-                Ok(path.trim_end_matches('/').to_string())
-            }
+            Directory::Writable(dir) => Ok(absolute_path(
+                dir.volume(),
+                &dir.current_path().map_err(errno_of)?,
+            )),
             Directory::Outside(path, _) => Ok(path.clone()),
         }
     }
 
     pub(crate) fn status(&self) -> Result<Status, Errno> {
         match self {
-            Directory::Data(dir) => dir.status().map(Status::from).map_err(errno_of),
+            Directory::Writable(dir) => dir.status().map(Status::from).map_err(errno_of),
             Directory::Outside(_, status) => Ok(*status),
         }
     }

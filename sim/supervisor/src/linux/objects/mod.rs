@@ -6,6 +6,7 @@ mod epoll;
 mod errors;
 mod events;
 mod file;
+mod notify;
 mod open_file;
 mod pipe;
 mod signal_fd;
@@ -16,9 +17,10 @@ mod timer;
 pub(crate) use epoll::{Epoll, Interest};
 pub(crate) use errors::errno_of;
 pub(crate) use events::{Edges, Wakeups, flags};
-pub(crate) use file::{DataFile, Device, DirEntry, Directory, ReadOnlyFile, Status};
+pub(crate) use file::{DataFile, Device, DirEntry, Directory, ReadOnlyFile, Status, absolute_path};
+pub(crate) use notify::{Inotify, Notifier};
 pub(crate) use open_file::{EventFd, Object};
-pub(crate) use pipe::Pipe;
+pub(crate) use pipe::{NamedPipes, Pipe};
 pub(crate) use signal_fd::SignalBoard;
 pub(crate) use socket::{
     Address, Incoming, Interface, NAME_SERVER, Network, Outgoing, PassedFile, Socket, SocketType,

@@ -7,6 +7,7 @@ use super::{
         flags::{IN, OUT, when},
     },
     file::{DataFile, Device, DirEntry, Directory, ReadOnlyFile, Status},
+    notify::Inotify,
     pipe::Pipe,
     signal_fd::SignalFd,
     socket::Socket,
@@ -63,6 +64,7 @@ pub(crate) enum Object {
     Pipe(Pipe),
     EventFd(EventFd),
     Epoll(Epoll),
+    Inotify(Inotify),
     Socket(Socket),
     TimerFd(TimerFd),
 }
@@ -72,6 +74,8 @@ pub(crate) struct OpenFile {
     /// The access mode and status flags, as `F_GETFL` returns them.
     pub(crate) flags: i32,
     pub(crate) offset: u64,
+    /// The absolute path that the file had when it was opened.
+    pub(crate) path: Option<String>,
 }
 
 impl OpenFile {
@@ -131,6 +135,7 @@ impl OpenFile {
             Object::EventFd(event) => {
                 when(event.count > 0, IN) | when(event.count < u64::MAX - 1, OUT)
             }
+            Object::Inotify(instance) => when(instance.available() > 0, IN),
             Object::Output(_) => OUT,
             Object::SignalFd(signals) => signals.readiness(),
             _ => IN | OUT,
@@ -143,6 +148,7 @@ impl OpenFile {
             Object::Socket(socket) => socket.transport.edges().count(),
             Object::TimerFd(timer) => timer.edges(),
             Object::Pipe(pipe) => pipe.edges(),
+            Object::Inotify(instance) => instance.edges(),
             Object::EventFd(event) => event.edges.count(),
             Object::SignalFd(signals) => signals.board.edges.count(),
             _ => 0,

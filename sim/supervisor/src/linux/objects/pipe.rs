@@ -10,9 +10,6 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, Weak},
 };
 
-/// The capacity of a pipe in bytes.
-const CAPACITY: usize = 64 << 10;
-
 /// The readers or the writers of a pipe.
 struct Side {
     /// The number of ends that are open now, and that have ever been opened.
@@ -42,7 +39,7 @@ impl Channel {
     }
 
     fn space(&self) -> usize {
-        CAPACITY - self.bytes.len()
+        Pipe::CAPACITY - self.bytes.len()
     }
 
     /// Returns the sides that an end with this access mode belongs to.
@@ -75,6 +72,9 @@ pub(crate) struct Pipe {
 }
 
 impl Pipe {
+    /// The capacity of every pipe in bytes.
+    pub(crate) const CAPACITY: usize = 64 << 10;
+
     fn attach(shared: Arc<Mutex<Channel>>, mode: i32) -> Pipe {
         let mut channel = lock(&shared);
         for side in channel.sides(mode) {
@@ -177,7 +177,7 @@ impl Drop for Pipe {
     }
 }
 
-/// The named pipes that are open, by inode number.
+/// The named pipes that are open, by the id of their file.
 #[derive(Default)]
 pub(crate) struct NamedPipes(BTreeMap<u64, Weak<Mutex<Channel>>>);
 

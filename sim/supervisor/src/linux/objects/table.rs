@@ -102,6 +102,7 @@ impl FileTable {
             object,
             flags: flags & !libc::O_CLOEXEC,
             offset: 0,
+            path: None,
         };
         self.files.insert(self.last_id, file);
         self.assign(fd, self.last_id, flags & libc::O_CLOEXEC != 0);
@@ -159,6 +160,11 @@ impl FileTable {
     /// Adds a reference that keeps an open file alive.
     pub(crate) fn retain(&mut self, id: FileId) {
         *self.references.entry(id).or_default() += 1;
+    }
+
+    /// Returns whether an open file closes when one reference to it is removed.
+    pub(crate) fn is_last_reference(&self, id: FileId) -> bool {
+        self.references.get(&id) == Some(&1)
     }
 
     /// Removes a reference to an open file. Returns true if it was the last, so that the file closed.

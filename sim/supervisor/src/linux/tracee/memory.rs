@@ -214,6 +214,11 @@ impl Memory {
         buffers.collect::<Result<_, _>>().map(Buffers)
     }
 
+    /// Returns the process's arguments, each followed by a zero byte.
+    pub(crate) fn command_line(&self) -> io::Result<Vec<u8>> {
+        std::fs::read(format!("/proc/{}/cmdline", self.pid))
+    }
+
     /// Returns the program's memory mappings.
     pub(crate) fn regions(&self) -> io::Result<Vec<Region>> {
         let maps = std::fs::read(format!("/proc/{}/maps", self.pid))?;

@@ -8,7 +8,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 pub(crate) struct UnixName {
     /// A path, a zero byte and an abstract name, or nothing for an unnamed socket.
     pub(crate) bytes: Vec<u8>,
-    /// The inode number of the socket file, once the path has been resolved.
+    /// The id of the socket file, once the path has been resolved.
     pub(crate) file: Option<u64>,
 }
 

@@ -1,0 +1,180 @@
+//! Opening files, directories, devices and named pipes.
+
+use super::{
+    files::{at_once, open_data, resize},
+    names::{create_file, initialize},
+    notify::report_change,
+    paths::{Last, open_dir, prepare_change, read_path, resolve, status_of, wait_for},
+    proc_files::{self, ProcEntry, as_process},
+};
+use crate::linux::{
+    fs::Location,
+    kernel::{Args, Kernel, OnSignal, Reply, Wait},
+    objects::{DataFile, Object, ReadOnlyFile, Status},
+};
+use nix::errno::Errno;
+use squall_env::{Disk, OpenMode};
+use squall_machine::Volume;
+
+/// The flag that Linux sets on every file that is opened by its name.
+const O_LARGEFILE: i32 = 0o100_000;
+
+/// Returns whether the owner of a writable file may open it with `flags`.
+fn may_open(status: Status, flags: i32) -> bool {
+    let needed = match flags & libc::O_ACCMODE {
+        libc::O_RDONLY => 0o400,
+        libc::O_WRONLY => 0o200,
+        _ => 0o600,
+    };
+    status.mode & needed == needed
+}
+
+/// Opens an end of a named pipe. Unless `flags` has `O_NONBLOCK`, this waits for the other end.
+fn open_named_pipe(k: &mut Kernel, status: Status, flags: i32) -> Reply<Object> {
+    let (mode, edges) = (flags & libc::O_ACCMODE, k.new_edges());
+    let pipe = k.call().pipe.take().unwrap_or_else(|| {
+        k.wakeups.note_change();
+        k.fs.named_pipes.open(status.id(), mode, &edges)
+    });
+    match (pipe.has_had_partner(), flags & libc::O_NONBLOCK != 0) {
+        (false, true) if mode == libc::O_WRONLY => Err(Errno::ENXIO.into()),
+        (false, false) => {
+            k.call().pipe = Some(pipe);
+            Err(Wait::io(None, OnSignal::Restart).into())
+        }
+        _ => Ok(Object::Pipe(pipe)),
+    }
+}
+
+/// Opens the object of a descriptor again.
+fn reopen(k: &mut Kernel, fd: i32, flags: i32) -> Reply<Object> {
+    Ok(match &k.files.get(fd)?.object {
+        Object::DataFile(file) => Object::DataFile(file.clone()),
+        Object::ReadOnlyFile(open) => Object::ReadOnlyFile(open.duplicate()?),
+        Object::Device(device) => Object::Device(*device),
+        Object::Output(stream) => Object::Output(*stream),
+        Object::Pipe(pipe) => Object::Pipe(pipe.reopen(flags & libc::O_ACCMODE)),
+        _ => return Err(Errno::ENXIO.into()),
+    })
+}
+
+fn open_read_only(k: &mut Kernel, path: &str, status: Status) -> Result<Object, Errno> {
+    match proc_files::find(k, path) {
+        Some(ProcEntry::File(pid, generator)) => {
+            let bytes = as_process(k, pid, generator)?;
+            Ok(Object::ReadOnlyFile(ReadOnlyFile::generated(
+                &bytes, status,
+            )?))
+        }
+        _ => k.fs.outside.open(path),
+    }
+}
+
+/// Opens the existing file at `location`, whose metadata is `status`.
+pub(super) fn open_existing(
+    k: &mut Kernel,
+    location: &Location,
+    status: Status,
+    flags: i32,
+) -> Reply<Object> {
+    let has = |flag: i32| flags & flag == flag;
+    let writes = flags & libc::O_ACCMODE != libc::O_RDONLY || has(libc::O_TRUNC);
+    let errno = match (status.kind(), location) {
+        _ if has(libc::O_CREAT | libc::O_EXCL) => Errno::EEXIST,
+        _ if has(libc::O_TMPFILE) => Errno::EOPNOTSUPP,
+        (libc::S_IFDIR, _) if writes || has(libc::O_CREAT) => Errno::EISDIR,
+        (libc::S_IFDIR, _) => return Ok(Object::Directory(open_dir(k, location)?, Vec::new())),
+        _ if has(libc::O_DIRECTORY) => Errno::ENOTDIR,
+        (libc::S_IFREG, _) if writes && status.volume.is_none() => Errno::EROFS,
+        (_, Location::Descriptor(fd)) => return reopen(k, *fd, flags),
+        (_, Location::Outside(path)) => return Ok(open_read_only(k, path, status)?),
+        (_, Location::Link(..)) => Errno::ELOOP,
+        (libc::S_IFLNK, _) if !has(libc::O_PATH) => Errno::ELOOP,
+        (libc::S_IFSOCK, _) if !has(libc::O_PATH) => Errno::ENXIO,
+        _ if !may_open(status, flags) && !has(libc::O_PATH) => Errno::EACCES,
+        (libc::S_IFIFO, _) if !has(libc::O_PATH) => return open_named_pipe(k, status, flags),
+        (_, Location::Writable(volume, path)) => {
+            let file = open_data(k.fs.volume(*volume), path, OpenMode::Existing)?;
+            return Ok(Object::DataFile(file));
+        }
+    };
+    Err(errno.into())
+}
+
+fn open_object(k: &mut Kernel, location: &Location, flags: i32, mode: u64) -> Reply<Object> {
+    let status = match status_of(k, location) {
+        Err(Errno::ENOENT) if flags & libc::O_CREAT != 0 => {
+            let mode = libc::S_IFREG | mode as u32 & 0o7777;
+            return Ok(Object::DataFile(create_file(k, location, mode)?));
+        }
+        status => status?,
+    };
+    let object = open_existing(k, location, status, flags)?;
+    if let Object::DataFile(file) = &object
+        && flags & libc::O_TRUNC != 0
+    {
+        wait_for(k, file.volume)?;
+        resize(k, file, 0, false)?;
+        report_change(k, location, libc::IN_MODIFY);
+    }
+    Ok(object)
+}
+
+pub(super) fn openat(k: &mut Kernel, a: Args) -> Reply {
+    const ONLY_FOR_OPENING: i32 = libc::O_CREAT | libc::O_EXCL | libc::O_TRUNC | libc::O_NOCTTY;
+    let (path, flags) = (read_path(k, a[1])?, a.int(2));
+    let has = |flag: i32| flags & flag == flag;
+    k.files.lowest_free(0)?;
+    if path.ends_with('/') && has(libc::O_CREAT) {
+        return Err(Errno::EISDIR.into());
+    }
+    let last = Last::kept_if(has(libc::O_NOFOLLOW) || has(libc::O_CREAT | libc::O_EXCL));
+    let location = resolve(k, a.int(0), &path, last)?;
+    // The name of a pipe may be removed while this call waits for the other end.
+    let object = match k.call().pipe.take_if(|pipe| pipe.has_had_partner()) {
+        Some(pipe) => Object::Pipe(pipe),
+        None => open_object(k, &location, flags, a[3])?,
+    };
+    let path = match location {
+        Location::Descriptor(fd) => k.files.get(fd)?.path.clone(),
+        _ => Some(location.path()),
+    };
+    let fd = k
+        .files
+        .open(object, flags & !ONLY_FOR_OPENING | O_LARGEFILE)?;
+    k.files.get(fd)?.path = path;
+    Ok(fd.into())
+}
+
+pub(super) fn creat(k: &mut Kernel, a: Args) -> Reply {
+    openat(
+        k,
+        a.at()
+            .insert(2, libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC),
+    )
+}
+
+/// Creates a file in memory that has no name. It cannot be sealed.
+pub(super) fn memfd_create(k: &mut Kernel, a: Args) -> Reply {
+    let (name, flags) = (read_path(k, a[0])?, a[1] as u32);
+    if flags & !(libc::MFD_CLOEXEC | libc::MFD_ALLOW_SEALING) != 0 {
+        return Err(Errno::EINVAL.into());
+    }
+    // No path leads to the root of the file system in memory.
+    let location = Location::Writable(Volume::Memory, "unnamed".to_string());
+    let (memory, path) = prepare_change(k, &location)?;
+    let file: DataFile = open_data(&memory, path, OpenMode::New)?;
+    initialize(k, file.status()?, libc::S_IFREG | 0o777)?;
+    at_once(memory.remove(path))?;
+    let closes_on_exec = if flags & libc::MFD_CLOEXEC != 0 {
+        libc::O_CLOEXEC
+    } else {
+        0
+    };
+    let fd = (k.files).open(
+        Object::DataFile(file),
+        libc::O_RDWR | O_LARGEFILE | closes_on_exec,
+    )?;
+    k.files.get(fd)?.path = Some(format!("/memfd:{name} (deleted)"));
+    Ok(fd.into())
+}

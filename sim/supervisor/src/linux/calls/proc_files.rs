@@ -1,0 +1,233 @@
+//! The files in `/proc` that change while a program runs. Sizes of memory are fixed, because the real
+//! ones would not repeat.
+
+use crate::linux::{
+    fs::{MEMORY_SIZE, maps},
+    kernel::{Kernel, TICK},
+    objects::{FileTable, Object, errno_of},
+    sys::{pages::PAGE, spawn::STACK_LIMIT},
+    tracee::USER_ID,
+};
+use nix::errno::Errno;
+
+/// The memory that every process reports, in bytes.
+const VIRTUAL_SIZE: u64 = MEMORY_SIZE / 16;
+const RESIDENT_SIZE: u64 = MEMORY_SIZE / 128;
+
+/// The longest name of a process in bytes.
+const NAME_MAX: usize = 15;
+
+type Generator = fn(&mut Kernel) -> Result<Vec<u8>, Errno>;
+
+/// The files in the directory of each process. That process is current while one is generated.
+const PROCESS_FILES: [(&str, Generator); 8] = [
+    ("cgroup", |_| Ok("0::/\n".into())),
+    ("cmdline", |k| k.memory().command_line().map_err(errno_of)),
+    ("comm", |k| Ok(format!("{}\n", name(k)).into())),
+    ("limits", |k| Ok(limits(k).into())),
+    ("maps", |k| Ok(maps(k.memory()).map_err(errno_of)?.into())),
+    ("stat", |k| Ok(stat(k).into())),
+    ("statm", |_| {
+        let (size, resident) = (VIRTUAL_SIZE / PAGE, RESIDENT_SIZE / PAGE);
+        Ok(format!("{size} {resident} 0 0 0 {resident} 0\n").into())
+    }),
+    ("status", |k| Ok(status(k).into())),
+];
+
+/// The entries in the directory of each process that are not regular files.
+const PROCESS_OTHERS: [&str; 7] = ["cwd", "exe", "fd", "mountinfo", "mounts", "net", "task"];
+
+/// The files that describe the whole node.
+const NODE_FILES: [(&str, Generator); 3] = [
+    ("stat", |k| Ok(node_stat(k).into())),
+    ("uptime", |k| {
+        let ticks = k.clock.now() / TICK;
+        Ok(format!("{0}.{1:02} {0}.{1:02}\n", ticks / 100, ticks % 100).into())
+    }),
+    ("sys/kernel/random/uuid", |k| {
+        let hex = hex::encode(k.random_bytes(16));
+        let parts = [
+            &hex[..8],
+            &hex[8..12],
+            &hex[13..16],
+            &hex[17..20],
+            &hex[20..],
+        ];
+        let [a, b, c, d, e] = parts;
+        Ok(format!("{a}-{b}-4{c}-a{d}-{e}\n").into())
+    }),
+];
+
+pub(super) enum ProcEntry {
+    /// A directory, with its entries.
+    Directory(Vec<String>),
+    /// A file, with the process that it describes.
+    File(u32, Generator),
+    Link(String),
+    /// A link to a descriptor of the current process, with the text that `readlink` returns.
+    Descriptor(i32, String),
+}
+
+fn name(k: &Kernel) -> &str {
+    let name =
+        k.fs.outside
+            .layout
+            .executable
+            .rsplit('/')
+            .next()
+            .unwrap_or_default();
+    &name[..name.floor_char_boundary(NAME_MAX)]
+}
+
+fn limits(k: &Kernel) -> String {
+    let row = |name: &str, soft: &dyn ToString, hard: &dyn ToString, unit: &str| {
+        format!(
+            "{name:26}{:21}{:21}{unit:10}\n",
+            soft.to_string(),
+            hard.to_string()
+        )
+    };
+    row("Limit", &"Soft Limit", &"Hard Limit", "Units")
+        + &row("Max stack size", &STACK_LIMIT, &STACK_LIMIT, "bytes")
+        + &row("Max processes", &"unlimited", &"unlimited", "processes")
+        + &row(
+            "Max open files",
+            &k.files.limit,
+            &FileTable::LIMIT_MAX,
+            "files",
+        )
+        + &row("Max address space", &"unlimited", &"unlimited", "bytes")
+}
+
+fn stat(k: &Kernel) -> String {
+    // The fields from the fourth, which is the parent, to the 52nd.
+    let (mut fields, member) = ([0; 49], k.family[&k.pid()]);
+    fields[..3].copy_from_slice(&[member.parent, member.group, member.session].map(u64::from));
+    (fields[10], fields[14]) = (k.clock.busy() / TICK, 20);
+    fields[16] = k.own_threads().count() as u64;
+    (fields[19], fields[20]) = (VIRTUAL_SIZE, RESIDENT_SIZE / PAGE);
+    let fields = fields.map(|field| field.to_string()).join(" ");
+    format!("{} ({}) S {fields}\n", k.pid(), name(k))
+}
+
+fn status(k: &Kernel) -> String {
+    let (pid, name, parent) = (k.pid(), name(k), k.family[&k.pid()].parent);
+    let (ids, threads) = (format!("\t{USER_ID}").repeat(4), k.own_threads().count());
+    let (size, resident) = (VIRTUAL_SIZE >> 10, RESIDENT_SIZE >> 10);
+    format!(
+        "Name:\t{name}\nState:\tS (sleeping)\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t{parent}\n\
+         TracerPid:\t0\nUid:{ids}\nGid:{ids}\nVmSize:\t{size} kB\nVmHWM:\t{resident} kB\n\
+         VmRSS:\t{resident} kB\nVmSwap:\t0 kB\nThreads:\t{threads}\n"
+    )
+}
+
+/// Returns `/proc/stat`, in which the CPUs are always idle.
+fn node_stat(k: &Kernel) -> String {
+    let idle = k.clock.now() / TICK;
+    let cpu = |name: String, idle: u64| format!("cpu{name} 0 0 0 {idle} 0 0 0 0 0 0\n");
+    let each: String = (0..k.cpus)
+        .map(|index| cpu(index.to_string(), idle))
+        .collect();
+    let booted = k.clock.wall().saturating_sub(k.clock.now()) / TICK / 100;
+    let all = cpu(" ".to_string(), idle * u64::from(k.cpus));
+    format!(
+        "{all}{each}ctxt 0\nbtime {booted}\nprocesses {}\n",
+        k.processes.len()
+    )
+}
+
+/// Calls `act` while the live process `pid` is the current one.
+pub(super) fn as_process<T>(k: &mut Kernel, pid: u32, act: impl FnOnce(&mut Kernel) -> T) -> T {
+    let own = k.pid();
+    k.enter(pid);
+    let result = act(k);
+    k.enter(own);
+    result
+}
+
+fn descriptor(k: &mut Kernel, fd: i32) -> Option<ProcEntry> {
+    let id = k.files.id(fd).ok()?;
+    let open = k.files.get(fd).ok()?;
+    let inode = open.status(id).ok()?.inode;
+    let text = match (&open.object, &open.path) {
+        (Object::Directory(dir, _), _) => return dir.path().ok().map(ProcEntry::Link),
+        (_, Some(path)) => path.clone(),
+        (Object::Socket(_), _) => format!("socket:[{inode}]"),
+        (Object::Pipe(_) | Object::Output(_), _) => format!("pipe:[{inode}]"),
+        (Object::Device(_), _) => "/dev/null".to_string(),
+        _ => format!("anon_inode:[{inode}]"),
+    };
+    Some(ProcEntry::Descriptor(fd, text))
+}
+
+fn numbers<T: ToString>(numbers: impl IntoIterator<Item = T>) -> Vec<String> {
+    numbers
+        .into_iter()
+        .map(|number| number.to_string())
+        .collect()
+}
+
+/// Returns the entry at `path` below the directory of the current process.
+fn in_process(k: &mut Kernel, path: &[&str]) -> Option<ProcEntry> {
+    let has_thread = |id: &str| k.own_threads().any(|thread| id.parse() == Ok(thread.id));
+    Some(match *path {
+        [] => {
+            let files = PROCESS_FILES.map(|(name, _)| name);
+            ProcEntry::Directory(
+                files
+                    .into_iter()
+                    .chain(PROCESS_OTHERS)
+                    .map(String::from)
+                    .collect(),
+            )
+        }
+        ["cwd"] => ProcEntry::Link(k.fs.working_dir.path().ok()?),
+        ["exe"] => ProcEntry::Link(k.fs.outside.layout.executable.clone()),
+        [shared @ ("mountinfo" | "mounts" | "net")] => ProcEntry::Link(format!("/proc/{shared}")),
+        ["fd"] => ProcEntry::Directory(numbers(k.files.all())),
+        ["fd", fd] => descriptor(k, fd.parse().ok()?)?,
+        ["task"] => ProcEntry::Directory(numbers(k.own_threads().map(|thread| thread.id))),
+        ["task", id, ref rest @ ..] if has_thread(id) && rest.first() != Some(&"task") => {
+            in_process(k, rest)?
+        }
+        [file] => {
+            let (_, generator) = PROCESS_FILES.into_iter().find(|(name, _)| *name == file)?;
+            ProcEntry::File(k.pid(), generator)
+        }
+        _ => return None,
+    })
+}
+
+/// Returns the entry at a normalized, absolute path, if it is one that changes. The directory
+/// `/proc` also has other entries.
+pub(super) fn find(k: &mut Kernel, path: &str) -> Option<ProcEntry> {
+    let (path, own) = (path.strip_prefix("/proc/")?, k.pid());
+    if let Some((_, generator)) = NODE_FILES.into_iter().find(|(name, _)| *name == path) {
+        return Some(ProcEntry::File(own, generator));
+    }
+    let components: Vec<&str> = path.split('/').collect();
+    match components[..] {
+        ["self"] => Some(ProcEntry::Link(own.to_string())),
+        ["thread-self"] => Some(ProcEntry::Link(format!("{own}/task/{}", k.thread().id))),
+        [pid, ref rest @ ..] => {
+            let pid = pid
+                .parse()
+                .ok()
+                .filter(|pid| k.processes.contains_key(pid))?;
+            match as_process(k, pid, |k| in_process(k, rest))? {
+                ProcEntry::Descriptor(_, text) if pid != own => Some(ProcEntry::Link(text)),
+                entry => Some(entry),
+            }
+        }
+        [] => None,
+    }
+}
+
+/// Returns the names of the changing entries in `/proc`.
+pub(super) fn top_level(k: &Kernel) -> Vec<String> {
+    let others = ["self", "stat", "thread-self", "uptime"].map(String::from);
+    numbers(k.processes.keys())
+        .into_iter()
+        .chain(others)
+        .collect()
+}

@@ -1,0 +1,45 @@
+//! The directories in memory, `sync`, and the host's symbolic links.
+
+use crate::{
+    programs::program,
+    simulation::{run, simulate},
+};
+use std::{fs, os::unix::fs::symlink};
+
+#[test]
+fn memory_survives_only_a_kill_and_a_synced_disk_survives_both() {
+    for (seed, power_loss) in [(1, false), (1, true), (2, true), (3, true)] {
+        let [writer, reader] =
+            ["write_everywhere", "read_everywhere"].map(|case| program("special_files", case));
+        let output = simulate(seed, async move |node| {
+            let mut running = node.start(writer);
+            running.expect("rename = Invalid cross-device link").await;
+            running.expect("ready").await;
+            node.machine.end_process(node.host, power_loss);
+            node.start(reader).finish().await
+        });
+        let in_memory = if power_loss { "missing" } else { "new" };
+        assert_eq!(output.lines, [in_memory, in_memory, in_memory, "new"]);
+    }
+}
+
+#[test]
+fn link_of_the_host_never_reveals_a_path_of_the_host() {
+    let dir = tempfile::tempdir().unwrap();
+    let (public, private) = (dir.path().join("public"), dir.path().join("private"));
+    fs::create_dir(&public).unwrap();
+    for (target, link) in [(public.join("file"), "inside"), (private, "outside")] {
+        fs::write(&target, "").unwrap();
+        symlink(target, public.join(link)).unwrap();
+    }
+    // The mount lies in a directory that is otherwise in memory.
+    let mut program = program(
+        "special_files",
+        "real_paths /tmp/a/b/inside /tmp/a/b/outside /tmp/a",
+    );
+    program.mounts = vec![("/tmp/a/b".to_string(), public)];
+    assert_eq!(
+        run(1, &program).0.lines,
+        ["/tmp/a/b/file", "/tmp/a/b/outside", "/tmp/a"]
+    );
+}
