@@ -401,13 +401,15 @@ impl Membership {
     }
 
     /// Returns the final state of each running member, or `None` for a member that has not
-    /// registered a probe.
+    /// registered a probe. An empty state counts only once its node is ready.
     pub(crate) fn final_states(&self) -> Vec<(NodeId, Option<Vec<Observation>>)> {
         let (members, machine) = (self.members(), &self.context.machine);
         let is_up = |id: &NodeId| members.contains(id) && machine.is_running(machine.node(*id));
         let running = self.hooks.keys().copied().filter(is_up);
-        running
-            .map(|id| (id, self.hooks(id).probe.as_ref().map(|probe| probe())))
-            .collect()
+        let state = |id: NodeId| {
+            let state = self.hooks(id).probe.as_ref().map(|probe| probe());
+            state.filter(|state| !state.is_empty() || self.state(id).starting.is_none())
+        };
+        running.map(|id| (id, state(id))).collect()
     }
 }

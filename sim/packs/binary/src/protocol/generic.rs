@@ -176,5 +176,8 @@ impl Protocol for GenericProtocol {
         until_listening(node, ports.client)
     }
 
-    fn attach(&self, _node: &NodeContext, _ports: Ports, _ready: Readiness) {}
+    /// Nodes have no state to compare, so the run need not wait for them to converge.
+    fn attach(&self, node: &NodeContext, _ports: Ports, _ready: Readiness) {
+        node.on_probe(Vec::new);
+    }
 }

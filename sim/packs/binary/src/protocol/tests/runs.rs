@@ -99,6 +99,7 @@ fn both_protocols_pass_a_correct_store_repeatably_and_detect_lost_data() {
                 .unwrap()
         };
         let first = run("").expect(VerdictKind::Valid);
+        assert!(first.run.sim.as_secs() < 2, "the run waited for replicas");
         assert_eq!(first.run.digest, run("").run.digest);
         run(KILL).expect(VerdictKind::Invalid);
     }
