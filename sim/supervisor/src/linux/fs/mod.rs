@@ -1,6 +1,7 @@
 //! The file system that a program sees: its node's disk at `/data`, a few directories in memory, and
 //! read-only files around them.
 
+mod bytecode;
 mod generated;
 mod locks;
 mod mappings;

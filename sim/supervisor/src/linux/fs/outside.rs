@@ -4,7 +4,7 @@
 //! A symbolic link on the host appears as its target if the program cannot see that. Times, owners
 //! and inode numbers are replaced, so that two copies of an installation give the same run.
 
-use super::generated;
+use super::{bytecode, generated};
 use crate::{
     layout::{Layout, below},
     linux::objects::{Device, Directory, Object, ReadOnlyFile, Status, errno_of},
@@ -87,7 +87,7 @@ impl Outside {
         let metadata = real.metadata().map_err(errno_of)?;
         let is_hidden =
             HIDDEN_DIRS.iter().any(|dir| real.starts_with(dir)) && !real.starts_with("/dev/shm");
-        if is_hidden || !(metadata.is_file() || metadata.is_dir()) {
+        if is_hidden || bytecode::is_hidden(path) || !(metadata.is_file() || metadata.is_dir()) {
             return Err(Errno::ENOENT);
         }
         Ok(Entry::Host(real, metadata))
@@ -163,6 +163,9 @@ impl Outside {
         let file = match entry {
             Entry::Device(device) => return Ok(Object::Device(device)),
             Entry::Host(real, metadata) if metadata.is_file() => {
+                if let Some(bytes) = bytecode::with_fixed_time(&real) {
+                    return ReadOnlyFile::generated(&bytes, status).map(Object::ReadOnlyFile);
+                }
                 File::open(real).map_err(errno_of)?
             }
             Entry::Generated(text) => {

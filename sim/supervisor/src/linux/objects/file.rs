@@ -25,7 +25,7 @@ pub(crate) struct Status {
 
 impl Status {
     /// The modification time of everything that the program has not modified: 2025-01-01.
-    const INSTALLED_AT: i64 = 1_735_689_600_000_000_000;
+    pub(crate) const INSTALLED_AT: i64 = 1_735_689_600_000_000_000;
 
     /// The size that directories report.
     const DIR_LEN: u64 = 4096;

@@ -1,0 +1,77 @@
+//! Python's caches of compiled modules, which depend on the host in two ways.
+//!
+//! A cache file records the modification time of its source. Programs see a fixed time instead, so
+//! without help Python would compile every module again at each start. Also, running a script
+//! outside the simulation creates caches next to it, which must not change later runs.
+
+use crate::linux::objects::Status;
+use std::{fs, ops::Range, os::unix::fs::MetadataExt, path::Path};
+
+const CACHE_DIR: &str = "__pycache__";
+
+/// The fields of a cache file's header (PEP 552). If the flags are 0, the time is that of the
+/// source, in seconds.
+const FLAGS: Range<usize> = 4..8;
+const SOURCE_TIME: Range<usize> = 8..12;
+
+/// Returns whether `path` is in a cache that is not part of Python or of an installed package.
+pub(super) fn is_hidden(path: &str) -> bool {
+    let is_installed = |dir: &str| {
+        [
+            "/lib/python",
+            "/lib64/python",
+            "/site-packages/",
+            "/dist-packages/",
+        ]
+        .iter()
+        .any(|part| dir.contains(part))
+    };
+    path.split('/').any(|name| name == CACHE_DIR) && !is_installed(path)
+}
+
+/// If the host's file `real` is an up-to-date cache file, returns its contents with the time that
+/// programs see for the source.
+pub(super) fn with_fixed_time(real: &Path) -> Option<Vec<u8>> {
+    let dir = real.parent().filter(|dir| dir.ends_with(CACHE_DIR))?;
+    let (module, _) = real.file_name()?.to_str()?.split_once('.')?;
+    let source = dir.with_file_name(format!("{module}.py")).metadata().ok()?;
+    let mut bytes = fs::read(real).ok()?;
+    if bytes.get(SOURCE_TIME)? != (source.mtime() as u32).to_le_bytes() || bytes[FLAGS] != [0; 4] {
+        return None;
+    }
+    let seconds = (Status::INSTALLED_AT / 1_000_000_000) as u32;
+    bytes[SOURCE_TIME].copy_from_slice(&seconds.to_le_bytes());
+    Some(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_caches_of_installed_code_are_visible() {
+        assert!(is_hidden(
+            "/opt/service/bin/__pycache__/app.cpython-311.pyc"
+        ));
+        assert!(!is_hidden("/opt/service/bin/app.py"));
+        assert!(!is_hidden("/usr/lib/python3.11/json/__pycache__"));
+        assert!(!is_hidden("/deps/site-packages/__pycache__"));
+    }
+
+    #[test]
+    fn stale_cache_stays_stale() {
+        let dir = tempfile::tempdir().unwrap();
+        let (source, cache) = (
+            dir.path().join("a.py"),
+            dir.path().join("__pycache__/a.x.pyc"),
+        );
+        fs::write(&source, "").unwrap();
+        fs::create_dir(cache.parent().unwrap()).unwrap();
+        let time = source.metadata().unwrap().mtime() as u32;
+        let header = |time: u32| [7, 0, time, 0].map(u32::to_le_bytes).concat();
+        for (recorded, expected) in [(time, Some(header(1_735_689_600))), (time - 1, None)] {
+            fs::write(&cache, header(recorded)).unwrap();
+            assert_eq!(with_fixed_time(&cache), expected);
+        }
+    }
+}
