@@ -10,6 +10,7 @@ mod exit;
 mod files;
 mod futex;
 mod identity;
+mod inotify;
 mod interfaces;
 mod locks;
 mod memory;

@@ -5,7 +5,7 @@ use super::{
     socket_options, sockets, threads, time, transfer,
 };
 use super::{exec, exit, processes, segments, signal_fd, timers};
-use super::{messages, notify, open, timerfd};
+use super::{inotify, messages, open, timerfd};
 use crate::linux::{
     kernel::{Args, Kernel, Reply, unsupported},
     tracee::USER_ID,
@@ -248,10 +248,10 @@ fn classify(call: Sysno) -> Class {
         S::fchown => Simulated(metadata::fchown),
         S::utimensat => Simulated(metadata::utimensat),
         S::umask => Simulated(metadata::umask),
-        S::inotify_init => Simulated(|k, a| notify::create(k, a.insert(0, 0))),
-        S::inotify_init1 => Simulated(notify::create),
-        S::inotify_add_watch => Simulated(notify::subscribe),
-        S::inotify_rm_watch => Simulated(notify::unsubscribe),
+        S::inotify_init => Simulated(|k, a| inotify::create(k, a.insert(0, 0))),
+        S::inotify_init1 => Simulated(inotify::create),
+        S::inotify_add_watch => Simulated(inotify::subscribe),
+        S::inotify_rm_watch => Simulated(inotify::unsubscribe),
 
         // Newer or optional calls, for which libraries fall back to older ones.
         S::clone3 | S::rseq | S::statx | S::membarrier | S::openat2 | S::fchmodat2 | S::preadv2
