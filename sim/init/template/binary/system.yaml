@@ -7,7 +7,7 @@ name: @NAME@
 # 0.0.0.0 or {ip}. Other placeholders include {name}, {id}, {client_port} and {peers}.
 binary: @BINARY@
 args: @ARGS@
-@MOUNTS@# env: { PORT: "{client_port}" }
+@MOUNTS@@ENV@
 # files: { config.toml: "listen = '0.0.0.0:{client_port}'" }
 ports: { client: @PORT@ }
 # peers: { each: "{name}:{client_port}", separator: "," }

@@ -1,0 +1,152 @@
+//! Writes the files for testing an unmodified program: a system file, a client and two scenarios.
+
+mod command;
+#[cfg(test)]
+mod tests;
+
+use crate::{Error, File, change_dir, reject_existing, resolve, write_files};
+use command::Command;
+use std::{
+    fs,
+    os::unix::fs::PermissionsExt,
+    path::{Path, PathBuf},
+};
+
+const FILES: [(&str, &str); 4] = [
+    (
+        "system.yaml",
+        include_str!("../../template/binary/system.yaml"),
+    ),
+    ("client.py", include_str!("../../template/binary/client.py")),
+    (
+        "scenarios/faults.yaml",
+        include_str!("../../template/binary/scenarios/faults.yaml"),
+    ),
+    (
+        "scenarios/swarm.yaml",
+        include_str!("../../template/binary/scenarios/swarm.yaml"),
+    ),
+];
+
+/// The command that starts a service, and the cluster to test it in.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Service {
+    /// An executable or a script: a path, or a name to search for in `PATH`.
+    pub binary: PathBuf,
+    /// Its arguments, which may contain the placeholders of a system file.
+    pub args: Vec<String>,
+    /// The directory that relative paths in `binary` and `args` start from.
+    pub working_dir: PathBuf,
+    /// The port on which it serves clients.
+    pub port: u16,
+    /// The number of nodes in the scenarios.
+    pub nodes: u32,
+    /// The date on which runs start, as `YYYY-MM-DD`.
+    pub date: String,
+}
+
+impl Service {
+    /// Describes one node that runs `binary` without arguments and listens on port 8080.
+    pub fn new(binary: impl Into<PathBuf>, date: impl Into<String>) -> Service {
+        Service {
+            binary: binary.into(),
+            args: Vec::new(),
+            working_dir: PathBuf::from("."),
+            port: 8080,
+            nodes: 1,
+            date: date.into(),
+        }
+    }
+}
+
+/// Writes a system file, a client and two scenarios for `service` into `dir`, which may have other
+/// files. Returns a summary for the user.
+///
+/// # Errors
+/// Fails if the program does not exist, if a file would be overwritten, or on an I/O error. All
+/// checks run before the first write.
+pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error> {
+    let root = resolve(dir)?;
+    let command = Command::new(&root, &service.working_dir, &service.binary, &service.args)?;
+    let files = render(&root, service, &command);
+    reject_existing(&files)?;
+    write_files(&root, &files)?;
+    let client = root.join("client.py");
+    fs::set_permissions(&client, fs::Permissions::from_mode(0o755)).map_err(Error::io(&client))?;
+
+    let names = FILES.map(|(name, _)| name).join(", ");
+    let notes: String = command
+        .notes
+        .iter()
+        .map(|note| format!("Note: {note}\n"))
+        .collect();
+    Ok(format!(
+        "Wrote {names} to {}\n{notes}client.py sends GET and PUT requests for /kv/KEY to port {}. \
+         Edit it to match your service, then:\n{}    squall run scenarios/faults.yaml --system \
+         system.yaml\n    squall sweep scenarios --system system.yaml --count 10",
+        root.display(),
+        service.port,
+        change_dir(dir)
+    ))
+}
+
+fn render(root: &Path, service: &Service, command: &Command) -> Vec<File> {
+    let args: Vec<String> = command.args.iter().map(|arg| quote(arg)).collect();
+    let mounts = command.mounts.iter().zip(1..);
+    let mounts: Vec<String> = mounts
+        .map(|(dir, n)| format!("/mnt/{n}: {}", quote(dir)))
+        .collect();
+    let is_cluster = service.nodes > 1;
+    let value = |placeholder: &str| {
+        Some(match placeholder {
+            "NAME" => quote(&command.name()),
+            "BINARY" => quote(&command.binary),
+            "ARGS" => format!("[{}]", args.join(", ")),
+            "MOUNTS" if mounts.is_empty() => String::new(),
+            "MOUNTS" => format!("mounts: {{ {} }}\n", mounts.join(", ")),
+            "ENV" => match &command.python_path {
+                Some(dir) => format!("env: {{ PYTHONPATH: {} }}", quote(dir)),
+                None => "# env: { PORT: \"{client_port}\" }".to_string(),
+            },
+            "PORT" => service.port.to_string(),
+            "DATE" => quote(&service.date),
+            "NODES" => service.nodes.to_string(),
+            "PARTITION" if is_cluster => {
+                "  - { at: 10500ms, partition: { isolate: one, for: 2s } }\n".to_string()
+            }
+            "AIMED" if is_cluster => "  aimed: { every: 1s..3s }\n".to_string(),
+            "PARTITION" | "AIMED" => String::new(),
+            "KINDS" if is_cluster => "kill, stop, pause, partition, delay, loss".to_string(),
+            "KINDS" => "kill, stop, pause, disk-slow".to_string(),
+            _ => return None,
+        })
+    };
+    // One pass, so that the user's text is never searched for placeholders.
+    let fill = |template: &str| -> String {
+        let pieces = template.split('@');
+        pieces
+            .map(|piece| value(piece).unwrap_or_else(|| piece.to_string()))
+            .collect()
+    };
+    let file = |(name, template): &(&str, &str)| File {
+        path: root.join(name),
+        contents: if name.ends_with(".yaml") {
+            fill(template)
+        } else {
+            template.to_string()
+        },
+    };
+    FILES.iter().map(file).collect()
+}
+
+/// Returns `text` as a double-quoted YAML string.
+fn quote(text: &str) -> String {
+    let escape = |c: char| match c {
+        '"' | '\\' => format!("\\{c}"),
+        _ if c.is_control() => format!("\\u{:04x}", u32::from(c)),
+        _ => c.to_string(),
+    };
+    format!("\"{}\"", text.chars().map(escape).collect::<String>())
+}
+
