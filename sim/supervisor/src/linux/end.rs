@@ -1,7 +1,7 @@
 //! The reasons for which the supervisor stops running a program.
 
 use crate::program::Exit;
-use std::fmt::Display;
+use std::{fmt::Display, io};
 
 /// The reason why a program cannot continue.
 #[derive(Debug)]
@@ -16,6 +16,17 @@ pub(crate) enum End {
 }
 
 impl End {
+    /// Returns the error for a failure to copy between a file and its mappings.
+    pub(crate) fn of_mapping(error: io::Error) -> End {
+        match error.kind() {
+            io::ErrorKind::FileTooLarge => End::Unsupported(
+                "the program stored data beyond the first 1 GiB of a mapped file, but Squall does not \
+                 simulate files with more than 1 GiB of data".to_string(),
+            ),
+            _ => End::lost(error),
+        }
+    }
+
     /// Returns the error for a real process that no longer responds to the supervisor.
     pub(crate) fn lost(cause: impl Display) -> End {
         End::Unsupported(format!(

@@ -100,5 +100,5 @@ async fn supervise(
     let end = poll_fn(|cx| scheduler.poll(cx)).await;
     scheduler.kernel.output.flush();
     let written = scheduler.kernel.mappings().write_back_all();
-    written.map_or_else(End::lost, |()| end)
+    written.map_or_else(End::of_mapping, |()| end)
 }

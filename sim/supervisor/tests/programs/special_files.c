@@ -120,6 +120,14 @@ CASE(notifications) {
     show_events(fd);
 }
 
+CASE(directory_times) {
+    for (int i = 0; i < 4; i++) {
+        MUST(utimensat(AT_FDCWD, ".", (struct timespec[]){{1}, {1}}, 0));
+        MUST(i == 0 ? create("a", "") : i == 1 ? truncate("a", 1) : i == 2 ? rename("a", "b") : unlink("b"));
+        SHOW(stat(".", &status) ?: status.st_mtime > 1);
+    }
+}
+
 static const char *const PATHS[] = {"/tmp/file", "/var/run/file", "/dev/shm/file", "dir/link"};
 
 CASE(write_everywhere) {
@@ -136,6 +144,26 @@ CASE(read_everywhere) {
         int len = read(open(PATHS[i], O_RDONLY), buffer, 10);
         len < 0 ? (void)puts("missing") : show_bytes(buffer, len);
     }
+}
+
+static void *read_descriptor(void *fd) { return (void *)show("old reader", read((long)fd, buffer, 10)); }
+
+CASE(reuse_descriptor) {
+    int old[2], new[2];
+    MUST(pipe(old) | pipe(new));
+    pthread_t reader = spawn(read_descriptor, old[0]);
+    usleep(10000);
+    MUST(dup2(new[0], old[0]));
+    MUST(write(new[1], "new", 3));
+    join(reader);
+}
+
+CASE(store_far_into_file) {
+    int fd = create("file", "");
+    MUST(ftruncate(fd, 64L << 30));
+    *(char *)MUST(mmap(NULL, PAGE, PROT_WRITE, MAP_SHARED, fd, 63L << 30)) = 1;
+    puts("ready");
+    if (args[0]) pause();
 }
 
 CASE(real_paths) {

@@ -125,6 +125,7 @@ cases! { "special_files":
     named_pipes,
     own_descriptors,
     notifications,
+    directory_times,
 }
 
 cases! { "sockets":

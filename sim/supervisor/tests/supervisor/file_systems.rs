@@ -2,9 +2,9 @@
 
 use crate::{
     programs::program,
-    simulation::{run, simulate},
+    simulation::{abort_of, run, simulate, try_simulate},
 };
-use std::{fs, os::unix::fs::symlink};
+use std::{fs, os::unix::fs::symlink, time::Duration};
 
 #[test]
 fn memory_survives_only_a_kill_and_a_synced_disk_survives_both() {
@@ -24,6 +24,26 @@ fn memory_survives_only_a_kill_and_a_synced_disk_survives_both() {
 }
 
 #[test]
+fn waiting_call_does_not_continue_on_a_reused_descriptor() {
+    let output = run(1, &program("special_files", "reuse_descriptor")).0;
+    assert_eq!(output.lines, ["old reader = Bad file descriptor"]);
+}
+
+#[test]
+fn store_beyond_the_size_limit_ends_the_run() {
+    let at_exit = abort_of(program("special_files", "store_far_into_file"));
+    let waiting = program("special_files", "store_far_into_file wait");
+    let at_kill = try_simulate(1, async |node| {
+        node.start_until_ready(waiting).await;
+        node.machine.end_process(node.host, false);
+        node.sleep(Duration::from_secs(1)).await;
+    });
+    for abort in [at_exit, at_kill.unwrap_err()] {
+        assert!(abort.message.contains("more than 1 GiB"), "{abort}");
+    }
+}
+
+#[test]
 fn link_of_the_host_never_reveals_a_path_of_the_host() {
     let dir = tempfile::tempdir().unwrap();
     let (public, private) = (dir.path().join("public"), dir.path().join("private"));
@@ -32,14 +52,21 @@ fn link_of_the_host_never_reveals_a_path_of_the_host() {
         fs::write(&target, "").unwrap();
         symlink(target, public.join(link)).unwrap();
     }
+    fs::create_dir_all(public.join("releases/1")).unwrap();
+    symlink("releases/1", public.join("current")).unwrap();
     // The mount lies in a directory that is otherwise in memory.
     let mut program = program(
         "special_files",
-        "real_paths /tmp/a/b/inside /tmp/a/b/outside /tmp/a",
+        "real_paths /tmp/a/b/inside /tmp/a/b/outside /tmp/a /tmp/a/b/current/..",
     );
     program.mounts = vec![("/tmp/a/b".to_string(), public)];
     assert_eq!(
         run(1, &program).0.lines,
-        ["/tmp/a/b/file", "/tmp/a/b/outside", "/tmp/a"]
+        [
+            "/tmp/a/b/file",
+            "/tmp/a/b/outside",
+            "/tmp/a",
+            "/tmp/a/b/releases"
+        ]
     );
 }

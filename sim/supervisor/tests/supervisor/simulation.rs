@@ -107,7 +107,7 @@ impl Node {
 }
 
 /// Runs `body` with the first node of a new machine. Returns its result and the call log.
-fn try_simulate<T: Send + 'static>(
+pub fn try_simulate<T: Send + 'static>(
     seed: u64,
     body: impl AsyncFnOnce(Node) -> T + Send + 'static,
 ) -> Result<(T, Vec<String>), Abort> {

@@ -61,6 +61,7 @@ fn wait(k: &mut Kernel, a: Args, deadline: Option<Deadline>) -> Reply {
         .ok_or(Errno::EINVAL)?;
     let instance = k.files.id(a.int(0))?;
     k.files.epoll(instance).ok_or(Errno::EINVAL)?;
+    k.wait_on(a.int(0));
     use_mask_while_waiting(k, a[4])?;
     let events = k.files.epoll_events(instance, limit, true);
     if events.is_empty() && !k.has_passed(deadline) {

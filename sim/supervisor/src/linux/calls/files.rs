@@ -20,9 +20,6 @@ use std::{
     task::{Context, Poll},
 };
 
-/// The offset in bytes up to which a file can hold data. Files are kept in memory.
-const DATA_MAX: u64 = 1 << 30;
-
 /// The maximum length of a file in bytes, including trailing zeros, which take no memory.
 const LEN_MAX: u64 = 1 << 40;
 
@@ -59,7 +56,7 @@ pub(super) fn read_data(k: &Kernel, file: &DataFile, offset: u64, len: usize) ->
 }
 
 pub(super) fn write_data(k: &Kernel, file: &DataFile, offset: u64, buffers: &Buffers) -> Reply<()> {
-    if offset.saturating_add(buffers.len() as u64) > DATA_MAX {
+    if offset.saturating_add(buffers.len() as u64) > DataFile::DATA_MAX {
         return Err(unsupported("files with more than 1 GiB of data"));
     }
     let bytes = k.memory().gather(buffers, buffers.len())?;
@@ -85,7 +82,9 @@ pub(super) fn resize(k: &Kernel, file: &DataFile, len: u64, allocate: bool) -> R
 /// Makes the current call sync `files`, including stores to their mappings.
 pub(super) fn start_sync(k: &mut Kernel, files: Vec<DataFile>) -> Result<(), End> {
     for file in &files {
-        k.mappings().write_back(file.inode).map_err(End::lost)?;
+        k.mappings()
+            .write_back(file.inode)
+            .map_err(End::of_mapping)?;
     }
     let sync = async move {
         for file in files {
@@ -143,7 +142,7 @@ pub(super) fn syncfs(k: &mut Kernel, a: Args) -> Reply {
 
 fn sync_disk(k: &mut Kernel) -> Reply {
     if !k.call().has_waited {
-        k.mappings().write_back_all().map_err(End::lost)?;
+        k.mappings().write_back_all().map_err(End::of_mapping)?;
         let disk = k.fs.volume(Volume::Disk).clone();
         k.call().sync = Some(async move { disk.sync_all().await }.boxed());
     }
@@ -195,6 +194,7 @@ pub(super) fn ftruncate(k: &mut Kernel, a: Args) -> Reply {
         Object::DataFile(file) if open.is_writable() => file.clone(),
         _ => return Err(Errno::EINVAL.into()),
     };
+    k.wait_on(a.int(0));
     wait_for(k, file.volume)?;
     resize(k, &file, len, false)?;
     report_descriptor(k, a.int(0), libc::IN_MODIFY);
@@ -231,6 +231,7 @@ pub(super) fn fallocate(k: &mut Kernel, a: Args) -> Reply {
     if a.int(1) != 0 {
         return Err(Errno::EOPNOTSUPP.into());
     }
+    k.wait_on(a.int(0));
     wait_for(k, file.volume)?;
     match end > file.status()?.len {
         true => resize(k, &file, end, true),

@@ -9,6 +9,9 @@ use crate::linux::{
 };
 use nix::errno::Errno;
 
+/// The versions of the structures of `capget` and `capset`, oldest first.
+const CAPABILITY_VERSIONS: [u32; 3] = [0x1998_0330, 0x2007_1026, 0x2008_0522];
+
 pub(super) fn getresuid(k: &mut Kernel, a: Args) -> Reply {
     for address in [a[0], a[1], a[2]] {
         k.memory().write_u32(address, USER_ID)?;
@@ -29,11 +32,10 @@ pub(super) fn set_ids(ids: &[u64]) -> Reply {
 
 /// Reports that the process has no capabilities.
 pub(super) fn capget(k: &mut Kernel, a: Args) -> Reply {
-    const VERSIONS: [u32; 3] = [0x1998_0330, 0x2007_1026, 0x2008_0522];
     let version = k.memory().read_u32(a[0])?;
-    if !VERSIONS.contains(&version) {
+    if !CAPABILITY_VERSIONS.contains(&version) {
         // Libraries find the kernel's version in this way.
-        k.memory().write_u32(a[0], VERSIONS[2])?;
+        k.memory().write_u32(a[0], CAPABILITY_VERSIONS[2])?;
         return if a[1] == 0 {
             Ok(0)
         } else {
@@ -43,10 +45,26 @@ pub(super) fn capget(k: &mut Kernel, a: Args) -> Reply {
     if a[1] != 0 {
         k.memory().write(
             a[1],
-            &[0; 24][..if version == VERSIONS[0] { 12 } else { 24 }],
+            &[0; 24][..if version == CAPABILITY_VERSIONS[0] {
+                12
+            } else {
+                24
+            }],
         )?;
     }
     Ok(0)
+}
+
+/// Accepts only the empty sets of capabilities, which the process already has.
+pub(super) fn capset(k: &mut Kernel, a: Args) -> Reply {
+    let is_first_version = k.memory().read_u32(a[0])? == CAPABILITY_VERSIONS[0];
+    let sets = k
+        .memory()
+        .read(a[1], if is_first_version { 12 } else { 24 })?;
+    match sets.iter().all(|byte| *byte == 0) {
+        true => Ok(0),
+        false => Err(Errno::EPERM.into()),
+    }
 }
 
 pub(super) fn uname(k: &mut Kernel, a: Args) -> Reply {

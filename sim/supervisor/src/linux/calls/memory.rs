@@ -15,7 +15,7 @@ fn update_mappings(k: &mut Kernel) -> Result<(), End> {
         return Ok(());
     }
     let regions = k.all_regions()?;
-    k.mappings().update(&regions).map_err(End::lost)
+    k.mappings().update(&regions).map_err(End::of_mapping)
 }
 
 pub(super) fn mmap(k: &mut Kernel, a: Args) -> Reply {

@@ -4,8 +4,8 @@ use super::{
     files::{at_once, open_data},
     notify::{report_entry, report_unlinked},
     paths::{
-        Last, directory, list, locate, open_dir, prepare_change, read_path, resolve, status_of,
-        writable,
+        Last, directory, host_error, list, locate, open_dir, prepare_change, read_path, resolve,
+        status_of, writable,
     },
 };
 use crate::linux::{
@@ -31,6 +31,19 @@ pub(super) fn initialize(k: &Kernel, status: Status, mode: u32) -> Result<(), Er
     })
 }
 
+/// Updates the time of the directory that has gained or lost the entry at `location`, and reports
+/// `event` for that entry, whose metadata is `status`.
+fn entry_changed(k: &mut Kernel, location: &Location, status: Status, event: u32) -> Reply<()> {
+    let (disk, path) = writable(k, location)?;
+    let dir = disk.status(path.rsplit_once('/').map_or("", |(dir, _)| dir))?;
+    k.fs.store(Status {
+        modified: k.clock.wall() as i64,
+        ..dir.into()
+    })?;
+    report_entry(k, location, status, event);
+    Ok(())
+}
+
 /// Creates an empty file. `mode` includes its type, which may be any but a directory.
 pub(super) fn create_file(k: &mut Kernel, location: &Location, mode: u32) -> Reply<DataFile> {
     if status_of(k, location).is_ok() {
@@ -39,7 +52,7 @@ pub(super) fn create_file(k: &mut Kernel, location: &Location, mode: u32) -> Rep
     let (disk, path) = prepare_change(k, location)?;
     let file = open_data(&disk, path, OpenMode::New)?;
     initialize(k, file.status()?, mode)?;
-    report_entry(k, location, file.status()?, libc::IN_CREATE);
+    entry_changed(k, location, file.status()?, libc::IN_CREATE)?;
     Ok(file)
 }
 
@@ -52,7 +65,7 @@ pub(super) fn mkdirat(k: &mut Kernel, a: Args) -> Reply {
     disk.mkdir(path)?;
     let status = status_of(k, &location)?;
     initialize(k, status, a[2] as u32 & 0o7777)?;
-    report_entry(k, &location, status, libc::IN_CREATE);
+    entry_changed(k, &location, status, libc::IN_CREATE)?;
     Ok(0)
 }
 
@@ -114,7 +127,7 @@ pub(super) fn unlinkat(k: &mut Kernel, a: Args) -> Reply {
         _ => return Err(Errno::EINVAL.into()),
     }
     report_unlinked(k, status);
-    report_entry(k, &location, status, libc::IN_DELETE);
+    entry_changed(k, &location, status, libc::IN_DELETE)?;
     Ok(0)
 }
 
@@ -173,8 +186,8 @@ pub(super) fn renameat2(k: &mut Kernel, a: Args) -> Reply {
         (0 | libc::RENAME_NOREPLACE, _) => at_once(disk.rename(old, new))?,
         _ => return Err(Errno::EINVAL.into()),
     }
-    report_entry(k, &from, source, libc::IN_MOVED_FROM);
-    report_entry(k, &to, source, libc::IN_MOVED_TO);
+    entry_changed(k, &from, source, libc::IN_MOVED_FROM)?;
+    entry_changed(k, &to, source, libc::IN_MOVED_TO)?;
     k.fs.notifier.report(source.id(), libc::IN_MOVE_SELF, "");
     replaced
         .into_iter()
@@ -190,7 +203,7 @@ pub(super) fn linkat(k: &mut Kernel, a: Args) -> Reply {
     let ((disk, old), (_, new)) = (prepare_change(k, &paths.from)?, writable(k, &paths.to)?);
     disk.hard_link(old, new)?;
     k.fs.notifier.report(paths.source.id(), libc::IN_ATTRIB, "");
-    report_entry(k, &paths.to, paths.source, libc::IN_CREATE);
+    entry_changed(k, &paths.to, paths.source, libc::IN_CREATE)?;
     Ok(0)
 }
 
@@ -219,7 +232,10 @@ pub(super) fn getdents64(k: &mut Kernel, a: Args) -> Reply {
     let open = k.files.get(a.int(0))?;
     let is_listed = open.offset > 0
         && matches!(&open.object, Object::Directory(_, entries) if !entries.is_empty());
-    let listed = (!is_listed).then(|| list(k, a.int(0))).transpose()?;
+    let listed = (!is_listed)
+        .then(|| list(k, a.int(0)))
+        .transpose()
+        .map_err(host_error)?;
     let open = k.files.get(a.int(0))?;
     let Object::Directory(_, entries) = &mut open.object else {
         return Err(Errno::ENOTDIR.into());

@@ -4,7 +4,7 @@ use super::{
     files::{at_once, open_data, resize},
     names::{create_file, initialize},
     notify::report_change,
-    paths::{Last, open_dir, prepare_change, read_path, resolve, status_of, wait_for},
+    paths::{Last, host_error, open_dir, prepare_change, read_path, resolve, status_of, wait_for},
     proc_files::{self, ProcEntry, as_process},
 };
 use crate::linux::{
@@ -50,7 +50,7 @@ fn open_named_pipe(k: &mut Kernel, status: Status, flags: i32) -> Reply<Object> 
 fn reopen(k: &mut Kernel, fd: i32, flags: i32) -> Reply<Object> {
     Ok(match &k.files.get(fd)?.object {
         Object::DataFile(file) => Object::DataFile(file.clone()),
-        Object::ReadOnlyFile(open) => Object::ReadOnlyFile(open.duplicate()?),
+        Object::ReadOnlyFile(open) => Object::ReadOnlyFile(open.duplicate().map_err(host_error)?),
         Object::Device(device) => Object::Device(*device),
         Object::Output(stream) => Object::Output(*stream),
         Object::Pipe(pipe) => Object::Pipe(pipe.reopen(flags & libc::O_ACCMODE)),
@@ -87,7 +87,7 @@ pub(super) fn open_existing(
         _ if has(libc::O_DIRECTORY) => Errno::ENOTDIR,
         (libc::S_IFREG, _) if writes && status.volume.is_none() => Errno::EROFS,
         (_, Location::Descriptor(fd)) => return reopen(k, *fd, flags),
-        (_, Location::Outside(path)) => return Ok(open_read_only(k, path, status)?),
+        (_, Location::Outside(path)) => return open_read_only(k, path, status).map_err(host_error),
         (_, Location::Link(..)) => Errno::ELOOP,
         (libc::S_IFLNK, _) if !has(libc::O_PATH) => Errno::ELOOP,
         (libc::S_IFSOCK, _) if !has(libc::O_PATH) => Errno::ENXIO,

@@ -2,8 +2,9 @@
 
 use super::proc_files::{self, ProcEntry};
 use crate::linux::{
+    end::End,
     fs::Location,
-    kernel::{Kernel, Reply, unsupported},
+    kernel::{Kernel, Reply, Stop, unsupported},
     objects::{DirEntry, Directory, Object, Status, errno_of},
 };
 use nix::errno::Errno;
@@ -103,6 +104,10 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
                 return Err(Errno::ENOTDIR);
             }
             if name == ".." {
+                // The parent is that of a link's target, and the host has followed its own links.
+                if matches!(location, Location::Outside(_)) {
+                    done = k.fs.outside.layout.canonical(&done);
+                }
                 done.truncate(done.rfind('/').unwrap_or(0));
             }
             location = at(k, &done);
@@ -181,6 +186,18 @@ pub(super) fn prepare_change<'l>(
         wait_for(k, *volume)?;
     }
     Ok(writable(k, location)?)
+}
+
+/// Converts an error of the host's file system. A lack of resources there ends the run, because it
+/// would not repeat.
+pub(super) fn host_error(errno: Errno) -> Stop {
+    match errno {
+        Errno::EMFILE | Errno::ENFILE | Errno::ENOMEM => Stop::End(End::Unsupported(format!(
+            "Squall cannot open a file for the program ({}). Raise `ulimit -n`, or lower `--jobs`",
+            errno.desc()
+        ))),
+        _ => errno.into(),
+    }
 }
 
 pub(super) fn status_of(k: &mut Kernel, location: &Location) -> Result<Status, Errno> {

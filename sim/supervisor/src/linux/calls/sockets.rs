@@ -24,6 +24,7 @@ pub(super) fn socket_of(files: &mut FileTable, fd: i32) -> Result<&mut Socket, E
 /// descriptor does not block or the socket's timeout `option` has passed. Then it fails with
 /// `errno`.
 pub(super) fn would_block(k: &mut Kernel, fd: i32, option: i32, errno: Errno) -> Stop {
+    k.wait_on(fd);
     let timeout = match k.files.get(fd) {
         Err(errno) => return errno.into(),
         Ok(open) if open.has_flag(libc::O_NONBLOCK) => return errno.into(),

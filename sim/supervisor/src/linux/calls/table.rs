@@ -1,11 +1,10 @@
 //! The classification of every system call.
 
 use super::{
-    descriptors, epoll, files, futex, identity, locks, memory, metadata, names, poll, signals,
-    socket_options, sockets, threads, time, transfer,
+    descriptors, epoll, exec, exit, files, futex, identity, inotify, locks, memory, messages,
+    metadata, names, open, poll, processes, segments, signal_fd, signals, socket_options, sockets,
+    threads, time, timerfd, timers, transfer,
 };
-use super::{exec, exit, processes, segments, signal_fd, timers};
-use super::{inotify, messages, open, timerfd};
 use crate::linux::{
     kernel::{Args, Kernel, Reply, unsupported},
     tracee::USER_ID,
@@ -130,7 +129,7 @@ fn classify(call: Sysno) -> Class {
         S::getrlimit => Simulated(|k, a| identity::prlimit(k, a.insert(0, 0).insert(2, 0))),
         S::setrlimit => Simulated(|k, a| identity::prlimit(k, a.insert(0, 0).insert(3, 0))),
         S::capget => Simulated(identity::capget),
-        S::capset => Unavailable(Errno::EPERM),
+        S::capset => Simulated(identity::capset),
 
         // Descriptors.
         S::close => Simulated(descriptors::close),
@@ -284,6 +283,14 @@ fn classify(call: Sysno) -> Class {
 /// Handles the system call `number` of the current thread.
 pub(crate) fn dispatch(kernel: &mut Kernel, number: u64, args: Args) -> Reply {
     descriptors::release_passed_files(kernel);
+    if let Some((fd, id)) = kernel.call().descriptor
+        && kernel.files.id(fd) != Ok(id)
+    {
+        return match kernel.call().transferred {
+            0 => Err(Errno::EBADF.into()),
+            transferred => Ok(transferred as i64),
+        };
+    }
     let class = Sysno::new(number as usize).map_or(Class::Unsupported("this call"), classify);
     match class {
         Class::Native => kernel.execute(number as i64, args.0),

@@ -185,6 +185,7 @@ pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i6
 fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
     let len = request.buffers.len();
     if len > 0 && k.call().sync.is_none() {
+        k.wait_on(request.fd);
         wait_for(k, file.volume)?;
         let open = k.files.get(request.fd)?;
         let offset = match open.has_flag(libc::O_APPEND) {

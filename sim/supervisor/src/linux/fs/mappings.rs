@@ -68,6 +68,9 @@ impl Mirror {
                     .collect()
             })?;
             for (offset, sector) in changed {
+                if offset as u64 >= DataFile::DATA_MAX {
+                    return Err(io::ErrorKind::FileTooLarge.into());
+                }
                 self.source.file.write_to_cache(offset as u64, sector)?;
             }
         }

@@ -22,7 +22,7 @@ use crate::{
     program::{DATA_DIR, Program},
     script::{Entry, SCRIPT_PATH},
 };
-use squall_machine::{HostEvent, Process, SimDisk};
+use squall_machine::{AbortKind, HostEvent, Process, SimDisk};
 use std::{
     collections::{BTreeMap, VecDeque},
     ffi::CString,
@@ -166,6 +166,7 @@ impl Kernel {
         // Avoid a reference cycle: the mappings hold files, which hold the process, which holds
         // this listener.
         let (mappings, wakeups) = (Arc::downgrade(&self.mappings), self.wakeups.clone());
+        let process = Arc::downgrade(&self.process);
         self.process.on_host_event(move |event| {
             let Some(mappings) = mappings.upgrade() else {
                 return;
@@ -177,7 +178,11 @@ impl Kernel {
                 HostEvent::AfterDiskDamage => lock(&mappings).reload_all(),
                 _ => return wakeups.task.wake(),
             };
-            result.expect("failed to copy a memory-mapped file");
+            if let (Err(End::Unsupported(reason)), Some(process)) =
+                (result.map_err(End::of_mapping), process.upgrade())
+            {
+                process.abort_run(AbortKind::Unsupported, &reason);
+            }
         });
     }
 }

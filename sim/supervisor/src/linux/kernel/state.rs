@@ -130,6 +130,12 @@ impl Kernel {
         Ok(self.call().deadline)
     }
 
+    /// Ties the current call to the open file of `fd`. If the descriptor is closed while the call
+    /// waits, the call ends rather than continuing on a file that has taken the same number.
+    pub(crate) fn wait_on(&mut self, fd: i32) {
+        self.call().descriptor = self.files.id(fd).ok().map(|id| (fd, id));
+    }
+
     pub(crate) fn has_passed(&self, deadline: Option<Deadline>) -> bool {
         deadline.is_some_and(|deadline| self.clock.until(deadline) == 0)
     }

@@ -1,7 +1,11 @@
 //! A thread of the program, its system call in progress, and what it waits for.
 
 use super::{clock::Deadline, signals::Pending};
-use crate::linux::{fs::Lock, objects::Pipe, tracee::TracedThread};
+use crate::linux::{
+    fs::Lock,
+    objects::{FileId, Pipe},
+    tracee::TracedThread,
+};
 use futures_util::future::BoxFuture;
 use std::io;
 
@@ -73,6 +77,8 @@ pub(crate) struct Call {
     pub(crate) deadline: Option<Deadline>,
     /// The number of bytes transferred so far.
     pub(crate) transferred: usize,
+    /// The descriptor on which the call waits, and the open file that it referred to then.
+    pub(crate) descriptor: Option<(i32, FileId)>,
     pub(crate) futex: Option<FutexWait>,
     pub(crate) sync: Option<BoxFuture<'static, io::Result<()>>>,
     /// The end of a named pipe that waits for the other end to be opened.

@@ -95,6 +95,9 @@ pub(crate) struct DataFile {
 }
 
 impl DataFile {
+    /// The offset in bytes up to which a file can hold data. Files are kept in memory.
+    pub(crate) const DATA_MAX: u64 = 1 << 30;
+
     pub(crate) fn status(&self) -> Result<Status, Errno> {
         self.file.status().map(Status::from).map_err(errno_of)
     }

@@ -5,6 +5,7 @@
 
 pub(crate) mod cores;
 pub(crate) mod faulting;
+pub(crate) mod limits;
 pub(crate) mod pages;
 pub(crate) mod spawn;
 pub(crate) mod trace;

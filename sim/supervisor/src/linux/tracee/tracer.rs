@@ -2,7 +2,7 @@
 
 use crate::linux::{
     end::End,
-    sys::{cores, faulting::Faulting, trace},
+    sys::{cores, faulting::Faulting, limits::allow_most_files, trace},
 };
 use nix::{
     errno::Errno,
@@ -91,6 +91,7 @@ pub(crate) fn prepare_thread() -> Result<(), End> {
                 let failed = |errno: Errno| {
                     End::Unsupported(format!("cannot set up a timer or signal: {}", errno.desc()))
                 };
+                allow_most_files();
                 *tracer = Some(Tracer {
                     _core: pin_to_core(),
                     _ticks: start_ticks().map_err(failed)?,

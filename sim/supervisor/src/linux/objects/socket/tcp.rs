@@ -213,13 +213,12 @@ impl Transport for TcpSocket {
         }
     }
 
-    fn listen(&mut self, backlog: usize, pid: u32) -> Result<(), Errno> {
+    fn listen(&mut self, _: usize, pid: u32) -> Result<(), Errno> {
+        if matches!((&self.state, &self.bound), (State::Unconnected, None)) {
+            self.bind(Address::Ip(self.family.wildcard()), pid)?;
+        }
         match (&self.state, &self.bound) {
             (State::Listening(_), _) => Ok(()),
-            (State::Unconnected, None) => {
-                self.bind(Address::Ip(self.family.wildcard()), pid)?;
-                self.listen(backlog, pid)
-            }
             (State::Unconnected, Some(bound)) => {
                 let queue = self.ports.listen(bound, &self.edges)?;
                 self.edges = queue.edges.clone();
