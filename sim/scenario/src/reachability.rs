@@ -88,7 +88,7 @@ impl Reachability {
                 "this system does not report leaders",
             ),
             Event::NodeRestarted => (
-                self.bugs || self.ends_a_process(),
+                self.bugs || self.ends_a_process() || self.reported.contains(&event),
                 "no fault in this scenario terminates a node's process",
             ),
             Event::SnapshotBuilt

@@ -138,11 +138,10 @@ fn by_role(
 /// Prints the fault kinds that the scenario's swarm selects but its system file cannot apply.
 pub(crate) fn note_omitted_faults(scenario: &squall_scenario::Scenario) {
     if scenario.system_file().is_some() {
-        for (kind, reason) in scenario.omitted_swarm_kinds() {
-            eprintln!(
-                "note: the swarm of {} leaves out `{kind}`: {reason}",
-                scenario.name
-            );
+        for group in scenario.omitted_swarm_kinds().chunk_by(|a, b| a.1 == b.1) {
+            let kinds: Vec<String> = group.iter().map(|(kind, _)| format!("`{kind}`")).collect();
+            let (name, kinds, reason) = (&scenario.name, kinds.join(", "), group[0].1);
+            eprintln!("note: the swarm of {name} leaves out {kinds}: {reason}");
         }
     }
 }

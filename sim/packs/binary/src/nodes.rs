@@ -65,6 +65,9 @@ impl BinaryNodes {
             .iter()
             .filter(|event| !matches!(event, Event::Own(_)));
         limits.reported_events = builtin.copied().collect();
+        if events.contains(&events::NODE_EXITED) {
+            limits.reported_events.push(Event::NodeRestarted);
+        }
         if let Some(protocol) = protocol {
             protocol.restrict(&file.document, &mut limits);
         }

@@ -79,6 +79,10 @@ pub(super) fn draw(
         compensate(&mut candidate, evidence, rng);
     }
     let mut order: Vec<NodeId> = (1..=plan.cluster.smallest()).map(NodeId).collect();
+    // Renumbering nodes would change their roles.
+    if !plan.roles(plan.cluster.smallest()).is_empty() {
+        return (candidate, counts);
+    }
     if limits.nodes < plan.cluster.smallest() {
         rng.shuffle(&mut order);
         if rng.ratio(2, 3) {

@@ -21,7 +21,7 @@ pub struct BinarySystem {
     /// Maps an operation to the only kind of workload that sends it, if there is one. A script
     /// with such an operation is rejected if that workload is unsupported.
     pub workload_of: fn(&Op) -> Option<&'static str>,
-    /// The service-independent events that nodes report through patterns in their output.
+    /// The service-independent events that nodes cause by themselves, or report in their output.
     pub reported_events: Vec<Event>,
     /// The `cluster` settings that are passed to the binaries, among `heartbeat`,
     /// `election_timeout`, `pre_vote` and `snapshot_every`.
