@@ -147,7 +147,13 @@ impl Launcher {
         }
 
         if !node.joins && lifecycle.is_first_boot() {
+            lifecycle.set_starting(|| {
+                "the run ended before `stagger` let this node start. Lower `stagger` in the system \
+                 file, or raise the scenario's `duration`"
+                    .to_string()
+            });
             SimEnv::sleep(self.document.stagger.saturating_mul(node.id.0 - 1)).await;
+            progress.set_starting(kind);
         }
         let Some(members) = self.join(&node, ports).await else {
             return Ok(());

@@ -8,7 +8,7 @@ use std::path::Path;
 /// The directories that the simulation provides itself.
 const SIMULATED_DIRS: [&str; 6] = ["/data", "/dev", "/opt/service", "/proc", "/sys", "/tmp"];
 
-/// Returns a sentence about the first argument that names a path of the host which the program
+/// Returns a hint about the first argument that names a path of the host which the program
 /// cannot see. `dir` is the directory of the system file.
 pub(crate) fn hidden_path(program: &Program, dir: &Path, disk: &SimDisk) -> Option<String> {
     let paths = program

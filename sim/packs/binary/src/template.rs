@@ -81,7 +81,7 @@ impl Template {
     }
 
     /// Parses the contents of a file. Only a name in braces is a placeholder, unless it follows a
-    /// `$`. `{{name}}` stands for the text `{name}`, and all other braces are literal.
+    /// `$`. `{{name}}` is the literal text `{name}`, and all other braces are literal.
     pub(crate) fn parse_file(source: &str) -> Template {
         let (mut template, mut rest) = (Template::empty(source), source);
         while let Some((before, after)) = rest.split_once('{') {

@@ -93,7 +93,7 @@ fn errors_in_a_system_file_have_a_location() {
         ("files: { a: b, a/c: d }", "both a file and the directory"),
         ("files: { a: { from: absent } }", "cannot copy absent"),
         ("files: { a: { from: /dev/zero } }", "not a regular file"),
-        ("nodes: { first: {} }", "stands for the first node"),
+        ("nodes: { first: {} }", "reserved for the first node"),
         ("nodes: { a.b: {} }", "not a valid name for a role"),
         ("nodes: { a: {}, b: {} }", "only one role can omit `count`"),
         ("nodes: { a: { count: 9 }, b: {} }", "at most 9 nodes"),

@@ -21,7 +21,7 @@ impl KeyRule for RoleName {
 
     fn violation(key: &str) -> Option<String> {
         if key == "first" {
-            return Some("`first` stands for the first node: choose another name".to_string());
+            return Some("`first` is reserved for the first node: choose another name".to_string());
         }
         (!is_identifier(key))
             .then(|| format!("this is not a valid name for a role: {IDENTIFIER_HELP}"))
