@@ -2,13 +2,12 @@
 
 use crate::{Error, Systems, input};
 use squall_report::SelectedScenario;
-use squall_run::{Pack, RunError};
+use squall_run::RunError;
 use squall_scenario::{Plan, Scenario};
 use std::{
     collections::BTreeSet,
     fs, io,
     path::{Path, PathBuf},
-    sync::Arc,
 };
 
 /// A parsed scenario or plan, with its source text.
@@ -60,6 +59,13 @@ pub fn parse(name: &str, source: &str, systems: &Systems) -> Result<LoadedScenar
     if let Some(reason) = plan_mismatch(source, given) {
         return mismatch(reason);
     }
+    // The roles and events that such a scenario names are unknown without its system file.
+    if let Some(system) = without_nodes(source, systems).filter(|_| given.is_none()) {
+        return mismatch(format!(
+            "tests the system `{system}`, which has no nodes of its own: pass your service's \
+             system file with `--system FILE`"
+        ));
+    }
     let scenario = match &binary {
         Some(binary) => squall_scenario::parse_for_binaries(name, source, &vocabulary, binary)?,
         None => squall_scenario::parse(name, source, &vocabulary)?,
@@ -68,14 +74,6 @@ pub fn parse(name: &str, source: &str, systems: &Systems) -> Result<LoadedScenar
         return mismatch(format!(
             "tests the system `{}`, which the system file `{given}` does not replace: run it \
              without `--system`",
-            scenario.system
-        ));
-    }
-    let needs_file = |pack: Arc<dyn Pack>| pack.needs_system_file();
-    if given.is_none() && systems.get(&scenario.system).is_ok_and(needs_file) {
-        return mismatch(format!(
-            "tests the system `{}`, which has no nodes of its own: pass your service's system \
-             file with `--system FILE`",
             scenario.system
         ));
     }
@@ -130,11 +128,20 @@ pub(crate) fn system_mismatch(path: &Path, systems: &Systems) -> Option<Error> {
         || ["system_file", "upgrade"]
             .iter()
             .any(|key| source.contains(key))
-        || (systems.all().iter())
-            .any(|pack| pack.needs_system_file() && source.contains(pack.name()));
+        || without_nodes(&source, systems).is_some();
     let error =
         may_differ.then(|| parse(&path.display().to_string(), &source, systems).err())??;
     matches!(error, Error::WrongSystemFile { .. }).then_some(error)
+}
+
+/// Returns the system that `source` names, if that system needs a system file.
+fn without_nodes(source: &str, systems: &Systems) -> Option<&'static str> {
+    let packs = systems.all().iter().filter(|pack| pack.needs_system_file());
+    // The substring check avoids parsing most files twice.
+    packs.map(|pack| pack.name()).find(|name| {
+        source.contains(name)
+            && squall_scenario::top_level_text(source, "system").as_deref() == Some(name)
+    })
 }
 
 /// Returns the reason why `source` cannot run, if it is a plan that was not made for the system

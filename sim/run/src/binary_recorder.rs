@@ -101,6 +101,15 @@ pub(crate) struct BinaryTap {
     pub(crate) next: Option<Arc<dyn Tap>>,
 }
 
+impl BinaryTap {
+    fn party(&self, host: HostId) -> Party {
+        match host.node(self.nodes) {
+            Ok(node) => Party::Node(node),
+            Err(client) => Party::Client(ClientId(client)),
+        }
+    }
+}
+
 impl Tap for BinaryTap {
     fn wire(&self, wire: Wire<'_>) {
         if let Some(next) = &self.next {
@@ -115,13 +124,9 @@ impl Tap for BinaryTap {
     }
 
     fn log(&self, at: SimTime, host: HostId, level: &'static str, text: String) {
-        let party = match (level, host.node(self.nodes)) {
-            ("stdout" | "stderr", Ok(node)) => Some(Party::Node(node)),
-            // A client's standard output holds its outcomes, which are in the history.
-            ("stderr", Err(client)) => Some(Party::Client(ClientId(client))),
-            _ => None,
-        };
-        if let Some(party) = party {
+        // A client's standard output holds its outcomes, which are in the history.
+        let party = self.party(host);
+        if let ("stderr", _) | ("stdout", Party::Node(_)) = (level, party) {
             let mut state = self.recorder.state();
             state
                 .output
@@ -137,9 +142,8 @@ impl Tap for BinaryTap {
     fn system_call(&self, at: SimTime, host: HostId, call: &str) {
         let mut state = self.recorder.state();
         if self.recorder.window.contains(&at)
-            && let Ok(node) = host.node(self.nodes)
             && let Some(writer) = &mut state.calls
-            && let Err(error) = writer.write(at, node, call)
+            && let Err(error) = writer.write(at, self.party(host), call)
         {
             (state.calls, state.error) = (None, Some(error));
         }

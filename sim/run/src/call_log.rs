@@ -1,11 +1,11 @@
 //! Writes and compares compressed logs of the system calls that unmodified binaries make.
 //!
-//! A log is gzipped text with one line per call: the simulated time, the node and the call. If the
+//! A log is gzipped text with one line per call: the simulated time, the host and the call. If the
 //! log reaches its size limit, a last line that starts with `#` has the number and the hash of the
 //! remaining calls. Comparing two logs therefore compares all calls of their runs.
 
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
-use squall_history::{NodeId, SimTime};
+use squall_history::SimTime;
 use std::{
     collections::VecDeque,
     fmt,
@@ -42,11 +42,16 @@ impl<W: Write> CallLogWriter<W> {
         }
     }
 
-    pub(crate) fn write(&mut self, at: SimTime, node: NodeId, call: &str) -> io::Result<()> {
+    pub(crate) fn write(
+        &mut self,
+        at: SimTime,
+        host: impl fmt::Display,
+        call: &str,
+    ) -> io::Result<()> {
         let (seconds, nanos) = (at.0 / 1_000_000_000, at.0 % 1_000_000_000);
         let call = &call[..call.floor_char_boundary(CALL_MAX)];
         self.line.clear();
-        write!(self.line, "{seconds}.{nanos:09}s {node} ")?;
+        write!(self.line, "{seconds}.{nanos:09}s {host} ")?;
         let without_newlines = call.bytes().map(|b| if b == b'\n' { b' ' } else { b });
         self.line.extend(without_newlines);
         self.line.push(b'\n');
@@ -186,6 +191,7 @@ impl fmt::Display for CallDifference {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use squall_history::NodeId;
 
     fn log(calls: &[&str], max_len: u64) -> CallLog {
         let mut writer = CallLogWriter::new(Vec::new(), max_len);

@@ -54,8 +54,14 @@ impl Response {
                 }),
                 "an integer or null",
             ),
-            (_, Verb::Read) => (
-                value.and_then(list).map(Response::List),
+            (workload, Verb::Read) => (
+                value.and_then(list).map(|mut values| {
+                    if workload == Workload::Set {
+                        // Numeric order makes a gap visible.
+                        values.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
+                    }
+                    Response::List(values)
+                }),
                 "a list of strings or numbers",
             ),
             (_, Verb::Cas | Verb::Acquire) => (

@@ -34,6 +34,11 @@ pub(super) trait Transport: Send + 'static {
         timeout: Duration,
     ) -> impl Future<Output = Attempted> + Send;
 
+    /// Returns the node that the last attempt used instead of the suggested one, if that is known.
+    fn take_contacted(&mut self) -> Option<NodeId> {
+        None
+    }
+
     /// Releases all resources.
     fn close(&mut self);
 }
@@ -93,6 +98,11 @@ impl<T: Transport> Attempt for Operation<'_, T> {
         // A pause of the client may have used up the time.
         let timeout = self.deadline.since(SimEnv::now()).max(client.timeout / 2);
         let result = client.transport.attempt(self.request, node, timeout).await;
+        if let Some(contacted) = client.transport.take_contacted()
+            && client.recorded_target.replace(contacted) != Some(contacted)
+        {
+            client.sink.record_target(contacted);
+        }
         client.cursor += usize::from(result.is_err());
         result
     }

@@ -30,6 +30,8 @@ enum Fault {
     WrongFailures,
     /// Dequeues return the newest value.
     Lifo,
+    /// Like `Timeouts`, but a queue of 30 values appears empty.
+    HiddenValues,
     /// Locks are sometimes freed while they are held.
     Expiry,
     /// Like `Expiry`, but only because the holder's program restarts.
@@ -124,6 +126,9 @@ impl Store {
                 values.clear();
                 Response::Done
             }
+            Verb::Dequeue if self.fault == Fault::HiddenValues && values.len() == 30 => {
+                Response::Value(None)
+            }
             Verb::Dequeue if self.fault == Fault::Lifo => Response::Value(values.pop()),
             Verb::Dequeue => Response::Value((!values.is_empty()).then(|| values.remove(0))),
             _ => {
@@ -143,7 +148,7 @@ impl Store {
         match self.fault {
             Fault::Unreachable => return failure,
             Fault::Rejects(verb) if verb == request.op => return failure,
-            Fault::Timeouts if is_rare => {
+            Fault::Timeouts | Fault::HiddenValues if is_rare => {
                 if self.rng.ratio(1, 2) {
                     self.apply(request);
                 }
@@ -366,6 +371,12 @@ fn a_failed_write_must_not_be_read() {
 fn only_a_fifo_queue_must_keep_its_order() {
     assert_violates("queue: {}", Fault::Lifo, "linearizable", "no-order");
     assert_valid("queue: { delivery: unordered }", Fault::Lifo);
+}
+
+#[test]
+fn unknown_dequeues_do_not_explain_a_full_queue_that_appears_empty() {
+    let workload = "queue: { delivery: unordered, mix: { enqueue: 2, dequeue: 1 } }";
+    assert_violates(workload, Fault::HiddenValues, "linearizable", "no-order");
 }
 
 #[test]

@@ -1,13 +1,14 @@
-//! Resolves the unknown outcomes of writes to a register or a set, which would otherwise make the
-//! search for a linearization exponential. No step changes whether a history is linearizable.
+//! Resolves the unknown outcomes of writes to a register, a set or an unordered queue, which would
+//! otherwise make the search for a linearization exponential. No step changes whether a history is
+//! linearizable.
 
 use super::calls::{Call, Object};
 use crate::{
-    request::{Verb, Workload},
+    request::{Guarantee, Verb, Workload},
     response::Response,
 };
 use squall_linear::{RawCall, RawHistory, RawOutcome, Value};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The name that replaces all values that no operation ever observed or expected.
 const UNOBSERVED: &str = "(unobserved)";
@@ -28,7 +29,8 @@ struct Evidence {
 /// whose value was never observed matters only if it may explain a failed comparison, and such
 /// writes are interchangeable.
 pub(super) fn resolve(object: &Object<'_>, history: &mut RawHistory) {
-    if !matches!(object.workload, Workload::Register | Workload::Set) {
+    let is_unordered = object.guarantee == Guarantee::Unordered;
+    if !is_unordered && !matches!(object.workload, Workload::Register | Workload::Set) {
         return;
     }
     let (mut evidence, mut last_mismatch) = (BTreeMap::<&str, Evidence>::new(), 0);
@@ -56,7 +58,7 @@ pub(super) fn resolve(object: &Object<'_>, history: &mut RawHistory) {
     }
     let calls = std::mem::take(&mut history.calls);
     // Spread the positions, so that each new return has one of its own.
-    let spread = calls.len() + 1;
+    let spread = 2 * calls.len() + 2;
     for (index, (mut call, access)) in calls.into_iter().zip(&object.accesses).enumerate() {
         let invoked = call.invoked;
         call.invoked = invoked * spread;
@@ -65,7 +67,7 @@ pub(super) fn resolve(object: &Object<'_>, history: &mut RawHistory) {
             let known = &evidence[access.value];
             match known.first_observed {
                 Some(observed) if known.writers == 1 && observed > invoked => {
-                    call.returned = observed * spread + index + 1;
+                    call.returned = observed * spread + 2 * index + 2;
                     call.end = RawOutcome::Ok(None);
                 }
                 None if known.is_expected => {}
@@ -76,6 +78,40 @@ pub(super) fn resolve(object: &Object<'_>, history: &mut RawHistory) {
         }
         history.calls.push(call);
     }
+    let is_unique = |(value, known): (&&str, &Evidence)| value.is_empty() || known.writers <= 1;
+    if is_unordered && evidence.iter().all(is_unique) {
+        assign_dequeues(&mut history.calls);
+    }
+}
+
+/// Resolves the unknown dequeues of an unordered queue. They matter only by removing values that were
+/// never delivered, and the earlier they do so, the more empty responses they explain. So the first
+/// of them removes the first such value, and so on.
+fn assign_dequeues(calls: &mut Vec<RawCall>) {
+    let delivered = calls.iter().filter_map(|call| match &call.end {
+        RawOutcome::Ok(value) => value.as_ref(),
+        _ => None,
+    });
+    let delivered: BTreeSet<&Value> = delivered.collect();
+    let missing = calls
+        .iter()
+        .filter(|call| call.end == RawOutcome::Ok(None) && !delivered.contains(&call.input));
+    let mut missing: Vec<RawCall> = missing.cloned().collect();
+    missing.sort_by_key(|enqueue| enqueue.returned);
+    let mut missing = missing.into_iter();
+    calls.retain_mut(|call| {
+        if &*call.kind != "dequeue" || call.end != RawOutcome::Unknown {
+            return true;
+        }
+        let Some(enqueue) = missing.next() else {
+            return false;
+        };
+        call.returned = call.invoked.max(enqueue.returned) + 1;
+        call.invoked = call.invoked.max(enqueue.invoked + 1);
+        call.end = RawOutcome::Ok(Some(enqueue.input));
+        true
+    });
+    calls.sort_by_key(|call| call.invoked);
 }
 
 fn anonymize(write: &mut RawCall) {

@@ -3,10 +3,11 @@
 use crate::{file::NodeInfo, protocol::node_choice::Attempted};
 use serde_json::{Map, Value as Json, json};
 use squall_generic::{Request, Response, Verb};
+use squall_history::NodeId;
 use squall_run::retry::AttemptError;
 use std::time::Duration;
 
-const OUTCOME_KEYS: [&str; 5] = ["outcome", "value", "error", "token", "id"];
+const OUTCOME_KEYS: [&str; 6] = ["outcome", "value", "error", "token", "id", "node"];
 
 pub(super) fn node(node: &NodeInfo) -> Json {
     let ports = node.ports.iter();
@@ -41,8 +42,14 @@ pub(super) fn operation(
     line.to_string()
 }
 
-/// Parses the outcome of operation number `id`. An error says how the line breaks the protocol.
-pub(super) fn outcome(id: u64, request: &Request, line: &str) -> Result<Attempted, String> {
+/// Parses the outcome of operation number `id`, and returns it with the node that it names. An error
+/// says how the line breaks the protocol.
+pub(super) fn outcome(
+    id: u64,
+    request: &Request,
+    nodes: &[NodeInfo],
+    line: &str,
+) -> Result<(Attempted, Option<NodeId>), String> {
     let Ok(Json::Object(fields)) = serde_json::from_str(line) else {
         let problem = "an outcome must be a JSON object on one line, such as {\"outcome\": \"ok\"}. \
                        Print logs to standard error";
@@ -56,6 +63,17 @@ pub(super) fn outcome(id: u64, request: &Request, line: &str) -> Result<Attempte
     if given("id").is_some_and(|given| given.as_f64() != Some(id as f64)) {
         return Err(format!("that operation's `id` is {id}"));
     }
+    let contacted = given("node").map(|name| {
+        let is_named =
+            |node: &&NodeInfo| *name == node.id.to_string() || *name == node.ip.to_string();
+        let node = nodes.iter().find(is_named).map(|node| node.id);
+        node.ok_or("`node` must be the `name` or the `host` of a node")
+    });
+    Ok((result(request, &fields)?, contacted.transpose()?))
+}
+
+fn result(request: &Request, fields: &Map<String, Json>) -> Result<Attempted, String> {
+    let given = |key: &str| fields.get(key).filter(|value| !value.is_null());
     let error = || match given("error") {
         Some(Json::String(text)) => text.clone(),
         Some(other) => other.to_string(),

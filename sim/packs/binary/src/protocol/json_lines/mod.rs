@@ -10,7 +10,7 @@ use process::{ClientProcess, Event, abort};
 use serde_json::Value as Json;
 use squall_env::{Env, timeout};
 use squall_generic::{ClientEvent, Request};
-use squall_history::{ClientId, StreamEvent};
+use squall_history::{ClientId, NodeId, StreamEvent};
 use squall_run::{ClientContext, SimEnv, StreamSink, retry::AttemptError};
 use squall_supervisor::{Exit, Program};
 use std::time::Duration;
@@ -38,6 +38,9 @@ pub(super) struct ProgramTransport {
     /// The process, while it waits for an operation.
     idle: Option<ClientProcess>,
     sink: StreamSink,
+    nodes: Vec<NodeInfo>,
+    /// The node that the last outcome named.
+    contacted: Option<NodeId>,
     last_id: u64,
     has_responded: bool,
     /// The number of exits since the last outcome.
@@ -69,6 +72,8 @@ impl ProgramTransport {
             program,
             idle: None,
             sink: context.sink.clone(),
+            nodes: topology.nodes.clone(),
+            contacted: None,
             last_id: 0,
             has_responded: false,
             exits: 0,
@@ -135,8 +140,9 @@ impl Transport for ProgramTransport {
         process.send(messages::operation(self.last_id, request, node, limit));
         let error = match timeout::<SimEnv, _>(allowed, process.next()).await {
             Ok(Event::Line(line)) => {
-                return match messages::outcome(self.last_id, request, &line) {
-                    Ok(outcome) => {
+                return match messages::outcome(self.last_id, request, &self.nodes, &line) {
+                    Ok((outcome, contacted)) => {
+                        self.contacted = contacted;
                         (self.idle, self.has_responded, self.exits) = (Some(process), true, 0);
                         outcome
                     }
@@ -158,6 +164,10 @@ impl Transport for ProgramTransport {
             }
         };
         Err(AttemptError::Unknown(error))
+    }
+
+    fn take_contacted(&mut self) -> Option<NodeId> {
+        self.contacted.take()
     }
 
     fn close(&mut self) {

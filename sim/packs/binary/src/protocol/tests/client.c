@@ -30,7 +30,7 @@ static void perform(const char *line) {
     else if (status == 200)
         printf("{\"outcome\":\"ok\",\"value\":%s}\n", strstr(response, "\r\n\r\n") + 4);
     else
-        puts("{\"outcome\":\"ok\",\"value\":null}");
+        puts("{\"outcome\":\"ok\",\"value\":null,\"node\":\"n1\"}");
     close(fd);
 }
 
@@ -45,6 +45,7 @@ int main(int argc, char **argv) {
         if (count == 8 && !strcmp(mode, "hang")) sleep(60);
         if (count == 8 && !strcmp(mode, "exit")) return 1;
         if (!strcmp(mode, "no-value")) puts("{\"outcome\":\"ok\"}");
+        else if (!strcmp(mode, "wrong-node")) puts("{\"outcome\":\"fail\",\"node\":\"n7\"}");
         else perform(line);
         if (!strcmp(mode, "twice")) perform(line);
         if (strcmp(mode, "buffered")) fflush(stdout);

@@ -218,6 +218,7 @@ fn a_program_that_breaks_the_protocol_ends_the_run_without_a_verdict() {
         ("banner", "logs to standard error"),
         ("twice", "exactly one line"),
         ("no-value", "needs a `value`"),
+        ("wrong-node", "`node` must be"),
         ("buffered", "flush its standard output"),
         ("crash", "exited with code 3"),
     ] {
