@@ -285,6 +285,7 @@ impl From<RunError> for Error {
         match take_abort() {
             Some(abort) => Error::Aborted(Aborted {
                 is_stuck: abort.kind == AbortKind::NoProgress,
+                is_startup: abort.kind == AbortKind::Startup,
                 message: abort.to_string(),
                 replay: None,
             }),
@@ -311,6 +312,8 @@ impl From<Diagnostics> for Error {
 pub struct Aborted {
     /// True if simulated time stopped advancing.
     pub is_stuck: bool,
+    /// True if a node's program failed to start. A sweep's record does not keep this.
+    pub(crate) is_startup: bool,
     message: String,
     /// The command that repeats the run, or the reason why its plan could not be saved.
     pub replay: Option<String>,
@@ -341,6 +344,7 @@ impl Aborted {
             .as_deref()
             .filter(|found| [Self::UNSUPPORTED, Self::NO_PROGRESS].contains(found))?;
         Some(Aborted {
+            is_startup: false,
             is_stuck: fingerprint == Self::NO_PROGRESS,
             message: record.reasons.get("harness")?.clone(),
             replay: None,

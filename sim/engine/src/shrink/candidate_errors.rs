@@ -15,10 +15,13 @@ pub(super) struct CandidateErrors(Mutex<BTreeMap<String, String>>);
 
 impl CandidateErrors {
     /// Returns the value of `result`, which comes from running `candidate`. If it is an error,
-    /// records the error and returns `None`.
+    /// returns `None`, and records the error unless a node merely failed to start.
     pub(super) fn record<T>(&self, candidate: &Plan, result: Result<T, Error>) -> Option<T> {
         let message = match result {
             Ok(value) => return Some(value),
+            // The plan that is being shrunk did start, so this candidate has removed something that
+            // the service needs, such as a node.
+            Err(Error::Aborted(aborted)) if aborted.is_startup => return None,
             Err(Error::Run(RunError::Harness(message))) => message,
             Err(other) => {
                 let text = other.to_string();
