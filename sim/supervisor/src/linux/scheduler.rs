@@ -76,8 +76,8 @@ impl Scheduler {
             }
             self.kernel.signal_file_owners()?;
             let next_timer = self.kernel.fire_timers()?;
-            while let Some(pid) = self.kernel.killed.pop_front() {
-                calls::end_process(&mut self.kernel, pid, Exit::Signal(libc::SIGKILL))?;
+            while let Some((pid, signal)) = self.kernel.next_killed()? {
+                calls::end_process(&mut self.kernel, pid, Exit::Signal(signal))?;
             }
             let next_timer_fd = self.kernel.timer_fds.expire(self.kernel.clock.readings());
             let deadlines = [self.end_waits(), next_timer, next_timer_fd];

@@ -397,7 +397,158 @@ CASE(timers) {
     pause();
 }
 
+CASE(missing_loader) {
+    struct stat status;
+    int self = MUST(open(SELF, O_RDONLY));
+    MUST(fstat(self, &status));
+    char *bytes = map(self, status.st_size, PROT_READ | PROT_WRITE, MAP_PRIVATE);
+    // The first occurrence is the path of the loader.
+    memcpy(memmem(bytes, status.st_size, "/ld-", 4), "/no-", 4);
+    int copy = create("copy", "");
+    MUST(write(copy, bytes, status.st_size));
+    MUST(fchmod(copy, 0755));
+    close(copy);
+    handle(SIGUSR1, count_signal, 0);
+    SHOW(execl("copy", "copy", NULL));
+    raise(SIGUSR1);
+    SHOW(handled);
+}
+
+static int in_vfork[2];
+
+// Starts `other`, and waits in `vfork` for a child that lives as long as this process.
+static void wait_in_vfork(void *(*other)(void *)) {
+    int alive[2];
+    MUST(pipe(in_vfork));
+    MUST(pipe2(alive, O_CLOEXEC));
+    spawn(other, 0);
+    if (vfork() == 0) {
+        close(alive[1]);
+        _exit(write(in_vfork[1], "", 1) != 1 || read(alive[0], buffer, 1) != 0);
+    }
+}
+
+static void *terminate_process(void *unused) {
+    MUST(read(in_vfork[0], buffer, 1));
+    kill(getpid(), SIGTERM);
+    sleep(5);
+    _exit(7);
+}
+
+CASE(fatal_signal_during_vfork) { reap(CHILD(wait_in_vfork(terminate_process))); }
+
+CASE(older_calls) {
+    struct stat status;
+    struct rlimit stack;
+    long head, len;
+    int fd = create("file", "");
+    SHOW(syscall(SYS_setfsuid, -1) == getuid() && syscall(SYS_setfsgid, -1) == getgid());
+    SHOW(syscall(SYS_ioprio_set, 1, 0, 0));
+    SHOW(syscall(SYS_ioprio_get, 1, 0) >= 0);
+    SHOW(syscall(SYS_sched_setparam, 0, &(int){0}));
+    SHOW(syscall(SYS_sched_setparam, 0, &(int){1}));
+    SHOW(syscall(SYS_personality, 0xffffffff) >= 0);
+    SHOW(syscall(SYS_utime, "file", (long[]){1, 2}));
+    SHOW(fstat(fd, &status) ?: status.st_mtime);
+    SHOW(syscall(SYS_utimes, "file", (long[]){1, 0, 3, 0}));
+    SHOW(fstat(fd, &status) ?: status.st_mtime);
+    SHOW(syscall(SYS_futimesat, fd, NULL, (long[]){1, 0, 4, 5}));
+    SHOW(fstat(fd, &status) ?: status.st_mtime * 1000000000 + status.st_mtim.tv_nsec);
+    SHOW(syscall(SYS_utimes, "file", (long[]){1, 0, 3, 1000000}));
+    SHOW(syscall(SYS_utime, "missing", NULL));
+    SHOW(syscall(SYS_utime, "file", NULL) ?: fstat(fd, &status) ?: status.st_mtime > 4);
+    // The host's policy decides the results of these calls.
+    if (!args[0]) return;
+    SHOW(syscall(SYS_get_robust_list, 0, &head, &len) == 0 && head != 0 && len == 24);
+    SHOW(getrlimit(RLIMIT_STACK, &stack) == 0 && stack.rlim_cur == 8 << 20);
+    SHOW(setrlimit(RLIMIT_STACK, &(struct rlimit){RLIM_INFINITY, RLIM_INFINITY}) == 0);
+    for (long *call = (long[]){SYS_sched_getattr, SYS_sched_setattr, SYS_mincore, SYS_seccomp, 0}; *call; call++)
+        SHOW(syscall(*call, 0, 0, 0, 0) == -1 && errno == ENOSYS);
+}
+
 // The remaining cases run only under the supervisor.
+
+static void *signal_and_execute(void *unused) {
+    block(SIGHUP);
+    MUST(read(in_vfork[0], buffer, 1));
+    kill(getpid(), SIGHUP);
+    execl(SELF, "name", "take_hangup", NULL);
+    return NULL;
+}
+
+CASE(take_hangup) { _exit(sigtimedwait(only(SIGHUP), NULL, &(struct timespec){}) != SIGHUP); }
+
+static volatile int is_leaving;
+
+static void *signal_process(void *unused) {
+    while (!is_leaving) getppid();
+    kill(getpid(), SIGHUP);
+    usleep(20000);
+    _exit(!handled);
+}
+
+// Sends a signal to a process whose main thread is about to lose its chance of handling it. Prints
+// the number of signals that are lost.
+CASE(signal_for_leaving_thread) {
+    int lost = 0, status;
+    handle(SIGHUP, count_signal, 0);
+    for (int round = 0; round < 12; round++) {
+        CHILD({
+            if (strcmp(args[0], "exec") == 0) wait_in_vfork(signal_and_execute);
+            spawn(signal_process, 0);
+            is_leaving = 1;
+            if (strcmp(args[0], "exit") == 0) syscall(SYS_exit, 0);
+            block(SIGHUP);
+            sleep_forever(NULL);
+        });
+        MUST(wait(&status));
+        lost += status != 0;
+    }
+    SHOW(lost);
+}
+
+static void *print_later(void *unused) {
+    sleep(2);
+    puts("still running");
+    return NULL;
+}
+
+CASE(sync_beside_thread) {
+    int fd = create("file", "data");
+    spawn(print_later, 0);
+    puts("ready");
+    usleep(100000);
+    fsync(fd);
+    puts("synced");
+}
+
+CASE(wake_child) {
+    sem_t *semaphore = shared_page();
+    sem_init(semaphore, 1, 0);
+    CHILD(sem_wait(semaphore));
+    puts("ready");
+    sleep(1);
+    sem_post(semaphore);
+}
+
+static long micros(struct rusage usage) { return usage.ru_utime.tv_sec * 1000000 + usage.ru_utime.tv_usec; }
+
+// A grandchild uses both simulated and real CPU time.
+CASE(busy_grandchild) {
+    struct rusage own, children, reaped;
+    pid_t child = CHILD(waitpid(CHILD({
+        while (nanos(CLOCK_PROCESS_CPUTIME_ID) < 2000000) {}
+        for (volatile long i = 0; i < 200000000; i++) {}
+    }), NULL, 0));
+    MUST(waitid(P_PID, child, &(siginfo_t){}, WEXITED | WNOWAIT));
+    MUST(getrusage(RUSAGE_CHILDREN, &children));
+    SHOW(micros(children) == 0);
+    MUST(wait4(child, NULL, 0, &reaped));
+    MUST(getrusage(RUSAGE_CHILDREN, &children));
+    MUST(getrusage(RUSAGE_SELF, &own));
+    SHOW(micros(reaped) >= 2000 && micros(children) == micros(reaped));
+    SHOW(micros(own) < 2000);
+}
 
 CASE(fork_until_limit) {
     int count = 1;

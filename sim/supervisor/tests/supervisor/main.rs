@@ -12,6 +12,7 @@ mod permissions;
 mod processes;
 mod programs;
 mod reexecute;
+mod resources;
 mod safety;
 mod simulation;
 mod spinning;

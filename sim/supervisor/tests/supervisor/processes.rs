@@ -5,7 +5,7 @@ use crate::{
     programs::{executable, program},
     simulation::{Output, run, run_twice, simulate},
 };
-use squall_effect::Signal;
+use squall_effect::{DiskChange, Signal, Span};
 use squall_supervisor::{Exit, Program};
 use std::{collections::BTreeSet, fs, os::unix::fs::symlink, time::Duration};
 
@@ -49,6 +49,43 @@ fn program_keeps_the_name_of_its_link() {
     link.executable = dir.path().join("alias");
     symlink("/bin/sh", &link.executable).unwrap();
     assert_output(run(1, &link).0, &["alias"], Exit::Code(0));
+}
+
+#[test]
+fn interpreter_of_a_virtual_environment_keeps_its_installation() {
+    let venv = tempfile::tempdir().unwrap();
+    fs::create_dir(venv.path().join("bin")).unwrap();
+    fs::write(venv.path().join("package"), "installed\n").unwrap();
+    let mut python = shell("echo $0; cat ${0%/*}/../package 2> /dev/null");
+    python.executable = venv.path().join("bin/python");
+    symlink("/bin/sh", &python.executable).unwrap();
+    // Any other link belongs to the installation of its target.
+    assert_eq!(run(1, &python).0.exit, Exit::Code(1));
+    fs::write(venv.path().join("pyvenv.cfg"), "").unwrap();
+    let lines = ["/opt/service/bin/python", "installed"];
+    assert_output(run(1, &python).0, &lines, Exit::Code(0));
+}
+
+#[test]
+fn signal_for_a_process_is_not_lost_with_its_main_thread() {
+    for way in ["exit", "block", "exec"] {
+        let program = program("processes", &format!("signal_for_leaving_thread {way}"));
+        for seed in 0..4 {
+            assert_eq!(
+                run(seed, &program).0.lines,
+                ["lost = 0"],
+                "{way}, seed {seed}"
+            );
+        }
+    }
+}
+
+#[test]
+fn optional_calls_do_not_end_the_run() {
+    let lines = run(1, &program("processes", "older_calls all")).0.lines;
+    let last = &lines[lines.len() - 7..];
+    assert!(last[0].contains("SYS_get_robust_list"), "{lines:#?}");
+    assert!(last.iter().all(|line| line.ends_with(" = 1")), "{last:#?}");
 }
 
 #[test]
@@ -97,6 +134,20 @@ fn stop_reaches_a_server_behind_a_wrapper() {
         });
         assert_output(output, &["stopped"], Exit::Code(3));
     }
+}
+
+#[test]
+fn stop_ends_all_threads_during_a_slow_sync() {
+    let program = program("processes", "sync_beside_thread");
+    let output = simulate(1, async |node| {
+        let running = node.start_until_ready(program).await;
+        let slow = DiskChange::Slow(Span::fixed(Duration::from_secs(9)));
+        node.machine.add_disk_fault(node.host, slow);
+        node.sleep(Duration::from_secs(1)).await;
+        node.machine.signal(node.host, Signal::Terminate);
+        running.finish().await
+    });
+    assert_output(output, &[], Exit::Signal(libc::SIGTERM));
 }
 
 #[test]

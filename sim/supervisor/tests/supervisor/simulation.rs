@@ -12,7 +12,7 @@ use std::{
 use tokio::sync::{mpsc, oneshot};
 
 #[derive(Clone, Default)]
-struct CallLog(Arc<Mutex<Vec<String>>>);
+pub struct CallLog(Arc<Mutex<Vec<String>>>);
 
 impl Watcher for CallLog {
     fn saw(&self, _: SimTime, _: HostId, observation: Observation, _: bool) {

@@ -156,15 +156,20 @@ fn replace_program(k: &mut Kernel, image: Image, args: Vec<CString>, env: Vec<CS
         executable: &image.file,
         args,
         env,
-        ignored_signals: k.own_process().signals.reset_handlers(),
+        ignored_signals: k.own_process().signals.ignored(),
         random: k.random_bytes(16).as_chunks().0[0],
         fixed_addresses: true,
     };
-    let (tracee, mut traced) = launch.start()?;
+    let (tracee, mut traced) = launch.try_start()??;
     traced.set_signal_mask(k.thread().traced.signal_mask()?)?;
     let mut main = Thread::new(k.pid(), k.pid(), traced);
+    for index in 0..k.threads.len() {
+        if k.threads[index].pid == k.pid() {
+            k.hand_over_signals(index, u64::MAX);
+        }
+    }
     main.pending_signals = std::mem::take(&mut k.thread().pending_signals);
-    robust::release_all(k);
+    robust::release_all(k)?;
     k.end_threads();
     k.current = k.threads.len();
     k.threads.push(main);
@@ -173,6 +178,7 @@ fn replace_program(k: &mut Kernel, image: Image, args: Vec<CString>, env: Vec<CS
     k.fs.outside.layout.executable = image.path;
     let process = k.own_process();
     process.has_executed = true;
+    process.signals.reset_handlers();
     process
         .timers
         .retain(|timer| matches!(timer.id, TimerId::Interval(_)));

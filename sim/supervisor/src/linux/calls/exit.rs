@@ -22,7 +22,7 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
         return Err(End::Exited(exit));
     }
     k.enter(pid);
-    robust::release_all(k);
+    robust::release_all(k)?;
     k.end_threads();
     for fd in k.files.all() {
         _ = close_descriptor(k, fd);

@@ -2,6 +2,7 @@
 
 use super::time::{TIMESPEC, read_duration};
 use crate::linux::{
+    end::End,
     kernel::{Args, Deadline, FutexWait, Kernel, OnSignal, Reply, Thread, Wait, unsupported},
     sys::pages::PAGE,
 };
@@ -29,39 +30,50 @@ impl Futex {
 
 /// Returns the file and the offset that the process `pid` maps at `address`, if the mapping is
 /// shared. Anonymous shared memory also has an inode.
-fn shared_position(k: &Kernel, pid: u32, address: u64) -> Option<(u64, u64)> {
-    let regions = k.processes.get(&pid)?.tracee.memory.regions().ok()?;
+fn shared_position(k: &Kernel, pid: u32, address: u64) -> Result<Option<(u64, u64)>, End> {
+    let regions = k.processes[&pid]
+        .tracee
+        .memory
+        .regions()
+        .map_err(End::lost)?;
     let region = regions
         .iter()
-        .find(|region| (region.start..region.end).contains(&address))?;
-    let position = (region.inode, region.offset + address - region.start);
-    region.permissions.ends_with('s').then_some(position)
+        .find(|region| (region.start..region.end).contains(&address))
+        .filter(|region| region.permissions.ends_with('s'));
+    Ok(region.map(|region| (region.inode, region.offset + address - region.start)))
 }
 
 /// Returns the indices of up to `count` threads that wait on the futex for any of `bits`, longest
 /// waiting first.
-fn waiters(k: &Kernel, futex: Futex, bits: u32, count: i32) -> Vec<usize> {
-    let own_position = std::cell::LazyCell::new(|| shared_position(k, k.pid(), futex.address));
-    let is_same = |pid: u32, wait: FutexWait| {
-        (pid, wait.address) == (k.pid(), futex.address)
-            || (futex.is_shared
-                && wait.is_shared
-                && wait.address % PAGE == futex.address % PAGE
-                && own_position.is_some()
-                && *own_position == shared_position(k, pid, wait.address))
+fn waiters(k: &Kernel, futex: Futex, bits: u32, count: i32) -> Result<Vec<usize>, End> {
+    // Reading a process's mappings is slow, so this happens only on demand.
+    let mut own_position = None;
+    let mut is_same = |pid: u32, wait: FutexWait| -> Result<bool, End> {
+        if (pid, wait.address) == (k.pid(), futex.address) {
+            return Ok(true);
+        }
+        if !futex.is_shared || !wait.is_shared || wait.address % PAGE != futex.address % PAGE {
+            return Ok(false);
+        }
+        let own = match own_position {
+            Some(known) => known,
+            None => *own_position.insert(shared_position(k, k.pid(), futex.address)?),
+        };
+        Ok(own.is_some() && own == shared_position(k, pid, wait.address)?)
     };
-    let waits = k.threads.iter().enumerate().filter_map(|(index, thread)| {
-        let wait = thread.call.as_ref()?.futex?;
-        (wait.bits & bits != 0 && !wait.is_woken && is_same(thread.pid, wait))
-            .then_some((wait.since, index))
-    });
-    let mut found: Vec<_> = waits.collect();
+    let mut found = Vec::new();
+    for (index, thread) in k.threads.iter().enumerate() {
+        if let Some(wait) = thread.call.as_ref().and_then(|call| call.futex)
+            && wait.bits & bits != 0
+            && !wait.is_woken
+            && is_same(thread.pid, wait)?
+        {
+            found.push((wait.since, index));
+        }
+    }
     found.sort_unstable();
-    found
-        .into_iter()
-        .take(count.max(0) as usize)
-        .map(|(_, index)| index)
-        .collect()
+    found.truncate(count.max(0) as usize);
+    Ok(found.into_iter().map(|(_, index)| index).collect())
 }
 
 fn futex_wait(thread: &mut Thread) -> &mut FutexWait {
@@ -69,18 +81,18 @@ fn futex_wait(thread: &mut Thread) -> &mut FutexWait {
     wait.expect("the thread must wait on a futex")
 }
 
-fn wake_bits(k: &mut Kernel, futex: Futex, bits: u32, count: i32) -> i64 {
-    let woken = waiters(k, futex, bits, count);
+fn wake_bits(k: &mut Kernel, futex: Futex, bits: u32, count: i32) -> Result<i64, End> {
+    let woken = waiters(k, futex, bits, count)?;
     for index in &woken {
         let thread = &mut k.threads[*index];
         futex_wait(thread).is_woken = true;
         thread.wait = None;
     }
-    woken.len() as i64
+    Ok(woken.len() as i64)
 }
 
 /// Wakes up to `count` waiters of a futex, in any process.
-pub(super) fn wake(k: &mut Kernel, address: u64, count: i32) {
+pub(super) fn wake(k: &mut Kernel, address: u64, count: i32) -> Result<(), End> {
     wake_bits(
         k,
         Futex {
@@ -89,7 +101,8 @@ pub(super) fn wake(k: &mut Kernel, address: u64, count: i32) {
         },
         ALL_BITS,
         count,
-    );
+    )?;
+    Ok(())
 }
 
 fn wait(k: &mut Kernel, a: Args, bits: u32, is_absolute: bool) -> Reply {
@@ -129,8 +142,8 @@ fn requeue(k: &mut Kernel, a: Args) -> Reply {
         return Err(Errno::EINVAL.into());
     }
     let (source, pid) = (Futex::argument(a, 0), k.pid());
-    let woken = wake_bits(k, source, ALL_BITS, a.int(2));
-    let moved = waiters(k, source, ALL_BITS, a.int(3));
+    let woken = wake_bits(k, source, ALL_BITS, a.int(2))?;
+    let moved = waiters(k, source, ALL_BITS, a.int(3))?;
     for index in &moved {
         let thread = &mut k.threads[*index];
         // The target may have another address in another process, which gets a spurious wake-up.
@@ -155,8 +168,8 @@ pub(super) fn futex(k: &mut Kernel, a: Args) -> Reply {
             Futex::argument(a, 0),
             ALL_BITS,
             a.int(2).max(1),
-        )),
-        libc::FUTEX_WAKE_BITSET => Ok(wake_bits(k, Futex::argument(a, 0), bits, a.int(2).max(1))),
+        )?),
+        libc::FUTEX_WAKE_BITSET => Ok(wake_bits(k, Futex::argument(a, 0), bits, a.int(2).max(1))?),
         libc::FUTEX_CMP_REQUEUE if k.memory().read_u32(a[0])? != a[5] as u32 => {
             Err(Errno::EAGAIN.into())
         }

@@ -84,6 +84,14 @@ pub(super) fn uname(k: &mut Kernel, a: Args) -> Reply {
     Ok(0)
 }
 
+/// Reports that addresses are not randomized, which a program cannot change.
+pub(super) fn personality(_: &mut Kernel, a: Args) -> Reply {
+    match a.int(0) {
+        -1 | libc::ADDR_NO_RANDOMIZE => Ok(libc::ADDR_NO_RANDOMIZE.into()),
+        _ => Err(Errno::EINVAL.into()),
+    }
+}
+
 pub(super) fn sysinfo(k: &mut Kernel, a: Args) -> Reply {
     let mut info = [0; 14];
     (info[0], info[4], info[5]) = (
@@ -129,12 +137,12 @@ pub(super) fn prlimit(k: &mut Kernel, a: Args) -> Reply {
 fn change_limit(k: &mut Kernel, resource: u32, new: Option<[u64; 2]>) -> Reply<[u64; 2]> {
     let initial = match resource as _ {
         libc::RLIMIT_NOFILE => FileTable::LIMIT_MAX,
-        libc::RLIMIT_STACK => STACK_LIMIT,
         ..=libc::RLIMIT_RTTIME => libc::RLIM_INFINITY,
         _ => return Err(Errno::EINVAL.into()),
     };
     let initial_soft = match resource as _ {
         libc::RLIMIT_CORE => 0,
+        libc::RLIMIT_STACK => STACK_LIMIT,
         _ => initial,
     };
     let old = k

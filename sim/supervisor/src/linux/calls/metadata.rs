@@ -166,14 +166,38 @@ pub(super) fn fchownat(k: &mut Kernel, a: Args) -> Reply {
 }
 
 /// Sets the modification time. A file has no separate access time.
+pub(super) fn utime(k: &mut Kernel, a: Args) -> Reply {
+    let time = match a[1] {
+        0 => [0, libc::UTIME_NOW],
+        times => [k.memory().read_words::<2>(times)?[1] as i64, 0],
+    };
+    set_modified(k, a.at().insert(3, 0), time)
+}
+
+pub(super) fn futimesat(k: &mut Kernel, a: Args) -> Reply {
+    let time = match a[2] {
+        0 => [0, libc::UTIME_NOW],
+        times => match k.memory().read_words(times)? {
+            [_, _, seconds, micros @ 0..1_000_000] => [seconds as i64, micros as i64 * 1_000],
+            _ => return Err(Errno::EINVAL.into()),
+        },
+    };
+    set_modified(k, a.insert(3, 0), time)
+}
+
 pub(super) fn utimensat(k: &mut Kernel, a: Args) -> Reply {
+    let time = match a[2] {
+        0 => [0, libc::UTIME_NOW],
+        times => k.memory().read_words(times + 16)?.map(|word| word as i64),
+    };
+    set_modified(k, a, time)
+}
+
+/// Sets the modification time of the file that `a`, the arguments of `utimensat`, name.
+fn set_modified(k: &mut Kernel, a: Args, [seconds, nanos]: [i64; 2]) -> Reply {
     let location = match a[1] {
         0 => Location::Descriptor(a.int(0)),
         path => locate_with_flags(k, a.int(0), path, a.int(3))?,
-    };
-    let [seconds, nanos] = match a[2] {
-        0 => [0, libc::UTIME_NOW],
-        times => k.memory().read_words(times + 16)?.map(|word| word as i64),
     };
     let modified = match nanos {
         libc::UTIME_NOW => Some(k.clock.wall() as i64),

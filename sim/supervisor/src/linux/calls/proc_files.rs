@@ -88,7 +88,7 @@ fn limits(k: &Kernel) -> String {
         )
     };
     row("Limit", &"Soft Limit", &"Hard Limit", "Units")
-        + &row("Max stack size", &STACK_LIMIT, &STACK_LIMIT, "bytes")
+        + &row("Max stack size", &STACK_LIMIT, &"unlimited", "bytes")
         + &row("Max processes", &"unlimited", &"unlimited", "processes")
         + &row(
             "Max open files",

@@ -40,7 +40,12 @@ pub(super) fn rt_sigaction(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn rt_sigprocmask(k: &mut Kernel, a: Args) -> Reply {
-    Ok(k.thread().traced.change_signal_mask(a.0)?)
+    let result = k.thread().traced.change_signal_mask(a.0)?;
+    if k.thread().pending_signals.set() != 0 {
+        let blocked = k.thread().traced.signal_mask()?;
+        k.hand_over_signals(k.current, blocked);
+    }
+    Ok(result)
 }
 
 pub(super) fn rt_sigpending(k: &mut Kernel, a: Args) -> Reply {
@@ -139,9 +144,8 @@ fn read_signal(k: &Kernel, pid: i32, number: i32, address: u64) -> Result<Signal
     match (code >= 0 || code == libc::SI_TKILL) && pid as u32 != k.pid() {
         true => Err(Errno::EPERM),
         false => Ok(Signal {
-            number,
-            code,
             fields,
+            ..Signal::new(number, code)
         }),
     }
 }

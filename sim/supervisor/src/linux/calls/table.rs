@@ -54,16 +54,19 @@ fn classify(call: Sysno) -> Class {
         S::gettid => Simulated(|k, _| Ok(k.thread().id.into())),
         S::set_tid_address => Simulated(threads::set_tid_address),
         S::set_robust_list => Simulated(threads::set_robust_list),
+        S::get_robust_list => Simulated(threads::get_robust_list),
         S::arch_prctl => Simulated(threads::arch_prctl),
         S::prctl => Simulated(threads::prctl),
         S::sched_yield => Simulated(threads::sched_yield),
         S::sched_getaffinity => Simulated(threads::sched_getaffinity),
         S::sched_getparam => Simulated(threads::sched_getparam),
+        S::sched_setparam => Simulated(threads::sched_setparam),
         S::getcpu => Simulated(threads::getcpu),
         S::futex => Simulated(futex::futex),
         // The scheduler may choose any order, so it also satisfies these requests.
         S::sched_setaffinity | S::setpriority | S::sched_getscheduler => Constant(0),
         S::sched_get_priority_max | S::sched_get_priority_min => Constant(0),
+        S::ioprio_get | S::ioprio_set => Constant(0),
         S::getpriority => Constant(20),
 
         // Processes.
@@ -117,11 +120,14 @@ fn classify(call: Sysno) -> Class {
 
         // Identity and limits.
         S::getuid | S::geteuid | S::getgid | S::getegid => Constant(USER_ID),
+        // These return the previous id, whether or not they succeed.
+        S::setfsuid | S::setfsgid => Constant(USER_ID),
         S::getgroups => Constant(0),
         S::getresuid | S::getresgid => Simulated(identity::getresuid),
         S::setuid | S::setgid => Simulated(|_, a| identity::set_ids(&a.0[..1])),
         S::setreuid | S::setregid => Simulated(|_, a| identity::set_ids(&a.0[..2])),
         S::setresuid | S::setresgid => Simulated(|_, a| identity::set_ids(&a.0[..3])),
+        S::personality => Simulated(identity::personality),
         S::uname => Simulated(identity::uname),
         S::sysinfo => Simulated(identity::sysinfo),
         S::getrandom => Simulated(identity::getrandom),
@@ -246,6 +252,9 @@ fn classify(call: Sysno) -> Class {
         S::fchownat => Simulated(metadata::fchownat),
         S::fchown => Simulated(metadata::fchown),
         S::utimensat => Simulated(metadata::utimensat),
+        S::utime => Simulated(metadata::utime),
+        S::utimes => Simulated(|k, a| metadata::futimesat(k, a.at())),
+        S::futimesat => Simulated(metadata::futimesat),
         S::umask => Simulated(metadata::umask),
         S::inotify_init => Simulated(|k, a| inotify::create(k, a.insert(0, 0))),
         S::inotify_init1 => Simulated(inotify::create),
@@ -258,6 +267,7 @@ fn classify(call: Sysno) -> Class {
         | S::io_uring_setup | S::io_uring_enter | S::io_uring_register
         | S::io_setup | S::get_mempolicy | S::set_mempolicy | S::mbind
         | S::pkey_alloc | S::map_shadow_stack | S::perf_event_open | S::userfaultfd
+        | S::sched_getattr | S::sched_setattr | S::mincore | S::seccomp
         | S::landlock_create_ruleset => Unavailable(Errno::ENOSYS),
         S::getxattr | S::lgetxattr | S::fgetxattr | S::setxattr | S::lsetxattr | S::fsetxattr
         | S::listxattr | S::llistxattr | S::flistxattr | S::removexattr | S::lremovexattr

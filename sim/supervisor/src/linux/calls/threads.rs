@@ -62,12 +62,12 @@ pub(super) fn exit(k: &mut Kernel, a: Args) -> Reply {
     if k.own_threads().count() == 1 {
         return exit_group(k, a);
     }
+    k.hand_over_signals(k.current, u64::MAX);
     let thread = k.threads.remove(k.current);
-    // Linux also ignores a damaged list.
-    _ = robust::release(k, thread.id, thread.robust_list);
+    robust::release(k, thread.id, thread.robust_list)?;
     k.tracee.exit_thread(&thread.traced)?;
     if thread.exit_futex != 0 && k.memory().write_u32(thread.exit_futex, 0).is_ok() {
-        futex::wake(k, thread.exit_futex, 1);
+        futex::wake(k, thread.exit_futex, 1)?;
     }
     Err(Stop::ThreadExited)
 }
@@ -83,6 +83,20 @@ pub(super) fn set_tid_address(k: &mut Kernel, a: Args) -> Reply {
 
 pub(super) fn set_robust_list(k: &mut Kernel, a: Args) -> Reply {
     k.thread().robust_list = a[0];
+    Ok(0)
+}
+
+pub(super) fn get_robust_list(k: &mut Kernel, a: Args) -> Reply {
+    const HEAD_LEN: u64 = 24;
+    let id = if a.int(0) == 0 {
+        k.thread().id
+    } else {
+        a[0] as u32
+    };
+    let thread = k.threads.iter().find(|thread| thread.id == id);
+    let head = thread.ok_or(Errno::ESRCH)?.robust_list;
+    k.memory().write_words(a[1], &[head])?;
+    k.memory().write_words(a[2], &[HEAD_LEN])?;
     Ok(0)
 }
 
@@ -145,6 +159,14 @@ pub(super) fn sched_getaffinity(k: &mut Kernel, a: Args) -> Reply {
 pub(super) fn sched_getparam(k: &mut Kernel, a: Args) -> Reply {
     k.memory().write_u32(a[1], 0)?;
     Ok(0)
+}
+
+/// Accepts only priority 0, because every thread has the default policy.
+pub(super) fn sched_setparam(k: &mut Kernel, a: Args) -> Reply {
+    match k.memory().read_u32(a[1])? {
+        0 => Ok(0),
+        _ => Err(Errno::EINVAL.into()),
+    }
 }
 
 pub(super) fn getcpu(k: &mut Kernel, a: Args) -> Reply {

@@ -1,10 +1,12 @@
 //! Sends signals to processes and threads, and reports a process's changes to its parent.
 
 use super::{
+    actions::Action,
     family::{Change, INIT},
-    signals::{Action, STOP_SIGNALS, Signal, signal_bit},
+    signals::{STOP_SIGNALS, Signal, signal_bit},
     state::Kernel,
     thread::Thread,
+    timers::Expiry,
 };
 use crate::{linux::end::End, program::Exit};
 
@@ -64,14 +66,42 @@ impl Kernel {
 
     /// Fails with [`End::Exited`] if the current thread is about to receive a fatal signal.
     pub(crate) fn check_fatal_signals(&mut self) -> Result<(), End> {
-        let pending = self.pending_signals() & !self.thread().traced.signal_mask()?;
-        let actions = &self.own_process().signals.actions;
-        let is_fatal = |number: &i32| {
-            pending & signal_bit(*number) != 0 && actions[*number as usize].terminates(*number)
-        };
-        (1..=64)
-            .find(is_fatal)
+        let signals = &self.processes[&self.pid].signals;
+        signals
+            .fatal_signal(&self.threads[self.current])?
             .map_or(Ok(()), |number| Err(End::Exited(Exit::Signal(number))))
+    }
+
+    /// Returns a process that must end before any thread runs, and the signal that ends it.
+    ///
+    /// A fatal signal other than `SIGKILL` normally takes effect when its thread runs. A thread in
+    /// `vfork` or in a sync may not run for a long time, and its process must not continue
+    /// meanwhile. As on Linux, only a process's last thread finishes its sync.
+    pub(crate) fn next_killed(&mut self) -> Result<Option<(u32, i32)>, End> {
+        if let Some(pid) = self.killed.pop_front() {
+            return Ok(Some((pid, libc::SIGKILL)));
+        }
+        for thread in self.threads.iter().filter(|thread| thread.is_held()) {
+            let is_sibling = |other: &Thread| other.pid == thread.pid && other.id != thread.id;
+            if let Some(number) = self.processes[&thread.pid].signals.fatal_signal(thread)?
+                && (thread.vfork_child.is_some() || self.threads.iter().any(is_sibling))
+            {
+                return Ok(Some((thread.pid, number)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Offers the signals in `set` that were sent to the current process to its other threads,
+    /// because its thread at `index` will not handle them.
+    pub(crate) fn hand_over_signals(&mut self, index: usize, set: u64) {
+        let own = &mut self.threads[index].pending_signals;
+        if let Some(process) = self.processes.get_mut(&self.pid)
+            && own.hand_over(set, &mut process.signals.pending)
+        {
+            self.signal_board.note_signal();
+            threads_of(&mut self.threads, self.pid).for_each(Thread::wake_for_signal);
+        }
     }
 
     /// Sends a signal to the process `pid`, or to its thread `target`. As on Linux, the main thread
@@ -80,8 +110,9 @@ impl Kernel {
         &mut self,
         pid: u32,
         target: Option<u32>,
-        signal: Signal,
+        mut signal: Signal,
     ) -> Result<bool, End> {
+        signal.is_for_process = target.is_none();
         if !self.control_process(pid, signal.number)? {
             return Ok(true);
         }
@@ -133,6 +164,34 @@ impl Kernel {
             }
         }
         Ok(())
+    }
+
+    /// Sends the signals of the timers that have expired. Returns the monotonic time of the next
+    /// expiration.
+    pub(crate) fn fire_timers(&mut self) -> Result<Option<u64>, End> {
+        let (mut expired, mut next) = (Vec::new(), None::<u64>);
+        for (pid, process) in &mut self.processes {
+            for timer in &mut process.timers {
+                // Only the current process has used CPU time since the last check.
+                if *pid == self.pid || matches!(timer.expiry, Some(Expiry::At(_))) {
+                    expired.extend(
+                        timer
+                            .poll(&self.clock)
+                            .map(|signal| (*pid, timer.thread, signal)),
+                    );
+                }
+                if let Some(Expiry::At(deadline)) = timer.expiry {
+                    next = next
+                        .into_iter()
+                        .chain([self.clock.monotonic(deadline)])
+                        .min();
+                }
+            }
+        }
+        for (pid, thread, signal) in expired {
+            self.send_signal(pid, thread, signal)?;
+        }
+        Ok(next)
     }
 
     /// Kills, stops or continues a process, if `number` does that. Returns whether the signal must

@@ -1,5 +1,6 @@
 //! The state of one running program and its processes, which its system calls share.
 
+mod actions;
 mod clock;
 mod delivery;
 mod family;
@@ -11,16 +12,18 @@ mod segments;
 mod signals;
 mod start;
 mod state;
+mod switch;
 mod thread;
 mod timers;
 mod timing;
 
+pub(crate) use actions::Action;
 pub(crate) use clock::{Deadline, NANOS_PER_SECOND, TICK};
 pub(crate) use family::{Change, INIT, Member};
 pub(crate) use output::OutputFn;
 pub(crate) use reply::{Args, Reply, Stop, unsupported};
 pub(crate) use segments::Segment;
-pub(crate) use signals::{Action, Signal, signal_bit};
+pub(crate) use signals::{Signal, signal_bit};
 pub(crate) use state::Kernel;
 pub(crate) use thread::{Call, FutexWait, OnSignal, Thread, Wait};
 pub(crate) use timers::{Expiry, Timer, TimerId};

@@ -1,18 +1,12 @@
-//! Signal dispositions and pending signals.
+//! Signals and their queues.
 //!
 //! A signal stays pending here until a thread that does not block it is about to run. Only then is
 //! the real signal sent, so the kernel builds the handler's frame at a repeatable point.
 
-use super::thread::Thread;
-use crate::{
-    linux::{
-        end::End,
-        sys::trace::SignalInfo,
-        tracee::{FIRST_REALTIME_SIGNAL, USER_ID},
-    },
-    program::Exit,
+use crate::linux::{
+    sys::trace::SignalInfo,
+    tracee::{FIRST_REALTIME_SIGNAL, USER_ID},
 };
-use std::collections::BTreeMap;
 
 /// The most signals that can be queued for a process or a thread.
 const QUEUE_MAX: usize = 4_096;
@@ -34,6 +28,8 @@ pub(crate) struct Signal {
     pub(crate) code: i32,
     /// The start of the union in `siginfo_t`.
     pub(crate) fields: [i32; 8],
+    /// True if the signal was sent to a whole process, so that any of its threads may handle it.
+    pub(crate) is_for_process: bool,
 }
 
 impl Signal {
@@ -42,6 +38,7 @@ impl Signal {
             number,
             code,
             fields: [0; 8],
+            is_for_process: false,
         }
     }
 
@@ -99,129 +96,25 @@ impl Pending {
     }
 
     /// Removes and returns the oldest instance of the lowest signal in `set`.
-    fn take(&mut self, set: u64) -> Option<Signal> {
+    pub(super) fn take(&mut self, set: u64) -> Option<Signal> {
         let lowest = (self.set() & set).trailing_zeros() as i32 + 1;
         let index = self.0.iter().position(|signal| signal.number == lowest)?;
         Some(self.0.remove(index))
     }
 
+    /// Moves the signals in `set` that were sent to the whole process to `shared`. Returns whether
+    /// there were any.
+    pub(super) fn hand_over(&mut self, set: u64, shared: &mut Pending) -> bool {
+        let (moved, kept): (Vec<Signal>, _) = (self.0.iter())
+            .partition(|signal| signal.is_for_process && set & signal_bit(signal.number) != 0);
+        self.0 = kept;
+        for signal in &moved {
+            shared.add(*signal);
+        }
+        !moved.is_empty()
+    }
+
     pub(super) fn discard(&mut self, number: i32) {
         self.0.retain(|signal| signal.number != number);
-    }
-}
-
-/// The disposition of a signal, from `sigaction`.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct Action {
-    pub(crate) handler: u64,
-    pub(crate) flags: u64,
-    /// The signals that are blocked while the handler runs.
-    pub(crate) mask: u64,
-}
-
-impl Action {
-    pub(crate) fn has_flag(self, flag: i32) -> bool {
-        self.flags & u64::from(flag as u32) != 0
-    }
-
-    pub(super) fn terminates(self, signal: i32) -> bool {
-        self.handler as usize == libc::SIG_DFL
-            && !self.ignores(signal)
-            && !STOP_SIGNALS.contains(&signal)
-    }
-
-    pub(super) fn ignores(self, signal: i32) -> bool {
-        const IGNORED_BY_DEFAULT: [i32; 4] =
-            [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH];
-        match self.handler as usize {
-            libc::SIG_DFL => IGNORED_BY_DEFAULT.contains(&signal),
-            handler => handler == libc::SIG_IGN,
-        }
-    }
-}
-
-/// The signal state that the threads of a process share.
-pub(crate) struct Signals {
-    /// The dispositions, indexed by signal number.
-    pub(super) actions: [Action; 65],
-    /// The signals that were sent to the process while its first thread blocked them.
-    pub(crate) pending: Pending,
-    /// The id and the overrun count of each timer whose signal has been delivered.
-    pub(crate) overruns: BTreeMap<i32, i32>,
-}
-
-impl Signals {
-    pub(super) fn new() -> Signals {
-        Signals {
-            actions: [Action::default(); 65],
-            pending: Pending::default(),
-            overruns: BTreeMap::new(),
-        }
-    }
-
-    /// Returns the state of a forked process.
-    pub(super) fn inherit(&self) -> Signals {
-        Signals {
-            actions: self.actions,
-            ..Signals::new()
-        }
-    }
-
-    /// Removes all handlers, as `execve` does. Returns the set of signals that stay ignored.
-    pub(crate) fn reset_handlers(&mut self) -> u64 {
-        let mut ignored = 0;
-        for (number, action) in (0..).zip(&mut self.actions) {
-            if std::mem::take(action).handler as usize == libc::SIG_IGN {
-                action.handler = libc::SIG_IGN as u64;
-                ignored |= signal_bit(number);
-            }
-        }
-        ignored
-    }
-
-    /// Removes and returns the lowest signal in `set` that is pending for `thread`.
-    pub(crate) fn take(&mut self, thread: &mut Thread, set: u64) -> Option<Signal> {
-        let signal = thread
-            .pending_signals
-            .take(set)
-            .or_else(|| self.pending.take(set))?;
-        if signal.code == libc::SI_TIMER {
-            self.overruns.insert(signal.fields[0], signal.fields[1]);
-        }
-        Some(signal)
-    }
-
-    /// Removes and returns the next signal whose handler `thread` must run. Discards ignored
-    /// signals, and ends the process for one that it does not handle.
-    pub(crate) fn take_handled(
-        &mut self,
-        thread: &mut Thread,
-    ) -> Result<Option<(Signal, Action)>, End> {
-        if thread.pending_signals.set() | self.pending.set() == 0 {
-            return Ok(None);
-        }
-        let mask = match thread.call.as_ref().and_then(|call| call.signal_mask) {
-            Some(mask) => mask,
-            None => thread.traced.signal_mask()?,
-        };
-        while let Some(signal) = self.take(thread, !(mask | thread.blocked_by_handlers)) {
-            let (number, action) = (signal.number, self.actions[signal.number as usize]);
-            match action.handler as usize {
-                _ if action.terminates(number) => return Err(End::Exited(Exit::Signal(number))),
-                // This includes stop signals: a process stops when one is sent, or not at all.
-                libc::SIG_DFL | libc::SIG_IGN => {}
-                _ => {
-                    if action.has_flag(libc::SA_RESETHAND) {
-                        self.actions[number as usize] = Action::default();
-                    }
-                    thread.blocked_by_handlers |= action.mask & !signal_bit(libc::SIGKILL);
-                    if !action.has_flag(libc::SA_NODEFER) {
-                        thread.blocked_by_handlers |= signal_bit(number);
-                    }
-                    return Ok(Some((signal, action)));
-                }
-            }
-        }
-        Ok(None)
     }
 }

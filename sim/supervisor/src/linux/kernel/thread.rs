@@ -141,6 +141,14 @@ impl Thread {
         self.wait.is_none() && !self.is_stopped
     }
 
+    /// Returns whether the thread is in a wait that neither a handler nor a deadline ends, while
+    /// its process is not stopped.
+    pub(super) fn is_held(&self) -> bool {
+        let is_open_ended =
+            |wait: Wait| wait.on_signal == OnSignal::Defer && wait.deadline.is_none();
+        !self.is_stopped && self.wait.is_some_and(is_open_ended)
+    }
+
     /// Ends the thread's wait if a signal can interrupt it.
     pub(crate) fn wake_for_signal(&mut self) {
         self.wait.take_if(|wait| wait.on_signal != OnSignal::Defer);

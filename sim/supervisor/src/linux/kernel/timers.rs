@@ -3,9 +3,7 @@
 use super::{
     clock::{Clock, Deadline},
     signals::Signal,
-    state::Kernel,
 };
-use crate::linux::end::End;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TimerId {
@@ -58,7 +56,7 @@ pub(crate) struct Timer {
 
 impl Timer {
     /// Advances the timer past the present. Returns its signal if it has expired.
-    fn poll(&mut self, clock: &Clock) -> Option<Signal> {
+    pub(super) fn poll(&mut self, clock: &Clock) -> Option<Signal> {
         let expiry = self.expiry?;
         let late = u64::try_from(-expiry.time_left(clock)).ok()?;
         let missed = late.checked_div(self.interval);
@@ -69,35 +67,5 @@ impl Timer {
             signal.fields[1] = missed.unwrap_or(0).try_into().unwrap_or(i32::MAX);
         }
         Some(signal)
-    }
-}
-
-impl Kernel {
-    /// Sends the signals of the timers that have expired. Returns the monotonic time of the next
-    /// expiration.
-    pub(crate) fn fire_timers(&mut self) -> Result<Option<u64>, End> {
-        let (mut expired, mut next) = (Vec::new(), None::<u64>);
-        for (pid, process) in &mut self.processes {
-            for timer in &mut process.timers {
-                // Only the current process has used CPU time since the last check.
-                if *pid == self.pid || matches!(timer.expiry, Some(Expiry::At(_))) {
-                    expired.extend(
-                        timer
-                            .poll(&self.clock)
-                            .map(|signal| (*pid, timer.thread, signal)),
-                    );
-                }
-                if let Some(Expiry::At(deadline)) = timer.expiry {
-                    next = next
-                        .into_iter()
-                        .chain([self.clock.monotonic(deadline)])
-                        .min();
-                }
-            }
-        }
-        for (pid, thread, signal) in expired {
-            self.send_signal(pid, thread, signal)?;
-        }
-        Ok(next)
     }
 }

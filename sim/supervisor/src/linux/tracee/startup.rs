@@ -36,6 +36,15 @@ use std::{
 const CONTAINER_ADVICE: &str = "In a container, use `--security-opt seccomp=unconfined` with \
     Docker or Podman, or `seccompProfile: {type: Unconfined}` with Kubernetes";
 
+/// The errors of `execve` that describe the executable or its loader, and not the host's load.
+const REJECTIONS: [Errno; 5] = [
+    Errno::EACCES,
+    Errno::ELIBBAD,
+    Errno::ENOENT,
+    Errno::ENOEXEC,
+    Errno::ENOTDIR,
+];
+
 /// A program to start.
 pub(crate) struct Launch<'a> {
     /// The program's name in error messages.
@@ -111,16 +120,25 @@ pub(crate) fn is_native_executable(header: &[u8]) -> bool {
 impl Launch<'_> {
     /// Starts the program, and returns it with its main thread stopped at the entry point.
     pub(crate) fn start(&self) -> Result<(Tracee, TracedThread), End> {
+        self.try_start()?
+            .map_err(|errno| self.error(describe(Step::Execute, errno)))
+    }
+
+    /// Like [`Launch::start`], but the inner error is that of a kernel that rejects the executable
+    /// or its dynamic loader.
+    pub(crate) fn try_start(&self) -> Result<Result<(Tracee, TracedThread), Errno>, End> {
         let tracee = self.spawn().map_err(|reason| self.error(reason))?;
         loop {
             match next_event(tracee.pid)? {
                 Event::Exec => break,
                 Event::Gone(status) => {
                     let errno = tracee.pages.word(Word::StartError).load(Ordering::Relaxed);
-                    return Err(match Step::from_exit_code(libc::WEXITSTATUS(status)) {
-                        Some(step) => self.error(describe(step, Errno::from_raw(errno as i32))),
-                        None => End::lost("it died before it started"),
-                    });
+                    let errno = Errno::from_raw(errno as i32);
+                    return match Step::from_exit_code(libc::WEXITSTATUS(status)) {
+                        Some(Step::Execute) if REJECTIONS.contains(&errno) => Ok(Err(errno)),
+                        Some(step) => Err(self.error(describe(step, errno))),
+                        None => Err(End::lost("it died before it started")),
+                    };
                 }
                 Event::Signal(libc::SIGSEGV) => return Err(self.error("it is not a valid program")),
                 _ => trace::resume(tracee.pid, Resume::Continue, 0).map_err(End::lost)?,
@@ -138,7 +156,7 @@ impl Launch<'_> {
                 ))
             })?;
         self.prepare(&mut main)?;
-        Ok((tracee, main))
+        Ok(Ok((tracee, main)))
     }
 
     fn error(&self, reason: impl Display) -> End {
