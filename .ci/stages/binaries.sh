@@ -41,7 +41,7 @@ expect_output 'FAIL  watch/'
 expect_exit 0 "${watches[@]}"
 
 echo "An HTTP service gets a verdict from the files of squall init, without a Rust toolchain"
-install_debian python3
+install_debian python3 openssl
 mkdir "$work/own" && cd "$work/own"
 install "$root/sim/init/tests/server.py" my-server
 PATH=$(dirname "$squall"):/usr/bin:/bin
@@ -59,3 +59,15 @@ expect_output 'FAIL  '
 echo "Nodes that do not replicate are detected"
 squall init --binary ./my-server --nodes 3 cluster -- --listen '{ip}:{client_port}'
 expect_exit 1 squall run cluster/scenarios/faults.yaml --system cluster/system.yaml
+
+echo "TLS works while the certificate is valid on the simulated date"
+mkdir tls && cd tls
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 5 -subj /CN=n1 -addext subjectAltName=IP:10.0.0.1 \
+  -keyout cert.pem -out cert.pem 2>/dev/null
+squall init --binary ../my-server -- --listen 0.0.0.0:8080 --tls cert.pem
+sed -i 's/HTTPConnection/HTTPSConnection/g' client.py
+sed -i 's|^client:|&\n  env: { SSL_CERT_FILE: "{system_dir}/cert.pem" }|' system.yaml
+expect_exit 0 squall run scenarios/faults.yaml --system system.yaml --recheck
+sed -i "s/^date:.*/date: $(date -d '+30 days' +%F)/" system.yaml
+expect_exit 3 squall run scenarios/faults.yaml --system system.yaml
+expect_output 'certificate has expired'

@@ -3,12 +3,14 @@
 
 import argparse
 import sqlite3
+import ssl
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 parser = argparse.ArgumentParser()
 parser.add_argument("--listen", required=True)
 parser.add_argument("--no-sync", action="store_true")
+parser.add_argument("--tls", help="a file with a certificate and its key")
 args = parser.parse_args()
 
 lock = threading.Lock()
@@ -41,4 +43,9 @@ class Handler(BaseHTTPRequestHandler):
 
 
 host, port = args.listen.split(":")
-ThreadingHTTPServer((host, int(port)), Handler).serve_forever()
+server = ThreadingHTTPServer((host, int(port)), Handler)
+if args.tls:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(args.tls)
+    server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
+server.serve_forever()

@@ -34,7 +34,7 @@ arguments! {
 
 arguments! {
     /// Drops TCP segments. Connections are reliable, so each loss appears as a retransmission
-    /// delay.
+    /// delay. UDP datagrams are lost.
     pub(crate) struct Loss => PlannedLoss, "a packet loss" {
         /// the nodes or clients whose links are affected
         target: Target,
@@ -73,7 +73,7 @@ arguments! {
 
 arguments! {
     /// Delays each connection by a different amount, so that messages on different connections
-    /// arrive out of order.
+    /// arrive out of order. Each UDP datagram gets its own delay.
     pub(crate) struct Reorder => PlannedReorder, "a reordering" {
         /// the nodes or clients whose links are affected
         target: Target,
@@ -89,7 +89,7 @@ arguments! {
 
 arguments! {
     /// Flips a bit in the first byte of TCP segments, which holds part of an HTTP/2 frame's length.
-    /// This tests that corrupted connections fail cleanly.
+    /// This tests that corrupted connections fail cleanly. A corrupted UDP datagram is lost.
     pub(crate) struct Corrupt => PlannedCorrupt, "a corruption" {
         /// the nodes or clients whose links are affected
         target: Target,
@@ -105,7 +105,7 @@ arguments! {
 
 arguments! {
     /// Sends requests between nodes a second time, over another connection, if the system supports
-    /// that.
+    /// that. UDP datagrams arrive twice.
     pub(crate) struct Duplicate => PlannedDuplicate, "a duplication" {
         /// the nodes whose links are affected
         target: Target,
