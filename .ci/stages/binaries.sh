@@ -69,5 +69,5 @@ sed -i 's/HTTPConnection/HTTPSConnection/g' client.py
 sed -i 's|^client:|&\n  env: { SSL_CERT_FILE: "{system_dir}/cert.pem" }|' system.yaml
 expect_exit 0 squall run scenarios/faults.yaml --system system.yaml --recheck
 sed -i "s/^date:.*/date: $(date -d '+30 days' +%F)/" system.yaml
-expect_exit 3 squall run scenarios/faults.yaml --system system.yaml
+expect_exit 4 squall run scenarios/faults.yaml --system system.yaml
 expect_output 'certificate has expired'
