@@ -51,6 +51,20 @@ impl SimNet {
         self.process.machine().lock().1.net.nics[self.process.host].ip
     }
 
+    /// Returns the boot number of the process on the host with this address, or `None` if none is
+    /// running. It changes whenever that process ends.
+    pub fn incarnation_at(&self, ip: IpAddr) -> Option<u32> {
+        let machine = self.process.machine();
+        let host = machine
+            .lock()
+            .1
+            .net
+            .nics
+            .iter()
+            .position(|nic| nic.ip == ip)?;
+        machine.incarnation(crate::HostId(host))
+    }
+
     /// Returns the address of the host with this name, such as `n1` or `c2`.
     pub fn resolve(&self, name: &str) -> Option<IpAddr> {
         let (_, state) = self.process.machine().lock();

@@ -25,12 +25,12 @@ pub(crate) struct Tracker {
     clock: u64,
 }
 
-/// What the final read of one key should return.
+/// The writes that the final read of one key must reflect.
 struct KeyState {
     read: Request,
     /// The clock values at which the write of each value was invoked and acknowledged.
     writes: BTreeMap<String, (u64, Option<u64>)>,
-    /// The values that reads or dequeues have returned.
+    /// The values that dequeues have returned.
     observed: BTreeSet<String>,
     attempted_writes: u64,
     acknowledged_writes: u64,
@@ -65,8 +65,7 @@ impl KeyState {
             (Workload::Queue, _) => acknowledged.all(|(value, _)| self.observed.contains(value)),
             _ => {
                 let present: BTreeSet<&String> = values.iter().collect();
-                let mut known = acknowledged.map(|(value, _)| value).chain(&self.observed);
-                known.all(|value| present.contains(value))
+                acknowledged.all(|(value, _)| present.contains(value))
             }
         }
     }
@@ -121,7 +120,7 @@ impl FinalReads for Tracker {
                 continue;
             }
             if matches!(verb, Verb::Read | Verb::Dequeue) {
-                if matches!(request.workload, Workload::Set | Workload::Queue) {
+                if request.workload == Workload::Queue {
                     state.observed.extend(values.iter().cloned());
                 }
                 state.is_settled = state.is_complete(response, values);

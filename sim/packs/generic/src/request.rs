@@ -217,7 +217,7 @@ pub struct Request {
     /// The steps of a transaction.
     #[serde(default, skip_serializing_if = "is_default")]
     pub steps: Vec<Step>,
-    /// The guarantee to check. If the requests for one key differ, the weakest applies.
+    /// The guarantee to check, which must be the same for all requests of a workload.
     #[serde(default, skip_serializing_if = "is_default")]
     pub guarantee: Guarantee,
     /// The time for which a final read that misses a write is repeated, in milliseconds.

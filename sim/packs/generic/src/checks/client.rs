@@ -49,6 +49,8 @@ fn problem(view: &View<'_>) -> Option<String> {
         let own: Vec<Call<'_>> = own.copied().collect();
         let problem = never_succeeds(view, &calls, &own)
             .or_else(|| never_applies(&own))
+            .or_else(|| never_frees(&own))
+            .or_else(|| mixes_guarantees(&own))
             .or_else(|| misreads(view, &objects(&own)))?;
         Some((workload, problem))
     });
@@ -142,6 +144,30 @@ fn never_applies(calls: &[Call<'_>]) -> Option<String> {
             format!("every `{verb}` ({count}) reported that {reason}. {ADVICE}")
         })
     })
+}
+
+/// Finds locks that were never acquired again, so that mutual exclusion was not tested.
+fn never_frees(calls: &[Call<'_>]) -> Option<String> {
+    let acquires = calls.iter().filter(|call| call.request.op == Verb::Acquire);
+    let (mut granted, mut denied) = (BTreeSet::new(), 0);
+    for call in acquires {
+        if call.is_acknowledged() && !granted.insert(&call.request.key) {
+            return None;
+        }
+        denied += usize::from(call.response == Some(&Response::Applied(false)));
+    }
+    (denied >= MANY / 2).then(|| {
+        format!("no lock was acquired a second time in {denied} attempts, so `release` may have no effect. {ADVICE}")
+    })
+}
+
+/// Finds requests with different guarantees, of which only the weakest could be checked.
+fn mixes_guarantees(calls: &[Call<'_>]) -> Option<String> {
+    let first = calls.first()?.request.guarantee;
+    let is_mixed = calls.iter().any(|call| call.request.guarantee != first);
+    let problem = "workloads of one kind share their keys, but these have different guarantees. \
+                   Give them the same one, or put them in separate scenarios";
+    is_mixed.then(|| problem.to_string())
 }
 
 /// Finds evidence that reads do not return what the service stores.

@@ -136,8 +136,8 @@ fn check_queue(queue: &Object<'_>, acknowledged: &[&Access<'_>], last: &Access<'
     violation("lost-write", summary, &calls)
 }
 
-/// Applies the model `set-full`. An element of a set must also stay once it has been read. That does
-/// not hold for a list, where the isolation level may allow dirty reads.
+/// Applies the model `set-full` to the writes and the last read. Earlier reads are left out, because
+/// they may have seen a write that was never acknowledged.
 fn check_collection(view: &View<'_>, object: &Object<'_>, last: &Access<'_>) -> Verdict {
     let convert = |access: &Access<'_>| {
         let mut members = access.observed.to_vec();
@@ -159,11 +159,10 @@ fn check_collection(view: &View<'_>, object: &Object<'_>, last: &Access<'_>) -> 
             ..whole
         }
     };
-    let relevant = object.accesses.iter().filter(|access| {
-        object.workload == Workload::Set
-            || !access.observes()
-            || access.call.op.id == last.call.op.id
-    });
+    let relevant = object
+        .accesses
+        .iter()
+        .filter(|access| !access.observes() || access.call.op.id == last.call.op.id);
     match check_model(
         view,
         "set-full",

@@ -66,7 +66,7 @@ fn holds<'v>(view: &'v View<'_>) -> Vec<Hold<'v>> {
     holds
 }
 
-/// Returns the acquire and an instantaneous release. Positions are spread out to make room for it.
+/// Returns the acquire and an instantaneous release. Positions are spread out so that it fits.
 fn raw_calls(hold: &Hold<'_>) -> [RawCall; 2] {
     let mut acquire = raw_call(hold.acquire, Value::text(&hold.acquire.op.id.to_string()));
     (acquire.invoked, acquire.returned) = (acquire.invoked * 3, acquire.returned * 3);

@@ -40,6 +40,8 @@ enum Fault {
     TokenReset,
     /// Transactions read from the state of 3 operations ago.
     OldSnapshots,
+    /// Releases are acknowledged but have no effect.
+    StuckLocks,
     /// This operation always fails.
     Rejects(Verb),
     /// Every operation fails.
@@ -118,6 +120,7 @@ impl Store {
                 self.token += 1;
                 Response::Token(self.token)
             }
+            Verb::Release if self.fault == Fault::StuckLocks => Response::Done,
             Verb::Release => {
                 values.retain(|owner| *owner != request.owner);
                 Response::Done
@@ -412,6 +415,9 @@ fn a_misconfigured_client_gets_an_explanation_instead_of_a_verdict() {
     for workload in ["register: {}", "set: {}", "counter: {}", "list-append: {}"] {
         assert_misconfigured(workload, Fault::BlindReads, "no read ever returned");
     }
+    assert_misconfigured("lock: {}", Fault::StuckLocks, "a second time");
+    let mixed = "set: {} }, { set: { consistency: eventual }";
+    assert_misconfigured(mixed, Fault::None, "different guarantees");
     assert_misconfigured("register: {}", Fault::WrappedReads, "extract the value");
     assert_misconfigured("register: {}", Fault::MissingAsText, "a missing value");
 }

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The name that replaces all values that no operation ever observed or expected.
 const UNOBSERVED: &str = "(unobserved)";
 
-/// What the history shows about one value.
+/// The uses of one value in a history.
 #[derive(Default)]
 struct Evidence {
     writers: usize,

@@ -26,6 +26,8 @@ pub(super) struct HttpResponse {
     pub(super) body: String,
     /// True if the connection can carry another request.
     pub(super) keeps_alive: bool,
+    /// True if only the close of the connection marked the end of the body.
+    pub(super) is_unframed: bool,
 }
 
 impl HttpResponse {
@@ -116,7 +118,7 @@ impl Connection {
                 .map_err(|_| malformed("invalid Content-Length"))?;
             self.take(length).await?.to_vec()
         } else {
-            response.keeps_alive = false;
+            (response.keeps_alive, response.is_unframed) = (false, true);
             self.until_closed().await?
         };
         response.keeps_alive &= self.position == self.buffer.len();
@@ -183,6 +185,7 @@ impl Connection {
             headers: headers.collect(),
             body: String::new(),
             keeps_alive: false,
+            is_unframed: false,
         };
         response.keeps_alive = match head.version {
             Some(0) => response.lists("connection", "keep-alive"),

@@ -88,9 +88,18 @@ impl HttpTransport {
                 Err(_) => return Err(Retryable(format!("cannot connect to {address}: timed out"))),
             },
         };
-        let bytes = request.encode(address);
+        let (bytes, server) = (
+            request.encode(address),
+            self.net.incarnation_at(address.ip()),
+        );
         let exchange = connection.exchange(&bytes, request.method == "HEAD");
         let response = match timeout_at::<SimEnv, _>(deadline, exchange).await {
+            // Without framing, the close after a server's death looks like the end of the body.
+            Ok(Ok(response))
+                if response.is_unframed && self.net.incarnation_at(address.ip()) != server =>
+            {
+                Err("the node stopped, so its response may be incomplete".to_string())
+            }
             Ok(result) => result.map_err(|error| error.to_string()),
             Err(_) => Err("no response in time".to_string()),
         };
@@ -129,7 +138,10 @@ impl HttpTransport {
                 // After a write, any other redirect may point to the result of its success.
                 let had_no_effect = verb == Some(Verb::Read)
                     || matches!(status, 307 | 308)
-                    || (status != 303 && target.as_ref().is_some_and(|it| it.0 != address));
+                    || (status != 303
+                        && target.as_ref().is_some_and(|(to, path)| {
+                            to.ip() != address.ip() && *path == request.path
+                        }));
                 match target {
                     Some(target) if had_no_effect => {
                         (address, request.path) = target;

@@ -70,6 +70,7 @@ fn results_are_extracted() {
         headers: vec![("ETag".to_string(), " 9".to_string())],
         body: body.to_string(),
         keeps_alive: false,
+        is_unframed: false,
     };
     for (keys, body, expected) in [
         ("", "7\n", json!("7")),

@@ -121,6 +121,14 @@ fn responses_can_have_any_framing() {
 }
 
 #[test]
+fn an_unframed_response_is_unknown_if_its_node_dies() {
+    let load = "workloads: [counter: { clients: 2, think: 1ms, mix: { increment: 1 } }]\n";
+    let client = http("counter: { increment: POST /count, read: GET /count }");
+    let finished = Programs::build().run("http-1.0", &client, &[ONE_NODE, load, KILL]);
+    assert!(finished.unwrap().unknown("may be incomplete") > 0);
+}
+
+#[test]
 fn redirects_lead_to_the_only_node_with_data() {
     let programs = Programs::build();
     let keys = [

@@ -50,7 +50,9 @@ static void *serve(void *argument) {
         pthread_mutex_unlock(&mutex);
         if (!status) break;
         if (is("http-1.0")) {
-            dprintf(fd, "HTTP/1.0 %d X\r\n\r\n%s", status, result);
+            dprintf(fd, "HTTP/1.0 %d X\r\n\r\n", status);
+            usleep(100000);
+            dprintf(fd, "%s", result);
             break;
         } else if (is("chunked") && result[0] && result[1]) {
             dprintf(fd, "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 %d X\r\ntransfer-encoding: chunked\r\n\r\n1", status);
