@@ -2,7 +2,7 @@
 # Helpers for the stages that run the examples of docs/guides/binary-examples.md.
 #
 #   SQUALL_RERUNS=N       the number of replays of each plan, which must all have the same digest (default 3)
-#   SQUALL_WRITE_PLANS=1  first replaces each plan in docs/findings with a newly shrunk one
+#   SQUALL_WRITE_PLANS=1  first replaces each plan in docs/findings with a newly shrunk one, within SQUALL_SHRINK_BUDGET each (default 60s)
 # shellcheck source=.ci/lib.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
@@ -30,8 +30,8 @@ check_finding() {
   expect_output "FAIL  $checker/"
   cat "$work/output"
   if [ -n "${SQUALL_WRITE_PLANS:-}" ]; then
-    run=$(grep -lE "\"fingerprint\": *\"$checker/" reports/latest/*/*/run.json | sed -n 1p)
-    squall shrink "$(dirname "$run")" --system "$system" --budget 30s --out "$plan"
+    run=$(awk -v failure="^FAIL  $checker/" '$0 ~ failure { found = 1 } found && $2 == "replay" { print $NF; exit }' "$work/output")
+    squall shrink "$run" --system "$system" --budget "${SQUALL_SHRINK_BUDGET:-60s}" --out "$plan"
   fi
 
   : >"$work/digests"

@@ -9,4 +9,8 @@ enter_examples
 
 squall sweep systems/d-engine/scenarios/isolated-leader.yaml --system systems/d-engine/system.yaml --count 4
 check_finding linearizable d-engine-stale-read/binary-plan.yaml systems/d-engine/system.yaml \
-  squall sweep systems/d-engine/scenarios/minority-leader.yaml --system systems/d-engine/system.yaml --count 4
+  squall sweep systems/d-engine/scenarios/minority-leader.yaml --system systems/d-engine/system.yaml --max-fail 1
+check_finding linearizable d-engine-lost-votes/binary-plan.yaml systems/d-engine/system.yaml \
+  squall sweep systems/d-engine/scenarios/kill-all.yaml --system systems/d-engine/system.yaml --count 80 --max-fail 1
+check_finding liveness d-engine-election-livelock/plan.yaml systems/d-engine/system.yaml \
+  squall sweep systems/d-engine/scenarios/longer-log.yaml --system systems/d-engine/system.yaml --count 80 --max-fail 1

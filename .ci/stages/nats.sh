@@ -12,4 +12,4 @@ enter_examples
 
 squall sweep systems/nats/scenarios/power-loss.yaml --system systems/nats/sync-always.yaml --count 4
 check_finding durable nats-unsynced-writes/plan.yaml systems/nats/system.yaml \
-  squall sweep systems/nats/scenarios/power-loss.yaml --system systems/nats/system.yaml --count 4
+  squall sweep systems/nats/scenarios/power-loss.yaml --system systems/nats/system.yaml --max-fail 1

@@ -8,4 +8,4 @@ enter_examples
 
 squall sweep systems/redis/scenarios/stable-primary.yaml --system systems/redis/system.yaml --count 4
 check_finding durable redis-sentinel-lost-writes/plan.yaml systems/redis/system.yaml \
-  squall sweep systems/redis/scenarios/isolated-primary.yaml --system systems/redis/system.yaml --count 4
+  squall sweep systems/redis/scenarios/isolated-primary.yaml --system systems/redis/system.yaml --max-fail 1

@@ -8,4 +8,4 @@ enter_examples
 
 squall sweep systems/sqlkv/scenarios/faults.yaml --system systems/sqlkv/system.yaml --count 8
 check_finding linearizable sqlkv-unsynced-commits/plan.yaml systems/sqlkv/planted-bug.yaml \
-  squall sweep systems/sqlkv/scenarios/faults.yaml --system systems/sqlkv/planted-bug.yaml --count 8
+  squall sweep systems/sqlkv/scenarios/faults.yaml --system systems/sqlkv/planted-bug.yaml --max-fail 1

@@ -23,7 +23,6 @@ files:
     [raft.snapshot]
     enable = false
     snapshots_dir = "db/snapshots"
-ready: health check passed
 roles:
   leader: '→ Leader \(term (?<term>\d+)'
   follower: '→ Follower \(term (?<term>\d+)'

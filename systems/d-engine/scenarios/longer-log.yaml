@@ -12,4 +12,5 @@ faults:
   - { at: 2400ms, kill: { target: all, restart_after: 200ms } }
 # The election timeout is 0.5 s to 1 s.
 liveness: { within: 10s }
+checkers: [liveness]
 sometimes: [node-restarted]

@@ -5,10 +5,9 @@ about: All three nodes lose power while a client publishes to a replicated strea
 system: generic
 cluster: { nodes: 3 }
 workloads:
-  - set: { clients: 1, keys: 1, think: 50ms..100ms, mix: { add: 1 }, consistency: eventual }
-duration: 6s
+  - set: { clients: 1, keys: 1, think: 100ms..200ms, mix: { add: 1 }, consistency: eventual }
+duration: 5s
 faults:
-  - when: { event: write-acknowledged, count: 20 }
-    kill: { target: all, power_loss: true, restart_after: 200ms }
+  - { at: 4500ms, kill: { target: all, power_loss: true, restart_after: 200ms } }
 liveness: { within: 30s }
 sometimes: [node-restarted]
