@@ -566,6 +566,7 @@ fn generic_crates_name_no_service() {
 const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/harness/src/test/worker.rs",
     "sim/linear/src/formats/text_log.rs",
+    "sim/packs/binary/src/exception.rs",
     "sim/packs/binary/src/output.rs",
     "sim/packs/etcd/src/client/wait_queue.rs",
 ];

@@ -1,9 +1,5 @@
 //! Services that are unmodified binaries, tested with a harness's Rust client and model.
 
-use crate::{
-    harness::Harness,
-    operation::{Operation, Response},
-};
 use serde_json::{Value as Json, json};
 use squall_binary::{BinaryNodes, Error, Overrides, SystemFile};
 use squall_history::Codec;
@@ -19,7 +15,8 @@ use std::{
     sync::Arc,
 };
 
-/// A Linux program to run as the nodes of a [`Harness`]. See [`Harness::binary`].
+/// A Linux program to run as the nodes of a harness. See
+/// [`Harness::binary`](crate::Harness::binary).
 ///
 /// The methods set the keys of a system file, and their text can use its placeholders, such as
 /// `{ip}`, `{client_port}` and `{peers}`. For roles and all other keys, write a
@@ -96,31 +93,6 @@ impl Binary {
 impl From<Binary> for BinaryService {
     fn from(binary: Binary) -> BinaryService {
         BinaryService(Source::Keys(binary.0))
-    }
-}
-
-impl<O: Operation, A: Response> Harness<O, A> {
-    /// Runs an unmodified Linux program as the service, in place of [`service`](Self::service).
-    /// Clients, workloads and the model stay in Rust. This needs the feature `binary`.
-    ///
-    /// ```no_run
-    /// # use squall_harness as squall;
-    /// use squall::{Binary, Harness, Scenario};
-    ///
-    /// let server = Binary::new("target/release/my-store")
-    ///     .args(["--listen={ip}:{client_port}", "--data={data_dir}", "--peers={peers}"])
-    ///     .leader("became the leader");
-    /// Harness::kv("my-store")
-    ///     .binary(server) // or `Binary::system_file("system.yaml")`
-    ///     .client_fn(my_client)
-    ///     .test(Scenario::file("scenarios/faults.yaml"));
-    /// # async fn my_client(_: std::net::SocketAddr, _: squall::kv::Op) -> Result<squall::kv::Reply, squall::CallError> { Ok(squall::kv::Reply::Done) }
-    /// ```
-    ///
-    /// Errors in the description are reported by [`test`](Self::test) or [`main`](Self::main).
-    pub fn binary(mut self, service: impl Into<BinaryService>) -> Self {
-        self.binary = Some(service.into());
-        self
     }
 }
 

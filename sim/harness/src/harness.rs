@@ -132,6 +132,30 @@ impl<O: Operation, A: Response> Harness<O, A> {
         self
     }
 
+    /// Runs an unmodified Linux program as the service, in place of [`service`](Self::service).
+    /// Clients, workloads and the model stay in Rust. This needs the feature `binary`.
+    ///
+    /// ```no_run
+    /// # use squall_harness as squall;
+    /// use squall::{Binary, Harness, Scenario};
+    ///
+    /// let server = Binary::new("target/release/my-store")
+    ///     .args(["--listen={ip}:{client_port}", "--data={data_dir}", "--peers={peers}"])
+    ///     .leader("became the leader");
+    /// Harness::kv("my-store")
+    ///     .binary(server) // or `Binary::system_file("system.yaml")`
+    ///     .client_fn(my_client)
+    ///     .test(Scenario::file("scenarios/faults.yaml"));
+    /// # async fn my_client(_: std::net::SocketAddr, _: squall::kv::Op) -> Result<squall::kv::Reply, squall::CallError> { Ok(squall::kv::Reply::Done) }
+    /// ```
+    ///
+    /// Errors in the description are reported by [`test`](Self::test) or [`main`](Self::main).
+    #[cfg(feature = "binary")]
+    pub fn binary(mut self, service: impl Into<crate::binary::BinaryService>) -> Self {
+        self.binary = Some(service.into());
+        self
+    }
+
     /// Runs the service and its clients directly on [`SimEnv`](squall_run::SimEnv), for code that
     /// is written against the traits of `squall-env` instead of tokio.
     ///

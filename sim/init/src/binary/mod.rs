@@ -83,7 +83,8 @@ pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error>
         .collect();
     Ok(format!(
         "Wrote {names} to {}\n{notes}client.py sends GET and PUT requests for /kv/KEY to port {}. \
-         Edit it to match your service, then:\n{}    squall run scenarios/faults.yaml --system \
+         Edit it to match your service, or use the faster request templates at the end of \
+         system.yaml. Then:\n{}    squall run scenarios/faults.yaml --system \
          system.yaml\n    squall sweep scenarios --system system.yaml --count 10",
         root.display(),
         service.port,

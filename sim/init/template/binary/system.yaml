@@ -12,7 +12,8 @@ args: @ARGS@
 ports: { client: @PORT@ }
 # peers: { each: "{name}:{client_port}", separator: "," }
 
-# The date on which every run starts. TLS certificates must be valid on it.
+# The date on which every run starts. TLS certificates must be valid on it, so it is the day
+# after this file was written.
 date: @DATE@
 
 # Each client is a copy of client.py. Edit it to match your service's API.

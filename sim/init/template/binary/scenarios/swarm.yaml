@@ -6,6 +6,7 @@ workloads:
   - register: { clients: 3, keys: 3, think: 20ms..200ms }
 duration: 12s
 swarm:
+  # Some kills are power losses.
   # Remove `kinds` to draw from every kind of fault, including disk errors and damage.
   kinds: [@KINDS@]
   pick: 2..4
