@@ -19,7 +19,9 @@ const SECOND: Duration = Duration::from_secs(1);
 
 /// Returns the directory of one test, in which the server has been built as `store`.
 fn installed(test: &str) -> PathBuf {
-    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("binary-service").join(test);
+    let dir = Path::new(env!("CARGO_TARGET_TMPDIR"))
+        .join("binary-service")
+        .join(test);
     let source = include_str!("programs/store.c");
     // Each run executes the test function again.
     if fs::read_to_string(dir.join("built.c")).ok().as_deref() != Some(source) {
@@ -70,11 +72,17 @@ fn system_file(test: &str, keys: &str) -> BinaryService {
 
 fn short(nodes: u32) -> ScenarioBuilder {
     let workload = Workload::new("get-put").clients(2).think(SECOND / 20);
-    Scenario::builder("short").nodes(nodes).duration(SECOND * 2).workload(workload)
+    Scenario::builder("short")
+        .nodes(nodes)
+        .duration(SECOND * 2)
+        .workload(workload)
 }
 
 fn power_loss() -> ScenarioBuilder {
-    short(1).fault(Trigger::At(SECOND), Fault::power_loss(Target::Leader, SECOND / 5))
+    short(1).fault(
+        Trigger::At(SECOND),
+        Fault::power_loss(Target::Leader, SECOND / 5),
+    )
 }
 
 #[test]
@@ -111,7 +119,12 @@ fn an_exit_is_a_violation_unless_the_node_is_restarted() {
     let keys = "args: [conf]\nfiles: { conf: '{client_port} flaky' }\n";
     harness(system_file("exits", keys)).test(short(1).expect_violation("no-panic", 1).build());
 
-    let restarted = || harness(system_file("restarts", &format!("{keys}restart: on-exit\n")));
+    let restarted = || {
+        harness(system_file(
+            "restarts",
+            &format!("{keys}restart: on-exit\n"),
+        ))
+    };
     restarted().test(short(1).build().seeds(1));
     let scenario = short(1).at_most(0, "node-restarted", ..SECOND * 2);
     restarted().test(scenario.expect_violation("never", 1).build());

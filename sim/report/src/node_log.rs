@@ -92,7 +92,11 @@ pub(crate) fn describe(observation: &Observation) -> String {
             )
         }
         // A service without terms reports 0.
-        Observation::Role { term: 0, role: squall_history::Role::Leader, .. } => "is leader".to_string(),
+        Observation::Role {
+            term: 0,
+            role: squall_history::Role::Leader,
+            ..
+        } => "is leader".to_string(),
         Observation::Role { term, role, .. } => format!("is {} of term {term}", role_name(*role)),
         Observation::Append { entries } => match (entries.first(), entries.last()) {
             (Some(first), Some(last)) => {

@@ -50,7 +50,9 @@ fn details(plan: &Plan, checked: &CheckedRun, recording: &Recording) -> BinaryDe
     details.environment = checked.pack.environment();
     details.output = recording.output();
     let roles = plan.roles(plan.nodes()).into_iter();
-    details.roles = roles.map(|(role, nodes)| (role.name.clone(), nodes)).collect();
+    details.roles = roles
+        .map(|(role, nodes)| (role.name.clone(), nodes))
+        .collect();
     details
 }
 

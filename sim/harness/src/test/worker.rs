@@ -181,7 +181,13 @@ fn execute(request: &Request, systems: &Systems) -> Result<RunResult, Error> {
         .filter(|_| record.test_result() == TestResult::Failed)
     {
         checked.report.replay = Some(request.repeat.clone());
-        report = match artifacts::save_recorded_to(&plan, Some(&request.source), &checked, &recording, Path::new(dir)) {
+        report = match artifacts::save_recorded_to(
+            &plan,
+            Some(&request.source),
+            &checked,
+            &recording,
+            Path::new(dir),
+        ) {
             Ok(saved) => saved.report_path().display().to_string(),
             Err(error) => format!("not saved: {error}"),
         };

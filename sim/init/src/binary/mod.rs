@@ -150,4 +150,3 @@ fn quote(text: &str) -> String {
     };
     format!("\"{}\"", text.chars().map(escape).collect::<String>())
 }
-

@@ -130,7 +130,9 @@ impl OutputSummary {
         match exit {
             Exit::Signal(signal) if CRASH_SIGNALS.contains(&signal) => Cause::Panic(message),
             // A shell reports the signal that ended its command as 128 plus the signal's number.
-            Exit::Code(code @ 128..) if CRASH_SIGNALS.contains(&(code - 128)) => Cause::Panic(message),
+            Exit::Code(code @ 128..) if CRASH_SIGNALS.contains(&(code - 128)) => {
+                Cause::Panic(message)
+            }
             _ => Cause::Error(message),
         }
     }
@@ -243,7 +245,11 @@ mod tests {
                 Exit::Code(1),
                 Cause::Exception("KeyError: 1".to_string()),
             ),
-            ("", Exit::Code(139), panic("the program exited with code 139")),
+            (
+                "",
+                Exit::Code(139),
+                panic("the program exited with code 139"),
+            ),
             (
                 "",
                 Exit::Signal(11),

@@ -252,7 +252,10 @@ fn the_hash_covers_the_command_line_but_not_host_paths() {
 #[test]
 fn the_hash_of_a_released_system_file_is_stable() {
     let hash = |system: &str| pack(system).environment()["system file"].clone();
-    assert_eq!(hash(&shipped("etcd")), "97be9d912368ae4b516aa9e167b10f496781e86683a831ae69879e090ccdfe17");
+    assert_eq!(
+        hash(&shipped("etcd")),
+        "97be9d912368ae4b516aa9e167b10f496781e86683a831ae69879e090ccdfe17"
+    );
     assert_eq!(
         hash(&format!("{MINIMAL}ports: {{ client: 2379 }}\n")),
         hash(MINIMAL)

@@ -68,7 +68,11 @@ fn write(_: &RunReport, history: &[Entry]) -> String {
     let leaders: Vec<_> = leaders.collect();
     for (at, node, term) in leaders.iter().take(LEADERS_MAX) {
         // A service without terms reports 0.
-        let term = if *term == 0 { String::new() } else { format!(" term {term}") };
+        let term = if *term == 0 {
+            String::new()
+        } else {
+            format!(" term {term}")
+        };
         writeln!(out, "  {:>12}  {node} leads{term}", at.to_string()).expect(infallible);
     }
     if leaders.len() > LEADERS_MAX {

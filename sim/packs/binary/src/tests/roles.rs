@@ -49,11 +49,20 @@ nodes:
            '{head.name} {head.admin_port} {tail.ip} {first.ip} {store.client_port}']
   tail: { count: 2 }",
     );
-    let kinds = SystemFile::parse("s.yaml".as_ref(), &source).unwrap().document.kinds();
+    let kinds = SystemFile::parse("s.yaml".as_ref(), &source)
+        .unwrap()
+        .document
+        .kinds();
     let topology = Topology::new(&kinds, (1..=5).map(|i| Ipv4Addr::new(10, 0, 0, i).into()));
-    let boot = Boot { cluster: &Cluster::default(), joins: false, members: &[] };
+    let boot = Boot {
+        cluster: &Cluster::default(),
+        joins: false,
+        members: &[],
+    };
     let values = topology.node_values(topology.node(NodeId(3)), &kinds[1].peers, &boot);
-    let expanded = kinds[1].command_templates(false).map(|text| text.expand(&values));
+    let expanded = kinds[1]
+        .command_templates(false)
+        .map(|text| text.expand(&values));
     assert_eq!(
         expanded.collect::<Vec<_>>(),
         [
@@ -72,28 +81,41 @@ nodes:
 #[test]
 fn a_role_target_selects_only_nodes_of_the_role() {
     let kill = |target: &str| format!("faults: [{{ at: 1s, kill: {{ target: {target} }} }}]");
-    let partition = |shape: &str| format!("faults: [{{ at: 1s, partition: {{ {shape}, for: 1s }} }}]");
+    let partition =
+        |shape: &str| format!("faults: [{{ at: 1s, partition: {{ {shape}, for: 1s }} }}]");
     for (faults, expected) in [
         (kill("{ role: b }"), &["n2n3n4"][..]),
         (kill("{ role: c, nodes: one }"), &["n5", "n6", "n7"]),
         (kill("{ role: b, nodes: minority }"), &["n2", "n3", "n4"]),
-        (kill("{ role: b, nodes: majority }"), &["n2n3", "n2n4", "n3n4"]),
+        (
+            kill("{ role: b, nodes: majority }"),
+            &["n2n3", "n2n4", "n3n4"],
+        ),
         (partition("isolate: { role: c }"), &["n5n6n7"]),
-        (partition("groups: [[{ role: a }, { role: c, nodes: 1 }]]"), &["n1n5", "n1n6", "n1n7"]),
+        (
+            partition("groups: [[{ role: a }, { role: c, nodes: 1 }]]"),
+            &["n1n5", "n1n6", "n1n7"],
+        ),
     ] {
         let found = targets(&plans(&system(FIXED), &faults));
         assert_eq!(Vec::from_iter(found), expected, "{faults}");
     }
     let open = system("nodes: { a: {}, b: { count: 1 } }");
     let faults = format!("cluster: {{ nodes: [2, 4] }}\n{}", kill("{ role: b }"));
-    assert_eq!(Vec::from_iter(targets(&plans(&open, &faults))), ["n2", "n4"]);
+    assert_eq!(
+        Vec::from_iter(targets(&plans(&open, &faults))),
+        ["n2", "n4"]
+    );
 }
 
 #[test]
 fn a_swarm_keeps_the_size_and_aims_at_roles() {
     let all = plans(&system(FIXED), "swarm: { kinds: [pause], vary: [size] }");
     assert!(all.iter().all(|plan| plan.nodes() == 7));
-    assert!(all.iter().all(|plan| !plan.to_yaml_text().contains("leader")));
+    assert!(
+        all.iter()
+            .all(|plan| !plan.to_yaml_text().contains("leader"))
+    );
     assert!(targets(&all).is_superset(&["n2n3n4".into(), "n5n6n7".into()].into()));
     let single = system("nodes: { a: { count: 1 } }");
     for (system, size) in [(system(FIXED), 7), (single, 1)] {
@@ -107,13 +129,17 @@ fn a_swarm_keeps_the_size_and_aims_at_roles() {
 fn each_role_has_its_own_damage_budget() {
     let flip = |node| format!("{{ at: 1s, disk: {{ bitflip: {{ target: n{node} }} }} }}");
     let faults = format!("faults: [{}]", [1, 2, 3, 5].map(flip).join(", "));
-    assert_eq!(Vec::from_iter(targets(&plans(&system(FIXED), &faults))), ["n2", "n5"]);
+    assert_eq!(
+        Vec::from_iter(targets(&plans(&system(FIXED), &faults))),
+        ["n2", "n5"]
+    );
 }
 
 #[test]
 fn an_override_replaces_the_binary_of_the_roles_that_it_names() {
     let (_guard, dir) = tree(&["top", "own", "new"].map(|name| (name, "\x7fELF")));
-    let source = system("nodes: { a: {}, b: { count: 1, binary: ./own } }").replace("server", "./top");
+    let source =
+        system("nodes: { a: {}, b: { count: 1, binary: ./own } }").replace("server", "./top");
     let file = SystemFile::parse(&dir.join("s.yaml"), &source).unwrap();
     let binaries = |role: Option<&str>| {
         let mut overrides = Overrides::default();
@@ -125,8 +151,15 @@ fn an_override_replaces_the_binary_of_the_roles_that_it_names() {
         Ok::<Vec<_>, String>(programs.map(|role| role.first.program.executable).collect())
     };
     assert_eq!(binaries(None).unwrap(), [dir.join("new"), dir.join("own")]);
-    assert_eq!(binaries(Some("b")).unwrap(), [dir.join("top"), dir.join("new")]);
-    assert!(binaries(Some("x")).unwrap_err().contains("there is no role `x`"));
+    assert_eq!(
+        binaries(Some("b")).unwrap(),
+        [dir.join("top"), dir.join("new")]
+    );
+    assert!(
+        binaries(Some("x"))
+            .unwrap_err()
+            .contains("there is no role `x`")
+    );
     let environment = BinaryPack::new(file, &Overrides::default()).environment();
     assert!(environment.contains_key("a executable") && environment.contains_key("b executable"));
 }
@@ -135,7 +168,10 @@ fn an_override_replaces_the_binary_of_the_roles_that_it_names() {
 fn the_hash_covers_the_contents_of_a_copied_file() {
     let (_guard, dir) = tree(&[("a", "id {id}"), ("b", "id {id}"), ("c", "id {index}")]);
     let hash = |name: &str| {
-        let keys = format!("nodes: {{ x: {{ files: {{ f: {{ from: {} }} }} }} }}", dir.join(name).display());
+        let keys = format!(
+            "nodes: {{ x: {{ files: {{ f: {{ from: {} }} }} }} }}",
+            dir.join(name).display()
+        );
         pack(&system(&keys)).environment()["system file"].clone()
     };
     assert_eq!(hash("a"), hash("b"));

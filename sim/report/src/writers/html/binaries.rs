@@ -1,6 +1,9 @@
 //! The sections of a page that show the output and the identity of unmodified binaries.
 
-use crate::{binaries::BinaryDetails, plain::{count, flat, one_line}};
+use crate::{
+    binaries::BinaryDetails,
+    plain::{count, flat, one_line},
+};
 use maud::{Markup, html};
 use squall_history::{Party, SimTime};
 use squall_wire::TraceEvent;
