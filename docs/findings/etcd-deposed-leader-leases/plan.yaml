@@ -1,10 +1,10 @@
 # Shrunk from `binaries-leases`, seed 7: the violation is lease/early.
 # Original failure: lease 6d709b76daa82d06 (TTL 3 s) expired early: op85 (invoked at 5.485345s) granted or renewed the lease, but op122 found the lease gone at 7.394714s
-# This plan fails with the timing seed in `world_seed` below; 0 of 20 other timing seeds fail too.
+# This plan fails with the timing seed in `world_seed` below, and with few others.
 format: 1
 name: binaries-leases
 seed: "7"
-world_seed: 1697286515633662263
+world_seed: 6
 system_file: etcd
 cluster: { nodes: 3, election_timeout: 500ms }
 workloads:

@@ -4,7 +4,7 @@
 format: 1
 name: binaries-single-node
 seed: "19"
-world_seed: 8582208289103203882
+world_seed: 1
 system_file: etcd
 cluster: { nodes: 1, election_timeout: 500ms, snapshot_every: 100, disk: { sync: 1ms..20ms } }
 workloads:

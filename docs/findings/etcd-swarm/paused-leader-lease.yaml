@@ -1,10 +1,10 @@
 # Shrunk from `binaries-swarm`, seed 80: the violation is lease/early.
 # Original failure: lease 6d709b76daa82f84 (TTL 1 s) expired early: op204 (invoked at 7.364583s) granted or renewed the lease, but op212 found the lease gone at 7.751424s
-# This plan fails with the timing seed in `world_seed` below; 0 of 20 other timing seeds fail too.
+# This plan fails with the timing seed in `world_seed` below, and with few others.
 format: 1
 name: etcd-paused-leader-lease
 seed: "80"
-world_seed: 266730585312240883
+world_seed: 5
 system_file: etcd
 cluster: { nodes: 3, election_timeout: 500ms, snapshot_every: 50, disk: { sync: 1ms..10ms } }
 workloads:

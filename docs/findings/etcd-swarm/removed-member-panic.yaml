@@ -1,6 +1,5 @@
 # Shrunk from `binaries-swarm`, seed 66: the violation is no-panic/panic.
 # Original failure: n2 panicked: failed to find local ID in cluster members
-# This plan fails with the timing seed in `world_seed` below; 3 of 20 other timing seeds fail too.
 format: 1
 name: etcd-removed-member-panic
 seed: "66"

@@ -1,6 +1,5 @@
 # Shrunk from `binaries-swarm`, seed 147: the violation is lease/early.
 # Original failure: lease 1d479b76dac2ab08 (TTL 1 s) expired early: op121 (invoked at 7.341588s) granted or renewed the lease, but op130 found the lease gone at 7.880132s
-# This plan fails with the timing seed in `world_seed` below; 3 of 20 other timing seeds fail too.
 format: 1
 name: etcd-restarted-leader-lease
 seed: "147"

@@ -1,10 +1,10 @@
 # Shrunk from `binaries-swarm`, seed 33: the violation is lease/left-too-much.
 # Original failure: op109 reported 9223372036 s remaining for lease 1d479b76dac14817, whose TTL is 1 s
-# This plan fails with the timing seed in `world_seed` below; 7 of 20 other timing seeds fail too.
+# This plan fails with the timing seed in `world_seed` below, and with few others.
 format: 1
 name: etcd-unbounded-ttl
 seed: "33"
-world_seed: 8582208289103203882
+world_seed: 5
 system_file: etcd
 cluster: { nodes: 3, election_timeout: 500ms, snapshot_every: 50, disk: { sync: 1ms..10ms } }
 workloads:

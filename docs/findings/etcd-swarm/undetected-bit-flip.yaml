@@ -1,10 +1,10 @@
 # Shrunk from `binaries-swarm`, seed 41: the violation is replicas-equal/divergence-at-the-end.
 # Original failure: the final states of n1 and n3 differ, although both are at applied index 229
-# This plan fails with the timing seed in `world_seed` below; 1 of 20 other timing seeds fail too.
+# This plan fails with the timing seed in `world_seed` below, and with few others.
 format: 1
 name: etcd-undetected-bit-flip
 seed: "41"
-world_seed: 6700849829789611550
+world_seed: 9
 system_file: etcd
 cluster: { election_timeout: 500ms, snapshot_every: 50, disk: { sync: 1ms..10ms } }
 workloads:

@@ -4,7 +4,7 @@
 format: 1
 name: etcd-wall-clock-lease
 seed: "64"
-world_seed: 6700849829789611550
+world_seed: 1
 system_file: etcd
 cluster: { nodes: 3, election_timeout: 500ms, snapshot_every: 50, disk: { sync: 1ms..10ms } }
 workloads:
