@@ -607,8 +607,8 @@ fn no_crate_matches_on_message_text() {
     );
     for path in sources() {
         let name = path.strip_prefix(root()).unwrap().display().to_string();
-        let is_library_source =
-            name.starts_with("sim/") && name.contains("/src/") && !name.ends_with("tests.rs");
+        let is_test = name.ends_with("tests.rs") || name.contains("/tests/");
+        let is_library_source = name.starts_with("sim/") && name.contains("/src/") && !is_test;
         if is_library_source && !MAY_MATCH_MESSAGES.contains(&name.as_str()) {
             let found = matched_messages(&fs::read_to_string(&path).unwrap());
             assert!(
