@@ -151,6 +151,8 @@ struct Raft {
     elections: Elections,
     /// For each committed index, the entry's term and the first node that committed it.
     committed: LogIndexMap<(u64, NodeId)>,
+    /// For each term, the highest index that was first committed in it.
+    commit_ends: BTreeMap<u64, u64>,
     /// The time of the node observation that is being checked.
     now: SimTime,
 }
@@ -256,7 +258,15 @@ impl Raft {
                         *self.committed.get(index).filter(|first| first.0 == term)?,
                     ))
                 };
+                // A leader need not have the entries that a later term commits, so its followers
+                // may drop them. Such a follower was not part of their quorum.
+                let binds_node = |index: u64| {
+                    let commit = self.commit_ends.iter().find(|(_, end)| **end >= index);
+                    let terms = node.known_leader().zip(commit);
+                    terms.is_none_or(|((current, _), (committed_in, _))| current >= *committed_in)
+                };
                 let gone = node.log.from(from).find_map(committed);
+                let gone = gone.filter(|(index, _)| binds_node(*index));
                 if let Some((index, (term, by))) = gone {
                     // This is not yet a violation: openraft truncates before it installs a leader's
                     // snapshot, which may cover the entry.
@@ -592,6 +602,9 @@ impl Raft {
     }
 
     fn record_committed(&mut self, id: NodeId, index: u64, term: u64) -> Result<(), Violation> {
+        if self.committed.last().is_none_or(|(last, _)| *last < index) {
+            self.commit_ends.insert(term, index);
+        }
         let (first, by) = *self.committed.get_or_insert(index, (term, id));
         if first != term {
             let second = if by == id {

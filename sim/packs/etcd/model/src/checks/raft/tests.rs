@@ -453,6 +453,22 @@ fn classifies_raft_histories() {
             "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 cut 0; n2 append 1:2",
             "committed-truncated",
         ),
+        // The leader of term 4 may replace an entry that term 5 commits, but that of term 5 may not.
+        (
+            "n2 append 0:1 1:3 2:5; n2 commit 0:1; n2 commit 2:5; n1 append 0:1 1:3; \
+             n1 vote 4>n4!; n1 cut 0; n1 append 1:2",
+            "valid",
+        ),
+        (
+            "n2 append 0:1 1:3 2:5; n2 commit 0:1; n2 commit 2:5; n1 append 0:1 1:3; \
+             n1 vote 5>n2!; n1 cut 0; n1 append 1:2",
+            "committed-truncated",
+        ),
+        (
+            "n2 append 0:1 1:3 2:5; n2 commit 1:3; n2 commit 2:5; n1 append 0:1 1:3; \
+             n1 vote 4>n4!; n1 cut 0; n1 append 1:2",
+            "committed-truncated",
+        ),
         // A synced entry that was truncated must be in the log or a snapshot after a restart.
         (
             "n1 append 0:1 1:1; n1 commit 1:1; n2 append 0:1 1:1; n2 sync 1; n2 cut 0; n2 boot; \
