@@ -101,7 +101,7 @@ pub static GENERIC_CHECKERS: &[Checker] = &[
 
 /// The name of an optional service-specific checker that tests whether the clients work at all.
 ///
-/// If its verdict is `unknown`, the history says nothing reliable about the service. Violations
+/// If its verdict is `unknown`, the history is no reliable evidence about the service. Violations
 /// that other checkers find, except `no-panic`, then become `unknown` too.
 pub const PRECONDITION: &str = "client-setup";
 

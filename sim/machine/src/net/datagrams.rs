@@ -87,7 +87,7 @@ impl Endpoint {
     }
 }
 
-/// What travels over a link.
+/// A packet in transit on a link.
 #[derive(Clone)]
 pub(super) enum Packet {
     Data(Datagram),

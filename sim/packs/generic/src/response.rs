@@ -34,7 +34,7 @@ pub enum Response {
 
 impl Response {
     /// Converts the `value` that a client returned for `request`. Numbers and strings are
-    /// interchangeable, and `null` stands for an empty object.
+    /// interchangeable, and `null` means an empty object.
     ///
     /// # Errors
     /// Describes the expected form, if `value` is missing or has another.

@@ -41,7 +41,7 @@ impl GenericProtocol {
     }
 }
 
-/// Returns the name of the feature that stands for a workload's use of more than one key.
+/// Returns the name of the feature that denotes a workload's use of more than one key.
 fn several_keys(workload: Workload) -> &'static str {
     match workload {
         Workload::Register => "registers",

@@ -97,7 +97,7 @@ impl Deref for RequestTemplate {
 }
 
 impl Meaning {
-    /// Returns whether a response to this operation can have this meaning. `None` stands for a
+    /// Returns whether a response to this operation can have this meaning. `None` denotes a
     /// setup request.
     pub(crate) fn applies_to(self, verb: Option<Verb>) -> bool {
         use Verb::{Acquire, Cas, Delete, Dequeue, Read, Release};

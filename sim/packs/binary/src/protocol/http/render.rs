@@ -96,7 +96,7 @@ impl HttpRequest {
         }
     }
 
-    /// Returns whether the request asks the server to close the connection.
+    /// Returns whether the server must close the connection after this request.
     pub(super) fn closes(&self) -> bool {
         let connection = self.header("connection");
         connection.is_some_and(|value| value.eq_ignore_ascii_case("close"))

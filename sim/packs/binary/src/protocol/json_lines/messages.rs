@@ -43,7 +43,7 @@ pub(super) fn operation(
 }
 
 /// Parses the outcome of operation number `id`, and returns it with the node that it names. An error
-/// says how the line breaks the protocol.
+/// describes how the line violates the protocol.
 pub(super) fn outcome(
     id: u64,
     request: &Request,
