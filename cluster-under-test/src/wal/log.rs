@@ -276,7 +276,7 @@ impl<E: Env> Wal<E> {
         self.durable = Arc::default();
         let (vote, committed, purged) = (self.vote, self.committed, self.purged);
         let head = SegmentHead {
-            format: 2,
+            format: 3,
             sequence,
             vote,
             committed,

@@ -1,13 +1,16 @@
 //! The encoding of one log record, in little-endian order.
 //!
 //! ```text
-//!   length u32 | crc32c u32 | offset u64 | durable u64 | kind u8 | payload | end u32
+//!   length u32 | crc32c u32 | offset u48 | length check u16 | durable u64 | kind u8 | payload | end u32
 //! ```
 //!
 //! `length` counts the bytes between the checksum and the end mark. The checksum covers those bytes
 //! and the segment's sequence number, which exposes stale records. `offset` exposes misplaced
 //! records. The end mark has no zero byte, so its presence shows that the record was written to its
 //! end.
+//!
+//! The length check shows whether `length`, and therefore the position of the end mark, can be
+//! trusted in a record whose checksum is wrong. It is zero in segments of format 2.
 
 use crate::pb::{internal::SegmentHead, raft as pb};
 use bytes::Bytes;
@@ -30,9 +33,14 @@ pub(crate) enum Record {
     Committed(pb::LogId),
 }
 
-/// The total length in bytes of a record's `offset`, `durable` and `kind` fields, which precede its
-/// payload.
-const BODY_HEADER_LEN: usize = 8 + 8 + 1;
+/// The total length in bytes of a record's fields between its checksum and its payload.
+const BODY_HEADER_LEN: usize = 6 + 2 + 8 + 1;
+
+/// The number of bytes from the start of a record to the end of its length check.
+pub(super) const LENGTH_CHECK_END: usize = 4 + 4 + 6 + 2;
+
+/// Selects the 48 bits of an offset that a record stores.
+const OFFSET_MASK: u64 = (1 << 48) - 1;
 
 /// The bytes that end every record.
 pub(super) const END_MARK: [u8; 4] = [0xa5, 0x5c, 0xe7, 0x3d];
@@ -51,6 +59,12 @@ pub(super) enum Validation {
 
 fn checksum(sequence: u64, body: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&sequence.to_le_bytes()), body)
+}
+
+/// Returns the length check for a `length` field. Its last byte has at least two bits set, so it is
+/// non-zero once written, even after a bit flip.
+fn length_check(length: &[u8]) -> [u8; 2] {
+    (crc32c::crc32c(length) as u16 | 0xc000).to_le_bytes()
 }
 
 /// A valid record and its position in the segment.
@@ -102,6 +116,8 @@ impl Record {
             Record::Purge(id) | Record::Committed(id) => id.encode(&mut out).expect(infallible),
         }
         let length = (out.len() - 8) as u32;
+        out[LENGTH_CHECK_END - 2..LENGTH_CHECK_END]
+            .copy_from_slice(&length_check(&length.to_le_bytes()));
         let sum = crc32c::crc32c(&out);
         out[..4].copy_from_slice(&length.to_le_bytes());
         out[4..8].copy_from_slice(&sum.to_le_bytes());
@@ -117,6 +133,14 @@ impl Record {
             .then(|| 8 + length as usize + END_MARK.len())
     }
 
+    /// Returns whether the record at `offset` has a length check that contradicts its length.
+    pub(super) fn fails_length_check(stream: &[u8], offset: usize) -> bool {
+        stream.get(offset..offset + LENGTH_CHECK_END).is_some_and(|header| {
+            let check = &header[LENGTH_CHECK_END - 2..];
+            check[1] != 0 && check != length_check(&header[..4])
+        })
+    }
+
     /// Decodes the record at `offset`, if it is valid. Does not check the offset stored in the
     /// record.
     pub(super) fn decode(
@@ -128,7 +152,7 @@ impl Record {
         let all = stream.get(offset..offset + Record::claimed_len(stream, offset)?)?;
         let sum = u32::from_le_bytes(all[4..8].try_into().ok()?);
         let body = &all[8..all.len() - END_MARK.len()];
-        let claimed_offset = u64::from_le_bytes(body[..8].try_into().ok()?);
+        let claimed_offset = u64::from_le_bytes(body[..8].try_into().ok()?) & OFFSET_MASK;
         let durable = u64::from_le_bytes(body[8..16].try_into().ok()?);
         // Do the cheap checks first, because the search after a broken record tries every offset.
         if !(1..=6).contains(&body[16]) || durable > claimed_offset {

@@ -7,7 +7,7 @@
 
 use super::{
     Record, WalError,
-    record::{END_MARK, Validation},
+    record::{END_MARK, LENGTH_CHECK_END, Validation},
     sector::{Guard, is_zero, sector_of, strip_guards},
 };
 
@@ -110,14 +110,17 @@ pub(super) fn scan(
 }
 
 /// Returns whether the invalid record at `at` was written completely, which indicates corruption
-/// rather than a torn write. If the record's length is unreadable, examines the rest of the stream
-/// instead.
+/// rather than a torn write. Records of format 2 have no length check, so if the length does not lead
+/// to an end mark, this also looks for one at the end of the stream.
 fn was_written_whole(stream: &[u8], guards: &[Guard], at: usize) -> bool {
     let whole_up_to = |end: usize| {
         guards[sector_of(at)..sector_of(end - 1).max(sector_of(at))]
             .iter()
             .all(|guard| *guard == Guard::Complete)
     };
+    if Record::fails_length_check(stream, at) && whole_up_to(at + LENGTH_CHECK_END) {
+        return true;
+    }
     let claimed = Record::claimed_len(stream, at)
         .map(|len| at + len)
         .filter(|end| *end <= stream.len());
@@ -171,7 +174,7 @@ mod tests {
     fn segment(sequence: u64, entries: u64, synced: u64, size: usize) -> (Vec<u8>, Vec<usize>) {
         let (mut stream, mut ends) = (Vec::new(), Vec::new());
         let head = SegmentHead {
-            format: 2,
+            format: 3,
             sequence,
             bytes: FILE as u64,
             ..Default::default()
@@ -240,6 +243,37 @@ mod tests {
                     Err(error) => assert!(error.contains("corrupt"), "{error}"),
                 }
             }
+        }
+    }
+
+    /// Several flips can hide both the length of a record and the end of the written data. No later
+    /// record shows that the damaged one was durable, because all of them were in one batch.
+    #[test]
+    fn many_flipped_bits_are_rejected_or_harmless() {
+        let mut rng = TestRng(3);
+        for round in 0..3_000 {
+            let (entries, size) = (1 + rng.below(4), [1, 60, 200][rng.below(3) as usize]);
+            let (mut file, ends) = segment(7, entries, 0, size);
+            let whole = scan_summary(&file, true);
+            let used = (sector_of(*ends.last().unwrap() - 1) + 1) * SECTOR;
+            for _ in 0..2 + rng.below(15) {
+                let at = ends[0] + rng.below((used - ends[0]) as u64) as usize;
+                file[at] ^= 1 << rng.below(8);
+            }
+            if let Ok(read) = scan_summary(&file, true) {
+                assert_eq!(Ok(read), whole, "round {round}");
+            }
+        }
+    }
+
+    #[test]
+    fn rejects_a_last_record_whose_length_and_end_mark_are_both_damaged() {
+        let (intact, ends) = segment(7, 2, 0, 20);
+        for bit in 0..32 {
+            let mut file = intact.clone();
+            file[ends[1] + bit / 8] ^= 1 << (bit % 8);
+            file[ends[2] - 1] ^= 1;
+            assert!(scan_summary(&file, true).is_err(), "bit {bit}");
         }
     }
 
