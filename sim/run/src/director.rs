@@ -27,7 +27,7 @@ use crate::{
     trace::Trace,
 };
 use squall_effect::Party;
-use squall_history::{ClientId, EntryKind, History, ProbedState, SimTime, digest_of};
+use squall_history::{ClientId, EntryKind, History, NodeId, ProbedState, SimTime, digest_of};
 use squall_machine::{
     DiskProfile, LinkProfile, Machine, MachineConfig, SimEnv, SimNet, Tap, cpu_clock,
 };
@@ -540,13 +540,20 @@ impl Director {
         [plan.client_options.clone(), timeouts::healed_clients(plan)]
     }
 
+    /// Returns the initial nodes that clients may contact.
+    fn initial_contacts(&self) -> Vec<NodeId> {
+        let membership = &self.interpreter.membership;
+        let (mut nodes, contacts) = (membership.founders(), membership.contacts());
+        nodes.retain(|id| contacts.contains_key(id));
+        nodes
+    }
+
     /// Returns a function that creates a client. The returned function must be called on that
     /// client's host.
     fn connect(&self) -> Connect {
         let (pack, hosts) = (self.pack.clone(), self.interpreter.membership.contacts());
         let [options, healed] = self.client_options();
-        let mut initial = self.interpreter.membership.founders();
-        initial.retain(|id| hosts.contains_key(id));
+        let initial = self.initial_contacts();
         Arc::new(
             move |NewClient {
                       ordinal,
@@ -578,12 +585,14 @@ impl Director {
     /// Starts every client on its own host.
     fn start_clients(&self) -> Driver<SimEnv> {
         let options = self.client_options();
+        let mut final_reads = self.pack.leftovers();
+        final_reads.set_nodes(&self.initial_contacts());
         let driver = Driver::new(
             self.context.clone(),
             self.interpreter.load_factor.clone(),
             self.connect(),
             options,
-            self.pack.leftovers(),
+            final_reads,
         );
         if self.context.plan.available.is_some() {
             driver.probe_after_waits();

@@ -243,15 +243,14 @@ impl<E: Env> Driver<E> {
                     E::sleep(Duration::from_millis(50)).await;
                 }
             }
-            let mut polls = {
-                let final_reads = &session.shared.lock().final_reads;
-                match final_reads.polls_follow_reads() {
-                    true => final_reads.looks(),
-                    false => plan.polls,
-                }
+            let follows_reads = session.shared.lock().final_reads.polls_follow_reads();
+            let mut polls = match follows_reads {
+                true => session.shared.lock().final_reads.looks(),
+                false => plan.polls,
             };
             let poll_deadline = history.now() + plan.poll_timeout;
             while !polls.is_empty() {
+                let round_start = history.now();
                 for poll_op in &polls {
                     while let Some(response) = session.perform(&mut *client, poll_op).await
                         && repeats(poll_op, &response)
@@ -259,7 +258,13 @@ impl<E: Env> Driver<E> {
                 }
                 let remaining = session.shared.lock().final_reads.looks();
                 polls.retain(|poll_op| remaining.contains(poll_op));
-                if history.now() > poll_deadline {
+                // A read that may catch up gets the whole timeout, even if a round is slow.
+                let polled_at = if follows_reads {
+                    round_start
+                } else {
+                    history.now()
+                };
+                if polled_at > poll_deadline {
                     break;
                 }
                 E::sleep(POLL_INTERVAL).await;

@@ -1,7 +1,7 @@
 //! The traits through which a pack observes a run. [`ServiceEvents`] detects the service's own
 //! events, and [`FinalReads`] chooses the final reads.
 
-use squall_history::{ClientId, EntryKind, Event, Op, OpResponse};
+use squall_history::{ClientId, EntryKind, Event, NodeId, Op, OpResponse};
 use std::time::Duration;
 
 /// Detects the events that are specific to a service, by inspecting history entries as they are
@@ -24,6 +24,9 @@ pub trait ServiceEvents: Send {
 /// A tracker that chooses the final reads, which verify the system's data after the load has
 /// stopped.
 pub trait FinalReads: Send {
+    /// Receives the initial nodes that clients may contact, before the first operation.
+    fn set_nodes(&mut self, _nodes: &[NodeId]) {}
+
     /// Notes that an operation was invoked.
     fn asked(&mut self, _op: &Op) {}
 

@@ -1,12 +1,13 @@
 //! Chooses the operations at the end of a run: a write that shows recovery, a read of every key,
-//! and further reads of the keys that may still catch up.
+//! and further reads of the keys that may still catch up. Under eventual consistency, those reads
+//! go to every node, in rounds, until the nodes agree.
 
 use crate::{
-    request::{Request, Verb, Workload},
+    request::{Guarantee, Request, Verb, Workload},
     response::Response,
     workloads::unique_value,
 };
-use squall_history::{Op, OpRequest, OpResponse};
+use squall_history::{NodeId, Op, OpRequest, OpResponse};
 use squall_run::FinalReads;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,8 +18,13 @@ use std::{
 /// never become empty.
 const DELIVERIES_MAX: u64 = 4;
 
+/// The number of rounds after which the replicas are compared without a node that serves no reads.
+const ROUNDS_FOR_SILENT_NODES: usize = 3;
+
 #[derive(Default)]
 pub(crate) struct Tracker {
+    /// The nodes that clients may contact.
+    nodes: Vec<NodeId>,
     keys: BTreeMap<(Workload, String), KeyState>,
     last_write: Option<Request>,
     /// The number of invocations and responses so far.
@@ -37,6 +43,10 @@ struct KeyState {
     deliveries: u64,
     /// True if a read since the last write has reflected all acknowledged writes.
     is_settled: bool,
+    /// The result of the last read on each node, or `None` if it did not succeed.
+    replicas: BTreeMap<NodeId, Option<Response>>,
+    /// The number of reads that were sent to a specific node.
+    replica_reads: usize,
 }
 
 impl KeyState {
@@ -69,9 +79,37 @@ impl KeyState {
             }
         }
     }
+
+    /// Returns whether the nodes that serve reads agree on a result that reflects every write.
+    fn has_converged(&self, nodes: usize) -> bool {
+        let results: Vec<&Response> = self.replicas.values().flatten().collect();
+        let is_final = |first: &&Response| {
+            self.is_complete(first, first.values(0)) && results.iter().all(|other| other == first)
+        };
+        (results.len() == nodes || self.replica_reads >= nodes * ROUNDS_FOR_SILENT_NODES)
+            && results.first().is_some_and(is_final)
+    }
+
+    /// Returns the reads that must still be repeated.
+    fn pending_reads(&self, nodes: &[NodeId]) -> Vec<Request> {
+        let compares = self.read.guarantee == Guarantee::Eventual && nodes.len() > 1;
+        let on = |node: &NodeId| Request {
+            replica: Some(*node),
+            ..self.read.clone()
+        };
+        match compares {
+            true if !self.has_converged(nodes.len()) => nodes.iter().map(on).collect(),
+            false if !self.is_settled => vec![self.read.clone()],
+            _ => vec![],
+        }
+    }
 }
 
 impl FinalReads for Tracker {
+    fn set_nodes(&mut self, nodes: &[NodeId]) {
+        self.nodes = nodes.to_vec();
+    }
+
     fn asked(&mut self, op: &Op) {
         let Some(request) = op.get::<Request>() else {
             return;
@@ -93,7 +131,13 @@ impl FinalReads for Tracker {
                 acknowledged_writes: 0,
                 deliveries: 0,
                 is_settled: false,
+                replicas: BTreeMap::new(),
+                replica_reads: 0,
             });
+            if let Some(node) = request.replica {
+                state.replicas.insert(node, None);
+                state.replica_reads += 1;
+            }
             state.read.guarantee = state.read.guarantee.min(request.guarantee);
             state.read.settle_ms = state.read.settle_ms.max(request.settle_ms);
             if !matches!(verb, Verb::Read | Verb::Dequeue) {
@@ -114,6 +158,9 @@ impl FinalReads for Tracker {
             let Some(state) = self.keys.get_mut(&(request.workload, key.to_string())) else {
                 continue;
             };
+            if let Some(node) = request.replica {
+                state.replicas.insert(node, Some(Response::clone(response)));
+            }
             let values = Response::values(response, step);
             state.deliveries += u64::from(verb == Verb::Dequeue && !values.is_empty());
             if state.read.settle_ms == 0 {
@@ -152,8 +199,8 @@ impl FinalReads for Tracker {
 
     fn looks(&self) -> Vec<Op> {
         let weak = self.keys.values().filter(|state| state.read.settle_ms > 0);
-        weak.filter(|state| !state.is_settled)
-            .map(|state| Op::new(state.read.clone()))
+        weak.flat_map(|state| state.pending_reads(&self.nodes))
+            .map(Op::new)
             .collect()
     }
 

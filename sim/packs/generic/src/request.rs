@@ -1,7 +1,7 @@
 //! The operations that clients perform.
 
 use serde::{Deserialize, Serialize};
-use squall_history::{OpRequest, abbreviate};
+use squall_history::{NodeId, OpRequest, abbreviate};
 use std::fmt;
 
 /// The kind of object that a request accesses, which is also the name of its workload.
@@ -223,6 +223,9 @@ pub struct Request {
     /// The time for which a final read that misses a write is repeated, in milliseconds.
     #[serde(default, skip_serializing_if = "is_default")]
     pub settle_ms: u32,
+    /// The only node to contact. The final reads set this to compare replicas.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub replica: Option<NodeId>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -242,6 +245,7 @@ impl Request {
             steps: Vec::new(),
             guarantee: Guarantee::default(),
             settle_ms: 0,
+            replica: None,
         }
     }
 
@@ -299,6 +303,7 @@ impl Request {
             ("value", self.value.is_empty()),
             ("owner", self.owner.is_empty()),
             ("steps", self.steps.is_empty()),
+            ("replica", self.replica.is_none()),
         ] {
             match (self.op.fields().contains(&field), is_empty) {
                 (true, true) => return Err(format!("`{op}` needs `{field}`")),
@@ -337,6 +342,9 @@ impl fmt::Display for Request {
             if !value.is_empty() {
                 write!(f, " {}", abbreviate(value))?;
             }
+        }
+        if let Some(node) = self.replica {
+            write!(f, " on {node}")?;
         }
         match self.owner.is_empty() {
             true => Ok(()),

@@ -131,11 +131,18 @@ impl<T: Transport> Client for GenericClient<T> {
             }
             self.operations += 1;
             self.cursor += usize::from(self.operations.is_multiple_of(OPERATIONS_PER_NODE));
+            if let Some(replica) = request.replica {
+                match self.nodes.iter().position(|node| node.id == replica) {
+                    Some(index) => self.cursor = index,
+                    None => return fail("unavailable", "the client may not contact this node"),
+                }
+            }
             self.transport.begin_operation();
             // Attempts start only in the first half of the timeout, so that each has time to finish.
             let policy = RetryPolicy {
                 timeout: self.timeout / 2,
-                retries: self.retries,
+                // A retry would go to the next node.
+                retries: request.replica.map_or(self.retries, |_| Some(0)),
                 may_write: op.may_write(),
             };
             let mut operation = Operation {

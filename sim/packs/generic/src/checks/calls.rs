@@ -104,6 +104,16 @@ impl<'v> Object<'v> {
         let accesses = self.accesses.iter();
         accesses.filter(|access| access.observes() && access.call.response.is_some())
     }
+
+    /// Returns the last read that was sent to each node to compare replicas, if it succeeded.
+    pub(super) fn replica_reads(&self) -> Vec<&Access<'v>> {
+        let accesses = self.accesses.iter();
+        let last: BTreeMap<_, _> = accesses
+            .filter_map(|access| Some((access.call.request.replica?, access)))
+            .collect();
+        let reads = last.into_values();
+        reads.filter(|read| read.call.response.is_some()).collect()
+    }
 }
 
 /// Returns the operations of a history, in order of invocation.

@@ -40,11 +40,17 @@ fn check_object(view: &View<'_>, object: &Object<'_>) -> Verdict {
     let Some(last) = object.reads().last().filter(|read| read.call.is_final) else {
         return Verdict::Unknown(why_no_final_read(view, object));
     };
-    match object.workload {
-        Workload::Register => check_register(object, &acknowledged, last),
-        Workload::Counter => check_counter(&acknowledged, last.call),
-        Workload::Queue => check_queue(object, &acknowledged, last),
-        _ => check_collection(view, object, last),
+    let check = |read: &Access<'_>| match object.workload {
+        Workload::Register => check_register(object, &acknowledged, read),
+        Workload::Counter => check_counter(&acknowledged, read.call),
+        Workload::Queue => check_queue(object, &acknowledged, read),
+        _ => check_collection(view, object, read),
+    };
+    // If one replica has every write, nothing is lost. `convergence` reports the others.
+    let mut replicas = object.replica_reads().into_iter();
+    match replicas.any(|read| check(read) == Verdict::Valid) {
+        true => Verdict::Valid,
+        false => check(last),
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod calls;
 mod client;
+mod convergence;
 mod durable;
 mod known_values;
 mod models;
@@ -20,6 +21,7 @@ pub(crate) static ALL: &[Checker] = &[
     client::CHECKER,
     known_values::CHECKER,
     durable::CHECKER,
+    convergence::CHECKER,
     models::LINEARIZABLE,
     mutual_exclusion::CHECKER,
     models::ISOLATION,
@@ -32,6 +34,7 @@ pub(crate) fn rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("known-values", "failed-write") => "An operation that failed must have no effect.",
         ("known-values", "duplicate") => "A write must take effect at most once.",
         ("durable", _) => "An acknowledged write must still be there when the faults have ended.",
+        ("convergence", _) => "All nodes must agree on the data soon after the last write.",
         ("linearizable", _) => {
             "Operations must appear to take effect one at a time, each between its request and \
              its response (linearizability)."

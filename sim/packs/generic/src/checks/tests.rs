@@ -1,8 +1,10 @@
 //! Runs every workload against an in-memory service, with and without a planted fault.
 
 use crate::{ClientEvent, Generic, Request, Response, Verb, Workload};
-use squall_env::Env;
-use squall_history::{Codec, Failure, Op, OpResponse, Outcome, SeededStream, StreamEvent, stream};
+use squall_env::{Env, LocalInstant};
+use squall_history::{
+    Codec, Failure, NodeId, Op, OpResponse, Outcome, SeededStream, StreamEvent, stream,
+};
 use squall_judge::{CheckResults, Verdict, VerdictKind, check_history};
 use squall_run::{
     BoxFuture, Capabilities, Checker, Client, ClientContext, FinalReads, NodeContext, Pack, SimEnv,
@@ -52,6 +54,16 @@ enum Fault {
     WrappedReads,
     /// Reads of a missing key return a message.
     MissingAsText,
+    /// Some writes have an unknown outcome, and are visible only until the next write.
+    RolledBackAdds,
+    /// Reads on n2 find nothing.
+    EmptyReplica,
+    /// Reads on n2 find nothing until 5 seconds after the first read on a specific node.
+    SlowReplica,
+    /// Reads on n2 fail.
+    SilentReplica,
+    /// Like `SlowReplica`, and each read on n3 times out after 4 seconds.
+    SlowAndHangingReplicas,
 }
 
 type Data = BTreeMap<String, Vec<String>>;
@@ -61,6 +73,10 @@ struct Store {
     data: Data,
     past: Vec<Data>,
     token: i64,
+    /// The key and value of the write that the next write rolls back.
+    tentative: Option<(String, String)>,
+    /// The time of the first read on a specific node.
+    start: Duration,
     rng: SeededStream,
 }
 
@@ -79,7 +95,18 @@ impl Store {
 
     fn apply(&mut self, request: &Request) -> Response {
         if request.op == Verb::Read {
-            let values = self.read(&request.key);
+            let is_behind = match self.fault {
+                Fault::EmptyReplica => true,
+                Fault::SlowReplica | Fault::SlowAndHangingReplicas => {
+                    SimEnv::now().since(LocalInstant::default())
+                        < self.start + Duration::from_secs(5)
+                }
+                _ => false,
+            };
+            let values = match is_behind && request.replica == Some(NodeId(2)) {
+                true => vec![],
+                false => self.read(&request.key),
+            };
             return match (request.workload, values.last(), self.fault) {
                 (Workload::Register, Some(value), Fault::WrappedReads) => {
                     Response::Value(Some(format!("{{\"value\":\"{value}\"}}")))
@@ -148,14 +175,28 @@ impl Store {
         });
         self.past.push(self.data.clone());
         let (is_rare, stores) = (self.rng.ratio(1, 8), !request.value.is_empty());
+        if request.replica.is_some() && self.start.is_zero() {
+            self.start = SimEnv::now().since(LocalInstant::default());
+        }
         match self.fault {
             Fault::Unreachable => return failure,
+            Fault::SilentReplica if request.replica == Some(NodeId(2)) => return failure,
             Fault::Rejects(verb) if verb == request.op => return failure,
             Fault::Timeouts | Fault::HiddenValues if is_rare => {
                 if self.rng.ratio(1, 2) {
                     self.apply(request);
                 }
                 return Outcome::Info("timed out".to_string());
+            }
+            Fault::RolledBackAdds if stores => {
+                if let Some((key, value)) = self.tentative.take() {
+                    self.data.entry(key).or_default().retain(|it| *it != value);
+                }
+                if is_rare {
+                    self.apply(request);
+                    self.tentative = Some((request.key.clone(), request.value.clone()));
+                    return Outcome::Info("timed out".to_string());
+                }
             }
             Fault::WrongFailures if is_rare && stores => {
                 self.apply(request);
@@ -191,9 +232,15 @@ impl Client for InMemoryClient {
                 let event = StreamEvent::new(ClientEvent::ProgramStarted);
                 self.sink.record_event(event);
             }
+            let request: &Request = op.get().unwrap();
+            let hangs = self.store.lock().unwrap().fault == Fault::SlowAndHangingReplicas;
+            if hangs && request.replica == Some(NodeId(3)) {
+                SimEnv::sleep(Duration::from_secs(4)).await;
+                return Outcome::Info("timed out".to_string());
+            }
             let delay = |store: &Mutex<Store>| store.lock().unwrap().rng.in_range(1..=5);
             SimEnv::sleep(Duration::from_millis(delay(&self.store))).await;
-            let outcome = self.store.lock().unwrap().perform(op.get().unwrap());
+            let outcome = self.store.lock().unwrap().perform(request);
             SimEnv::sleep(Duration::from_millis(delay(&self.store))).await;
             let mut store = self.store.lock().unwrap();
             let is_granted = matches!(&outcome, Outcome::Ok(ok) if ok.output.is_granted());
@@ -259,6 +306,8 @@ fn run(workload: &str, fault: Fault) -> CheckResults {
         data: Data::new(),
         past: Vec::new(),
         token: 0,
+        tentative: None,
+        start: Duration::ZERO,
         rng: stream(1, "store"),
     };
     let run = squall_run::run(&plan, Arc::new(InMemory(Arc::new(Mutex::new(store))))).unwrap();
@@ -349,6 +398,29 @@ fn lost_writes_are_found_under_every_guarantee() {
     ] {
         assert_violates(workload, Fault::DataLoss, "durable", "lost-write");
     }
+}
+
+#[test]
+fn replicas_must_agree_once_they_have_had_time_to_settle() {
+    for name in ["register", "set", "counter"] {
+        let workload = format!("{name}: {{ keys: 3, consistency: eventual }}");
+        assert_violates(&workload, Fault::EmptyReplica, "convergence", "diverged");
+        let verdicts = run(&workload, Fault::EmptyReplica).verdicts;
+        assert!(
+            verdicts.contains(&("durable", Verdict::Valid)),
+            "{verdicts:#?}"
+        );
+        assert_valid(&workload, Fault::SlowReplica);
+        assert_valid(&workload, Fault::SilentReplica);
+        assert_valid(&workload, Fault::SlowAndHangingReplicas);
+        let impatient = format!("{name}: {{ consistency: eventual, settle: 2s }}");
+        assert_violates(&impatient, Fault::SlowReplica, "convergence", "diverged");
+    }
+}
+
+#[test]
+fn an_unacknowledged_element_may_disappear_from_a_set() {
+    assert_valid("set: { consistency: eventual }", Fault::RolledBackAdds);
 }
 
 #[test]

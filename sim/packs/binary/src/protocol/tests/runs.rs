@@ -140,6 +140,24 @@ fn redirects_lead_to_the_only_node_with_data() {
 }
 
 #[test]
+fn nodes_that_do_not_replicate_diverge() {
+    let programs = Programs::build();
+    let keys = [
+        "duration: 1s\ncluster: { nodes: 3 }\nclients: { sticky: n1 }\n",
+        "workloads: [register: { think: 30ms, consistency: eventual, settle: 1s }]",
+    ];
+    for client in [http(REGISTER), program("plain")] {
+        let verdicts = programs.run("plain", &client, &keys).unwrap().verdicts;
+        let diverged = verdicts.iter().any(|(name, verdict)| {
+            *name == "convergence" && matches!(verdict, Verdict::Invalid(_))
+        });
+        assert!(diverged, "{verdicts:#?}");
+    }
+    let finished = programs.run("redirect", &http(REGISTER), &keys).unwrap();
+    finished.expect(VerdictKind::Valid);
+}
+
+#[test]
 fn a_write_that_may_have_taken_effect_is_never_sent_again() {
     let programs = Programs::build();
     let client = http("counter: { increment: POST /count, read: GET /count }");
