@@ -135,10 +135,12 @@ impl Record {
 
     /// Returns whether the record at `offset` has a length check that contradicts its length.
     pub(super) fn fails_length_check(stream: &[u8], offset: usize) -> bool {
-        stream.get(offset..offset + LENGTH_CHECK_END).is_some_and(|header| {
-            let check = &header[LENGTH_CHECK_END - 2..];
-            check[1] != 0 && check != length_check(&header[..4])
-        })
+        stream
+            .get(offset..offset + LENGTH_CHECK_END)
+            .is_some_and(|header| {
+                let check = &header[LENGTH_CHECK_END - 2..];
+                check[1] != 0 && check != length_check(&header[..4])
+            })
     }
 
     /// Decodes the record at `offset`, if it is valid. Does not check the offset stored in the

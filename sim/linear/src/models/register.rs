@@ -137,22 +137,36 @@ impl<V: Clone + Eq + Hash + fmt::Display> Model for Register<V> {
     }
 
     fn show_state(&self, state: &V) -> String {
-        state.to_string()
+        show_value(state)
     }
 
     fn show_call(&self, input: &RegisterOp<V>, output: Option<&RegisterResponse<V>>) -> String {
         match (input, output) {
-            (RegisterOp::Read, Some(RegisterResponse::Holds(value))) => format!("read: {value}"),
-            (RegisterOp::Read, _) => "read".into(),
-            (RegisterOp::Write(value), _) => format!("write {value}"),
-            (RegisterOp::Cas { from, to }, Some(RegisterResponse::Swapped(false))) => {
-                format!("cas {from} to {to}: failed")
+            (RegisterOp::Read, Some(RegisterResponse::Holds(value))) => {
+                format!("read: {}", show_value(value))
             }
-            (RegisterOp::Cas { from, to }, _) => format!("cas {from} to {to}"),
+            (RegisterOp::Read, _) => "read".into(),
+            (RegisterOp::Write(value), _) => format!("write {}", show_value(value)),
+            (RegisterOp::Cas { from, to }, Some(RegisterResponse::Swapped(false))) => {
+                format!("cas {} to {}: failed", show_value(from), show_value(to))
+            }
+            (RegisterOp::Cas { from, to }, _) => {
+                format!("cas {} to {}", show_value(from), show_value(to))
+            }
         }
     }
 
     forward_old_hints!(may_lose_hope, nature, alike, goes_with);
+}
+
+/// Displays a value, with `""` for one that would otherwise be invisible.
+fn show_value(value: &impl fmt::Display) -> String {
+    let text = value.to_string();
+    if text.is_empty() {
+        "\"\"".to_string()
+    } else {
+        text
+    }
 }
 
 pub(super) fn parse(

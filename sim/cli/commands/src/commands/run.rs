@@ -12,7 +12,7 @@ use squall_engine::{
 };
 use squall_history::SimTime;
 use squall_judge::VerdictKind;
-use squall_report::{Format, ReportKind, RunsWriter};
+use squall_report::{CommandLine, Format, ReportKind, RunsWriter};
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::{ops::Range, path::PathBuf};
@@ -188,6 +188,12 @@ pub(crate) fn run_and_print(
         // The verdict has been printed, so an error while saving does not change the exit code.
         let saved = artifacts::save_recorded(plan, source, &checked, &recording, &output.reports);
         output.print_note(&format!("replay      {}", artifacts::replay_hint(&saved)));
+        if let Ok(saved) = &saved
+            && checked.report.verdict() == VerdictKind::Invalid
+        {
+            let command = CommandLine::new("shrink").path(saved.dir());
+            output.print_note(&format!("shrink      {command}"));
+        }
     }
     if let Some(checker) = plan.expect.checker()
         && is_replay
