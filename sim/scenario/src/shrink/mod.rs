@@ -4,7 +4,8 @@
 //! 1. Try small plans first, with a few faults and operations from the failing run (`sketch`).
 //!    If none fails, remove workloads, clients and faults while the operations are still
 //!    generated, and then convert the remaining operations into a script. A large plan is first
-//!    reduced by running random smaller versions of it (`sampling`).
+//!    reduced by running random smaller versions of it (`sampling`). For binaries, the removals
+//!    come before the small plans.
 //! 2. Remove faults, operations, clients and nodes, until a round removes nothing.
 //! 3. Simplify the values: restore defaults, round times and shorten names.
 //!
@@ -66,7 +67,9 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
         size_at_last_drop: None,
     };
     let is_large = sampling::is_large(plan);
-    if !shrinker.sketch(&run.history, run.at) {
+    // Starting binaries makes even a small plan expensive, so sketches could use up the budget
+    // before anything is removed.
+    if plan.system_file().is_some() || !shrinker.sketch(&run.history, run.at) {
         // A generated workload depends on no single operation, so it may keep failing when most of
         // the plan is removed.
         if is_large {
