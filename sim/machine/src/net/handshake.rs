@@ -15,12 +15,14 @@ use std::{io, net::SocketAddr, task::Waker, time::Duration};
 const SYN_RTO: Duration = Duration::from_secs(1);
 
 impl Traffic<'_> {
-    /// Binds a listener and returns its address. Port 0 selects a free port.
+    /// Binds a listener and returns its address. Port 0 selects a free port. If `may_overlap` is
+    /// true, only a listener on the same address is a conflict.
     pub(super) fn listen(
         &mut self,
         host: usize,
         incarnation: u32,
         Binding { mut addr, v6_only }: Binding,
+        may_overlap: bool,
     ) -> io::Result<SocketAddr> {
         let nic = &mut self.net.nics[host];
         if !nic.can_bind(addr.ip()) {
@@ -39,7 +41,11 @@ impl Traffic<'_> {
                 io::Error::new(io::ErrorKind::AddrInUse, "all ephemeral ports are in use")
             })?;
         }
-        if listeners.is_in_use(host, Binding::new(addr, v6_only)) {
+        let is_in_use = match may_overlap {
+            true => listeners.bound_to(host, addr).is_some(),
+            false => listeners.is_in_use(host, Binding::new(addr, v6_only)),
+        };
+        if is_in_use {
             return Err(io::Error::new(
                 io::ErrorKind::AddrInUse,
                 format!("{addr} is already in use"),

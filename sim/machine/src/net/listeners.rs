@@ -30,11 +30,13 @@ impl Listeners {
             .any(|((on, _), other)| *on == host && other.binding.overlaps(&binding))
     }
 
-    /// Returns the listener on `host` that receives connections to `target`.
+    /// Returns the listener on `host` that receives connections to `target`. One that is bound to
+    /// that address takes precedence over a wildcard.
     pub(super) fn receiving(&mut self, host: usize, target: SocketAddr) -> Option<&mut Listening> {
         self.0
             .iter_mut()
-            .find(|((on, _), listening)| *on == host && listening.binding.covers(target))
+            .filter(|((on, _), listening)| *on == host && listening.binding.covers(target))
+            .min_by_key(|((_, addr), _)| addr.ip().is_unspecified())
             .map(|(_, listening)| listening)
     }
 

@@ -86,13 +86,29 @@ impl SimNet {
     /// # Errors
     /// `AddrNotAvailable` if the address is not the host's, or `AddrInUse`.
     pub fn listen_on(&self, binding: Binding) -> io::Result<SimListener> {
+        self.bind_listener(binding, false)
+    }
+
+    /// Like [`listen_on`](Self::listen_on), but a wildcard and a specific address may share a port,
+    /// as with `SO_REUSEPORT`. A connection goes to the listener with the more specific address.
+    ///
+    /// # Errors
+    /// `AddrNotAvailable` if the address is not the host's, or `AddrInUse` if a listener has exactly
+    /// this address.
+    pub fn listen_overlapping(&self, binding: Binding) -> io::Result<SimListener> {
+        self.bind_listener(binding, true)
+    }
+
+    fn bind_listener(&self, binding: Binding, may_overlap: bool) -> io::Result<SimListener> {
         if !self.process.is_alive() {
             return Err(io::Error::other("the process is dead"));
         }
         let (host, incarnation) = (self.process.host, self.process.incarnation);
         let (_, mut state) = self.process.machine().lock();
         Ok(SimListener {
-            addr: state.traffic().listen(host, incarnation, binding)?,
+            addr: state
+                .traffic()
+                .listen(host, incarnation, binding, may_overlap)?,
             process: self.process.clone(),
             next_waiter: AtomicU64::new(POLLING_WAITER + 1),
         })

@@ -222,6 +222,16 @@ CASE(address_reuse) {
     show_connection(second, "127.0.0.1");
 }
 
+CASE(port_shared_with_wildcard) {
+    int specific = with(SO_REUSEPORT), wildcard = with(SO_REUSEPORT);
+    SHOW(bind_to(specific, inet("127.0.0.1", 0)) | listen(specific, 8));
+    SHOW(bind_to(tcp(0), inet("0.0.0.0", port_of(specific))));
+    SHOW(bind_to(wildcard, inet("0.0.0.0", port_of(specific))) | listen(wildcard, 8));
+    show_connection(specific, "127.0.0.1");
+    close(specific);
+    show_connection(wildcard, "127.0.0.1");
+}
+
 CASE(unix_names) {
     struct stat status;
     struct ucred peer;

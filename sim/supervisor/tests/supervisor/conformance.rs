@@ -142,6 +142,19 @@ cases! { "sockets":
     timer_descriptors,
 }
 
+/// This case is not run natively, because it would listen on every address of the computer.
+#[test]
+fn specific_listener_takes_precedence_over_a_wildcard_on_the_same_port() {
+    let output = run_twice(1, &program("sockets", "port_shared_with_wildcard"));
+    assert_eq!(output.exit, Exit::Code(0), "{output:?}");
+    let results = output
+        .lines
+        .iter()
+        .filter_map(|line| line.rsplit_once(" = "));
+    let results: Vec<&str> = results.map(|(_, result)| result).collect();
+    assert_eq!(results, ["0", "Address already in use", "0", "0", "0"]);
+}
+
 #[test]
 fn ipv6() {
     let program = program("sockets", "ipv6");

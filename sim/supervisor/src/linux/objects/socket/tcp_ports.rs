@@ -104,20 +104,31 @@ impl TcpPorts {
         own: &Arc<Reservation>,
         edges: &Edges,
     ) -> Result<Arc<AcceptQueue>, Errno> {
-        let shared = self
-            .overlapping(own.binding)
-            .into_iter()
-            .find_map(|(other, queue)| {
-                queue.filter(|_| {
-                    own.reuses_port && other.reuses_port && own.binding == other.binding
+        let others = self.overlapping(own.binding).into_iter();
+        let listening: Vec<_> = others
+            .filter_map(|(other, queue)| Some((other, queue?)))
+            .collect();
+        if listening
+            .iter()
+            .any(|(other, _)| !own.reuses_port || !other.reuses_port)
+        {
+            return Err(Errno::EADDRINUSE);
+        }
+        let same = listening
+            .iter()
+            .find(|(other, _)| other.binding == own.binding);
+        let queue = match same {
+            Some((_, queue)) => queue.clone(),
+            None => {
+                let listener = match listening.is_empty() {
+                    true => self.net.listen_on(own.binding),
+                    false => self.net.listen_overlapping(own.binding),
+                };
+                Arc::new(AcceptQueue {
+                    listener: listener.map_err(errno_of)?,
+                    edges: edges.clone(),
                 })
-            });
-        let queue = match shared {
-            Some(queue) => queue,
-            None => Arc::new(AcceptQueue {
-                listener: self.net.listen_on(own.binding).map_err(errno_of)?,
-                edges: edges.clone(),
-            }),
+            }
         };
         for entry in self.entries().iter_mut() {
             if entry.reservation.as_ptr() == Arc::as_ptr(own) {
