@@ -87,7 +87,7 @@ impl Scheduler {
                 return Ok(());
             }
             if !self.choose_thread() {
-                self.kernel.timing.note_idle();
+                self.kernel.timing.note_idle(self.kernel.clock.now());
                 self.sleep_until(next_deadline, cx);
                 return Ok(());
             }
@@ -303,12 +303,16 @@ impl Scheduler {
                 End::Stuck(reason) => End::Stuck(format!("thread {} {reason}", thread.id)),
                 other => other,
             })?;
-        clock.collect(&tracee.pages);
+        if clock.collect(&tracee.pages) {
+            clock.spend(timing.reading_batch_cost());
+        }
         match trap {
             Trap::Call => {
                 clock.spend(timing.call_cost());
                 thread.call = Some(Call::default());
-                thread.wait = timing.stall().map(|nanos| Wait::delay(clock.after(nanos)));
+                thread.wait = timing
+                    .stall(clock.now())
+                    .map(|nanos| Wait::delay(clock.after(nanos)));
             }
             Trap::Instruction(instruction) => {
                 clock.spend(INSTRUCTION_NANOS);

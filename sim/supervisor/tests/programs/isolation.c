@@ -127,6 +127,20 @@ CASE(spin_on_flag) {
     printf("released at %ld\n", nanos(CLOCK_MONOTONIC));
 }
 
+// Prints the number of iterations that fit into 5 seconds of polling the clock.
+CASE(poll_clock) {
+    long count = 0, end = nanos(CLOCK_MONOTONIC) + 5000000000;
+    while (nanos(CLOCK_MONOTONIC) < end) count++;
+    printf("%ld\n", count);
+}
+
+// Prints the number of system calls that fit into 1 second.
+CASE(poll_system_call) {
+    long count = 0, end = nanos(CLOCK_MONOTONIC) + 1000000000;
+    while (nanos(CLOCK_MONOTONIC) < end) count += getppid() >= 0;
+    printf("%ld\n", count);
+}
+
 CASE(count_forever) {
     puts("ready");
     for (;;) counter++;

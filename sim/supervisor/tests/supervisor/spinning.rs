@@ -3,7 +3,7 @@
 use crate::{
     programs::program,
     reexecute::{assert_passes, child_argument, command},
-    simulation::{abort_of, run_twice},
+    simulation::{abort_of, run, run_twice},
 };
 use squall_machine::AbortKind;
 
@@ -19,6 +19,16 @@ fn spinning_thread_is_parked_at_a_repeatable_point() {
 fn check_for_spinning_does_not_affect_a_computation() {
     let output = run_twice(1, &program("isolation", "compute"));
     assert_eq!(output.lines[1], "SIGTRAP is blocked = 1");
+}
+
+#[test]
+fn busy_polling_uses_up_virtual_time_quickly() {
+    // At the normal cost of an iteration, the counts would be about 100 million and 250,000.
+    for (case, most) in [("poll_clock", 2_000_000), ("poll_system_call", 35_000)] {
+        let (output, _) = run(1, &program("isolation", case));
+        let iterations: u64 = output.lines[0].parse().unwrap();
+        assert!((1_000..most).contains(&iterations), "{case}: {iterations}");
+    }
 }
 
 #[test]

@@ -122,12 +122,14 @@ impl Clock {
         pages.word(Word::Budget).store(READINGS_MAX, Relaxed);
     }
 
-    /// Accounts for the readings that a thread has made since [`Clock::publish`].
-    pub(crate) fn collect(&mut self, pages: &SharedPages) {
+    /// Accounts for the readings that a thread has made since [`Clock::publish`]. Returns whether
+    /// it has used up all of them.
+    pub(crate) fn collect(&mut self, pages: &SharedPages) -> bool {
         let spent = pages
             .word(Word::Time)
             .load(Relaxed)
             .saturating_sub(self.now);
         self.spend(spent.min(READINGS_MAX * READING_NANOS));
+        spent >= READINGS_MAX * READING_NANOS
     }
 }

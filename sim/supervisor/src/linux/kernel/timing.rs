@@ -11,6 +11,13 @@ const TIMER_SLACK: u64 = 50 * MICROSECOND;
 /// The number of system calls without a pause after which a program counts as busy-polling.
 const BUSY_CALLS: u64 = 20_000;
 
+/// The number of times that a program may use up its clock readings without a pause before it
+/// counts as busy-polling.
+const BUSY_READING_BATCHES: u64 = 50;
+
+/// The maximum time that a busy-polling program is charged for one batch of clock readings.
+const READING_BATCH_COST_MAX: u64 = 5 * MILLISECOND;
+
 pub(crate) struct Timing {
     rng: SeededStream,
     /// The mean number of system calls between two choices of the thread to run.
@@ -19,6 +26,10 @@ pub(crate) struct Timing {
     short_sleep_slack: u64,
     /// The number of system calls since all threads last waited.
     calls_since_idle: u64,
+    /// The number of times that the clock readings were used up since all threads last waited.
+    reading_batches_since_idle: u64,
+    /// The time at which the last stall of a thread ends.
+    stalled_until: u64,
 }
 
 impl Timing {
@@ -28,6 +39,8 @@ impl Timing {
             slice: *rng.pick(&[2, 8, 64]),
             short_sleep_slack: *rng.pick(&[MILLISECOND / 2, 3 * MILLISECOND, 10 * MILLISECOND]),
             calls_since_idle: 0,
+            reading_batches_since_idle: 0,
+            stalled_until: 0,
             rng,
         }
     }
@@ -63,14 +76,30 @@ impl Timing {
         }
     }
 
-    /// Notes that all threads wait.
-    pub(crate) fn note_idle(&mut self) {
-        self.calls_since_idle = 0;
+    /// Returns the extra time for the work of a thread that has used up its clock readings. It
+    /// grows in a program that never waits, whose loop would otherwise run for far more real time
+    /// than virtual time.
+    pub(crate) fn reading_batch_cost(&mut self) -> u64 {
+        self.reading_batches_since_idle += 1;
+        let excess = self
+            .reading_batches_since_idle
+            .saturating_sub(BUSY_READING_BATCHES);
+        READING_BATCH_COST_MAX.min(excess * 50 * MICROSECOND)
+    }
+
+    /// Notes that all threads wait at the time `now`. A stalled thread is not waiting by choice.
+    pub(crate) fn note_idle(&mut self, now: u64) {
+        if now >= self.stalled_until {
+            (self.calls_since_idle, self.reading_batches_since_idle) = (0, 0);
+        }
     }
 
     /// Decides whether a thread loses its CPU before a system call, and for how long.
-    pub(crate) fn stall(&mut self) -> Option<u64> {
-        (self.rng.below(512) == 0).then(|| self.rng.in_range(10 * MICROSECOND..=2 * MILLISECOND))
+    pub(crate) fn stall(&mut self, now: u64) -> Option<u64> {
+        let stalls = self.rng.below(512) == 0;
+        let nanos = stalls.then(|| self.rng.in_range(10 * MICROSECOND..=2 * MILLISECOND))?;
+        self.stalled_until = self.stalled_until.max(now + nanos);
+        Some(nanos)
     }
 
     /// Returns how long a sleep of `requested` really takes. Very short sleeps are polling loops,
