@@ -65,7 +65,7 @@ pub(crate) fn describe(observation: &Observation) -> String {
         Observation::Stopped => "is down".to_string(),
         Observation::Lost { files } => {
             let losses = files.iter().map(|(file, loss)| match loss {
-                FileLoss::Gone => format!("{file} is missing"),
+                FileLoss::Gone => format!("{file} is missing or is an older file"),
                 FileLoss::Back => format!("deleted {file} is back"),
                 FileLoss::From(byte) => format!("{file} from byte {byte}"),
             });
@@ -245,7 +245,7 @@ mod tests {
                 saw: Observation::Lost { files },
             },
         };
-        let expect = "loses unsynced data: a is missing, deleted b is back, c from byte 7\n";
+        let expect = "loses unsynced data: a is missing or is an older file, deleted b is back, c from byte 7\n";
         assert!(node_log(std::slice::from_ref(&lost), &[], NodeId(2)).ends_with(expect));
         assert_eq!(node_log(&[lost], &[], NodeId(1)), "");
     }

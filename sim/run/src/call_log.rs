@@ -184,6 +184,13 @@ impl fmt::Display for CallDifference {
                 line => write!(f, "\n  {mark} {line}")?,
             }
         }
+        if self.lines.iter().all(|line| line.contains(" getdents64(")) {
+            write!(
+                f,
+                "\n  This call lists a directory. Check whether files were added to or removed from \
+                 a mounted directory, such as the system file's"
+            )?;
+        }
         Ok(())
     }
 }

@@ -24,6 +24,13 @@ static VARIABLE_TEXT: LazyLock<Regex> = LazyLock::new(|| {
     .expect("the pattern is valid")
 });
 
+/// A log line whose level is an error, in the common text and JSON forms.
+static ERROR_LEVEL: LazyLock<Regex> = LazyLock::new(|| {
+    let pattern =
+        r#"\b(?:ERROR|FATAL|CRITICAL)\b|(?i:\blevel"?[=:] ?"?(?:error|fatal|critical)\b)"#;
+    Regex::new(pattern).expect("the pattern is valid")
+});
+
 /// The reason why a program exited, as far as its output shows.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Cause {
@@ -119,7 +126,10 @@ impl OutputSummary {
         {
             return Cause::Exception(generalize(message));
         }
-        let last_line = self.last.back().or(self.first.last());
+        // Programs often log their shutdown after the error that caused it.
+        let recent = || self.first.iter().chain(&self.last).rev().take(LINES_SHOWN);
+        let error = recent().find(|line| ERROR_LEVEL.is_match(line));
+        let last_line = error.or(recent().next());
         let message = match (&self.fatal, last_line) {
             (Some(fatal), _) => generalize(fatal),
             (None, Some(line)) => {
@@ -239,6 +249,11 @@ mod tests {
                 "2024-01-01 00:00:01.000001 goodbye",
                 Exit::Code(0),
                 error("the program exited with code 0 after printing: goodbye"),
+            ),
+            (
+                "[INFO] starting\n[ERROR] bad node id\n[INFO] exiting",
+                Exit::Code(1),
+                error("the program exited with code 1 after printing: [ERROR] bad node id"),
             ),
             (
                 "Traceback (most recent call last):\n  File \"a.py\"\nKeyError: 1",
