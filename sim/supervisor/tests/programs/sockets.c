@@ -257,6 +257,8 @@ CASE(unix_names) {
     SHOW_READ(read(server, buffer, 10));
     MUST(getsockopt(server, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}));
     SHOW(peer.pid == child && peer.uid == getuid());
+    // The child holds the listener open until it exits.
+    MUST(waitpid(child, NULL, 0));
     for (int i = 0; i < 3; i++) SHOW(connect_to(client = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0), local("moved")));
     close(listener);
     SHOW(read(client - 1, buffer, 1));
