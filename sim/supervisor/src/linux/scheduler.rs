@@ -8,17 +8,14 @@ use super::{
     end::End,
     kernel::{Args, Call, Kernel, NANOS_PER_SECOND, OnSignal, Stop, Thread, Wait},
     objects::Edges,
-    tracee::{Instruction, Trap, cpuid, prepare_thread},
+    tracee::{Instruction, Trap, Watchdog, cpuid, prepare_thread},
 };
 use crate::program::Exit;
 use futures_util::FutureExt;
 use nix::errno::Errno;
 use squall_env::{Env, LocalInstant};
 use squall_machine::{SignalListener, SimEnv, SimSleep};
-use std::{
-    task::{Context, Poll},
-    time::Duration,
-};
+use std::task::{Context, Poll};
 
 /// The number of times in a row that a thread may be found spinning. With the growing pauses in
 /// between, this takes about 20 simulated seconds.
@@ -37,7 +34,7 @@ pub(super) struct Scheduler {
     listeners: [SignalListener; HOST_SIGNALS.len()],
     /// The events of `listeners`, and their count at the last check.
     signal_edges: (Edges, Option<u64>),
-    cpu_limit: Option<Duration>,
+    watchdog: Watchdog,
     /// The buffer for one line of the call log, if calls are logged.
     call_line: Option<String>,
 }
@@ -48,7 +45,7 @@ impl Scheduler {
             timer: None,
             listeners: HOST_SIGNALS.map(SignalListener::new),
             signal_edges: (kernel.new_edges(), None),
-            cpu_limit: kernel.process.watchdog_limit(),
+            watchdog: Watchdog::new(kernel.process.watchdog_limit()),
             call_line: kernel.process.logs_system_calls().then(String::new),
             kernel,
         }
@@ -87,7 +84,9 @@ impl Scheduler {
                 return Ok(());
             }
             if !self.choose_thread() {
-                self.kernel.timing.note_idle(self.kernel.clock.now());
+                if self.kernel.timing.note_idle(self.kernel.clock.now()) {
+                    self.watchdog.note_idle();
+                }
                 self.sleep_until(next_deadline, cx);
                 return Ok(());
             }
@@ -121,6 +120,7 @@ impl Scheduler {
         let (kernel, cx) = (&mut self.kernel, &mut Context::from_waker(edges.waker()));
         for (signal, listener) in HOST_SIGNALS.into_iter().zip(&mut self.listeners) {
             while listener.poll_recv(cx).is_ready() {
+                kernel.timing.note_stop_request();
                 kernel.request_stop(signal)?;
             }
         }
@@ -296,14 +296,15 @@ impl Scheduler {
         } = &mut self.kernel;
         let thread = &mut threads[*current];
         thread.blocked_by_handlers = 0;
-        clock.publish(&tracee.pages);
+        let readings = timing.reading_batch();
+        clock.publish(&tracee.pages, readings);
         let trap = tracee
-            .run(&mut thread.traced, self.cpu_limit, has_pending)
+            .run(&mut thread.traced, &mut self.watchdog, has_pending)
             .map_err(|end| match end {
                 End::Stuck(reason) => End::Stuck(format!("thread {} {reason}", thread.id)),
                 other => other,
             })?;
-        if clock.collect(&tracee.pages) {
+        if clock.collect(&tracee.pages, readings) {
             clock.spend(timing.reading_batch_cost());
         }
         match trap {

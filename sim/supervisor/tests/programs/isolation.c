@@ -134,6 +134,16 @@ CASE(poll_clock) {
     printf("%ld\n", count);
 }
 
+static void count_signal(int signal) { counter += signal > 0; }
+
+// Like `poll_clock`, but only after SIGTERM.
+CASE(poll_clock_while_stopping) {
+    signal(SIGTERM, count_signal);
+    puts("ready");
+    while (!counter) usleep(1000);
+    case_poll_clock();
+}
+
 // Prints the number of system calls that fit into 1 second.
 CASE(poll_system_call) {
     long count = 0, end = nanos(CLOCK_MONOTONIC) + 1000000000;

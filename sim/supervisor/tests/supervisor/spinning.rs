@@ -3,8 +3,9 @@
 use crate::{
     programs::program,
     reexecute::{assert_passes, child_argument, command},
-    simulation::{abort_of, run, run_twice},
+    simulation::{abort_of, run, run_twice, simulate},
 };
+use squall_effect::Signal;
 use squall_machine::AbortKind;
 
 #[test]
@@ -29,6 +30,18 @@ fn busy_polling_uses_up_virtual_time_quickly() {
         let iterations: u64 = output.lines[0].parse().unwrap();
         assert!((1_000..most).contains(&iterations), "{case}: {iterations}");
     }
+}
+
+#[test]
+fn busy_polling_during_a_stop_ends_after_few_iterations() {
+    let program = program("isolation", "poll_clock_while_stopping");
+    let output = simulate(1, async |node| {
+        let running = node.start_until_ready(program).await;
+        _ = node.machine.signal(node.host, Signal::Terminate);
+        running.finish().await
+    });
+    let iterations: u64 = output.lines[0].parse().unwrap();
+    assert!((1_000..20_000).contains(&iterations), "{iterations}");
 }
 
 #[test]

@@ -20,9 +20,6 @@ pub(crate) const TICK: u64 = 10_000_000;
 /// The lead over the host's clock, in nanoseconds, at which the program sleeps.
 const LEAD_MAX: u64 = 50_000;
 
-/// The number of times that a thread may read the clock before it must make a system call.
-const READINGS_MAX: u64 = 1_000;
-
 /// The first second after the latest supported date: 2200-01-01.
 const DATE_END: u64 = 7_258_118_400;
 
@@ -113,23 +110,24 @@ impl Clock {
         self.monotonic(deadline).saturating_sub(self.now)
     }
 
-    /// Sets the clock that the vDSO reads, before a thread runs.
-    pub(crate) fn publish(&self, pages: &SharedPages) {
+    /// Sets the clock that the vDSO reads, before a thread runs. After `readings` readings, the
+    /// thread must make a system call.
+    pub(crate) fn publish(&self, pages: &SharedPages, readings: u64) {
         pages.word(Word::Time).store(self.now, Relaxed);
         pages
             .word(Word::WallOffset)
             .store(self.wall_offset as u64, Relaxed);
-        pages.word(Word::Budget).store(READINGS_MAX, Relaxed);
+        pages.word(Word::Budget).store(readings, Relaxed);
     }
 
     /// Accounts for the readings that a thread has made since [`Clock::publish`]. Returns whether
     /// it has used up all of them.
-    pub(crate) fn collect(&mut self, pages: &SharedPages) -> bool {
+    pub(crate) fn collect(&mut self, pages: &SharedPages, readings: u64) -> bool {
         let spent = pages
             .word(Word::Time)
             .load(Relaxed)
             .saturating_sub(self.now);
-        self.spend(spent.min(READINGS_MAX * READING_NANOS));
-        spent >= READINGS_MAX * READING_NANOS
+        self.spend(spent.min(readings * READING_NANOS));
+        spent >= readings * READING_NANOS
     }
 }

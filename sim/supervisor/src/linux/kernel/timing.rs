@@ -11,6 +11,12 @@ const TIMER_SLACK: u64 = 50 * MICROSECOND;
 /// The number of system calls without a pause after which a program counts as busy-polling.
 const BUSY_CALLS: u64 = 20_000;
 
+/// The number of times that a thread may read the clock before it must make a system call.
+const READING_BATCH: u64 = 1_000;
+
+/// Replaces [`READING_BATCH`] in a program that busy-polls while it is being stopped.
+const STOPPING_READING_BATCH: u64 = 10;
+
 /// The number of times that a program may use up its clock readings without a pause before it
 /// counts as busy-polling.
 const BUSY_READING_BATCHES: u64 = 50;
@@ -30,6 +36,8 @@ pub(crate) struct Timing {
     reading_batches_since_idle: u64,
     /// The time at which the last stall of a thread ends.
     stalled_until: u64,
+    /// True if a fault has requested that the program stop.
+    is_stopping: bool,
 }
 
 impl Timing {
@@ -41,6 +49,7 @@ impl Timing {
             calls_since_idle: 0,
             reading_batches_since_idle: 0,
             stalled_until: 0,
+            is_stopping: false,
             rng,
         }
     }
@@ -76,22 +85,48 @@ impl Timing {
         }
     }
 
+    /// Notes that a fault has requested that the program stop.
+    pub(crate) fn note_stop_request(&mut self) {
+        self.is_stopping = true;
+    }
+
+    /// Returns whether the program seems to spin during its shutdown, for example on a closed
+    /// listener. Time can then pass quickly, because at worst the program is killed when its grace
+    /// period ends.
+    fn spins_while_stopping(&self) -> bool {
+        self.is_stopping && self.reading_batches_since_idle >= 2
+    }
+
+    /// Returns the number of times that a thread may read the clock before its next system call.
+    pub(crate) fn reading_batch(&self) -> u64 {
+        match self.spins_while_stopping() {
+            true => STOPPING_READING_BATCH,
+            false => READING_BATCH,
+        }
+    }
+
     /// Returns the extra time for the work of a thread that has used up its clock readings. It
     /// grows in a program that never waits, whose loop would otherwise run for far more real time
     /// than virtual time.
     pub(crate) fn reading_batch_cost(&mut self) -> u64 {
         self.reading_batches_since_idle += 1;
+        if self.spins_while_stopping() {
+            return READING_BATCH_COST_MAX;
+        }
         let excess = self
             .reading_batches_since_idle
             .saturating_sub(BUSY_READING_BATCHES);
         READING_BATCH_COST_MAX.min(excess * 50 * MICROSECOND)
     }
 
-    /// Notes that all threads wait at the time `now`. A stalled thread is not waiting by choice.
-    pub(crate) fn note_idle(&mut self, now: u64) {
-        if now >= self.stalled_until {
+    /// Notes that all threads wait at the time `now`. Returns false if one of them is only stalled,
+    /// in which case the program still counts as busy.
+    pub(crate) fn note_idle(&mut self, now: u64) -> bool {
+        let is_idle = now >= self.stalled_until;
+        if is_idle {
             (self.calls_since_idle, self.reading_batches_since_idle) = (0, 0);
         }
+        is_idle
     }
 
     /// Decides whether a thread loses its CPU before a system call, and for how long.

@@ -11,6 +11,7 @@ mod startup;
 mod thread;
 mod tracer;
 mod vdso;
+mod watchdog;
 
 pub use cpuid::cpu_profile;
 pub(crate) use cpuid::cpuid;
@@ -20,6 +21,7 @@ pub(crate) use running::{Instruction, Trap};
 pub(crate) use startup::{Launch, fixed_addresses_problem, is_native_executable};
 pub(crate) use thread::TracedThread;
 pub(crate) use tracer::prepare_thread;
+pub(crate) use watchdog::Watchdog;
 
 /// The id of a program's first process. The ids of later threads and processes count up from it.
 pub(crate) const PROCESS_ID: u32 = 100;

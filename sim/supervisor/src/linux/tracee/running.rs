@@ -4,6 +4,7 @@ use super::{
     process::Tracee,
     spin::{Probe, probe},
     thread::{TracedThread, next_event, next_event_or_tick},
+    watchdog::Watchdog,
 };
 use crate::{
     linux::{
@@ -65,20 +66,22 @@ impl TracedThread {
 /// Measures the CPU time that a thread uses without stopping.
 struct Stopwatch {
     start: Option<Duration>,
+    used: Duration,
     next_probe: Duration,
 }
 
 impl Tracee {
-    /// Resumes `thread` and waits for its next trap. Fails if it uses `limit` of CPU time first.
+    /// Resumes `thread` and waits for its next trap. Fails if `watchdog` expires first.
     /// The return from a signal handler is a trap only if `traps_returns` is true.
     pub(crate) fn run(
         &self,
         thread: &mut TracedThread,
-        limit: Option<Duration>,
+        watchdog: &mut Watchdog,
         traps_returns: bool,
     ) -> Result<Trap, End> {
         let mut stopwatch = Stopwatch {
             start: None,
+            used: Duration::ZERO,
             next_probe: FIRST_PROBE,
         };
         let how = if traps_returns {
@@ -90,7 +93,7 @@ impl Tracee {
         thread.is_before_call = false;
         loop {
             thread.resume(how, std::mem::take(&mut signal))?;
-            let mut event = self.wait(thread.tid, &mut stopwatch, limit)?;
+            let mut event = self.wait(thread.tid, &mut stopwatch, watchdog)?;
             if event == Event::Interrupted {
                 match probe(self, thread)? {
                     Probe::Parked => return Ok(Trap::Spinning),
@@ -130,7 +133,7 @@ impl Tracee {
         &self,
         tid: Pid,
         stopwatch: &mut Stopwatch,
-        limit: Option<Duration>,
+        watchdog: &mut Watchdog,
     ) -> Result<Event, End> {
         loop {
             match next_event_or_tick(tid)? {
@@ -141,14 +144,8 @@ impl Tracee {
                 .cpu_time(tid)
                 .ok_or_else(|| End::lost("it has no CPU time"))?;
             let used = cpu - *stopwatch.start.get_or_insert(cpu);
-            if let Some(limit) = limit.filter(|limit| used >= *limit) {
-                return Err(End::Stuck(format!(
-                    "ran for {limit:?} of CPU time without a system call. This is usually an \
-                     endless loop, or a busy wait that changes memory or registers and so cannot \
-                     be suspended at a repeatable point. Make the loop sleep or yield; if the \
-                     computation really takes this long, raise SQUALL_WATCHDOG (seconds)"
-                )));
-            }
+            watchdog.check(used, used - stopwatch.used)?;
+            stopwatch.used = used;
             if used >= stopwatch.next_probe {
                 stopwatch.next_probe = 2 * used;
                 ptrace::interrupt(tid).map_err(End::lost)?;
