@@ -15,8 +15,9 @@ enter_examples() {
   squall examples
 }
 
-# build_program DIR: builds the programs of a package without the simulator's flags, and adds them to PATH.
+# build_program DIR: lints and builds the programs of a package without the simulator's flags, and adds them to PATH.
 build_program() {
+  without_flags cargo clippy --quiet --locked --all-targets --manifest-path "$1/Cargo.toml" -- -D warnings
   without_flags cargo install --quiet --debug --locked --path "$1" --root "$work/programs"
   PATH=$work/programs/bin:$PATH
 }

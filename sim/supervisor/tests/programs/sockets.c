@@ -1,4 +1,4 @@
-// UDP, IPv6, Unix sockets, address reuse and timer descriptors. Every case also runs natively, on loopback addresses.
+// UDP, IPv6, Unix sockets, address reuse and timer descriptors. The cases that use only loopback addresses also run natively.
 
 #include "common.h"
 #include <sys/timerfd.h>
