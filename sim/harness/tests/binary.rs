@@ -114,6 +114,33 @@ nodes:
     harness(system_file("roles", keys)).test(scenario.expect_violation("never", 1).build());
 }
 
+/// A quorum of the whole cluster would need only one of the three spare nodes.
+#[test]
+fn healing_a_quorum_restarts_a_majority_of_each_role() {
+    let keys = "args: [conf]
+files: { conf: '{client_port} durable' }
+nodes:
+  main: { count: 2 }
+  spare: { count: 3, clients: false, events: { spare-up: leading } }
+";
+    let scenario = |restarts: u32| {
+        format!(
+            "format: 1
+name: quorum
+duration: 2s
+workloads: [get-put: {{ clients: 1, think: 200ms }}]
+faults: [{{ at: 1s, kill: {{ target: {{ role: spare }} }} }}]
+liveness: {{ heal: quorum }}
+never: [{{ event: spare-up, after: 1s, at_most: {restarts} }}]
+checkers: [never]
+"
+        )
+    };
+    harness(system_file("quorum", keys)).test(Scenario::yaml(scenario(2)).seeds(1));
+    let too_few = scenario(1) + "expect: { violation: never, within_seeds: 1 }\n";
+    harness(system_file("quorum", keys)).test(Scenario::yaml(too_few));
+}
+
 #[test]
 fn an_exit_is_a_violation_unless_the_node_is_restarted() {
     let keys = "args: [conf]\nfiles: { conf: '{client_port} flaky' }\n";

@@ -7,9 +7,12 @@ use crate::{
     file::{Boot, Topology},
     programs::node_programs,
 };
-use squall_history::NodeId;
+use squall_history::{NodeId, SimTime};
 use squall_run::Pack;
-use squall_scenario::{Cluster, Party, Plan, plan};
+use squall_scenario::{
+    Cluster, Party, Plan, plan,
+    shrink::{Oracle, shrink},
+};
 use std::{collections::BTreeSet, net::Ipv4Addr};
 
 /// Roles for n1, n2 to n4, and n5 to n7.
@@ -176,4 +179,41 @@ fn the_hash_covers_the_contents_of_a_copied_file() {
     };
     assert_eq!(hash("a"), hash("b"));
     assert_ne!(hash("a"), hash("c"));
+}
+
+/// An oracle that records every candidate and rejects it, so that the shrinker tries all its steps.
+#[derive(Default)]
+struct Recorder(Vec<Plan>);
+
+impl Oracle for Recorder {
+    fn first(&mut self, candidates: &[Plan]) -> Option<usize> {
+        self.0.extend_from_slice(candidates);
+        None
+    }
+    fn width(&self) -> usize {
+        1
+    }
+    fn is_spent(&self) -> bool {
+        self.0.len() > 300
+    }
+    fn persist(&mut self, _persist: bool) {}
+    fn score(&mut self, _plan: &Plan) -> usize {
+        1
+    }
+    fn steadier(&mut self, _than: &Plan, _candidates: &[Plan]) -> Option<(usize, usize)> {
+        None
+    }
+    fn trials(&self) -> usize {
+        1
+    }
+    fn demand(&mut self, _score: usize) {}
+}
+
+#[test]
+fn shrinking_keeps_every_node_in_its_role() {
+    let faults = "faults: [{ every: 200ms, pause: { target: n6, for: 10ms } }]";
+    let (plan, mut oracle) = (plans(&system(FIXED), faults).remove(0), Recorder::default());
+    shrink(&plan, &[], SimTime(4_000_000_000), &mut oracle);
+    assert!(oracle.0.iter().all(|candidate| candidate.nodes() == 7));
+    assert_eq!(Vec::from_iter(targets(&oracle.0)), ["n6"]);
 }
