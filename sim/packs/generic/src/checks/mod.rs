@@ -8,6 +8,7 @@ mod known_values;
 mod models;
 mod mutual_exclusion;
 mod raw;
+mod set_order;
 #[cfg(test)]
 mod tests;
 mod unknown_writes;

@@ -3,7 +3,7 @@
 use super::{
     calls::{Object, any_request, calls, objects, worst},
     raw::{check_model, history_of},
-    unknown_writes,
+    set_order, unknown_writes,
 };
 use crate::request::{Guarantee, Workload};
 use squall_history::View;
@@ -48,6 +48,9 @@ fn check_object(view: &View<'_>, object: &Object<'_>) -> Verdict {
     };
     let calls = object.accesses.iter().map(|access| access.call);
     let mut history = history_of(calls);
+    if object.workload == Workload::Set && set_order::is_linearizable(&history.calls) {
+        return Verdict::Valid;
+    }
     unknown_writes::resolve(object, &mut history);
     check_model(view, model, &history)
 }
