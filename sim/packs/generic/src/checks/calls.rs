@@ -4,7 +4,7 @@ use crate::{
     request::{Guarantee, Request, Verb, Workload},
     response::Response,
 };
-use squall_history::{CompletedOp, EntryKind, OpEnd, SimTime, View};
+use squall_history::{CompletedOp, EntryKind, NodeId, OpEnd, SimTime, View};
 use squall_judge::{Verdict, Witness};
 use std::{collections::BTreeMap, fmt};
 
@@ -17,6 +17,8 @@ pub(super) struct Call<'v> {
     pub(super) response: Option<&'v Response>,
     /// True if the operation was invoked after the load had stopped.
     pub(super) is_final: bool,
+    /// The node that served the operation, if it succeeded and its client reports nodes.
+    pub(super) served_by: Option<NodeId>,
 }
 
 impl<'v> Call<'v> {
@@ -120,12 +122,24 @@ impl<'v> Object<'v> {
 pub(super) fn calls<'v>(view: &'v View<'_>) -> Vec<Call<'v>> {
     let mut entries = view.entries();
     let marker = entries.find(|(_, entry)| matches!(entry.what, EntryKind::FinalReads));
+    let mut targets: BTreeMap<_, Vec<(usize, NodeId)>> = BTreeMap::new();
+    for (index, entry) in view.entries() {
+        if let EntryKind::Asks { client, node } = entry.what {
+            targets.entry(client).or_default().push((index, node));
+        }
+    }
+    let served_by = |op: &CompletedOp| {
+        let changes = op.output().and(targets.get(&op.client))?;
+        let before = changes.partition_point(|(index, _)| *index < op.ended_at);
+        changes[..before].last().map(|(_, node)| *node)
+    };
     let call = |op: &'v CompletedOp| {
         Some(Call {
             op,
             request: op.ask.get()?,
             response: op.output().and_then(|output| output.get()),
             is_final: marker.is_some_and(|(index, _)| op.invoked_at > index),
+            served_by: served_by(op),
         })
     };
     view.ops().iter().filter_map(call).collect()

@@ -97,11 +97,11 @@ fn never_succeeds(view: &View<'_>, all: &[Call<'_>], own: &[Call<'_>]) -> Option
     };
     let mut entries = view.entries();
     let healed = entries.find(|(_, entry)| matches!(entry.what, EntryKind::Healed { .. }));
-    let mut recent = all
-        .iter()
-        .filter(|call| healed.is_none_or(|(at, _)| call.op.invoked_at > at));
+    let is_recent = |call: &Call<'_>| healed.is_none_or(|(at, _)| call.op.invoked_at > at);
+    let mut recent = all.iter().filter(|call| is_recent(call));
     if let Some(writes) = unsuccessful(&|call| call.request.changes_stored_state())
         && writes.len() >= FEW
+        && writes.iter().any(&is_recent)
         && recent.any(|call| call.response.is_some())
     {
         return Some(report(&format!("`{}`", writes[0].request.verb()), &writes));

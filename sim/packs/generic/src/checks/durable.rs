@@ -7,7 +7,7 @@ use super::{
     raw::{check_model, from_calls, list, raw_call},
 };
 use crate::{
-    request::{Verb, Workload},
+    request::{Guarantee, Verb, Workload},
     response::{Response, show},
 };
 use squall_history::{EntryKind, View};
@@ -66,10 +66,11 @@ fn why_no_final_read(view: &View<'_>, object: &Object<'_>) -> String {
     format!("no final read of {key} succeeded{error}")
 }
 
-/// The final value must come from a write that did not complete before the last acknowledged write
-/// began.
+/// The final value must come from a write that no acknowledged write has superseded.
+///
+/// Under eventual consistency, the service may order the writes of different nodes in any way. A write
+/// then supersedes only those that its own node had acknowledged.
 fn check_register(object: &Object<'_>, acknowledged: &[&Access<'_>], last: &Access<'_>) -> Verdict {
-    let latest = acknowledged[acknowledged.len() - 1].call;
     let value = last.observed.first();
     let sources = object.writes().filter(|write| {
         let matches = value.map_or(write.verb == Verb::Delete, |value| {
@@ -77,12 +78,19 @@ fn check_register(object: &Object<'_>, acknowledged: &[&Access<'_>], last: &Acce
         });
         matches && write.call.may_have_applied()
     });
-    let source = sources
-        .map(|write| write.call)
-        .max_by_key(|w| w.op.ended_at);
-    if source.is_some_and(|write| write.op.ended_at > latest.op.invoked_at) {
+    let is_eventual = object.guarantee == Guarantee::Eventual;
+    let superseding = |source: Call<'_>| {
+        let newest_first = acknowledged.iter().rev().map(|write| write.call);
+        let mut later = newest_first.take_while(|write| write.op.invoked_at > source.op.ended_at);
+        later.find(|write| !is_eventual || write.served_by == source.served_by)
+    };
+    let sources: Vec<Call<'_>> = sources.map(|write| write.call).collect();
+    if sources.iter().any(|source| superseding(*source).is_none()) {
         return Verdict::Valid;
     }
+    let source = sources.into_iter().max_by_key(|write| write.op.ended_at);
+    let newest = acknowledged[acknowledged.len() - 1].call;
+    let latest = source.and_then(superseding).unwrap_or(newest);
     let found = match (value, source) {
         (None, _) => "no value".to_string(),
         (Some(value), None) => show(value),

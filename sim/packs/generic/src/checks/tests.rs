@@ -56,6 +56,8 @@ enum Fault {
     MissingAsText,
     /// Some writes have an unknown outcome, and are visible only until the next write.
     RolledBackAdds,
+    /// Each client uses its own node, and the first write to a key wins over all later ones.
+    FirstWriteWins,
     /// Reads on n2 find nothing.
     EmptyReplica,
     /// Reads on n2 find nothing until 5 seconds after the first read on a specific node.
@@ -152,6 +154,9 @@ impl Store {
                 values.retain(|owner| *owner != request.owner);
                 Response::Done
             }
+            Verb::Write if self.fault == Fault::FirstWriteWins && !values.is_empty() => {
+                Response::Done
+            }
             Verb::Delete => {
                 values.clear();
                 Response::Done
@@ -223,6 +228,7 @@ struct InMemoryClient {
     store: Arc<Mutex<Store>>,
     sink: StreamSink,
     has_restarted: bool,
+    node: NodeId,
 }
 
 impl Client for InMemoryClient {
@@ -233,6 +239,9 @@ impl Client for InMemoryClient {
                 self.sink.record_event(event);
             }
             let request: &Request = op.get().unwrap();
+            if self.store.lock().unwrap().fault == Fault::FirstWriteWins {
+                self.sink.record_target(self.node);
+            }
             let hangs = self.store.lock().unwrap().fault == Fault::SlowAndHangingReplicas;
             if hangs && request.replica == Some(NodeId(3)) {
                 SimEnv::sleep(Duration::from_secs(4)).await;
@@ -283,6 +292,7 @@ impl Pack for InMemory {
             store: self.0.clone(),
             sink: client.sink,
             has_restarted: false,
+            node: NodeId(client.ordinal),
         })
     }
 }
@@ -416,6 +426,45 @@ fn replicas_must_agree_once_they_have_had_time_to_settle() {
         let impatient = format!("{name}: {{ consistency: eventual, settle: 2s }}");
         assert_violates(&impatient, Fault::SlowReplica, "convergence", "diverged");
     }
+}
+
+/// Returns a script in which these clients write to one register, one after the other.
+fn writes_by(clients: [u32; 2], guarantee: &str) -> String {
+    let op = |(step, client): (usize, &u32)| {
+        format!(
+            "{{ client: {client}, at: {step}00ms, op: {{ workload: register, op: write, key: k, \
+             value: 7{step}, guarantee: {guarantee} }} }}"
+        )
+    };
+    let ops: Vec<String> = (1..).zip(&clients).map(op).collect();
+    format!("script: {{ clients: 2, ops: [{}] }}", ops.join(", "))
+}
+
+#[test]
+fn under_eventual_consistency_only_writes_to_one_node_are_ordered() {
+    let verdict = |clients, guarantee| {
+        let verdicts = run(&writes_by(clients, guarantee), Fault::FirstWriteWins).verdicts;
+        verdicts
+            .into_iter()
+            .find(|(name, _)| *name == "durable")
+            .unwrap()
+            .1
+    };
+    assert_eq!(verdict([1, 2], "eventual"), Verdict::Valid);
+    assert!(matches!(verdict([1, 1], "eventual"), Verdict::Invalid(_)));
+    assert!(matches!(
+        verdict([1, 2], "linearizable"),
+        Verdict::Invalid(_)
+    ));
+}
+
+#[test]
+fn writes_that_fail_only_before_the_faults_end_are_no_misconfiguration() {
+    let increment = "{ at: 10ms, op: { workload: counter, op: increment, key: n } }";
+    let increments = format!("script: {{ ops: [{}] }}", [increment; 4].join(", "));
+    let workloads = format!("register: {{}} }}, {{ {increments}");
+    let verdicts = run(&workloads, Fault::Rejects(Verb::Increment)).verdicts;
+    assert_eq!(verdicts[0], ("client-setup", Verdict::Valid));
 }
 
 #[test]
