@@ -4,6 +4,7 @@ use crate::{
     programs::program,
     simulation::{abort_of, run, simulate, try_simulate},
 };
+use squall_supervisor::Program;
 use std::{fs, os::unix::fs::symlink, time::Duration};
 
 #[test]
@@ -41,6 +42,18 @@ fn store_beyond_the_size_limit_ends_the_run() {
     for abort in [at_exit, at_kill.unwrap_err()] {
         assert!(abort.message.contains("more than 1 GiB"), "{abort}");
     }
+}
+
+#[test]
+fn only_a_directory_with_reports_of_runs_is_hidden() {
+    let dir = tempfile::tempdir().unwrap();
+    for path in ["reports/runs", "app/reports"] {
+        fs::create_dir_all(dir.path().join(path)).unwrap();
+    }
+    let mut program = Program::new("/bin/sh");
+    program.args = ["-c", "cd /opt/x && echo * app/*"].map(String::from).into();
+    program.mounts = vec![("/opt/x".to_string(), dir.path().to_path_buf())];
+    assert_eq!(run(1, &program).0.lines, ["app app/reports"]);
 }
 
 #[test]

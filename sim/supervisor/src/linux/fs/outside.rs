@@ -87,7 +87,13 @@ impl Outside {
         let metadata = real.metadata().map_err(errno_of)?;
         let is_hidden =
             HIDDEN_DIRS.iter().any(|dir| real.starts_with(dir)) && !real.starts_with("/dev/shm");
-        if is_hidden || bytecode::is_hidden(path) || !(metadata.is_file() || metadata.is_dir()) {
+        // Squall writes its reports into the project between two runs that must be the same.
+        let is_reports = real.ends_with("reports") && real.join("runs").is_dir();
+        if is_hidden
+            || is_reports
+            || bytecode::is_hidden(path)
+            || !(metadata.is_file() || metadata.is_dir())
+        {
             return Err(Errno::ENOENT);
         }
         Ok(Entry::Host(real, metadata))
