@@ -130,7 +130,7 @@ name: quorum
 duration: 2s
 workloads: [get-put: {{ clients: 1, think: 200ms }}]
 faults: [{{ at: 1s, kill: {{ target: {{ role: spare }} }} }}]
-liveness: {{ heal: quorum }}
+liveness: {{ heal: quorum, within: 5s }}
 never: [{{ event: spare-up, after: 1s, at_most: {restarts} }}]
 checkers: [never]
 "

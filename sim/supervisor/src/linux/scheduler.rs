@@ -6,7 +6,7 @@
 use super::{
     calls,
     end::End,
-    kernel::{Args, Call, Kernel, NANOS_PER_SECOND, OnSignal, Stop, Thread, Wait},
+    kernel::{Args, Call, Kernel, NANOS_PER_SECOND, OnSignal, Readings, Stop, Thread, Wait},
     objects::Edges,
     tracee::{Instruction, Trap, Watchdog, cpuid, prepare_thread},
 };
@@ -230,7 +230,7 @@ impl Scheduler {
             kernel.process.log_system_call(line);
         }
         let thread = kernel.thread();
-        thread.call = None;
+        (thread.call, thread.last_call) = (None, Some(number));
         if number != libc::SYS_sched_yield as u64 {
             thread.yields = 0;
         }
@@ -296,7 +296,10 @@ impl Scheduler {
         } = &mut self.kernel;
         let thread = &mut threads[*current];
         thread.blocked_by_handlers = 0;
-        let readings = timing.reading_batch();
+        let readings = Readings {
+            count: timing.reading_batch(),
+            nanos: timing.reading_cost(thread.last_call),
+        };
         clock.publish(&tracee.pages, readings);
         let trap = tracee
             .run(&mut thread.traced, &mut self.watchdog, has_pending)
@@ -338,7 +341,7 @@ impl Scheduler {
             Trap::Spinning => {
                 // Finding a spinning thread costs real time, so its pauses start long.
                 thread.yields = thread.yields.max(8) + 1;
-                thread.wait = Some(Wait::delay(clock.after(timing.backoff(thread.yields))));
+                thread.wait = Some(Wait::delay(clock.after(timing.spin_pause(thread.yields))));
             }
         }
         Ok(())

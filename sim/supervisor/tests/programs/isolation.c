@@ -134,6 +134,17 @@ CASE(poll_clock) {
     printf("%ld\n", count);
 }
 
+// Doubles a loop until it takes a microsecond, as .NET does when it starts.
+CASE(calibrate) {
+    long rounds = 8, start;
+    MUST(syscall(SYS_getcpu, NULL, NULL, NULL));
+    do {
+        rounds *= 2, start = nanos(CLOCK_MONOTONIC);
+        for (long i = 0; i < rounds; i++) counter++;
+    } while (nanos(CLOCK_MONOTONIC) - start <= 1000);
+    printf("%ld\n", rounds);
+}
+
 static void count_signal(int signal) { counter += signal > 0; }
 
 // Like `poll_clock`, but only after SIGTERM.

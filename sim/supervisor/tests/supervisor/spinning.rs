@@ -45,6 +45,14 @@ fn busy_polling_during_a_stop_ends_after_few_iterations() {
 }
 
 #[test]
+fn calibration_after_getcpu_ends_at_once() {
+    assert_eq!(
+        run_twice(1, &program("isolation", "calibrate")).lines,
+        ["16"]
+    );
+}
+
+#[test]
 fn empty_loop_is_diagnosed() {
     let abort = abort_of(program("isolation", "loop_forever"));
     assert_eq!(abort.kind, AbortKind::NoProgress);

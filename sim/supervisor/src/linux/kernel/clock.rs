@@ -4,10 +4,7 @@
 //! runs ahead of its host's instead, and the program sleeps whenever the lead grows too large.
 
 use crate::linux::objects::Now;
-use crate::linux::sys::{
-    pages::{SharedPages, Word},
-    vdso_code::READING_NANOS,
-};
+use crate::linux::sys::pages::{SharedPages, Word};
 use squall_env::Env;
 use squall_machine::{SimEnv, WALL_START};
 use std::{sync::atomic::Ordering::Relaxed, time::SystemTime};
@@ -29,6 +26,14 @@ pub(crate) enum Deadline {
     Monotonic(u64),
     /// A time since the Unix epoch. It moves when the wall clock jumps.
     Wall(u64),
+}
+
+/// The clock readings that a thread may make before it must make a system call.
+#[derive(Clone, Copy)]
+pub(crate) struct Readings {
+    pub(crate) count: u64,
+    /// The virtual time that each takes.
+    pub(crate) nanos: u64,
 }
 
 /// The clocks of a program. All times are in nanoseconds.
@@ -110,24 +115,26 @@ impl Clock {
         self.monotonic(deadline).saturating_sub(self.now)
     }
 
-    /// Sets the clock that the vDSO reads, before a thread runs. After `readings` readings, the
-    /// thread must make a system call.
-    pub(crate) fn publish(&self, pages: &SharedPages, readings: u64) {
+    /// Sets the clock that the vDSO reads, before a thread runs.
+    pub(crate) fn publish(&self, pages: &SharedPages, readings: Readings) {
         pages.word(Word::Time).store(self.now, Relaxed);
         pages
             .word(Word::WallOffset)
             .store(self.wall_offset as u64, Relaxed);
-        pages.word(Word::Budget).store(readings, Relaxed);
+        pages.word(Word::Budget).store(readings.count, Relaxed);
+        pages
+            .word(Word::ReadingNanos)
+            .store(readings.nanos, Relaxed);
     }
 
     /// Accounts for the readings that a thread has made since [`Clock::publish`]. Returns whether
     /// it has used up all of them.
-    pub(crate) fn collect(&mut self, pages: &SharedPages, readings: u64) -> bool {
+    pub(crate) fn collect(&mut self, pages: &SharedPages, readings: Readings) -> bool {
         let spent = pages
             .word(Word::Time)
             .load(Relaxed)
             .saturating_sub(self.now);
-        self.spend(spent.min(readings * READING_NANOS));
-        spent >= readings * READING_NANOS
+        self.spend(spent.min(readings.count * readings.nanos));
+        spent >= readings.count * readings.nanos
     }
 }

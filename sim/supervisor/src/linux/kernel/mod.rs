@@ -18,7 +18,7 @@ mod timers;
 mod timing;
 
 pub(crate) use actions::Action;
-pub(crate) use clock::{Deadline, NANOS_PER_SECOND, TICK};
+pub(crate) use clock::{Deadline, NANOS_PER_SECOND, Readings, TICK};
 pub(crate) use family::{Change, INIT, Member};
 pub(crate) use output::OutputFn;
 pub(crate) use reply::{Args, Reply, Stop, unsupported};

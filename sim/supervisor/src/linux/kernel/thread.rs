@@ -117,6 +117,8 @@ pub(crate) struct Thread {
     pub(crate) robust_list: u64,
     /// The number of times in a row that the thread has yielded or been found spinning.
     pub(crate) yields: u32,
+    /// The number of the last system call that the thread completed.
+    pub(crate) last_call: Option<u64>,
 }
 
 impl Thread {
@@ -134,6 +136,7 @@ impl Thread {
             exit_futex: 0,
             robust_list: 0,
             yields: 0,
+            last_call: None,
         }
     }
 

@@ -38,6 +38,8 @@ pub(crate) struct Timing {
     stalled_until: u64,
     /// True if a fault has requested that the program stop.
     is_stopping: bool,
+    /// The number of times that a thread was found spinning since that request.
+    spins_while_stopping: u64,
 }
 
 impl Timing {
@@ -50,6 +52,7 @@ impl Timing {
             reading_batches_since_idle: 0,
             stalled_until: 0,
             is_stopping: false,
+            spins_while_stopping: 0,
             rng,
         }
     }
@@ -93,15 +96,26 @@ impl Timing {
     /// Returns whether the program seems to spin during its shutdown, for example on a closed
     /// listener. Time can then pass quickly, because at worst the program is killed when its grace
     /// period ends.
-    fn spins_while_stopping(&self) -> bool {
+    fn polls_while_stopping(&self) -> bool {
         self.is_stopping && self.reading_batches_since_idle >= 2
     }
 
     /// Returns the number of times that a thread may read the clock before its next system call.
     pub(crate) fn reading_batch(&self) -> u64 {
-        match self.spins_while_stopping() {
+        match self.polls_while_stopping() {
             true => STOPPING_READING_BATCH,
             false => READING_BATCH,
+        }
+    }
+
+    /// Returns the time that one reading of the clock takes after the system call `last_call`.
+    ///
+    /// .NET calls `getcpu` and then doubles an empty loop until the loop takes a microsecond.
+    /// Computing takes no virtual time, so the reading itself must take that long.
+    pub(crate) fn reading_cost(&self, last_call: Option<u64>) -> u64 {
+        match last_call == Some(libc::SYS_getcpu as u64) {
+            true => 2 * MICROSECOND,
+            false => 50,
         }
     }
 
@@ -110,7 +124,7 @@ impl Timing {
     /// than virtual time.
     pub(crate) fn reading_batch_cost(&mut self) -> u64 {
         self.reading_batches_since_idle += 1;
-        if self.spins_while_stopping() {
+        if self.polls_while_stopping() {
             return READING_BATCH_COST_MAX;
         }
         let excess = self
@@ -155,6 +169,13 @@ impl Timing {
             0 => self.rng.in_range(100 * MICROSECOND..=5 * MILLISECOND),
             _ => self.rng.in_range(5 * MICROSECOND..=40 * MICROSECOND),
         }
+    }
+
+    /// Like [`Timing::backoff`], for a thread that was found spinning. Finding it is expensive, so
+    /// the pauses of a shutdown that spins again and again grow until its grace period ends.
+    pub(crate) fn spin_pause(&mut self, count: u32) -> u64 {
+        self.spins_while_stopping += u64::from(self.is_stopping);
+        self.backoff(count) + self.spins_while_stopping.saturating_sub(3) * 20 * MILLISECOND
     }
 
     /// Returns how long a thread pauses after it has yielded or spun `count` times in a row.

@@ -24,6 +24,8 @@ pub(crate) enum Word {
     Budget,
     /// The error number of a child that could not start its program.
     StartError,
+    /// The virtual time that one reading of the clock takes, in nanoseconds.
+    ReadingNanos,
 }
 
 impl Word {

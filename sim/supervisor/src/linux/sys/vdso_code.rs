@@ -6,9 +6,6 @@
 
 use super::pages::{DATA_ADDRESS, Word};
 
-/// The virtual time that one reading of the clock takes, in nanoseconds.
-pub(crate) const READING_NANOS: u64 = 50;
-
 /// The size of each function's code in bytes, including padding.
 const FUNCTION_SIZE: usize = 128;
 
@@ -25,8 +22,9 @@ std::arch::global_asm!(
     "  movabs r8, {data}",
     "  dec qword ptr [r8 + {budget}]",
     "  js 9f",
-    "  add qword ptr [r8 + {time}], {reading}",
-    "  mov rax, [r8 + {time}]",
+    "  mov rax, [r8 + {reading}]",
+    "  add rax, [r8 + {time}]",
+    "  mov [r8 + {time}], rax",
     ".endm",
     // Splits the nanoseconds in rax into seconds in rax and nanoseconds in rdx.
     ".macro squall_split_seconds",
@@ -99,7 +97,7 @@ std::arch::global_asm!(
     time = const Word::Time.offset(),
     wall_offset = const Word::WallOffset.offset(),
     budget = const Word::Budget.offset(),
-    reading = const READING_NANOS,
+    reading = const Word::ReadingNanos.offset(),
     size = const FUNCTION_SIZE,
     clock_gettime = const libc::SYS_clock_gettime,
     gettimeofday = const libc::SYS_gettimeofday,
