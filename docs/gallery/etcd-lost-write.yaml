@@ -3,7 +3,7 @@
 format: 1
 name: etcd-lost-write
 about: An unmodified etcd 3.4.16 with one member loses an acknowledged write in a power loss.
-world_seed: 8582208289103203882
+world_seed: 1
 system_file: etcd
 cluster: { nodes: 1, election_timeout: 500ms, snapshot_every: 100, disk: { sync: 1ms..20ms } }
 workloads:
