@@ -80,10 +80,13 @@ pub(super) fn run_detailed(r: &RunReport, history: &[Entry], details: &BinaryDet
             writeln!(out, "  {}", flat(line)).expect(infallible);
         }
     }
-    for picture in sorted_violations(r)
+    let mut pictures: Vec<String> = sorted_violations(r)
         .into_iter()
         .filter_map(|(_, witness)| picture(history, witness, r.columns))
-    {
+        .collect();
+    // Several checkers often report the same operations.
+    pictures.dedup();
+    for picture in pictures {
         writeln!(out, "\n{picture}").expect(infallible);
     }
     if !r.not_applicable.is_empty() {
