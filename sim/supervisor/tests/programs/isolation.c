@@ -155,6 +155,13 @@ CASE(poll_clock_while_stopping) {
     case_poll_clock();
 }
 
+// Prints the milliseconds that 30,000 reads take.
+CASE(read_without_waiting) {
+    long start = nanos(CLOCK_MONOTONIC), fd = MUST(open("/dev/zero", O_RDONLY));
+    for (int i = 0; i < 30000; i++) MUST(read(fd, buffer, 1));
+    printf("%ld\n", (nanos(CLOCK_MONOTONIC) - start) / 1000000);
+}
+
 // Prints the number of system calls that fit into 1 second.
 CASE(poll_system_call) {
     long count = 0, end = nanos(CLOCK_MONOTONIC) + 1000000000;

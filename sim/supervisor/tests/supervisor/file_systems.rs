@@ -47,7 +47,7 @@ fn store_beyond_the_size_limit_ends_the_run() {
 #[test]
 fn only_a_directory_with_reports_of_runs_is_hidden() {
     let dir = tempfile::tempdir().unwrap();
-    for path in ["reports/runs", "app/reports"] {
+    for path in ["reports/runs", "app/reports/runs", "app/reports/code"] {
         fs::create_dir_all(dir.path().join(path)).unwrap();
     }
     let mut program = Program::new("/bin/sh");

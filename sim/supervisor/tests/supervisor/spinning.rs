@@ -45,6 +45,13 @@ fn busy_polling_during_a_stop_ends_after_few_iterations() {
 }
 
 #[test]
+fn reading_data_is_not_polling() {
+    let (output, _) = run(1, &program("isolation", "read_without_waiting"));
+    let millis: u64 = output.lines[0].parse().unwrap();
+    assert!(millis < 300, "{millis}");
+}
+
+#[test]
 fn calibration_after_getcpu_ends_at_once() {
     assert_eq!(
         run_twice(1, &program("isolation", "calibrate")).lines,

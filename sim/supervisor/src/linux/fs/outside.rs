@@ -87,10 +87,8 @@ impl Outside {
         let metadata = real.metadata().map_err(errno_of)?;
         let is_hidden =
             HIDDEN_DIRS.iter().any(|dir| real.starts_with(dir)) && !real.starts_with("/dev/shm");
-        // Squall writes its reports into the project between two runs that must be the same.
-        let is_reports = real.ends_with("reports") && real.join("runs").is_dir();
         if is_hidden
-            || is_reports
+            || is_reports(&real)
             || bytecode::is_hidden(path)
             || !(metadata.is_file() || metadata.is_dir())
         {
@@ -200,4 +198,16 @@ impl Outside {
         }
         Ok(names.into_iter().collect())
     }
+}
+
+/// Returns whether the host's directory `dir` holds Squall's saved runs and nothing else. It appears
+/// in a project between two runs that must be the same.
+fn is_reports(dir: &Path) -> bool {
+    let is_ours = |entry: fs::DirEntry| {
+        let name = entry.file_name();
+        name == "runs" || name == "latest" || name.as_encoded_bytes().starts_with(b".")
+    };
+    dir.ends_with("reports")
+        && dir.join("runs").is_dir()
+        && fs::read_dir(dir).is_ok_and(|entries| entries.flatten().all(is_ours))
 }

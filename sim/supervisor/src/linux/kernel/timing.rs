@@ -30,7 +30,7 @@ pub(crate) struct Timing {
     slice: u64,
     /// The maximum time by which a very short sleep is extended.
     short_sleep_slack: u64,
-    /// The number of system calls since all threads last waited.
+    /// The number of system calls since all threads last waited, or one of them loaded data.
     calls_since_idle: u64,
     /// The number of times that the clock readings were used up since all threads last waited.
     reading_batches_since_idle: u64,
@@ -85,6 +85,23 @@ impl Timing {
             100 * MICROSECOND
         } else {
             2 * MICROSECOND
+        }
+    }
+
+    /// Notes that a system call has returned `result`. Loading files is not polling, however many
+    /// calls it takes.
+    pub(crate) fn note_result(&mut self, number: u64, result: i64) {
+        use libc::{SYS_getdents64, SYS_mmap, SYS_open, SYS_openat, SYS_pread64, SYS_read};
+        let loads = [
+            SYS_getdents64,
+            SYS_mmap,
+            SYS_open,
+            SYS_openat,
+            SYS_pread64,
+            SYS_read,
+        ];
+        if result > 0 && loads.contains(&(number as i64)) {
+            self.calls_since_idle = 0;
         }
     }
 
