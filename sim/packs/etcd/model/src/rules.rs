@@ -152,7 +152,7 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "A node may remove log entries only if they conflict with the leader's log."
         }
         ("raft", "committed-truncated") => {
-            "A leader must never remove an entry that was committed in its own term or an earlier one."
+            "A node must never remove an entry that was committed in its current term or an earlier one."
         }
         ("raft", "committed-overwritten") => "A committed entry must never be replaced by another.",
         ("raft", "committed-lost") => "A committed entry must survive a restart.",

@@ -17,6 +17,7 @@ use crate::{
 };
 use squall_history::Entry;
 use squall_judge::Verdict;
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use tabled::{Table, builder::Builder, settings::Style};
 
@@ -85,7 +86,8 @@ pub(super) fn run_detailed(r: &RunReport, history: &[Entry], details: &BinaryDet
         .filter_map(|(_, witness)| picture(history, witness, r.columns))
         .collect();
     // Several checkers often report the same operations.
-    pictures.dedup();
+    let mut printed = BTreeSet::new();
+    pictures.retain(|picture| printed.insert(picture.clone()));
     for picture in pictures {
         writeln!(out, "\n{picture}").expect(infallible);
     }
