@@ -18,7 +18,7 @@ use std::{
 /// never become empty.
 const DELIVERIES_MAX: u64 = 4;
 
-/// The number of rounds after which the replicas are compared without a node that serves no reads.
+/// The number of rounds after which the replicas are compared without a node that has served no read.
 const ROUNDS_FOR_SILENT_NODES: usize = 3;
 
 #[derive(Default)]
@@ -43,8 +43,8 @@ struct KeyState {
     deliveries: u64,
     /// True if a read since the last write has reflected all acknowledged writes.
     is_settled: bool,
-    /// The result of the last read on each node, or `None` if it did not succeed.
-    replicas: BTreeMap<NodeId, Option<Response>>,
+    /// The result of the last successful read on each node.
+    replicas: BTreeMap<NodeId, Response>,
     /// The number of reads that were sent to a specific node.
     replica_reads: usize,
 }
@@ -82,7 +82,7 @@ impl KeyState {
 
     /// Returns whether the nodes that serve reads agree on a result that reflects every write.
     fn has_converged(&self, nodes: usize) -> bool {
-        let results: Vec<&Response> = self.replicas.values().flatten().collect();
+        let results: Vec<&Response> = self.replicas.values().collect();
         let is_final = |first: &&Response| {
             self.is_complete(first, first.values(0)) && results.iter().all(|other| other == first)
         };
@@ -134,10 +134,7 @@ impl FinalReads for Tracker {
                 replicas: BTreeMap::new(),
                 replica_reads: 0,
             });
-            if let Some(node) = request.replica {
-                state.replicas.insert(node, None);
-                state.replica_reads += 1;
-            }
+            state.replica_reads += usize::from(request.replica.is_some());
             state.read.guarantee = state.read.guarantee.min(request.guarantee);
             state.read.settle_ms = state.read.settle_ms.max(request.settle_ms);
             if !matches!(verb, Verb::Read | Verb::Dequeue) {
@@ -159,7 +156,7 @@ impl FinalReads for Tracker {
                 continue;
             };
             if let Some(node) = request.replica {
-                state.replicas.insert(node, Some(Response::clone(response)));
+                state.replicas.insert(node, Response::clone(response));
             }
             let values = Response::values(response, step);
             state.deliveries += u64::from(verb == Verb::Dequeue && !values.is_empty());

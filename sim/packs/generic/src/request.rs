@@ -220,7 +220,8 @@ pub struct Request {
     /// The guarantee to check, which must be the same for all requests of a workload.
     #[serde(default, skip_serializing_if = "is_default")]
     pub guarantee: Guarantee,
-    /// The time for which a final read that misses a write is repeated, in milliseconds.
+    /// The time that the final reads have to agree and to reflect every write, in milliseconds. If it
+    /// is 0, each key is read once, and replicas are not compared.
     #[serde(default, skip_serializing_if = "is_default")]
     pub settle_ms: u32,
     /// The only node to contact. The final reads set this to compare replicas.

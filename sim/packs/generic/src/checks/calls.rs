@@ -107,14 +107,12 @@ impl<'v> Object<'v> {
         accesses.filter(|access| access.observes() && access.call.response.is_some())
     }
 
-    /// Returns the last read that was sent to each node to compare replicas, if it succeeded.
+    /// Returns, for each node, the last successful read among those that compare replicas.
     pub(super) fn replica_reads(&self) -> Vec<&Access<'v>> {
-        let accesses = self.accesses.iter();
-        let last: BTreeMap<_, _> = accesses
-            .filter_map(|access| Some((access.call.request.replica?, access)))
-            .collect();
-        let reads = last.into_values();
-        reads.filter(|read| read.call.response.is_some()).collect()
+        let by_node = self
+            .reads()
+            .filter_map(|read| Some((read.call.request.replica?, read)));
+        BTreeMap::from_iter(by_node).into_values().collect()
     }
 }
 

@@ -14,29 +14,49 @@ pub(super) const CHECKER: Checker = Checker {
     check: &|view| worst(objects(&calls(view)).iter().map(check_object)),
 };
 
+/// A successful read and its result.
+type Read<'v> = (Call<'v>, &'v Response);
+
 fn check_object(object: &Object<'_>) -> Verdict {
-    let reads = object.replica_reads();
-    let mut results = reads
-        .iter()
-        .filter_map(|read| Some((read.call, read.call.response?)));
-    let Some(first) = results.next() else {
-        return Verdict::Valid;
+    let reads = object.replica_reads().into_iter();
+    let reads: Vec<Read<'_>> = reads
+        .filter_map(|read| Some((read.call, read.call.response?)))
+        .collect();
+    // A node whose last read failed may have caught up since its last success.
+    let is_current = |(call, _): &Read<'_>| {
+        let mut newest_first = object.accesses.iter().rev().map(|access| access.call);
+        let last = newest_first.find(|other| other.request.replica == call.request.replica);
+        last.is_some_and(|last| last.op.id == call.op.id)
     };
-    let Some(other) = results.find(|(_, response)| *response != first.1) else {
-        return Verdict::Valid;
-    };
-    let summary = format!(
-        "the nodes still disagree on {} after {} ms: {}. If the service needs longer, raise `settle`",
-        show(object.key),
-        first.0.request.settle_ms,
-        difference(first, other)
-    );
-    violation("diverged", summary, &[first.0, other.0])
+    let current: Vec<Read<'_>> = reads.iter().copied().filter(is_current).collect();
+    let key = show(object.key);
+    match (disagreement(&current), disagreement(&reads)) {
+        (Some((a, b)), _) => {
+            let summary = format!(
+                "the nodes still disagree on {key} after {} ms: {}. If the service needs longer, \
+                 raise `settle`",
+                a.0.request.settle_ms,
+                difference(a, b)
+            );
+            violation("diverged", summary, &[a.0, b.0])
+        }
+        (None, Some((a, b))) => Verdict::Unknown(format!(
+            "the nodes disagreed on {key}, and a later read on one of them failed: {}",
+            difference(a, b)
+        )),
+        (None, None) => Verdict::Valid,
+    }
+}
+
+/// Returns two reads with different results.
+fn disagreement<'v>(reads: &[Read<'v>]) -> Option<(Read<'v>, Read<'v>)> {
+    let first = *reads.first()?;
+    Some((first, *reads.iter().find(|other| other.1 != first.1)?))
 }
 
 /// Describes two different results. Sets can be long, so this names one member that differs.
-fn difference(a: (Call<'_>, &Response), b: (Call<'_>, &Response)) -> String {
-    let only_in = |(has, own): (Call<'_>, &Response), (lacks, other): (Call<'_>, &Response)| {
+fn difference(a: Read<'_>, b: Read<'_>) -> String {
+    let only_in = |(has, own): Read<'_>, (lacks, other): Read<'_>| {
         let (Response::List(own), Response::List(other)) = (own, other) else {
             return None;
         };

@@ -64,6 +64,8 @@ enum Fault {
     SlowReplica,
     /// Reads on n2 fail.
     SilentReplica,
+    /// Like `EmptyReplica` for 5 seconds, and then like `SilentReplica`.
+    EmptyThenSilentReplica,
     /// Like `SlowReplica`, and each read on n3 times out after 4 seconds.
     SlowAndHangingReplicas,
 }
@@ -83,6 +85,11 @@ struct Store {
 }
 
 impl Store {
+    /// Returns whether less than 5 seconds have passed since the first read on a specific node.
+    fn is_early(&self) -> bool {
+        SimEnv::now().since(LocalInstant::default()) < self.start + Duration::from_secs(5)
+    }
+
     fn read(&self, key: &str) -> Vec<String> {
         let lag = match self.fault {
             Fault::StaleReads => 30,
@@ -98,11 +105,8 @@ impl Store {
     fn apply(&mut self, request: &Request) -> Response {
         if request.op == Verb::Read {
             let is_behind = match self.fault {
-                Fault::EmptyReplica => true,
-                Fault::SlowReplica | Fault::SlowAndHangingReplicas => {
-                    SimEnv::now().since(LocalInstant::default())
-                        < self.start + Duration::from_secs(5)
-                }
+                Fault::EmptyReplica | Fault::EmptyThenSilentReplica => true,
+                Fault::SlowReplica | Fault::SlowAndHangingReplicas => self.is_early(),
                 _ => false,
             };
             let values = match is_behind && request.replica == Some(NodeId(2)) {
@@ -185,6 +189,11 @@ impl Store {
         }
         match self.fault {
             Fault::Unreachable => return failure,
+            Fault::EmptyThenSilentReplica
+                if request.replica == Some(NodeId(2)) && !self.is_early() =>
+            {
+                return failure;
+            }
             Fault::SilentReplica if request.replica == Some(NodeId(2)) => return failure,
             Fault::Rejects(verb) if verb == request.op => return failure,
             Fault::Timeouts | Fault::HiddenValues if is_rare => {
@@ -458,13 +467,30 @@ fn under_eventual_consistency_only_writes_to_one_node_are_ordered() {
     ));
 }
 
+/// Checkers do not see faults, so any failure before the faults have ended may be due to one.
 #[test]
-fn writes_that_fail_only_before_the_faults_end_are_no_misconfiguration() {
+fn only_a_write_that_fails_after_the_faults_shows_a_misconfiguration() {
     let increment = "{ at: 10ms, op: { workload: counter, op: increment, key: n } }";
-    let increments = format!("script: {{ ops: [{}] }}", [increment; 4].join(", "));
-    let workloads = format!("register: {{}} }}, {{ {increments}");
-    let verdicts = run(&workloads, Fault::Rejects(Verb::Increment)).verdicts;
+    let script = format!("script: {{ ops: [{}] }}", [increment; 4].join(", "));
+    let fault = Fault::Rejects(Verb::Increment);
+    // The register's writes show recovery, so no further increment is attempted.
+    let verdicts = run(&format!("register: {{}} }}, {{ {script}"), fault).verdicts;
     assert_eq!(verdicts[0], ("client-setup", Verdict::Valid));
+    assert_misconfigured(&script, fault, "no `increment`");
+}
+
+#[test]
+fn a_replica_that_differs_and_then_fails_does_not_pass() {
+    let results = run(
+        "set: { consistency: eventual }",
+        Fault::EmptyThenSilentReplica,
+    );
+    assert_eq!(
+        results.verdict(),
+        VerdictKind::Unknown,
+        "{:#?}",
+        results.verdicts
+    );
 }
 
 #[test]

@@ -28,7 +28,7 @@ arguments! {
         mix: Mix<SetOps> = Mix::of(&[4, 1]),
         /// the guarantee to check; `eventual` allows stale reads, but no lost writes
         consistency: Consistency = Consistency::default(),
-        /// with `eventual`, the time for which a final read that misses a write is repeated
+        /// with `eventual`, the time that the nodes have to agree and to reflect every write
         settle: Settle = Settle::DEFAULT,
         /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
@@ -49,7 +49,7 @@ arguments! {
         mix: Mix<CounterOps> = Mix::of(&[1, 1]),
         /// the guarantee to check; `eventual` allows stale reads, but no lost writes
         consistency: Consistency = Consistency::default(),
-        /// with `eventual`, the time for which a final read that misses a write is repeated
+        /// with `eventual`, the time that the nodes have to agree and to reflect every write
         settle: Settle = Settle::DEFAULT,
         /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,

@@ -35,7 +35,7 @@ arguments! {
         value_size: ValueSize = ValueSize::ZERO,
         /// the guarantee to check; `eventual` allows stale reads, but no lost writes
         consistency: Consistency = Consistency::default(),
-        /// with `eventual`, the time for which a final read that misses a write is repeated
+        /// with `eventual`, the time that the nodes have to agree and to reflect every write
         settle: Settle = Settle::DEFAULT,
         /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
