@@ -9,13 +9,20 @@ system: generic
 system_file: d-engine
 cluster: { nodes: 3 }
 workloads:
-  - { register: { clients: 1, keys: 1, think: 200ms, mix: { write: 1 }, seed: 1836436179268800184 } }
-duration: 3s
+  - script:
+      clients: 1
+      ops:
+        - { client: 1, at: 200ms, op: { key: k1, op: write, value: "1001", workload: register } }
+        - { client: 1, at: 909.62ms, op: { key: k1, op: write, value: "2001", workload: register } }
+        - { client: 1, at: 1616.551ms, op: { key: k1, op: write, value: "3001", workload: register } }
+        - { client: 1, at: 1901.266ms, op: { key: k1, op: write, value: "4001", workload: register } }
+        - { client: 1, at: 2126.978ms, op: { key: k1, op: write, value: "5001", workload: register } }
+duration: 2.3s
 faults:
   - id: partition-1
     at: 2s
     partition: { isolate: leader, for: 500ms }
   - id: kill-1
-    at: 2.4s
+    at: 2.2s
     kill: { target: [n1, n2, n3], restart_after: 200ms }
 checkers: [liveness]
