@@ -86,7 +86,11 @@ fn a_saved_run_has_the_output_as_text_and_identifies_the_binary() {
 #[test]
 fn an_identical_replay_prints_no_warning() {
     let project = Project::with_saved_run();
-    let all = project.expect(&format!("replay {SAVED} --recheck"), 0, &["VALID"]);
+    let all = project.expect(
+        &format!("replay {SAVED} --recheck"),
+        0,
+        &["VALID", "a second run was identical"],
+    );
     assert!(!all.contains("warning") && !all.contains("differ"), "{all}");
 }
 

@@ -35,3 +35,4 @@ pub(crate) use seeds::SeedJob;
 pub use seeds::{SeedFinding, SeedsEvent, SeedsOptions, SeedsOutcome, run_seeds};
 pub use single::{CheckedRun, run_once, run_traced, run_until};
 pub(crate) use single::{has_violation, run_with_overrides};
+pub use squall_machine::Heartbeat;

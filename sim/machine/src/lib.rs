@@ -69,6 +69,7 @@ mod external;
 mod failpoint;
 mod failpoint_state;
 mod faults;
+mod heartbeat;
 mod host;
 mod hosting;
 mod ids;
@@ -96,6 +97,7 @@ pub use disk::{
 };
 pub use env::SimEnv;
 pub use failpoint_state::FailpointHit;
+pub use heartbeat::Heartbeat;
 pub use hosting::{ThreadWrapper, set_thread_wrapper};
 pub use ids::HostId;
 pub use machine::{Machine, MachineConfig};

@@ -38,6 +38,8 @@ pub(crate) struct Progress {
     nodes: u32,
     polls: AtomicU64,
     host: AtomicUsize,
+    /// The latest sample of the simulated clock, in nanoseconds.
+    now: AtomicU64,
     /// The CPU time that one poll may take, or `None` if the watchdog is disabled.
     pub(crate) limit: Option<Duration>,
     /// The CPU time that child processes used for this run, in nanoseconds.
@@ -73,6 +75,7 @@ impl Progress {
             nodes,
             polls: AtomicU64::new(0),
             host: AtomicUsize::new(NO_HOST),
+            now: AtomicU64::new(0),
             limit,
             child_cpu: AtomicU64::new(0),
             busy_samples_max: limit.map_or(u64::MAX, |limit| {
@@ -105,6 +108,7 @@ impl Progress {
 
     #[cold]
     fn sample(&self, host: usize, now: SimTime) {
+        self.now.store(now.0, Relaxed);
         let mut busy = lock(&self.busy);
         if now.since(busy.sampled_at) >= WAITED {
             *busy = Busy {
@@ -135,6 +139,11 @@ impl Progress {
         HostId(host)
             .node(self.nodes)
             .map_or_else(|client| format!("c{client}"), |node| node.to_string())
+    }
+
+    /// Returns the latest sample of the simulated clock.
+    pub(crate) fn now(&self) -> SimTime {
+        SimTime(self.now.load(Relaxed))
     }
 
     /// Returns the number of polls so far, and the host whose task is being polled.

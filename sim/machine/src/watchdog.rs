@@ -6,6 +6,7 @@
 
 use crate::{
     abort::{Abort, AbortKind},
+    heartbeat,
     progress::Progress,
 };
 use std::{
@@ -53,6 +54,7 @@ pub(crate) fn supervise(
 ) -> Result<(), Abort> {
     let mut stall: Option<Stall> = None;
     while finished.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
+        heartbeat::report(progress.now());
         let position = progress.position();
         let found = match (
             progress.abandoned(),

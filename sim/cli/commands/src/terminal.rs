@@ -3,12 +3,13 @@
 use console::{Style, Term, colors_enabled};
 use squall_engine::{
     BINARY_NONDETERMINISM_CAUSES, Error, Exit, NONDETERMINISM_CAUSES, Systems, artifacts,
-    clock::unix_ms, process::write_unlocked,
+    clock::unix_ms, process::write_unlocked, run::Heartbeat,
 };
 use std::{
     io::IsTerminal as _,
     path::Path,
     sync::atomic::{AtomicU64, Ordering},
+    time::Duration,
 };
 
 /// Returns the terminal's width, or `None` if standard output is not a terminal.
@@ -94,8 +95,25 @@ fn colorize_line(line: &str) -> String {
     line.replacen(part, &style.apply_to(part).to_string(), 1)
 }
 
+/// Shows the simulated time of any run that this thread starts, once a second has passed. The line
+/// starts with `activity`, and is erased when the result is dropped.
+pub(crate) fn show_run_progress(activity: &'static str) -> Heartbeat {
+    const DELAY_MS: u64 = 1_000;
+    let (started, mut progress) = (unix_ms(), None);
+    Heartbeat::start(move |now| {
+        if unix_ms() >= started + DELAY_MS {
+            let seconds = Duration::from_nanos(now.0).as_secs_f64();
+            let line = || format!("{activity}: {seconds:.1} simulated seconds");
+            progress.get_or_insert_with(Progress::new).update(line);
+        }
+    })
+}
+
+/// The terminal codes that erase the current line and move the cursor to its start.
+const ERASE_LINE: &str = "\r\x1b[2K";
+
 /// A progress line on standard error. On a terminal it is redrawn in place. In a log, a new line
-/// is added at intervals.
+/// is added at intervals. The stream is never locked, because a stuck node may hold that lock.
 pub(crate) struct Progress {
     term: Term,
     is_terminal: bool,
@@ -120,18 +138,17 @@ impl Progress {
         if self.is_terminal {
             let columns = usize::from(self.term.size().1).saturating_sub(1);
             let line: String = text().chars().take(columns).collect();
-            self.clear();
-            _ = self.term.write_str(&line);
+            _ = write_unlocked(std::io::stderr(), &format!("{ERASE_LINE}{line}"));
         } else if now >= self.last_logged_ms.load(Ordering::Relaxed) + Self::LOG_INTERVAL_MS {
             self.last_logged_ms.store(now, Ordering::Relaxed);
-            eprintln!("{}", text());
+            _ = write_unlocked(std::io::stderr(), &format!("{}\n", text()));
         }
     }
 
     /// Erases the progress line, so that other output can be printed.
     pub(crate) fn clear(&self) {
         if self.is_terminal {
-            _ = self.term.clear_line();
+            _ = write_unlocked(std::io::stderr(), ERASE_LINE);
         }
     }
 }

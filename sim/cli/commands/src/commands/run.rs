@@ -3,7 +3,7 @@
 use crate::{
     format::FormatOf,
     seed_range,
-    terminal::{Progress, columns, show},
+    terminal::{Progress, columns, show, show_run_progress},
 };
 use squall_engine::{
     Error, Exit, Systems, artifacts, history, interrupt,
@@ -91,6 +91,7 @@ impl Output {
         recording: &Recording,
         systems: &Systems,
     ) -> Result<CheckedRun, Error> {
+        let _progress = show_run_progress("running");
         if !self.format().needs_messages {
             let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
             return recording.run_until(plan, stop_at, systems);
@@ -116,6 +117,14 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     }
     let Some(seeds) = &args.seeds else {
         let plan = loaded.plan(args.seed.unwrap_or(0));
+        // A swarm routinely draws more damage than is allowed, but the user wrote any other fault.
+        if loaded.scenario.swarm.is_none() && !loaded.is_plan() && !plan.dropped.is_empty() {
+            eprintln!(
+                "note: the plan leaves out {} of the faults, because they would destroy data on \
+                 more than a minority of the nodes. Set `allow_data_loss: true` to apply them",
+                plan.dropped.len()
+            );
+        }
         let mode = Mode::Run {
             source: &loaded.source,
         };
@@ -205,7 +214,10 @@ pub(crate) fn run_and_print(
         );
     }
     if output.recheck {
+        let progress = show_run_progress("running again");
         recording.recheck(plan, &checked, output.fail_fast, systems)?;
+        drop(progress);
+        output.print_note("recheck     a second run was identical");
     }
     Ok(checked.exit())
 }
