@@ -1,9 +1,14 @@
 //! The parts of reports that exist only for runs of unmodified binaries.
 
-use crate::plain::flat;
-use squall_history::{NodeId, Party};
+use crate::plain::{flat, log_line, one_line};
+use squall_history::{NodeId, Party, SimTime};
 use squall_wire::TraceEvent;
 use std::collections::BTreeMap;
+
+/// The number of lines that [`BinaryDetails::last_output`] shows for each node.
+const LAST_LINES: usize = 3;
+/// The number of characters that it shows of each line.
+const LINE_MAX: usize = 200;
 
 /// The information about a run of unmodified binaries that is not in its history. The default value
 /// is empty, and adds nothing to a report.
@@ -27,6 +32,25 @@ impl BinaryDetails {
         };
         let roles: Vec<String> = self.roles.iter().map(describe).collect();
         (!roles.is_empty()).then(|| roles.join("; "))
+    }
+
+    /// Lists the last lines that each node wrote up to the time `at`. Returns `None` if there are
+    /// none.
+    pub(crate) fn last_output(&self, at: SimTime) -> Option<String> {
+        let mut nodes: BTreeMap<NodeId, Vec<&TraceEvent>> = BTreeMap::new();
+        for line in self.output.iter().filter(|line| line.at <= at) {
+            if let Party::Node(node) = line.from {
+                nodes.entry(node).or_default().push(line);
+            }
+        }
+        let mut text = String::new();
+        for (node, lines) in nodes {
+            for line in &lines[lines.len().saturating_sub(LAST_LINES)..] {
+                let (at, line) = (line.at, one_line(&log_line(&line.text), LINE_MAX));
+                text += &format!("  {node} {:>12}| {line}\n", at.to_string());
+            }
+        }
+        (!text.is_empty()).then(|| format!("The last output of each node before {at}:\n{text}"))
     }
 
     /// Returns the role of `party`, if it is a node that has one.

@@ -42,10 +42,11 @@ fn nodes_at(history: &[Entry], at: SimTime) -> BTreeMap<NodeId, NodeState> {
     nodes
 }
 
-/// Formats the state of every node at time `at` as a table.
+/// Formats the state of every node at time `at` as a table. A column is omitted if no node has
+/// reported a value for it.
 pub(crate) fn node_table(history: &[Entry], at: SimTime) -> String {
-    let mut table = tabled::builder::Builder::default();
-    table.push_record([
+    const MISSING: &str = "-";
+    let header = [
         "node",
         "",
         "role",
@@ -53,18 +54,19 @@ pub(crate) fn node_table(history: &[Entry], at: SimTime) -> String {
         "last index",
         "committed",
         "applied",
-    ]);
-    let number = |n: Option<u64>| n.map_or("-".to_string(), |n| n.to_string());
+    ];
+    let mut rows = Vec::new();
+    let number = |n: Option<u64>| n.map_or(MISSING.to_string(), |n| n.to_string());
     for (id, node) in nodes_at(history, at) {
         let up = match (node.up, node.incarnation) {
             (true, n) => format!("up, boot {n}"),
             (false, 0) => "not started yet".to_string(),
             (false, _) => "down".to_string(),
         };
-        let role = node.role.map_or("-", role_name);
+        let role = node.role.map_or(MISSING, role_name);
         let [term, last, committed, applied] =
             [node.term, node.last, node.committed, node.applied].map(number);
-        table.push_record([
+        rows.push([
             id.to_string(),
             up,
             role.to_string(),
@@ -73,6 +75,13 @@ pub(crate) fn node_table(history: &[Entry], at: SimTime) -> String {
             committed,
             applied,
         ]);
+    }
+    let mut table = tabled::builder::Builder::default();
+    for (index, title) in header.into_iter().enumerate() {
+        let cells = || rows.iter().map(|row| row[index].as_str());
+        if cells().any(|cell| cell != MISSING) {
+            table.push_column(std::iter::once(title).chain(cells()));
+        }
     }
     table
         .build()

@@ -91,6 +91,13 @@ pub(super) fn run_detailed(r: &RunReport, history: &[Entry], details: &BinaryDet
     for picture in pictures {
         writeln!(out, "\n{picture}").expect(infallible);
     }
+    // A history shows that a service did not recover, but usually only its output shows why.
+    let stall = sorted_violations(r)
+        .into_iter()
+        .find(|(name, _)| *name == "liveness");
+    if let Some(output) = stall.and_then(|(_, witness)| details.last_output(witness.at)) {
+        writeln!(out, "{output}").expect(infallible);
+    }
     if !r.not_applicable.is_empty() {
         writeln!(
             out,
