@@ -1,19 +1,19 @@
 //! Tests harnesses whose service is the C program `programs/store.c`. The tests need `cc`.
 
+#[path = "programs/store_client.rs"]
+mod client;
+
+use crate::ledger::output_text;
 use squall_harness::{
-    Binary, BinaryService, CallError, Fault, Harness, Scenario, ScenarioBuilder, Target, Trigger,
-    Workload,
-    host::net::TcpStream,
+    Binary, BinaryService, Fault, Harness, Scenario, ScenarioBuilder, Target, Trigger, Workload,
     kv::{Op, Reply},
 };
 use std::{
     fs,
-    net::SocketAddr,
     path::{Path, PathBuf},
     process::Command,
     time::Duration,
 };
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -35,23 +35,8 @@ fn installed(test: &str) -> PathBuf {
     dir
 }
 
-async fn call(node: SocketAddr, op: Op) -> Result<Reply, CallError> {
-    let request = match &op {
-        Op::Put { key, value } => format!("{key} {value}\n"),
-        _ => format!("{}\n", op.key()),
-    };
-    let (mut stream, mut response) = (TcpStream::connect(node).await?, String::new());
-    stream.write_all(request.as_bytes()).await?;
-    stream.read_to_string(&mut response).await?;
-    match (response.strip_suffix('\n'), op) {
-        (None, _) => Err(CallError::unknown("the response is incomplete")),
-        (Some(_), Op::Put { .. }) => Ok(Reply::Done),
-        (Some(value), _) => Ok(Reply::Value((!value.is_empty()).then(|| value.into()))),
-    }
-}
-
 fn harness(service: impl Into<BinaryService>) -> Harness<Op, Reply> {
-    Harness::kv("store").binary(service).client_fn(call)
+    Harness::kv("store").binary(service).client_fn(client::call)
 }
 
 fn store(mode: &str) -> Binary {
@@ -139,6 +124,138 @@ checkers: [never]
     harness(system_file("quorum", keys)).test(Scenario::yaml(scenario(2)).seeds(1));
     let too_few = scenario(1) + "expect: { violation: never, within_seeds: 1 }\n";
     harness(system_file("quorum", keys)).test(Scenario::yaml(too_few));
+}
+
+/// A majority of the whole cluster would survive three wipes, but a majority of each role only one.
+#[test]
+fn faults_damage_only_a_minority_of_each_role() {
+    let keys = "args: [conf]
+files: { conf: '{client_port} durable' }
+nodes:
+  main: { count: 4 }
+  spare: { count: 3, clients: false, events: { spare-up: leading } }
+";
+    let scenario = |restarts: u32| {
+        format!(
+            "format: 1
+name: budget
+duration: 2s
+workloads: [get-put: {{ clients: 1, think: 200ms }}]
+faults: [{{ every: 400ms, wipe: {{ target: {{ role: spare, nodes: 1 }}, restart_after: 5s }} }}]
+never: [{{ event: spare-up, after: 400ms, at_most: {restarts} }}]
+checkers: [never]
+"
+        )
+    };
+    harness(system_file("budget", keys)).test(Scenario::yaml(scenario(1)).seeds(2));
+    let too_few = scenario(0) + "expect: { violation: never, within_seeds: 1 }\n";
+    harness(system_file("budget", keys)).test(Scenario::yaml(too_few));
+}
+
+/// Runs the `store` example in the directory of `test`. Asserts that it exits with `code`, and
+/// returns its output.
+fn command_line(test: &str, args: &str, code: i32) -> String {
+    let tests = std::env::current_exe().unwrap();
+    let mut command = Command::new(tests.ancestors().nth(2).unwrap().join("examples/store"));
+    command.args(args.split(' ')).current_dir(installed(test));
+    command
+        .env_remove("GITHUB_ACTIONS")
+        .env_remove("GITHUB_STEP_SUMMARY");
+    let output = command.output().unwrap();
+    let text = output_text(&output);
+    assert_eq!(output.status.code(), Some(code), "{args}: {text}");
+    text
+}
+
+const ONE_NODE: &str = "format: 1
+name: s
+cluster: { nodes: 1 }
+duration: 2s
+workloads: [get-put: { clients: 2, think: 50ms }]
+";
+
+#[test]
+fn the_command_line_finds_replays_and_shrinks_a_lost_write() {
+    system_file(
+        "main",
+        "args: [conf]\nfiles: { conf: '{client_port} lazy' }\n",
+    );
+    let fault =
+        "faults: [{ at: 1s, kill: { target: n1, power_loss: true, restart_after: 200ms } }]\n";
+    fs::write(
+        installed("main").join("s.yaml"),
+        format!("{ONE_NODE}{fault}"),
+    )
+    .unwrap();
+    let found = command_line("main", "sweep s.yaml --seeds 0..2 --recheck 100%", 1);
+    assert!(found.contains("linearizable"), "{found}");
+    let run = command_line("main", "run s.yaml --recheck", 1);
+    assert!(
+        run.contains("a second run was identical") && !run.contains("last output"),
+        "{run}"
+    );
+    let digest = run.lines().find(|line| line.starts_with("digest")).unwrap();
+    assert!(command_line("main", "replay reports/latest/s/0", 1).contains(digest));
+    let shrunk = command_line("main", "shrink reports/latest/s/0 --budget 2s", 0);
+    assert!(shrunk.contains("plan.min.yaml"), "{shrunk}");
+}
+
+#[test]
+fn a_fault_that_the_plan_leaves_out_is_reported() {
+    system_file(
+        "spared",
+        "args: [conf]\nfiles: { conf: '{client_port} durable' }\n",
+    );
+    let scenario = format!("{ONE_NODE}faults: [{{ at: 1s, wipe: {{ target: one }} }}]\n");
+    for (key, is_reported) in [
+        ("", true),
+        ("allow_data_loss: true\ncheckers: [no-panic]\n", false),
+    ] {
+        fs::write(
+            installed("spared").join("s.yaml"),
+            format!("{scenario}{key}"),
+        )
+        .unwrap();
+        let output = command_line("spared", "run s.yaml", 0);
+        assert_eq!(
+            output.contains("leaves out 1 of the faults"),
+            is_reported,
+            "{output}"
+        );
+    }
+}
+
+#[test]
+fn a_service_that_does_not_recover_is_reported_with_its_last_output() {
+    let script = "#!/bin/sh
+test -e started || { touch started; exec \"$1\" conf; }
+for step in 1 2 3 4; do echo \"recovery step $step\"; done
+exec sleep 1000
+";
+    let path = installed("stall").join("system.yaml");
+    let system = "format: 1\nname: store\nprotocol: custom\nbinary: sh
+args: ['{system_dir}/start.sh', '{system_dir}/store']
+files: { conf: '{client_port} durable' }
+";
+    fs::write(&path, system).unwrap();
+    fs::write(path.with_file_name("start.sh"), script).unwrap();
+    let rest = "faults: [{ at: 1s, kill: { target: n1, restart_after: 200ms } }]
+liveness: { within: 2s }
+";
+    fs::write(path.with_file_name("s.yaml"), format!("{ONE_NODE}{rest}")).unwrap();
+    let report = command_line("stall", "run s.yaml", 1);
+    for part in [
+        "not-served",
+        "up, boot 2",
+        "s| recovery step 2\n",
+        "s| recovery step 4\n",
+    ] {
+        assert!(report.contains(part), "{part}: {report}");
+    }
+    assert!(
+        !report.contains("step 1") && !report.contains("last index"),
+        "{report}"
+    );
 }
 
 #[test]
