@@ -99,57 +99,56 @@ nodes:
     harness(system_file("roles", keys)).test(scenario.expect_violation("never", 1).build());
 }
 
-/// A quorum of the whole cluster would need only one of the three spare nodes.
-#[test]
-fn healing_a_quorum_restarts_a_majority_of_each_role() {
-    let keys = "args: [conf]
-files: { conf: '{client_port} durable' }
+/// Asserts how many of three spare nodes restart after `faults`, which are scenario keys. The
+/// system also has `main` other nodes, and its leader is the spare node that started last.
+fn assert_spares_restart(test: &str, main: u32, faults: &str, restarts: u32) {
+    let keys = format!(
+        "args: [conf]
+files: {{ conf: '{{client_port}} durable' }}
 nodes:
-  main: { count: 2 }
-  spare: { count: 3, clients: false, events: { spare-up: leading } }
-";
-    let scenario = |restarts: u32| {
+  main: {{ count: {main} }}
+  spare: {{ count: 3, clients: false, events: {{ spare-up: leading }}, roles: {{ leader: leading }} }}
+"
+    );
+    let scenario = |at_most: u32| {
         format!(
             "format: 1
-name: quorum
+name: {test}
 duration: 2s
 workloads: [get-put: {{ clients: 1, think: 200ms }}]
-faults: [{{ at: 1s, kill: {{ target: {{ role: spare }} }} }}]
-liveness: {{ heal: quorum, within: 5s }}
-never: [{{ event: spare-up, after: 1s, at_most: {restarts} }}]
+{faults}
+never: [{{ event: spare-up, after: 400ms, at_most: {at_most} }}]
 checkers: [never]
 "
         )
     };
-    harness(system_file("quorum", keys)).test(Scenario::yaml(scenario(2)).seeds(1));
-    let too_few = scenario(1) + "expect: { violation: never, within_seeds: 1 }\n";
-    harness(system_file("quorum", keys)).test(Scenario::yaml(too_few));
+    harness(system_file(test, &keys)).test(Scenario::yaml(scenario(restarts)).seeds(2));
+    let too_few = scenario(restarts - 1) + "expect: { violation: never, within_seeds: 1 }\n";
+    harness(system_file(test, &keys)).test(Scenario::yaml(too_few));
+}
+
+/// A quorum of the whole cluster would need only one of the three spare nodes.
+#[test]
+fn healing_a_quorum_restarts_a_majority_of_each_role() {
+    let faults = "faults: [{ at: 1s, kill: { target: { role: spare } } }]
+liveness: { heal: quorum, within: 5s }";
+    assert_spares_restart("quorum", 2, faults, 2);
 }
 
 /// A majority of the whole cluster would survive three wipes, but a majority of each role only one.
 #[test]
-fn faults_damage_only_a_minority_of_each_role() {
-    let keys = "args: [conf]
-files: { conf: '{client_port} durable' }
-nodes:
-  main: { count: 4 }
-  spare: { count: 3, clients: false, events: { spare-up: leading } }
-";
-    let scenario = |restarts: u32| {
-        format!(
-            "format: 1
-name: budget
-duration: 2s
-workloads: [get-put: {{ clients: 1, think: 200ms }}]
-faults: [{{ every: 400ms, wipe: {{ target: {{ role: spare, nodes: 1 }}, restart_after: 5s }} }}]
-never: [{{ event: spare-up, after: 400ms, at_most: {restarts} }}]
-checkers: [never]
-"
-        )
-    };
-    harness(system_file("budget", keys)).test(Scenario::yaml(scenario(1)).seeds(2));
-    let too_few = scenario(0) + "expect: { violation: never, within_seeds: 1 }\n";
-    harness(system_file("budget", keys)).test(Scenario::yaml(too_few));
+fn a_plan_damages_only_a_minority_of_each_role() {
+    let faults = "faults:
+  - { at: 500ms, wipe: { target: n5, restart_after: 100ms } }
+  - { at: 1s, wipe: { target: n6, restart_after: 100ms } }";
+    assert_spares_restart("planned", 4, faults, 1);
+}
+
+/// The planner cannot resolve `followers`, so the limit must be applied during the run.
+#[test]
+fn a_run_damages_only_a_minority_of_each_role() {
+    let faults = "faults: [{ at: 1s, wipe: { target: followers, restart_after: 100ms } }]";
+    assert_spares_restart("resolved", 4, faults, 1);
 }
 
 /// Runs the `store` example in the directory of `test`. Asserts that it exits with `code`, and
@@ -216,12 +215,11 @@ fn a_fault_that_the_plan_leaves_out_is_reported() {
             format!("{scenario}{key}"),
         )
         .unwrap();
-        let output = command_line("spared", "run s.yaml", 0);
-        assert_eq!(
-            output.contains("leaves out 1 of the faults"),
-            is_reported,
-            "{output}"
-        );
+        for args in ["run s.yaml", "run s.yaml --seeds 0..2"] {
+            let output = command_line("spared", args, 0);
+            let has_note = output.contains("seed 0 leaves out 1 of the faults");
+            assert_eq!(has_note, is_reported, "{args}: {output}");
+        }
     }
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 /// The number of lines that [`BinaryDetails::last_output`] shows for each node.
 const LAST_LINES: usize = 3;
-/// The number of characters that it shows of each line.
+/// The maximum length of each of those lines, in characters.
 const LINE_MAX: usize = 200;
 
 /// The information about a run of unmodified binaries that is not in its history. The default value

@@ -117,14 +117,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     }
     let Some(seeds) = &args.seeds else {
         let plan = loaded.plan(args.seed.unwrap_or(0));
-        // A swarm routinely draws more damage than is allowed, but the user wrote any other fault.
-        if loaded.scenario.swarm.is_none() && !loaded.is_plan() && !plan.dropped.is_empty() {
-            eprintln!(
-                "note: the plan leaves out {} of the faults, because they would destroy data on \
-                 more than a minority of the nodes. Set `allow_data_loss: true` to apply them",
-                plan.dropped.len()
-            );
-        }
+        note_dropped_faults(&loaded, &plan);
         let mode = Mode::Run {
             source: &loaded.source,
         };
@@ -134,7 +127,21 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         let message = "--history and --save apply to a single run: use --seed instead of --seeds";
         return Err(Error::Usage(message.to_string()));
     }
+    note_dropped_faults(&loaded, &loaded.plan(seeds.start));
     run_seeds(&loaded, seeds.clone(), args, systems)
+}
+
+/// Prints a note if `plan` omits some of the scenario's faults because they would damage too many
+/// disks. This is routine for a swarm, so a swarm gets no note.
+fn note_dropped_faults(loaded: &LoadedScenario, plan: &Plan) {
+    if loaded.scenario.swarm.is_none() && !loaded.is_plan() && !plan.dropped.is_empty() {
+        eprintln!(
+            "note: seed {} leaves out {} of the faults, because they would destroy data on more \
+             than a minority of the nodes. Set `allow_data_loss: true` to apply them",
+            plan.seed.as_deref().unwrap_or_default(),
+            plan.dropped.len()
+        );
+    }
 }
 
 /// The subcommand on whose behalf [`run_and_print`] runs a plan. The subcommand determines whether
