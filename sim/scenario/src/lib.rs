@@ -39,9 +39,9 @@ pub use effect::{
     FailpointAction, Link, LinkChange, Party, PowerLoss, RunSize,
 };
 pub use model::{
-    Available, ClientOptions, Cluster, Disk, Expect, Heal, KindCount, LatencyBound, Liveness,
-    Network, Never, Nodes, PlannedFault, PlannedStart, PlannedTrigger, QuorumWrites, Scenario,
-    ScheduledFault, Sensitivity, Sticky, Swarm, Trigger, Vary, When, Zones,
+    ATTEMPTS_MAX, Available, ClientOptions, Cluster, Disk, Expect, Heal, KindCount, LatencyBound,
+    Liveness, Network, Never, Nodes, PlannedFault, PlannedStart, PlannedTrigger, QuorumWrites,
+    Regression, Scenario, ScheduledFault, Sensitivity, Sticky, Swarm, Trigger, Vary, When, Zones,
 };
 pub use plan::{NotAPlan, Plan, plan};
 pub use target::{PlannedTarget, RoleTarget, TARGET_WORDS, Target};

@@ -10,6 +10,7 @@ use super::{
     never::{Never, NeverArguments},
     phases::Phase,
     properties::{Available, Expect, LatencyBound, Liveness, QuorumWrites, Sensitivity, Violation},
+    regression::RegressionSection,
     scenario::Scenario,
     schedule::ScheduledFault,
     spellings::widen,
@@ -120,6 +121,8 @@ arguments! {
         /// a change, such as enabling a planted bug, with which the scenario must fail. It shows
         /// that the scenario can detect a bug
         bites as "sensitivity": Option<Sensitivity>,
+        /// for a plan, the number of timing seeds to run it with. `squall keep` writes this section
+        regression: Option<RegressionSection>,
     }
     check check_document
 }
@@ -136,6 +139,9 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
                 .map_or(&[][..], |swarm| &swarm.value.faults.vary.0),
             check,
         );
+    }
+    if let Some(regression) = &args.regression {
+        regression.check_against(args.world_seed.0.is_some(), &args.faults, check);
     }
     let clients: u32 = args
         .workloads
@@ -352,6 +358,7 @@ impl Scenario {
             ),
             expect: self.expect.clone(),
             bites: self.bites.clone(),
+            regression: self.regression.clone().map(Into::into),
         };
         document.write()
     }
@@ -424,5 +431,6 @@ pub(crate) fn parts() -> Vec<(&'static str, Vec<Argument>)> {
         ("never", arguments_of::<NeverArguments>()),
         ("expect", arguments_of::<Violation>()),
         ("sensitivity", arguments_of::<Sensitivity>()),
+        ("regression", arguments_of::<RegressionSection>()),
     ]
 }

@@ -286,6 +286,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         expect: document.expect,
         bites: document.bites,
         bitten: None,
+        regression: document.regression.map(Into::into),
         seed: document.seed.0.map(|seed| seed.0),
         world_seed: document.world_seed.0.map(|seed| seed.0),
     };

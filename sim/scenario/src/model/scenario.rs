@@ -5,6 +5,7 @@ use super::{
     cluster::Cluster,
     never::Never,
     properties::{Available, Expect, LatencyBound, Liveness, QuorumWrites, Sensitivity},
+    regression::Regression,
     schedule::ScheduledFault,
     swarm::{Swarm, SwarmShape},
 };
@@ -80,6 +81,8 @@ pub struct Scenario {
     pub seed: Option<String>,
     /// The timing seed, which drives latencies and scheduling. Every plan has one.
     pub world_seed: Option<u64>,
+    /// The `regression` section of a plan that is run under several timing seeds.
+    pub regression: Option<Regression>,
 }
 
 impl Scenario {

@@ -1,0 +1,125 @@
+//! The `regression` section, with which a saved plan is run under several timing seeds.
+
+use super::{
+    names::{LocatedList, Name, Prose, UniqueList},
+    schedule::ScheduledFault,
+};
+use crate::{
+    language::{Check, arguments},
+    values::Number,
+};
+
+/// The largest number of timing seeds that one regression can be run with.
+pub const ATTEMPTS_MAX: u64 = 10_000;
+
+arguments! {
+    /// The `regression` section as it is written.
+    pub(crate) struct RegressionSection, "`regression`" {
+        /// the number of timing seeds to run the plan with, starting with its own
+        attempts: Number<1, ATTEMPTS_MAX>,
+        /// the violation that the plan had, as `CHECKER/KIND`
+        violation: Option<Prose>,
+        /// the number of `timings` that had the violation
+        failed: Option<Number<0, ATTEMPTS_MAX>>,
+        /// the number of other timing seeds that were tried while the bug was present
+        timings: Option<Number<1, ATTEMPTS_MAX>>,
+        /// the ids of the faults that must each take effect in at least one attempt
+        faults: Option<UniqueList<Name>>,
+    }
+    check check_regression
+}
+
+fn check_regression(args: &RegressionSection, check: &mut Check<'_>) {
+    match (args.failed, args.timings) {
+        (Some(Number(failed)), Some(Number(timings))) if failed > timings => {
+            let text = format!("`failed` must be at most `timings` ({timings}), found {failed}");
+            check.error("failed", text);
+        }
+        (Some(_), None) => _ = check.error("failed", "`failed` needs the key `timings`"),
+        (None, Some(_)) => _ = check.error("timings", "`timings` needs the key `failed`"),
+        _ => {}
+    }
+    if let Some(Prose(violation)) = args.violation.as_ref().filter(|v| !v.0.contains('/')) {
+        let text = format!("`violation` must have the form `CHECKER/KIND`, found `{violation}`");
+        check.error("violation", text);
+    }
+}
+
+impl RegressionSection {
+    /// Checks the section against the rest of its file.
+    pub(super) fn check_against(
+        &self,
+        has_timing_seed: bool,
+        faults: &LocatedList<ScheduledFault>,
+        check: &mut Check<'_>,
+    ) {
+        if !has_timing_seed {
+            check
+                .error("regression", "only a plan can have a `regression` section")
+                .help = Some("remove it, or save a failing run with `squall keep`".to_string());
+        }
+        for Name(id) in self.faults.iter().flat_map(|ids| &ids.0) {
+            if !faults
+                .0
+                .iter()
+                .any(|fault| fault.value.id.as_ref() == Some(id))
+            {
+                let text = format!("`regression.faults` lists `{id}`, but no fault has that id");
+                check.error("regression", text).help = Some("remove it from the list".to_string());
+            }
+        }
+    }
+}
+
+/// How a plan is run as a regression test, and how often it failed while the bug was present.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Regression {
+    /// The number of timing seeds to run the plan with, starting with its own.
+    pub attempts: u64,
+    /// The violation that the plan had, as `CHECKER/KIND`.
+    pub violation: Option<String>,
+    /// The number of other timing seeds that had the violation, and the number that were tried.
+    pub rate: Option<(u64, u64)>,
+    /// The ids of the faults that must each take effect in some attempt. With `None`, any one of
+    /// the plan's faults is enough.
+    pub faults: Option<Vec<String>>,
+}
+
+impl Regression {
+    /// Describes a regression whose failure rate has not been measured.
+    pub fn new(attempts: u64) -> Regression {
+        Regression {
+            attempts,
+            violation: None,
+            rate: None,
+            faults: None,
+        }
+    }
+}
+
+impl From<RegressionSection> for Regression {
+    fn from(section: RegressionSection) -> Regression {
+        let ids = |list: UniqueList<Name>| list.0.into_iter().map(|id| id.0).collect();
+        let rate = section.failed.zip(section.timings);
+        Regression {
+            attempts: section.attempts.0,
+            violation: section.violation.map(|text| text.0),
+            rate: rate.map(|(failed, timings)| (failed.0, timings.0)),
+            faults: section.faults.map(ids),
+        }
+    }
+}
+
+impl From<Regression> for RegressionSection {
+    fn from(regression: Regression) -> RegressionSection {
+        let list = |ids: Vec<String>| UniqueList(ids.into_iter().map(Name).collect());
+        RegressionSection {
+            attempts: Number(regression.attempts),
+            violation: regression.violation.map(Prose),
+            failed: regression.rate.map(|(failed, _)| Number(failed)),
+            timings: regression.rate.map(|(_, timings)| Number(timings)),
+            faults: regression.faults.map(list),
+        }
+    }
+}
