@@ -1,7 +1,8 @@
 //! Searches for the smallest plan that still fails, by delta debugging (Zeller and Hildebrandt
 //! 2002). The entry point is [`shrink`].
 //!
-//! 1. Try small plans first, with a few faults and operations from the failing run (`sketch`).
+//! 1. Remove the faults that had no effect (`idle`).
+//!    Then try small plans, with a few faults and operations from the failing run (`sketch`).
 //!    If none fails, remove workloads, clients and faults while the operations are still
 //!    generated, and then convert the remaining operations into a script. A large plan is first
 //!    reduced by running random smaller versions of it (`sampling`). For binaries, the removals
@@ -20,6 +21,7 @@ mod draw;
 mod edits;
 mod evidence;
 mod hosts;
+mod idle;
 mod oracle;
 mod reliability;
 mod sampling;
@@ -53,11 +55,12 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
 
 /// Like [`shrink`], and uses the violation's witness in `run` to decide what to remove first.
 pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Plan {
-    // `sometimes`, `about` and `dropped` describe the original, not the shrunk plan.
+    // `sometimes`, `about`, `dropped` and `regression` describe the original, not the shrunk plan.
     let stripped = Scenario {
         sometimes: vec![],
         about: String::new(),
         dropped: vec![],
+        regression: None,
         ..plan.clone().into_scenario()
     };
     let best = Plan::try_from(stripped).unwrap_or_else(|_| plan.clone());
@@ -66,6 +69,8 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
         oracle,
         size_at_last_drop: None,
     };
+    let without_idle = shrinker.drop_idle_faults(run);
+    let run = without_idle.as_ref().unwrap_or(run);
     let is_large = sampling::is_large(plan);
     // Starting binaries makes even a small plan expensive, so sketches could use up the budget
     // before anything is removed.
@@ -120,13 +125,20 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
 
 /// Lists the plan's faults as the planner does: those with a trigger first, and the others by time.
 /// This does not change the run.
-fn in_order(plan: Plan) -> Plan {
+pub fn in_order(plan: Plan) -> Plan {
     let mut sorted = plan.clone().into_scenario();
     sorted.faults.sort_by_key(|fault| match fault.when {
         When::At(at) => Some(at),
         _ => None,
     });
     Plan::try_from(sorted).unwrap_or(plan)
+}
+
+/// Returns plans that differ from `plan` by one change that may make it fail under more timing
+/// seeds. The smallest changes come first.
+pub fn variations(plan: &Plan) -> Vec<Plan> {
+    let all = reliability::variations(plan).into_iter();
+    all.filter_map(to_candidate).collect()
 }
 
 /// Converts an edited scenario to a plan. Returns `None` if the parser would reject it, for example
@@ -154,6 +166,9 @@ impl Shrinker<'_> {
     }
 
     fn offer_first(&mut self, candidates: Vec<Scenario>) -> bool {
+        if self.oracle.is_spent() {
+            return false;
+        }
         let mut candidates: Vec<Plan> = candidates.into_iter().filter_map(to_candidate).collect();
         match self.oracle.first(&candidates) {
             Some(at) => {
@@ -176,8 +191,7 @@ impl Shrinker<'_> {
             if score + 1 >= trials || self.oracle.is_spent() {
                 break;
             }
-            let variations = reliability::variations(&self.best).into_iter();
-            let candidates: Vec<Plan> = variations.filter_map(to_candidate).collect();
+            let candidates = variations(&self.best);
             let Some((at, better)) = self.oracle.steadier(&self.best, &candidates) else {
                 break;
             };
@@ -245,6 +259,9 @@ impl Shrinker<'_> {
     /// the failure, retries the smallest ones with more timing seeds. Returns whether a sketch
     /// became the best plan.
     fn sketch(&mut self, history: &[Entry], violated: SimTime) -> bool {
+        if self.oracle.is_spent() {
+            return false;
+        }
         let whole = if script_of(&self.best).is_some() {
             Some((*self.best).clone())
         } else {
@@ -434,7 +451,7 @@ impl Shrinker<'_> {
     fn fewest_clients(&mut self) {
         let (score, before) = (self.oracle.score(&self.best), self.best.clients());
         let least = (2 * score / 3).max(2);
-        if score < least {
+        if score < least || self.oracle.is_spent() {
             return;
         }
         // Most candidates never fail, so filter them with the cheap test first.
