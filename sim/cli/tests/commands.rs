@@ -5,6 +5,7 @@
 mod availability;
 mod backoff;
 mod binary_reports;
+mod budgets;
 mod check;
 mod cli;
 mod compat;
@@ -23,6 +24,7 @@ mod never;
 mod nightly;
 mod printed_commands;
 mod reference;
+mod regressions;
 mod reports;
 mod scenario_input;
 mod score;

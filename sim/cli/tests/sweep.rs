@@ -769,6 +769,11 @@ fn an_interrupted_shrink_writes_what_it_found() {
     ];
     let (status, shown) = run_and_signal(dir.path(), &shrink, "-INT");
     assert_eq!(status.code(), Some(130), "{shown}");
+    // On a slow machine the signal can arrive during the first run. `budgets.rs` has no such race.
+    if shown.contains("interrupted before there was a result") {
+        assert!(!dir.path().join(saved).join("plan.min.yaml").exists());
+        return;
+    }
     assert!(
         shown.contains("interrupted: this is the smallest plan found so far"),
         "{shown}"

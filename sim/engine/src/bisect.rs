@@ -10,7 +10,8 @@ use crate::{
     artifacts::smallest_plan_path,
     bundle::RunInput,
     project::{self, Project},
-    scenario::load_plan,
+    regression::{self, attempt_plan},
+    scenario::{self, load_plan},
     violation::single_line,
 };
 use std::{
@@ -21,9 +22,10 @@ use std::{
 };
 use worktree::{Worktree, git};
 
-/// A script that builds the program and replays the plan. It exits with the replay's code, or with
-/// 125 if the build fails.
-const REPLAY: &str = r#"(eval "$BUILD") || exit 125; "$BINARY" replay "$PLAN""#;
+/// A script that builds the program and replays the plans in `$PLANS`. It exits with the code of
+/// the first replay that fails, or with 125 if the build fails.
+const REPLAY: &str = r#"(eval "$BUILD") || exit 125
+for plan in "$PLANS"/*; do "$BINARY" replay "$plan" || exit; done"#;
 
 /// The exit codes of `replay` that count as a failure: a violation, nondeterminism and a crash of
 /// the harness.
@@ -129,8 +131,8 @@ pub fn bisect(
     }
     let (good, bad) = resolve_range(options)?;
     let tree = Worktree::create(&bad)?;
-    let plan = tree.scratch.path().join("plan.yaml");
-    fs::copy(&path, &plan).map_err(Error::io(&path))?;
+    let plans = tree.scratch.path().join("plans");
+    write_plans(&path, &plans, systems)?;
     let project = Project::current();
     let mut binary = options.binary.clone().unwrap_or_else(|| project.binary());
     if binary.components().count() == 1 {
@@ -142,7 +144,7 @@ pub fn bisect(
             .current_dir(&tree.path)
             .env("BUILD", options.build.as_deref().unwrap_or(project.build))
             .env("BINARY", &binary)
-            .env("PLAN", &plan)
+            .env("PLANS", &plans)
             .env("REPLAY", REPLAY)
             .stdout(std::io::stderr())
             .status()
@@ -188,6 +190,22 @@ pub fn bisect(
     Ok(BisectOutcome::Found {
         hash: field("--format=%H")?,
         subject: single_line(&field("--format=%s")?),
+    })
+}
+
+/// Copies the plan at `path` into `dir`. A regression gets one file for each of its attempts.
+fn write_plans(path: &Path, dir: &Path, systems: &Systems) -> Result<(), Error> {
+    fs::create_dir_all(dir).map_err(Error::io(dir))?;
+    let mut loaded = scenario::load(path, &[], systems)?;
+    let Some(settings) = regression::settings(&loaded, path) else {
+        return fs::write(dir.join("plan.yaml"), &loaded.source).map_err(Error::io(dir));
+    };
+    // Older commits would reject this section.
+    loaded.scenario.regression = None;
+    let plan = loaded.plan(0);
+    (0..settings.attempts).try_for_each(|number| {
+        let text = attempt_plan(&plan, number).to_yaml_text();
+        fs::write(dir.join(format!("{number:05}.yaml")), text).map_err(Error::io(dir))
     })
 }
 

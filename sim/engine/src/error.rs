@@ -200,6 +200,9 @@ pub enum Error {
     /// The arguments are invalid in a way that no other variant describes.
     #[error("{0}")]
     Usage(String),
+    /// The operation was cancelled before it had a result.
+    #[error("interrupted before there was a result")]
+    Interrupted,
     /// Two runs of one plan differed. The text describes the first difference.
     #[error("{0}")]
     NonDeterminism(String),
@@ -258,6 +261,7 @@ impl Error {
             Error::Run(RunError::Harness(_)) | Error::Aborted(_) | Error::WorkersNotEnabled => {
                 Exit::Harness
             }
+            Error::Interrupted => Exit::Interrupted,
             Error::Worker { exit, .. } => *exit,
             Error::Sweep(SweepError::NothingSelected)
             | Error::Score(ScoreError::NoScenarios { .. }) => Exit::Nothing,

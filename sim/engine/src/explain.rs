@@ -19,19 +19,16 @@ pub use tally::Tally;
 use crate::{
     Error, Exit, Systems,
     artifacts::{environment_mismatch, smallest_plan_path},
+    budget::Budget,
     bundle::RunInput,
     plural::plural,
-    scenario::load_plan,
+    scenario::{load_plan, without_regression},
     violation::{Selection, find_failure, single_line},
 };
 use runner::Runner;
 use squall_history::SimTime;
 use squall_report::CommandLine;
-use std::{
-    path::Path,
-    sync::atomic::{AtomicBool, Ordering},
-    time::Duration,
-};
+use std::{path::Path, sync::atomic::AtomicBool, time::Duration};
 
 /// The fraction of the CPU budget that the experiments on faults may use. The rest is reserved for
 /// finding the time at which the failure becomes unavoidable.
@@ -137,14 +134,16 @@ pub fn explain(
     cancel: &AtomicBool,
     on_event: &(dyn Fn(ExplainEvent<'_>) + Sync),
 ) -> Result<Explanation, Error> {
+    let budget = Budget::start(options.budget, cancel);
     let input = RunInput::open(path)?;
     let path = smallest_plan_path(&input.path)?;
     let name = input.display_name(&path);
-    let plan = load_plan(&path, systems)?;
+    let plan = without_regression(load_plan(&path, systems)?);
     if let Some(mismatch) = environment_mismatch(&path, systems) {
         on_event(ExplainEvent::EnvironmentMismatch(&mismatch));
     }
-    let Some((failure, history)) = find_failure(&plan, Selection::Earliest, systems)? else {
+    let Some((failure, history)) = find_failure(&plan, Selection::Earliest, systems, cancel)?
+    else {
         let operation = "explain";
         return Err(Error::DoesNotFail { name, operation });
     };
@@ -156,16 +155,13 @@ pub fn explain(
         false => PlanOrigin::File,
     };
 
-    let budget_s = options.budget.as_secs_f64();
     let mut runner = Runner {
         systems,
         violation: &failure.violation,
         jobs: options.jobs.max(1),
         runs: 1,
-        cpu_s: failure.cpu_s,
-        budget_s: budget_s * FAULT_BUDGET_SHARE,
+        budget: budget.share(FAULT_BUDGET_SHARE),
         findings: Vec::new(),
-        cancel,
         on_event,
     };
     runner.report(Finding::Plan {
@@ -181,15 +177,15 @@ pub fn explain(
     let failing_seeds = experiments::find_failing_seeds(&mut runner, &plan);
     experiments::test_faults(&mut runner, &plan, &failing_seeds);
     experiments::test_targets(&mut runner, &plan, &history);
-    runner.budget_s = budget_s;
+    runner.budget = budget;
     let damage = experiments::test_timing(&mut runner, &plan, failure.at);
     Ok(Explanation {
         findings: runner.findings,
         damage,
         runs: runner.runs,
-        cpu_s: runner.cpu_s,
-        budget_spent: runner.cpu_s >= budget_s,
-        cancelled: cancel.load(Ordering::Relaxed),
+        cpu_s: budget.used_s(),
+        budget_spent: budget.used_s() >= budget.limit_s,
+        cancelled: budget.is_cancelled(),
         plan_name: name,
         origin,
     })

@@ -1,17 +1,31 @@
 //! Saves a failing plan as a regression test. Every sweep runs these tests first.
 
+mod measure;
+mod report;
+
+pub use measure::KeptPlan;
+pub use report::KeepReport;
+
 use crate::{
     Error, Systems,
-    artifacts::smallest_plan_path,
-    build_info, input,
+    artifacts::{plan_path, smallest_plan_path},
+    budget::Budget,
+    build_info,
+    bundle::RunInput,
+    input,
+    regression::{self, AttemptProgress, Attempts, confidence::attempts_needed, header},
     scaffold::is_valid_name,
-    scenario::load_plan,
-    violation::{Selection, find_failure},
+    scenario::{load_plan, without_regression},
 };
-use squall_scenario::Expect;
+use measure::{Sample, measure};
+use squall_report::Record;
+use squall_scenario::{Expect, Plan, Regression, Scenario, shrink::variations};
 use std::{
     fs,
+    io::Write as _,
     path::{Path, PathBuf},
+    sync::atomic::AtomicBool,
+    time::Duration,
 };
 
 /// Options for [`keep`].
@@ -27,16 +41,42 @@ impl Default for KeepOptions {
     fn default() -> KeepOptions {
         KeepOptions {
             name: None,
-            dir: PathBuf::from("scenarios/regressions"),
+            dir: PathBuf::from(regression::DIR),
+        }
+    }
+}
+
+/// Options for the measurement in [`keep_measured`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct MeasureOptions {
+    /// The CPU time after which no more runs are started.
+    pub budget: Duration,
+    /// The CPU time that the regression's attempts may take in each sweep.
+    pub max_cost: Duration,
+    /// The number of parallel runs.
+    pub jobs: usize,
+    /// If true, the given plan is kept even if a similar one fails under more timings.
+    pub exact: bool,
+}
+
+impl Default for MeasureOptions {
+    fn default() -> MeasureOptions {
+        MeasureOptions {
+            budget: Duration::from_secs(120),
+            max_cost: Duration::from_secs(60),
+            jobs: 2,
+            exact: false,
         }
     }
 }
 
 /// Saves the plan at `path` as a regression test, and returns the new file's path.
 ///
-/// `path` is a plan file or a saved run. For a saved run, the shrunk plan is used if there is one.
-/// The plan is run once, and must fail. If the plan enables a planted bug, the test expects that
-/// failure. Otherwise the test expects a valid run, and so fails until the real bug is fixed.
+/// `path` is a plan file, a saved run or an exported archive. The shrunk plan is used if there is
+/// one. If the plan enables a planted bug, the test expects that failure. Otherwise the test expects
+/// valid runs, and so fails until the real bug is fixed. This is [`keep_measured`] with the default
+/// [`MeasureOptions`].
 ///
 /// ```no_run
 /// use squall_engine::{Error, Systems, keep::{KeepOptions, keep}};
@@ -48,46 +88,166 @@ impl Default for KeepOptions {
 /// }
 /// ```
 pub fn keep(path: &Path, options: &KeepOptions, systems: &Systems) -> Result<PathBuf, Error> {
-    let path = smallest_plan_path(path)?;
-    let plan = load_plan(&path, systems)?;
+    let (limits, cancel) = (MeasureOptions::default(), AtomicBool::new(false));
+    Ok(keep_measured(path, options, &limits, systems, &cancel, &|_| {})?.path)
+}
+
+/// Like [`keep`], and returns the measurement of how often the plan fails under other timings.
+///
+/// The regression gets enough attempts to detect its bug with 99% probability, if `limits` allow.
+/// If `cancel` is set, it is saved with the measurement so far. Fails with [`Error::DoesNotFail`]
+/// if none of the plan's first timings has a violation.
+pub fn keep_measured(
+    path: &Path,
+    options: &KeepOptions,
+    limits: &MeasureOptions,
+    systems: &Systems,
+    cancel: &AtomicBool,
+    on_progress: &(dyn Fn(AttemptProgress) + Sync),
+) -> Result<KeepReport, Error> {
+    let budget = Budget::start(limits.budget, cancel);
+    let opened = RunInput::open(path)?;
+    let file = smallest_plan_path(&opened.path)?;
+    let (plan, source) = (load_plan(&file, systems)?, input::read(&file)?);
+    let (name, out) = destination(&plan, options)?;
+
+    let mut attempts = Attempts::new(systems, limits.jobs, on_progress);
+    let recorded = plan.regression.clone();
+    let recorded = recorded.unwrap_or_else(|| header::settings(&source));
+    let plan = without_regression(plan);
+    let Some((plan, first, violation)) = first_failure(&plan, &recorded, &mut attempts, budget)?
+    else {
+        let (name, operation) = (opened.display_name(&file), "keep");
+        return Err(Error::DoesNotFail { name, operation });
+    };
+    let mut alternatives = Vec::new();
+    if !limits.exact {
+        let original = plan_path(&opened.path);
+        if original != file && original.exists() {
+            let original = load_plan(&original, systems)?;
+            alternatives.push(Sample::new(original, KeptPlan::Original, &violation));
+        }
+        let sample = |plan| Sample::new(plan, KeptPlan::Variation, &violation);
+        alternatives.extend(variations(&plan).into_iter().map(sample));
+    }
+    let mut given = Sample::new(plan, KeptPlan::Given, &violation);
+    let better = measure(&mut given, alternatives, &mut attempts, budget)?;
+    let kept = better.as_ref().unwrap_or(&given);
+
+    let own_run = better.is_none().then_some(&first);
+    let runs: Vec<&Record> = kept.records.iter().chain(own_run).collect();
+    let attempt_cpu_s = runs.iter().map(|run| run.cpu_s).sum::<f64>() / runs.len() as f64;
+    let (failing, others): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| kept.fails(run));
+    let needed = attempts_needed(kept.rate()).unwrap_or(header::DEFAULT_ATTEMPTS);
+    let affordable = (limits.max_cost.as_secs_f64() / attempt_cpu_s) as u64;
+    let mut regression = Regression::new(needed.max(header::ATTEMPTS_MIN).min(affordable.max(1)));
+    regression.violation = Some(violation.clone());
+    regression.rate = Some(kept.rate()).filter(|(_, timings)| *timings > 0);
+    regression.faults = common_faults(&kept.plan, &failing);
+
+    let mut scenario = kept.plan.clone().into_scenario();
+    scenario.expect = expectation(&scenario, &violation);
+    (scenario.name, scenario.regression) = (name, Some(regression.clone()));
+    let text = comments(&source, kept) + &scenario.to_yaml_text();
+    fs::create_dir_all(&options.dir).map_err(Error::io(&options.dir))?;
+    fs::File::create_new(&out)
+        .and_then(|mut file| file.write_all(text.as_bytes()))
+        .map_err(Error::io(&out))?;
+    Ok(KeepReport {
+        path: out,
+        regression,
+        origin: kept.origin,
+        given_rate: given.rate(),
+        other_failures: others
+            .iter()
+            .filter_map(|r| r.fingerprint.clone())
+            .collect(),
+        attempt_cpu_s,
+        runs: attempts.runs,
+        cpu_s: budget.used_s(),
+        cancelled: budget.is_cancelled(),
+    })
+}
+
+/// Returns the regression's name and path. Fails if the name is invalid or taken.
+fn destination(plan: &Plan, options: &KeepOptions) -> Result<(String, PathBuf), Error> {
     let default_name = || format!("{}-{}", plan.name, plan.seed.as_deref().unwrap_or("plan"));
     let name = options.name.clone().unwrap_or_else(default_name);
     if !is_valid_name(&name) {
         return Err(Error::InvalidName { name });
     }
-    let Some((failure, _)) = find_failure(&plan, Selection::Primary, systems)? else {
-        return Err(Error::DoesNotFail {
-            name: path.display().to_string(),
-            operation: "keep",
-        });
-    };
-
-    let source = input::read(&path)?;
-    let comments = source.lines().take_while(|line| line.starts_with('#'));
-    let mut text: String = comments.map(|line| format!("{line}\n")).collect();
-    text += &format!(
-        "# Saved from `{}`, seed {}, found at commit {}.\n",
-        plan.name,
-        plan.seed.as_deref().unwrap_or_default(),
-        build_info::current().commit
-    );
-    let out = options.dir.join(format!("{name}.yaml"));
-    let mut regression = plan.into_scenario();
-    regression.name = name;
-    regression.expect = if regression.bugs.is_empty() {
-        Expect::Valid
-    } else {
-        Expect::Violation {
-            checker: failure.violation.checker,
-            within_seeds: 1,
-        }
-    };
-    text += &regression.to_yaml_text();
-
-    fs::create_dir_all(&options.dir).map_err(Error::io(&options.dir))?;
-    if out.exists() {
-        return Err(Error::RegressionExists { path: out });
+    let path = options.dir.join(format!("{name}.yaml"));
+    if path.exists() {
+        return Err(Error::RegressionExists { path });
     }
-    fs::write(&out, text).map_err(Error::io(&out))?;
-    Ok(out)
+    Ok((name, path))
+}
+
+/// Returns the plan, the record and the violation of the first attempt that fails. That is the
+/// plan's own timing, unless the code has changed since the plan was saved.
+fn first_failure(
+    plan: &Plan,
+    recorded: &Regression,
+    attempts: &mut Attempts<'_>,
+    budget: Budget<'_>,
+) -> Result<Option<(Plan, Record, String)>, Error> {
+    for number in (0..recorded.attempts).take_while(|number| *number == 0 || !budget.is_spent()) {
+        let plan = regression::attempt_plan(plan, number);
+        let Some(record) = attempts.run(std::slice::from_ref(&plan), budget)?.pop() else {
+            break;
+        };
+        if let Some(aborted) = crate::Aborted::from_record(&record) {
+            return Err(Error::Aborted(aborted));
+        }
+        let fingerprint = record.fingerprint.as_deref().unwrap_or_default();
+        let main = record.broken.keys().max_by_key(|violation| {
+            (
+                recorded.violation.as_ref() == Some(violation),
+                violation.split('/').next() == plan.expect.checker(),
+                fingerprint.starts_with(*violation),
+            )
+        });
+        // Another timing may expose an unrelated bug.
+        let is_wanted = |v: &&String| number == 0 || recorded.violation.iter().all(|r| r == *v);
+        if let Some(violation) = main.filter(is_wanted).cloned() {
+            return Ok(Some((plan, record, violation)));
+        }
+    }
+    if budget.is_cancelled() {
+        return Err(Error::Interrupted);
+    }
+    Ok(None)
+}
+
+/// Returns the ids of the faults that took effect in all `failing` runs, if the plan has faults.
+fn common_faults(plan: &Plan, failing: &[&Record]) -> Option<Vec<String>> {
+    let ids = plan.planned_faults().iter().map(|f| f.id.to_string());
+    let common = ids.filter(|id| failing.iter().all(|run| run.named.contains_key(id)));
+    (!plan.faults.is_empty()).then(|| common.collect())
+}
+
+/// Returns what the regression expects: a planted bug must be found, and a real one must be gone.
+fn expectation(plan: &Scenario, violation: &str) -> Expect {
+    match violation.split_once('/') {
+        Some((checker, _)) if !plan.bugs.is_empty() => Expect::Violation {
+            checker: checker.to_string(),
+            within_seeds: 1,
+        },
+        _ => Expect::Valid,
+    }
+}
+
+/// Returns the comments of `source` that still apply to the kept plan, and one about its origin.
+fn comments(source: &str, kept: &Sample<'_>) -> String {
+    let applies =
+        |line: &&str| kept.origin != KeptPlan::Original && !line.starts_with(header::RATE);
+    let earlier = header::comments(source).filter(applies);
+    format!(
+        "{}{}{}`, seed {}, found at commit {}.\n",
+        earlier.map(|line| format!("{line}\n")).collect::<String>(),
+        header::KEPT,
+        kept.plan.name,
+        kept.plan.seed.as_deref().unwrap_or_default(),
+        build_info::current().commit
+    )
 }

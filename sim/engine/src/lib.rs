@@ -14,7 +14,8 @@
 //! | generate scheduled jobs and track their findings | [`night`] |
 //! | save a run, or load a saved one | [`artifacts`], [`bundle`] |
 //! | minimize a failing plan, or find what its failure needs | [`shrink`], [`explain`] |
-//! | save a failing plan as a regression | [`keep`] |
+//! | save a failing plan as a regression, and run it | [`keep`], [`regression`] |
+//! | find out whether a bug is fixed | [`verify`] |
 //! | reproduce or inspect a saved run | [`replay`] |
 //! | find the commit that introduced a failure | [`bisect`] |
 //! | check a recorded history, or record one from a real cluster | [`check`], [`record`] |
@@ -43,6 +44,7 @@
 
 pub mod artifacts;
 pub mod bisect;
+mod budget;
 pub mod build_info;
 pub mod bundle;
 pub mod check;
@@ -64,6 +66,7 @@ pub mod process;
 mod project;
 pub mod record;
 pub mod reference;
+pub mod regression;
 pub mod replay;
 pub mod run;
 pub mod scaffold;
@@ -75,6 +78,7 @@ pub mod sweep;
 mod systems;
 mod tool;
 pub mod tune;
+pub mod verify;
 mod violation;
 mod worker;
 

@@ -9,12 +9,13 @@ use crate::{
     artifacts::{BuildMismatch, SavedDigest, SavedRun, environment_mismatch, plan_path},
     bundle::RunInput,
     history,
+    regression::{self, header},
     run::{
         CheckedRun, Recording, isolated_history,
         recording::{compare_calls, open_calls},
         run_once,
     },
-    scenario::load_plan,
+    scenario::{self, load_plan},
 };
 use squall_history::{Entry, EntryKind, History, Party, SimTime, digest_of};
 use squall_report::{CommandLine, Moment};
@@ -207,6 +208,18 @@ impl<'a> Replay<'a> {
             self.path.display(),
             saved.digest
         )))
+    }
+
+    /// Returns true if the plan is known to have failed: it is a regression or a shrunk plan, or
+    /// belongs to a saved run that had a violation.
+    pub fn failed_before(&self) -> bool {
+        let file = plan_path(&self.input.path);
+        let saved = SavedRun::new(file.with_file_name(""));
+        (file == saved.plan_path() && saved.summary_path().exists())
+            || scenario::load(&file, &[], self.systems).is_ok_and(|loaded| {
+                regression::settings(&loaded, &file).is_some()
+                    || header::settings(&loaded.source).violation.is_some()
+            })
     }
 
     /// Returns true if a sweep saved this plan because two runs of it differed. The plan must be

@@ -112,6 +112,13 @@ pub fn load_plan(path: &Path, systems: &Systems) -> Result<Plan, Error> {
     })
 }
 
+/// Returns `plan` without its `regression` section, which would not apply to edited copies.
+pub(crate) fn without_regression(plan: Plan) -> Plan {
+    let mut scenario = plan.into_scenario();
+    scenario.regression = None;
+    Plan::try_from(scenario).expect("a plan does not need a `regression` section")
+}
+
 /// Returns the `name` of the system file that the plan in `source` records, or `None` if it records
 /// none or is not valid YAML.
 pub(crate) fn recorded_system_file(source: &str) -> Option<String> {

@@ -15,9 +15,10 @@ pub use oracle::ShrinkProgress;
 use crate::{
     Error, Exit, Systems,
     artifacts::{SavedRun, plan_path, save_recorded_to},
+    budget::Budget,
     isolate::Job,
-    parallel,
     plural::plural,
+    regression::header,
     run::Recording,
     scenario::load_plan,
     violation::{Failure, Selection, Violation, find_failure, timing_seed},
@@ -35,7 +36,7 @@ use std::{
     ffi::OsString,
     fmt, fs,
     path::{Path, PathBuf},
-    sync::atomic::{AtomicBool, Ordering},
+    sync::atomic::AtomicBool,
     time::Duration,
 };
 
@@ -43,7 +44,7 @@ use std::{
 const SEARCH_SEEDS: usize = 16;
 
 /// The number of additional timing seeds that are used to measure how reliably the shrunk plan
-/// fails.
+/// fails, if the budget allows.
 pub const VALIDATION_SEEDS: u64 = 20;
 
 /// The span of simulated time, at the end of the shrunk plan's run, for which network messages are
@@ -56,7 +57,8 @@ const SUMMARY_MAX: usize = 300;
 /// Options for [`shrink`].
 #[derive(Clone, Debug)]
 pub struct ShrinkOptions {
-    /// The CPU time after which the search stops.
+    /// The CPU time after which no more runs are started. It includes worker processes, supervised
+    /// programs and any other threads of this process.
     pub budget: Duration,
     /// The number of parallel runs. It does not affect the result unless the budget runs out.
     pub jobs: usize,
@@ -87,12 +89,15 @@ pub struct ShrinkReport {
     pub plan: Plan,
     /// The file to which the shrunk plan was written.
     pub path: PathBuf,
-    /// The number of timing seeds, out of [`VALIDATION_SEEDS`], with which the shrunk plan also
+    /// The number of timing seeds, out of `validation_runs`, with which the shrunk plan also
     /// fails. It is `None` if the search was cancelled.
     pub reproductions: Option<usize>,
-    /// The number of runs that the search made.
+    /// The number of other timing seeds that were tried: [`VALIDATION_SEEDS`], unless the budget
+    /// ran out.
+    pub validation_runs: usize,
+    /// The number of runs that were made.
     pub runs: u64,
-    /// The CPU-seconds that the search used.
+    /// The CPU-seconds that were used.
     pub cpu_s: f64,
     /// True if the budget or a cancellation stopped the search, so that a smaller plan may exist.
     pub stopped_early: bool,
@@ -122,9 +127,9 @@ impl fmt::Display for ShrinkReport {
             (Some(_), true) => " (stopped early because the budget is spent)",
             (Some(_), false) => "",
         };
-        let rate = describe_rate(self.reproductions);
-        let Self { runs, cpu_s, .. } = self;
-        writeln!(f, "{rate}; {runs} runs, {cpu_s:.1} CPU-seconds{note}")?;
+        let rate = describe_rate(self.reproductions, self.validation_runs);
+        let (runs, cpu_s) = (plural(self.runs as usize, "run"), self.cpu_s);
+        writeln!(f, "{rate}; {runs}, {cpu_s:.1} CPU-seconds{note}")?;
         write!(f, "{}", CommandLine::replay(&self.path))
     }
 }
@@ -154,7 +159,19 @@ pub fn shrink(
     cancel: &AtomicBool,
     on_progress: &(dyn Fn(ShrinkProgress) + Sync),
 ) -> Result<ShrinkReport, Error> {
-    let path = plan_path(path);
+    let budget = Budget::start(options.budget, cancel);
+    shrink_within(path, options, systems, budget, on_progress)
+}
+
+/// Like [`shrink`], with `budget` instead of the one in `options`.
+pub(crate) fn shrink_within(
+    path: &Path,
+    options: &ShrinkOptions,
+    systems: &Systems,
+    budget: Budget<'_>,
+    on_progress: &(dyn Fn(ShrinkProgress) + Sync),
+) -> Result<ShrinkReport, Error> {
+    let (path, cancel) = (plan_path(path), budget.cancel);
     if options.out.is_none() && !path.ends_with("plan.yaml") {
         // In a directory of scenarios, sweeps would run the shrunk plan under the scenario's name.
         return Err(Error::Usage(format!(
@@ -164,7 +181,7 @@ pub fn shrink(
         )));
     }
     let plan = load_plan(&path, systems)?;
-    let Some((failure, history)) = find_failure(&plan, Selection::Primary, systems)? else {
+    let Some((failure, history)) = find_failure(&plan, Selection::Primary, systems, cancel)? else {
         return Err(Error::DoesNotFail {
             name: path.display().to_string(),
             operation: "shrink",
@@ -174,7 +191,7 @@ pub fn shrink(
     let (violation, errors) = (&failure.violation, CandidateErrors::default());
     let trial = |plan: &Plan, seed: u64| {
         let plan = plan.with_world_seed(seed);
-        let result = errors.record(&plan, violation.test(&plan, systems));
+        let result = errors.record(&plan, violation.test(&plan, systems, cancel));
         result.unwrap_or_default()
     };
     let rerun = |plan: &Plan, seed: u64| {
@@ -183,57 +200,83 @@ pub fn shrink(
             Selection::Matching(violation.clone()),
         );
         let (failure, history) =
-            errors.record(&plan, find_failure(&plan, selection, systems))??;
-        Some((failing_run(&failure, history), failure.cpu_s))
+            errors.record(&plan, find_failure(&plan, selection, systems, cancel))??;
+        Some(failing_run(&failure, history))
     };
     let other_seeds = (1_001..).take(SEARCH_SEEDS - 1).map(timing_seed);
     let seeds = std::iter::once(plan.world_seed()).chain(other_seeds);
-    let budget_s = options.budget.as_secs_f64() - failure.cpu_s;
-    let mut oracle = TrialOracle::new(&trial, seeds.collect(), budget_s, options.jobs, cancel);
+    let mut oracle = TrialOracle::new(&trial, seeds.collect(), budget, options.jobs);
     (oracle.rerun, oracle.on_progress) = (&rerun, on_progress);
     let shrunk = shrink_run(&plan, &failing_run(&failure, history), &mut oracle);
-    let (runs, cpu_s) = (oracle.runs + 1, oracle.cpu_s + failure.cpu_s);
     let stopped_early = oracle.is_spent();
     let shrunk = shrunk.with_world_seed(oracle.failing_seed(&shrunk));
-    let reproductions = (!cancel.load(Ordering::Relaxed)).then(|| {
-        let seeds: Vec<u64> = (1..=VALIDATION_SEEDS).map(timing_seed).collect();
-        let trials = parallel::map(&seeds, options.jobs, |seed| trial(&shrunk, *seed));
-        trials.iter().filter(|trial| trial.fails).count()
-    });
 
     let saved = SavedRun::new(path.with_file_name(""));
     let out = options.out.clone();
     let out = out.unwrap_or_else(|| saved.shrunk_plan_path());
-    let text = format!(
-        "# Shrunk from `{}`, seed {}: the violation is {violation}.\n\
-         # Original failure: {:.SUMMARY_MAX$}\n\
-         # This plan fails with the timing seed in `world_seed` below; {}.\n{}",
-        plan.name,
-        plan.seed.as_deref().unwrap_or("?"),
-        failure.summary,
-        describe_rate(reproductions),
-        shrunk.to_yaml_text()
-    );
-    let partial = out.with_extension("partial");
-    fs::write(&partial, text)
-        .and_then(|()| fs::rename(&partial, &out))
-        .map_err(Error::io(&out))?;
+    let write = |rate: String| write_plan(&shrunk, &failure, &rate, &out);
+    // The plan is written at once, in case the process is killed during the remaining runs.
+    write(describe_rate(None, 0))?;
     let saving = match options.out {
-        Some(_) => Ok(()),
-        None => SaveTracedJob(saved.shrunk_run().dir().into()).run(&shrunk, systems),
+        Some(_) => Ok(false),
+        None => save_run(&shrunk, &saved.shrunk_run(), systems, budget),
     };
-    let error = saving.and_then(|()| errors.check(&out.with_extension("error.yaml")));
+    let seeds: Vec<u64> = (1..=VALIDATION_SEEDS).map(timing_seed).collect();
+    let results = oracle.validate(&shrunk, &seeds);
+    let reproductions = (!budget.is_cancelled()).then(|| results.iter().filter(|r| **r).count());
+    write(describe_rate(reproductions, results.len()))?;
+    let runs = oracle.runs + 1 + u64::from(matches!(saving, Ok(true)));
+    let error = saving.and_then(|_| errors.check(&out.with_extension("error.yaml")));
     Ok(ShrinkReport {
         violation: failure.violation,
         original_size: PlanSize::of(&plan),
         plan: shrunk,
         path: out,
         reproductions,
+        validation_runs: results.len(),
         runs,
-        cpu_s,
+        cpu_s: budget.used_s(),
         stopped_early,
         error: error.err(),
     })
+}
+
+/// Atomically writes the shrunk plan, below the comments that [`header`] reads.
+fn write_plan(shrunk: &Plan, failure: &Failure, rate: &str, out: &Path) -> Result<(), Error> {
+    let text = format!(
+        "# Shrunk from `{}`, seed {}: the violation is {}.\n\
+         # Original failure: {:.SUMMARY_MAX$}\n{}{rate}.\n{}",
+        shrunk.name,
+        shrunk.seed.as_deref().unwrap_or("?"),
+        failure.violation,
+        failure.summary,
+        header::RATE,
+        shrunk.to_yaml_text()
+    );
+    let partial = out.with_extension("partial");
+    fs::write(&partial, text)
+        .and_then(|()| fs::rename(&partial, out))
+        .map_err(Error::io(out))
+}
+
+/// Saves a run of the shrunk plan if the budget allows, and returns whether it did.
+fn save_run(
+    shrunk: &Plan,
+    target: &SavedRun,
+    systems: &Systems,
+    budget: Budget<'_>,
+) -> Result<bool, Error> {
+    // The run of an earlier result would not match the new plan.
+    if target.plan_path().exists() {
+        fs::remove_dir_all(target.dir()).map_err(Error::io(target.dir()))?;
+    }
+    if budget.is_spent() {
+        return Ok(false);
+    }
+    match SaveTracedJob(target.dir().into()).run_cancellable(shrunk, systems, budget.cancel) {
+        Err(Error::Interrupted) => Ok(false),
+        result => result.map(|()| true),
+    }
 }
 
 /// Describes a failure for the shrinker. The hosts are those that the witness's summary names.
@@ -250,9 +293,9 @@ fn failing_run(failure: &Failure, history: History) -> FailingRun {
     run
 }
 
-fn describe_rate(reproductions: Option<usize>) -> String {
-    match reproductions {
-        Some(count) => format!("{count} of {VALIDATION_SEEDS} other timing seeds fail too"),
+fn describe_rate(reproductions: Option<usize>, runs: usize) -> String {
+    match reproductions.filter(|_| runs > 0) {
+        Some(count) => format!("{count} of {runs} other timing seeds fail too"),
         None => "no other timing seeds were tried".to_string(),
     }
 }

@@ -154,6 +154,7 @@ pub(crate) fn enforce_limits(
             None
         };
         if reason.is_some() {
+            cpu += pid().map_or(Duration::ZERO, children_cpu_time);
             return (reason.filter(|_| kill()), cpu);
         }
         std::thread::park_timeout(POLL_INTERVAL);
@@ -162,14 +163,24 @@ pub(crate) fn enforce_limits(
     (None, cpu)
 }
 
-/// Returns the CPU time of all threads of a process.
+/// Returns the CPU time of all threads of a process, and of the children that it has waited for.
 fn cpu_time(pid: u32) -> Option<Duration> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     // The user and system times, in hundredths of a second, are the 12th and 13th fields after the
-    // process's name.
+    // process's name. Those of its children follow.
     let fields = stat.rsplit_once(')')?.1.split_whitespace();
-    let ticks = fields.skip(11).take(2).map(|t| t.parse::<u64>().ok());
+    let ticks = fields.skip(11).take(4).map(|t| t.parse::<u64>().ok());
     Some(Duration::from_millis(10 * ticks.sum::<Option<u64>>()?))
+}
+
+/// Returns the CPU time of a process's running children, such as supervised programs.
+fn children_cpu_time(pid: u32) -> Duration {
+    let threads = std::fs::read_dir(format!("/proc/{pid}/task"));
+    let lists: String = (threads.into_iter().flatten().flatten())
+        .filter_map(|thread| std::fs::read_to_string(thread.path().join("children")).ok())
+        .collect();
+    let children = lists.split_whitespace();
+    children.filter_map(|pid| cpu_time(pid.parse().ok()?)).sum()
 }
 
 /// Returns the resident memory of a process, or `None` if `/proc` does not report it.

@@ -5,7 +5,7 @@
 
 use crate::{
     Error, Systems, history,
-    isolate::{Job, job_cpu_s},
+    isolate::{Job, on_thread},
     run::{CheckedRun, StopAt, has_violation, run_once, run_with_overrides},
 };
 use serde::{Deserialize, Serialize};
@@ -14,7 +14,7 @@ use squall_judge::{Verdict, Witness, without_minimization};
 use squall_report::fingerprint;
 use squall_run::{Exemption, Overrides};
 use squall_scenario::Plan;
-use std::fmt;
+use std::{fmt, sync::atomic::AtomicBool};
 
 /// The identity of a violation. Two runs fail in the same way if both fields are equal.
 ///
@@ -34,22 +34,19 @@ impl fmt::Display for Violation {
     }
 }
 
-/// The result of testing one plan for a violation.
-#[derive(Clone, Copy, Default, Serialize, Deserialize)]
-pub(crate) struct Trial {
-    /// True if the run had the violation.
-    pub(crate) fails: bool,
-    pub(crate) cpu_s: f64,
-}
-
 impl Violation {
     fn matches(&self, checker: &str, witness: &Witness) -> bool {
         checker == self.checker && witness.kind == self.kind
     }
 
     /// Runs `plan` with only this violation's checker, and returns whether the violation occurred.
-    pub(crate) fn test(&self, plan: &Plan, systems: &Systems) -> Result<Trial, Error> {
-        CandidateJob(self.clone()).run(plan, systems)
+    pub(crate) fn test(
+        &self,
+        plan: &Plan,
+        systems: &Systems,
+        cancel: &AtomicBool,
+    ) -> Result<bool, Error> {
+        CandidateJob(self.clone()).run_cancellable(plan, systems, cancel)
     }
 
     /// Runs `plan` with `overrides` applied, and returns whether this violation occurred.
@@ -58,7 +55,8 @@ impl Violation {
         plan: &Plan,
         overrides: Overrides,
         systems: &Systems,
-    ) -> Result<Trial, Error> {
+        cancel: &AtomicBool,
+    ) -> Result<bool, Error> {
         let job = VariantJob {
             violation: self.clone(),
             rerandomize: overrides.drawn_anew,
@@ -68,7 +66,7 @@ impl Violation {
             }),
             stop_clients_at: overrides.clients_leave,
         };
-        job.run(plan, systems)
+        job.run_cancellable(plan, systems, cancel)
     }
 }
 
@@ -121,7 +119,6 @@ impl Selection {
             at: witness.at,
             summary: single_line(&witness.summary),
             ops: witness.ops.clone(),
-            cpu_s: job_cpu_s(checked.report.cpu_s),
         })
     }
 }
@@ -145,8 +142,6 @@ pub(crate) struct Failure {
     pub(crate) summary: String,
     /// The operations that the checker gave as evidence of the violation.
     pub(crate) ops: Vec<OpId>,
-    /// The CPU-seconds that the run took.
-    pub(crate) cpu_s: f64,
 }
 
 /// Runs `plan`, and returns the violation that `selection` chooses, along with the run's history.
@@ -155,15 +150,22 @@ pub(crate) fn find_failure(
     plan: &Plan,
     selection: Selection,
     systems: &Systems,
+    cancel: &AtomicBool,
 ) -> Result<Option<(Failure, History)>, Error> {
     let pack = systems.get(&plan.system)?;
     if pack.may_share_process() {
         // Without a worker, the history need not be encoded and decoded.
-        let checked = run_once(plan, systems)?;
-        let failure = selection.choose(plan, &checked);
-        return Ok(failure.map(|failure| (failure, checked.run.history)));
+        let (plan, systems) = (plan.clone(), systems.clone());
+        let find = move || {
+            let checked = run_once(&plan, &systems)?;
+            let failure = selection.choose(&plan, &checked);
+            Ok(failure.map(|failure| (failure, checked.run.history)))
+        };
+        return on_thread(find, cancel);
     }
-    let Some((failure, lines)) = FindFailureJob(selection).run(plan, systems)? else {
+    let Some((failure, lines)) =
+        FindFailureJob(selection).run_cancellable(plan, systems, cancel)?
+    else {
         return Ok(None);
     };
     Ok(Some((failure, history::decode(&lines, &*pack)?)))
@@ -192,12 +194,10 @@ pub(crate) struct CandidateJob(Violation);
 
 impl Job for CandidateJob {
     const NAME: &'static str = "candidate";
-    type Output = Trial;
+    type Output = bool;
 
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Trial, Error> {
-        let (fails, cpu_s) = has_violation(plan, (&self.0.checker, &self.0.kind), systems)?;
-        let cpu_s = job_cpu_s(cpu_s);
-        Ok(Trial { fails, cpu_s })
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<bool, Error> {
+        has_violation(plan, (&self.0.checker, &self.0.kind), systems)
     }
 }
 
@@ -216,9 +216,9 @@ pub(crate) struct VariantJob {
 
 impl Job for VariantJob {
     const NAME: &'static str = "variant";
-    type Output = Trial;
+    type Output = bool;
 
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Trial, Error> {
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<bool, Error> {
         let overrides = Overrides {
             drawn_anew: self.rerandomize,
             spared: self.spared.map(|spared| match spared {
@@ -231,8 +231,6 @@ impl Job for VariantJob {
         let stop_at = StopAt::violation(&violation.checker, &violation.kind);
         let checked =
             without_minimization(|| run_with_overrides(plan, overrides, Some(stop_at), systems))?;
-        let fails = witnesses(&checked).any(|(name, witness)| violation.matches(name, witness));
-        let cpu_s = job_cpu_s(checked.report.cpu_s);
-        Ok(Trial { fails, cpu_s })
+        Ok(witnesses(&checked).any(|(name, witness)| violation.matches(name, witness)))
     }
 }

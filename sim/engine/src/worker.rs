@@ -5,6 +5,7 @@ use crate::{
     explain::TraceResponseJob,
     isolate::{self, JOB_MODE, Job, WORKER_FLAG, serve},
     process::{die_with_parent, write_unlocked},
+    regression::AttemptJob,
     run::{RerunJob, SeedJob},
     shrink::SaveTracedJob,
     sweep::child::{self, FORK_SERVER_MODE, SINGLE_RUN_MODE},
@@ -90,6 +91,7 @@ fn serve_job(name: &str, file: &Path, systems: &Systems) -> Result<(), Error> {
     die_with_parent();
     let serve = match name {
         SeedJob::NAME => serve::<SeedJob>,
+        AttemptJob::NAME => serve::<AttemptJob>,
         RerunJob::NAME => serve::<RerunJob>,
         CandidateJob::NAME => serve::<CandidateJob>,
         VariantJob::NAME => serve::<VariantJob>,

@@ -137,6 +137,24 @@ fn a_correct_store_passes() {
 }
 
 #[test]
+#[should_panic(expected = "`late` had no effect in 3 timings")]
+fn a_regression_runs_all_attempts_and_needs_its_faults() {
+    let plan = "
+        format: 1
+        name: kept
+        world_seed: 1
+        cluster: { nodes: 1 }
+        workloads: [get-put: { clients: 1, seed: 1 }]
+        duration: 1s
+        faults:
+          - { id: early, at: 300ms, kill: { target: n1, restart_after: 300ms } }
+          - { id: late, at: 400ms, kill: { target: n1, restart_after: 100ms } }
+        regression: { attempts: 3, faults: [early, late] }
+    ";
+    store().test(Scenario::yaml(plan));
+}
+
+#[test]
 fn one_test_can_run_a_file_and_a_string() {
     let text = "
         format: 1

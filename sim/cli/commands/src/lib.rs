@@ -56,6 +56,8 @@ enum Command {
     Export(commands::export::Args),
     /// Save a failing plan as a regression test, which every sweep runs first
     Keep(WithSystem<commands::keep::Args>),
+    /// Find out whether a bug is fixed, by running its plan under many timings
+    Verify(WithSystem<commands::verify::Args>),
     /// Run a scenario's workloads against a real cluster, and check the recorded history
     Record(commands::record::Args),
     /// Check a recorded history from Squall, Porcupine or Jepsen
@@ -99,6 +101,7 @@ impl Command {
             Command::Explain(with) => Some(&with.options),
             Command::Night(args) => args.system_options(),
             Command::Keep(with) => Some(&with.options),
+            Command::Verify(with) => Some(&with.options),
             Command::Plan(with) => Some(&with.options),
             Command::Lint(with) => Some(&with.options),
             Command::List(with) => Some(&with.options),
@@ -144,6 +147,7 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
             | Command::Shrink(_)
             | Command::Explain(_)
             | Command::Keep(_)
+            | Command::Verify(_)
             | Command::Score(_)
     );
     if simulates && systems.all().iter().any(|pack| !pack.may_share_process()) {
@@ -168,6 +172,7 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
         Command::Tune(args) => commands::tune::run(&args, &systems),
         Command::Export(args) => commands::export::run(&args),
         Command::Keep(with) => commands::keep::run(&with.args, &systems),
+        Command::Verify(with) => commands::verify::run(&with.args, &systems),
         Command::Record(args) => commands::record::run(&args, &systems),
         Command::Check(args) => commands::check::run(&args, &systems),
         Command::Plan(with) => commands::plan::run(&with.args, &systems),

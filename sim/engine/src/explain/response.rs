@@ -2,12 +2,7 @@
 //! violation.
 
 use super::{finding::Finding, runner::Runner};
-use crate::{
-    Error, Systems,
-    isolate::{Job, job_cpu_s},
-    run::run_traced,
-    violation::single_line,
-};
+use crate::{Error, Systems, isolate::Job, run::run_traced, violation::single_line};
 use serde::{Deserialize, Serialize};
 use squall_history::{ClientId, Entry, OpEnd, OpId, Party, SimTime, View};
 use squall_run::{Destination, causal_chain};
@@ -36,8 +31,10 @@ pub(super) fn trace_response(
         invoked: op.invoked,
         responded,
     };
-    let trace = job.run(plan, runner.systems)?;
-    runner.cpu_s += trace.cpu_s;
+    let trace = match job.run_cancellable(plan, runner.systems, runner.budget.cancel) {
+        Err(Error::Interrupted) => return Ok(()),
+        result => result?,
+    };
     runner.runs += 1;
     if let Some(messages) = trace.messages {
         runner.report(Finding::Response {
@@ -68,7 +65,6 @@ pub(crate) struct ResponseTrace {
     messages: Option<String>,
     /// True if the chain starts at the request and involves neither another node nor a disk.
     is_local: bool,
-    cpu_s: f64,
 }
 
 impl Job for TraceResponseJob {
@@ -93,7 +89,6 @@ impl Job for TraceResponseJob {
             messages: (!chain.is_empty())
                 .then(|| squall_report::format_trace(chain.iter().copied())),
             is_local: !leaves_node && chain.first().is_some_and(|first| first.from == client),
-            cpu_s: job_cpu_s(report.cpu_s),
         })
     }
 }

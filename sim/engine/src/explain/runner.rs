@@ -4,14 +4,11 @@ use super::{
     finding::{ExplainEvent, Finding, Threshold},
     tally::Tally,
 };
-use crate::{Systems, parallel, violation::Violation};
+use crate::{Systems, budget::Budget, parallel, violation::Violation};
 use squall_history::SimTime;
 use squall_run::Overrides;
 use squall_scenario::Plan;
-use std::{
-    sync::atomic::{AtomicBool, Ordering},
-    time::Duration,
-};
+use std::time::Duration;
 
 /// The interval length at which a binary search stops.
 const RESOLUTION: Duration = Duration::from_millis(20);
@@ -26,18 +23,15 @@ pub(super) struct Runner<'a> {
     pub(super) violation: &'a Violation,
     pub(super) jobs: usize,
     pub(super) runs: usize,
-    pub(super) cpu_s: f64,
-    /// The CPU budget in seconds. No run is started once `cpu_s` has reached it.
-    pub(super) budget_s: f64,
+    pub(super) budget: Budget<'a>,
     pub(super) findings: Vec<Finding>,
-    pub(super) cancel: &'a AtomicBool,
     pub(super) on_event: &'a (dyn Fn(ExplainEvent<'_>) + Sync),
 }
 
 impl Runner<'_> {
     /// Returns true if the budget is spent or the explanation was cancelled.
     pub(super) fn is_stopped(&self) -> bool {
-        self.cpu_s >= self.budget_s || self.cancel.load(Ordering::Relaxed)
+        self.budget.is_spent()
     }
 
     /// Sends a finding to the callback and stores it.
@@ -54,14 +48,18 @@ impl Runner<'_> {
         }
         let (violation, systems) = (self.violation, self.systems);
         let trials = parallel::map(batch, self.jobs, |(plan, overrides)| {
-            let trial = violation.test_with_overrides(plan, *overrides, systems);
+            let trial =
+                violation.test_with_overrides(plan, *overrides, systems, self.budget.cancel);
             trial.unwrap_or_default()
         });
+        // A run that was cut short must not count as passing.
+        if self.budget.is_cancelled() {
+            return Vec::new();
+        }
         self.runs += trials.len();
-        self.cpu_s += trials.iter().map(|trial| trial.cpu_s).sum::<f64>();
-        let (runs, cpu_s) = (self.runs, self.cpu_s);
+        let (runs, cpu_s) = (self.runs, self.budget.used_s());
         (self.on_event)(ExplainEvent::Progress { runs, cpu_s });
-        trials.iter().map(|trial| trial.fails).collect()
+        trials
     }
 
     /// Runs as many of the variants as the budget allows, and counts the failures.

@@ -3,6 +3,7 @@
 use super::{monitor::StopAt, recording::Recording};
 use crate::{
     Error, Exit, Systems, artifacts,
+    budget::{process_cpu_s, round_cpu_s},
     isolate::Job,
     scenario::{LoadedScenario, expectations},
 };
@@ -165,16 +166,25 @@ struct Results {
     records: BTreeMap<u64, Record>,
     findings: BTreeMap<u64, SeedFinding>,
     error: Option<Error>,
+    /// The CPU-seconds of all records.
+    cpu_s: f64,
 }
 
 impl Results {
+    /// Adds the part of `used_s` that no record includes yet, such as rechecking and saving, to the
+    /// cost of `record`.
+    fn charge(&mut self, record: &mut Record, used_s: f64) {
+        record.cpu_s = record.cpu_s.max(round_cpu_s(used_s - self.cpu_s));
+        self.cpu_s += record.cpu_s;
+    }
+
     /// Adds a finished run. Returns true if the run found a violation, so that no more seeds should
     /// be started.
     fn add(&mut self, seed: u64, mut record: Record, finding: Option<SeedFinding>) -> bool {
         let is_violation = finding.as_ref().is_some_and(|found| found.is_violation);
         if let Some(mut finding) = finding {
             record.kept = finding.saved_in.take();
-            finding.total_cpu_s += self.records.values().map(|r| r.cpu_s).sum::<f64>();
+            finding.total_cpu_s = self.cpu_s;
             self.findings.insert(seed, finding);
         }
         self.records.insert(seed, record);
@@ -211,7 +221,7 @@ pub fn run_seeds(
     }
     let total = end.saturating_sub(start);
     let (next_seed, stop) = (AtomicU64::new(start), AtomicBool::new(false));
-    let results = Mutex::new(Results::default());
+    let (results, start_s) = (Mutex::new(Results::default()), process_cpu_s());
     let work = || {
         while !stop.load(Ordering::Relaxed) && !cancel.load(Ordering::Relaxed) {
             let seed = next_seed.fetch_add(1, Ordering::Relaxed);
@@ -225,12 +235,14 @@ pub fn run_seeds(
                 fail_fast: options.fail_fast,
                 recheck: options.recheck,
             };
-            let result = job.run(&loaded.plan(seed), systems);
+            let result = job.run_cancellable(&loaded.plan(seed), systems, cancel);
             let mut results = results
                 .lock()
                 .expect("the event callback should not have panicked");
             let is_last = match result {
-                Ok((record, finding)) => {
+                Err(Error::Interrupted) => return,
+                Ok((mut record, finding)) => {
+                    results.charge(&mut record, process_cpu_s() - start_s);
                     on_event(SeedsEvent::Finished(&record));
                     results.add(seed, record, finding)
                 }

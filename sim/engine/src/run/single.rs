@@ -149,13 +149,13 @@ pub fn run_traced(
     Recording::default().run_traced(plan, (from, to), systems)
 }
 
-/// Runs the plan, and returns whether `checker` reports a violation of the given `kind`, along with
-/// the CPU-seconds used. No other checker runs, and the run ends as soon as the violation is found.
+/// Runs the plan, and returns whether `checker` reports a violation of the given `kind`. No other
+/// checker runs, and the run ends as soon as the violation is found.
 pub(crate) fn has_violation(
     plan: &Plan,
     (checker, kind): (&str, &str),
     systems: &Systems,
-) -> Result<(bool, f64), Error> {
+) -> Result<bool, Error> {
     let pack = systems.get(&plan.system)?;
     let (pack_checkers, selected) = (pack.checkers(), [checker.to_string()]);
     let (monitor, mut should_continue) =
@@ -167,7 +167,7 @@ pub(crate) fn has_violation(
         _ => should_continue(entries),
     };
     let run = squall_run::run_by_phases(plan, pack.clone(), Box::new(before_final_reads))?;
-    let check_cpu = squall_run::cpu_clock();
+    monitor.join();
     let check =
         || without_minimization(|| check_all(&View::new(&run.history), &selected, pack_checkers));
     let verdicts = catch_unwind(AssertUnwindSafe(check))
@@ -175,8 +175,7 @@ pub(crate) fn has_violation(
     let found = verdicts
         .iter()
         .any(|(_, verdict)| matches!(verdict, Verdict::Invalid(witness) if witness.kind == kind));
-    let cpu = run.cpu + check_cpu.elapsed() + monitor.join();
-    Ok((found, cpu.as_secs_f64()))
+    Ok(found)
 }
 
 /// Checks a finished run. `monitor_cpu` is the CPU time that the monitor thread spent on checking

@@ -23,7 +23,7 @@ pub struct Trial {
     pub first_seed: u64,
     /// The number of runs with the bug, including the one that detected it.
     pub runs: u64,
-    /// The CPU time of those runs and their checkers, in seconds.
+    /// The CPU time of those runs, their checkers and the control runs, in seconds.
     pub cpu_s: f64,
     /// The run that has a violation with the bug, and passes without it.
     pub detection: Option<FailedRun>,
@@ -122,20 +122,25 @@ impl Trial {
         let Some(record) = run(entry, seed, std::slice::from_ref(&self.bug))? else {
             return Ok(());
         };
+        let mut cpu_s = record.cpu_s;
         match record.verdict {
             RunStatus::Valid => {}
-            RunStatus::Invalid => match run(entry, seed, &[])? {
-                None => return Ok(()),
-                Some(control) if control.verdict == RunStatus::Valid => {
+            RunStatus::Invalid => {
+                let Some(control) = run(entry, seed, &[])? else {
+                    return Ok(());
+                };
+                cpu_s += control.cpu_s;
+                if control.verdict == RunStatus::Valid {
                     self.detection = Some(FailedRun::new(&record, seed));
+                } else {
+                    self.failed_controls.push(FailedRun::new(&control, seed));
                 }
-                Some(control) => self.failed_controls.push(FailedRun::new(&control, seed)),
-            },
+            }
             _ => self.errors.push(FailedRun::new(&record, seed)),
         }
         self.runs += 1;
         // Whole microseconds are unchanged by being stored as JSON and read again.
-        self.cpu_s = ((self.cpu_s + record.cpu_s) * 1e6).round() / 1e6;
+        self.cpu_s = ((self.cpu_s + cpu_s) * 1e6).round() / 1e6;
         Ok(())
     }
 

@@ -19,6 +19,7 @@ impl CandidateErrors {
     pub(super) fn record<T>(&self, candidate: &Plan, result: Result<T, Error>) -> Option<T> {
         let message = match result {
             Ok(value) => return Some(value),
+            Err(Error::Interrupted) => return None,
             // The plan that is being shrunk did start, so this candidate has removed something that
             // the service needs, such as a node.
             Err(Error::Aborted(aborted)) if aborted.is_startup => return None,

@@ -5,17 +5,12 @@
 //! tried. To save runs, the seeds that have rejected the most candidates are tried first.
 //! Throughout this file, a *slot* is an index into the oracle's list of timing seeds.
 
-use crate::{parallel, violation::Trial};
+use crate::{budget::Budget, parallel};
 use squall_scenario::{
     Plan,
-    shrink::{FailingRun, Oracle},
+    shrink::{FailingRun, Oracle, in_order},
 };
-use std::{
-    cmp::Reverse,
-    collections::BTreeMap,
-    fmt,
-    sync::atomic::{AtomicBool, Ordering},
-};
+use std::{cmp::Reverse, collections::BTreeMap, fmt};
 
 /// The number of timing seeds with which a candidate is tried when one failing seed is enough to
 /// accept it. A timing-dependent failure may need a different seed after the plan has changed.
@@ -29,15 +24,19 @@ const PERSISTENT_ATTEMPTS: usize = 8;
 /// compares these variations to find the one that fails most reliably.
 const FINALISTS: usize = 6;
 
+/// The share of the budget that the search may use. The rest is for saving the result and measuring
+/// its failure rate.
+const SEARCH_SHARE: f64 = 0.8;
+
 /// A progress event of [`shrink`](fn@crate::shrink::shrink). It displays as one line.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct ShrinkProgress {
     /// The number of runs of candidate plans so far.
     pub runs: u64,
-    /// The CPU-seconds used so far to run candidate plans.
+    /// The CPU-seconds used so far.
     pub cpu_s: f64,
-    /// The total CPU-seconds that may be used to run candidate plans.
+    /// The total CPU-seconds that may be used.
     pub budget_s: f64,
     /// The number of timing seeds with which a candidate must now fail to be accepted.
     pub required_failures: usize,
@@ -60,11 +59,10 @@ impl fmt::Display for ShrinkProgress {
 }
 
 /// A function that runs a plan with the given timing seed and reports whether it fails.
-type TrialFn<'a> = dyn Fn(&Plan, u64) -> Trial + Sync + 'a;
+type TrialFn<'a> = dyn Fn(&Plan, u64) -> bool + Sync + 'a;
 
-/// A function that runs a plan with the given timing seed and, if the run fails, returns the
-/// run and the CPU-seconds that it took.
-type RerunFn<'a> = dyn Fn(&Plan, u64) -> Option<(FailingRun, f64)> + Sync + 'a;
+/// A function that runs a plan with the given timing seed and, if the run fails, returns the run.
+type RerunFn<'a> = dyn Fn(&Plan, u64) -> Option<FailingRun> + Sync + 'a;
 
 /// A plan to test.
 struct Candidate<'p> {
@@ -75,7 +73,7 @@ struct Candidate<'p> {
 
 impl<'p> Candidate<'p> {
     fn new(plan: &'p Plan) -> Candidate<'p> {
-        let yaml = plan.to_yaml_text();
+        let yaml = in_order(plan.clone()).to_yaml_text();
         Candidate { plan, yaml }
     }
 }
@@ -106,10 +104,9 @@ pub(super) struct TrialOracle<'a> {
     /// the candidate failed, or `None` if it has not been run with that seed.
     results: BTreeMap<String, Vec<Option<bool>>>,
     pub(super) runs: u64,
-    pub(super) cpu_s: f64,
-    budget_s: f64,
+    budget: Budget<'a>,
+    search_budget: Budget<'a>,
     jobs: usize,
-    cancel: &'a AtomicBool,
 }
 
 impl<'a> TrialOracle<'a> {
@@ -117,9 +114,8 @@ impl<'a> TrialOracle<'a> {
     pub(super) fn new(
         trial: &'a TrialFn<'a>,
         seeds: Vec<u64>,
-        budget_s: f64,
+        budget: Budget<'a>,
         jobs: usize,
-        cancel: &'a AtomicBool,
     ) -> TrialOracle<'a> {
         TrialOracle {
             trial,
@@ -132,22 +128,21 @@ impl<'a> TrialOracle<'a> {
             attempts: ATTEMPTS,
             results: BTreeMap::new(),
             runs: 0,
-            cpu_s: 0.0,
-            budget_s,
+            budget,
+            search_budget: budget.share(SEARCH_SHARE),
             jobs: jobs.max(1),
-            cancel,
         }
     }
 
     /// Returns a timing seed with which `plan`, the last accepted candidate, fails.
     pub(super) fn failing_seed(&mut self, plan: &Plan) -> u64 {
         let candidate = Candidate::new(plan);
-        let slots = match self.required_failures {
-            1 => vec![self.failing_slot],
-            _ => self.all_slots(),
-        };
+        let mut slots = self.all_slots();
+        if self.required_failures == 1 {
+            slots.sort_by_key(|slot| *slot != self.failing_slot);
+        }
         for slot in slots {
-            if self.result(&candidate, slot).is_none() {
+            if self.result(&candidate, slot).is_none() && !self.is_spent() {
                 self.run_batch(&[(&candidate, slot)]);
             }
             if self.result(&candidate, slot) == Some(true) {
@@ -181,17 +176,37 @@ impl<'a> TrialOracle<'a> {
         let trials = parallel::map(batch, self.jobs, |(candidate, slot)| {
             trial(candidate.plan, seeds[*slot])
         });
-        for ((candidate, slot), Trial { fails, cpu_s }) in batch.iter().zip(trials) {
+        for ((candidate, slot), fails) in batch.iter().zip(trials) {
             let results = self.results.entry(candidate.yaml.clone());
             results.or_insert_with(|| vec![None; seeds.len()])[*slot] = Some(fails);
             self.passes[*slot] += u32::from(!fails);
             self.runs += 1;
-            self.cpu_s += cpu_s;
         }
+        self.report_progress();
+    }
+
+    /// Runs `plan` with as many of `seeds` as the whole budget allows, and returns whether each run
+    /// failed.
+    pub(super) fn validate(&mut self, plan: &Plan, seeds: &[u64]) -> Vec<bool> {
+        let mut results = Vec::new();
+        for batch in seeds.chunks(self.jobs) {
+            if self.budget.is_spent() {
+                break;
+            }
+            results.extend(parallel::map(batch, self.jobs, |seed| {
+                (self.trial)(plan, *seed)
+            }));
+            self.runs += batch.len() as u64;
+            self.report_progress();
+        }
+        results
+    }
+
+    fn report_progress(&self) {
         (self.on_progress)(ShrinkProgress {
             runs: self.runs,
-            cpu_s: self.cpu_s,
-            budget_s: self.budget_s,
+            cpu_s: self.budget.used_s(),
+            budget_s: self.budget.limit_s,
             required_failures: self.required_failures,
             seeds: self.seeds.len(),
         });
@@ -328,10 +343,8 @@ impl Oracle for TrialOracle<'_> {
             return None;
         }
         let seed = self.failing_seed(accepted);
-        let (run, cpu_s) = (self.rerun)(accepted, seed)?;
         self.runs += 1;
-        self.cpu_s += cpu_s;
-        Some(run)
+        (self.rerun)(accepted, seed)
     }
 
     fn width(&self) -> usize {
@@ -339,7 +352,7 @@ impl Oracle for TrialOracle<'_> {
     }
 
     fn is_spent(&self) -> bool {
-        self.cpu_s >= self.budget_s || self.cancel.load(Ordering::Relaxed)
+        self.search_budget.is_spent()
     }
 
     fn persist(&mut self, persist: bool) {
@@ -416,6 +429,10 @@ mod tests {
         shrink::shrink,
         testing::{Note, parse},
     };
+    use std::{
+        sync::atomic::{AtomicBool, Ordering},
+        time::Duration,
+    };
 
     const SCENARIO: &str = "
 format: 1
@@ -444,10 +461,7 @@ faults:
         let trial = |plan: &Plan, seed: u64| {
             let yaml = plan.to_yaml_text();
             let triggers = !stream(seed, &yaml).bits().is_multiple_of(3);
-            Trial {
-                fails: yaml == original_yaml || (triggers && !plan.faults.is_empty()),
-                cpu_s: 0.001,
-            }
+            yaml == original_yaml || (triggers && !plan.faults.is_empty())
         };
         let history: Vec<Entry> = (0..60)
             .map(|i| Entry {
@@ -461,11 +475,12 @@ faults:
             .collect();
         let shrink_with = |jobs: usize| {
             let cancel = AtomicBool::new(false);
-            let mut oracle = TrialOracle::new(&trial, seeds(), 60.0, jobs, &cancel);
+            let mut oracle =
+                TrialOracle::new(&trial, seeds(), Budget::start(Duration::MAX, &cancel), jobs);
             let shrunk = shrink(&original, &history, SimTime(6_000_000_000), &mut oracle);
             let seed = oracle.failing_seed(&shrunk);
             assert!(
-                trial(&shrunk, seed).fails,
+                trial(&shrunk, seed),
                 "the shrunk plan must fail with the returned seed"
             );
             (shrunk.to_yaml_text(), seed)
@@ -477,17 +492,15 @@ faults:
 
     #[test]
     fn single_trials_count_seeds_from_the_last_failing_one() {
-        let trial = |_: &Plan, seed: u64| Trial {
-            fails: seed == 102,
-            cpu_s: 0.001,
-        };
+        let trial = |_: &Plan, seed: u64| seed == 102;
         let candidates = |first: u64| -> Vec<(Plan, usize)> {
             let plans = (first..).map(|seed| original_plan().with_world_seed(seed));
             plans.zip([0, 1, 2, 2]).collect()
         };
         for jobs in [1, 2, 7] {
             let cancel = AtomicBool::new(false);
-            let mut oracle = TrialOracle::new(&trial, seeds(), 60.0, jobs, &cancel);
+            let mut oracle =
+                TrialOracle::new(&trial, seeds(), Budget::start(Duration::MAX, &cancel), jobs);
             assert_eq!(oracle.first_once(&candidates(0)), Some(2));
             assert_eq!(oracle.runs, if jobs == 1 { 3 } else { 4 });
             assert_eq!(oracle.failing_seed(&candidates(0)[2].0), 102);
@@ -496,13 +509,24 @@ faults:
     }
 
     #[test]
+    fn starts_no_run_once_stopped_and_still_returns_a_failing_seed() {
+        let (trial, cancel) = (|_: &Plan, seed: u64| seed == 105, AtomicBool::new(false));
+        let mut oracle =
+            TrialOracle::new(&trial, seeds(), Budget::start(Duration::MAX, &cancel), 2);
+        let plan = original_plan();
+        assert_eq!(oracle.score(&plan), 1);
+        cancel.store(true, Ordering::Relaxed);
+        assert_eq!(oracle.failing_seed(&plan), 105);
+        assert!(oracle.validate(&plan, &[1, 2, 3]).is_empty());
+        assert_eq!(oracle.runs, 12);
+    }
+
+    #[test]
     fn runs_only_the_trials_that_a_decision_needs() {
-        let trial = |_: &Plan, seed: u64| Trial {
-            fails: seed < 110,
-            cpu_s: 0.001,
-        };
+        let trial = |_: &Plan, seed: u64| seed < 110;
         let cancel = AtomicBool::new(false);
-        let mut oracle = TrialOracle::new(&trial, seeds(), 60.0, 2, &cancel);
+        let mut oracle =
+            TrialOracle::new(&trial, seeds(), Budget::start(Duration::MAX, &cancel), 2);
         let original = original_plan();
         assert_eq!((oracle.score(&original), oracle.runs), (10, 12));
         oracle.demand(11);

@@ -5,8 +5,10 @@ use super::fork_server;
 use crate::{
     Error, Exit, Systems,
     artifacts::{run_dir, save_aborted, save_recorded_to},
+    budget::{process_cpu_s, round_cpu_s},
     history,
     process::write_unlocked,
+    regression::{attempt_plan, attempt_record},
     run::Recording,
     scenario,
 };
@@ -32,6 +34,8 @@ pub(super) struct RunRequest {
     pub(super) scenario: PathBuf,
     /// The seed to run, or `None` if the file is already a plan and needs no seed.
     pub(super) seed: Option<u64>,
+    /// The number of the attempt to run, if the plan is a regression.
+    pub(super) attempt: Option<u64>,
     pub(super) bugs: Vec<String>,
     /// The sweep's directory, in which the run is saved if it fails. With `None`, it is not saved.
     pub(super) report_dir: Option<OsString>,
@@ -57,13 +61,16 @@ pub(crate) fn serve_forked(systems: &Systems) -> Result<(), Error> {
     crate::process::die_with_parent();
     systems.all().iter().for_each(|pack| pack.prepare());
     let mut next = fork_server::serve();
+    let mut charged_s = 0.0;
     while let Some(json) = next.map_err(Error::io(Path::new("standard input")))? {
         let request = RunRequest::parse(&json)?;
         if request.may_share_process {
             fork_server::use_huge_pages();
         }
         // A run that was not valid may have left state behind, so its process is not reused.
-        if execute(&request, systems)? != RunStatus::Valid || !request.may_share_process {
+        if execute(&request, &mut charged_s, systems)? != RunStatus::Valid
+            || !request.may_share_process
+        {
             break;
         }
         next = fork_server::wait_for_reuse();
@@ -78,15 +85,27 @@ pub(crate) fn serve_single(json: &str, systems: &Systems) -> Result<(), Error> {
         _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
         std::process::exit(Exit::Interrupted as i32);
     });
-    execute(&RunRequest::parse(json)?, systems).map(drop)
+    execute(&RunRequest::parse(json)?, &mut 0.0, systems).map(drop)
 }
 
 /// Runs the request and prints its record. A newline is printed first, because the service's own
 /// output may end in the middle of a line.
-fn execute(request: &RunRequest, systems: &Systems) -> Result<RunStatus, Error> {
-    let started = cpu_time::ProcessTime::now();
+///
+/// `charged_s` is the CPU time of this process that earlier records include. This record gets the
+/// rest, so that it covers startup, planning and saving.
+fn execute(
+    request: &RunRequest,
+    charged_s: &mut f64,
+    systems: &Systems,
+) -> Result<RunStatus, Error> {
+    let mut charge = || {
+        let cpu_s = round_cpu_s(process_cpu_s() - *charged_s);
+        *charged_s += cpu_s;
+        cpu_s
+    };
     let loaded = scenario::load(&request.scenario, &request.bugs, systems)?;
     let plan = loaded.plan(request.seed.unwrap_or(0));
+    let plan = attempt_plan(&plan, request.attempt.unwrap_or(0));
     let dir = request
         .report_dir
         .as_ref()
@@ -101,9 +120,9 @@ fn execute(request: &RunRequest, systems: &Systems) -> Result<RunStatus, Error> 
                 checker: checker.to_string(),
                 caught: false,
             });
-            record.cpu_s = started.elapsed().as_secs_f64();
             let saved = dir.and_then(|dir| save_aborted(&plan, &recording, &dir).ok());
             record.kept = saved.map(|saved| saved.dir().display().to_string());
+            record.cpu_s = charge();
             let line = format!("\n{}\n", record.to_line());
             write_unlocked(io::stdout(), &line).map_err(stdout_error)?;
             return Ok(record.verdict);
@@ -115,7 +134,10 @@ fn execute(request: &RunRequest, systems: &Systems) -> Result<RunStatus, Error> 
         let calls = calls_path(Path::new(path));
         recording.write_calls(&calls).map_err(Error::io(&calls))?;
     }
-    let mut record = Record::of(&checked.report, plan.expect.checker());
+    let mut record = match request.attempt {
+        Some(_) => attempt_record(&checked.report),
+        None => Record::of(&checked.report, plan.expect.checker()),
+    };
     // This saves failures, and also the run that catches a canary.
     if let Some(dir) = dir.filter(|_| record.test_result() != TestResult::Met) {
         // The verdict is reported even if the run cannot be saved.
@@ -127,6 +149,7 @@ fn execute(request: &RunRequest, systems: &Systems) -> Result<RunStatus, Error> 
             }
         }
     }
+    record.cpu_s = charge();
     writeln!(io::stdout(), "\n{}", record.to_line()).map_err(stdout_error)?;
     Ok(record.verdict)
 }

@@ -10,18 +10,21 @@ use super::{
 use crate::{
     Error, Systems,
     artifacts::save_plan,
+    budget::round_cpu_s,
     build_info,
     clock::unix_ms,
     history::first_difference,
     isolate::worker_command,
     process::hostname,
+    regression,
     run::recording::{compare_calls, describe_divergence, open_calls},
     scenario,
     supervise::{self, Output, Termination},
 };
 use squall_history::{Codec, read_jsonl};
-use squall_report::{CanaryResult, Provenance, Record, RunStatus};
+use squall_report::{CanaryResult, Provenance, Record, RunStatus, TestResult};
 use squall_run::CallDifference;
+use squall_scenario::{Plan, Regression};
 use std::{
     fs::{self, File},
     io::BufReader,
@@ -39,6 +42,8 @@ pub(super) struct Launcher<'a> {
     /// True if failing runs are saved in `dir`.
     pub(super) saves_failures: bool,
     pub(super) cancel: &'a AtomicBool,
+    /// The end of the time budget, in milliseconds since the Unix epoch.
+    pub(super) deadline: Option<u64>,
     /// False once a fork server has failed to start. Each run is then executed by starting this
     /// program anew instead of by forking.
     pub(super) can_fork: AtomicBool,
@@ -46,7 +51,8 @@ pub(super) struct Launcher<'a> {
 
 impl Launcher<'_> {
     /// Executes the run at `index` of the schedule, twice if it is chosen for a determinism check.
-    /// Returns `None` if the sweep was cancelled in the meantime.
+    /// Returns `None` if the sweep was cancelled in the meantime, or if its time budget ended
+    /// between the attempts of a regression.
     pub(super) fn run(
         &self,
         run: &ScheduledRun<'_>,
@@ -58,18 +64,26 @@ impl Launcher<'_> {
         let percent = self.settings.recheck_percent;
         let recheck = percent > 0 && (index == 0 || hash % 100 < percent);
         let started = unix_ms();
+        let regression = self.regression(run);
+        let attempt = regression.as_ref().map(|_| 0);
         let record = if recheck {
             // The names include the process id, because another process may run the same seed.
             let pid = std::process::id();
             let histories = ['a', 'b'].map(|c| self.dir.join(format!(".{c}-{pid}-{index}.jsonl")));
-            let record = self.run_twice(run, &histories, server);
+            let record = self.run_twice(run, attempt, &histories, server);
             for file in &histories {
                 _ = fs::remove_file(file);
                 _ = fs::remove_file(calls_path(file));
             }
             record?
         } else {
-            self.run_in_worker(run, None, Some(server))?
+            self.run_in_worker(run, attempt, None, Some(server))?
+        };
+        let record = match (record, regression) {
+            (Some(first), Some((plan, settings))) => {
+                self.run_other_attempts(run, &plan, &settings, first, server)?
+            }
+            (record, _) => record,
         };
         Ok(record.map(|record| Record {
             made: Some(Provenance {
@@ -83,35 +97,77 @@ impl Launcher<'_> {
         }))
     }
 
+    /// Returns the plan and the settings of `run` if it is a regression. An error in the file is
+    /// left for the worker to report.
+    fn regression(&self, run: &ScheduledRun<'_>) -> Option<(Plan, Regression)> {
+        run.entry.plan.as_ref()?;
+        let loaded = scenario::load(&run.entry.path, self.bugs, self.systems).ok()?;
+        let settings = regression::settings(&loaded, &run.entry.path)?;
+        Some((loaded.plan(0), settings))
+    }
+
+    /// Continues a regression after its `first` attempt, until one fails. Returns one record that
+    /// stands for all attempts and has their total cost.
+    fn run_other_attempts(
+        &self,
+        run: &ScheduledRun<'_>,
+        plan: &Plan,
+        settings: &Regression,
+        first: Record,
+        server: &mut Option<ForkServer>,
+    ) -> Result<Option<Record>, Error> {
+        let mut records = vec![first];
+        for number in 1..settings.attempts {
+            if records
+                .last()
+                .is_some_and(|last| last.test_result() != TestResult::Met)
+            {
+                break;
+            }
+            if self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
+                return Ok(None);
+            }
+            match self.run_in_worker(run, Some(number), None, Some(server))? {
+                Some(record) => records.push(record),
+                None => return Ok(None),
+            }
+        }
+        Ok(Some(regression::combine(plan, settings, records)))
+    }
+
     /// Executes a run twice and compares the digests and, for binaries, the system calls. The two
     /// executions write their histories to the two files in `histories`.
     fn run_twice(
         &self,
         run: &ScheduledRun<'_>,
+        attempt: Option<u64>,
         histories: &[PathBuf; 2],
         server: &mut Option<ForkServer>,
     ) -> Result<Option<Record>, Error> {
-        let first = match self.run_in_worker(run, Some(&histories[0]), Some(server))? {
+        let first = match self.run_in_worker(run, attempt, Some(&histories[0]), Some(server))? {
             Some(first) if !first.digest.is_empty() => first,
             unfinished => return Ok(unfinished),
         };
         // The second run is not forked, so it does not inherit the first one's hash keys or heap.
-        let second = self.run_in_worker(run, Some(&histories[1]), None)?;
+        let second = self.run_in_worker(run, attempt, Some(&histories[1]), None)?;
         let Some(second) = second else {
             return Ok(None);
         };
+        let comparison = cpu_time::ThreadTime::now();
         let [a, b] = histories.each_ref().map(|history| calls_path(history));
         let calls = match second.digest.as_str() {
             "" => None,
             _ => compare_calls(open_calls(&a)?, open_calls(&b)?, false).map_err(Error::io(&b))?,
         };
-        Ok(Some(match second.digest.as_str() {
+        let cpu_s = round_cpu_s(first.cpu_s + second.cpu_s + comparison.elapsed().as_secs_f64());
+        let record = match second.digest.as_str() {
             digest if digest == first.digest && calls.is_none() => first,
             // The second run did not finish. That is reported unless the first run also failed.
             "" if first.verdict == RunStatus::Valid => second,
             "" => first,
             _ => self.nondeterministic_record(run, first, &second, histories, calls.as_ref()),
-        }))
+        };
+        Ok(Some(Record { cpu_s, ..record }))
     }
 
     /// Saves the two differing histories of a nondeterministic plan, and returns a record of the
@@ -156,12 +212,14 @@ impl Launcher<'_> {
     fn run_in_worker(
         &self,
         run: &ScheduledRun<'_>,
+        attempt: Option<u64>,
         history: Option<&Path>,
         server: Option<&mut Option<ForkServer>>,
     ) -> Result<Option<Record>, Error> {
         let request = RunRequest {
             scenario: run.entry.path.clone(),
             seed: run.seed,
+            attempt,
             bugs: self.bugs.to_vec(),
             report_dir: self
                 .saves_failures

@@ -215,6 +215,7 @@ impl PreparedSweep {
             dir,
             saves_failures: true,
             cancel,
+            deadline,
             can_fork: AtomicBool::new(true),
         };
         let cores = || std::thread::available_parallelism().map_or(1, |n| n.get() as u64);

@@ -54,6 +54,7 @@ impl<'a> SeedRunner<'a> {
             dir: Path::new("."),
             saves_failures: false,
             cancel: self.cancel,
+            deadline: None,
             can_fork: AtomicBool::new(self.can_fork),
         };
         let record = launcher.run(&ScheduledRun::of_seed(entry, seed), 0, &mut self.server);

@@ -10,7 +10,7 @@ use crate::{
 };
 use seeds::SeedsError;
 use squall_engine::{
-    NONDETERMINISM_CAUSES, Systems,
+    NONDETERMINISM_CAUSES, Systems, regression,
     scenario::{self, LoadedScenario},
 };
 use squall_report::{CommandLine, Sweep, TestResult};
@@ -52,6 +52,8 @@ enum TestFailure {
     },
     #[error("the scenario expects a violation of `{checker}`, but none of {runs} runs had one")]
     NoViolation { checker: String, runs: usize },
+    #[error("{0}")]
+    IneffectiveFaults(String),
     #[error(
         "`sometimes` lists `{event}`, which occurred in none of {runs} runs. Add a fault or \
          workload that causes this event, or remove the event from `sometimes`"
@@ -73,7 +75,8 @@ impl<O: Operation, A: Response> Harness<O, A> {
     /// | `SQUALL_REPORTS=DIR` | Saves failing runs in `DIR` instead of `target/squall`. |
     ///
     /// A scenario that expects a violation always gets its `within_seeds` seeds, and stops when it
-    /// finds the violation. `SQUALL_SEED` sets the first of them.
+    /// finds the violation. `SQUALL_SEED` sets the first of them. A regression from `squall keep`
+    /// runs once for each of its attempts.
     ///
     /// Each run needs a fresh process, so it executes the test function again up to this call, and
     /// then exits without running destructors. The code before the call must therefore be
@@ -104,12 +107,13 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
         Source::Text(text) => (scenario::parse("scenario", text, systems)?, PathBuf::new()),
     };
     let seeds = select_seeds(scenario, &loaded)?;
-    let first_seed = *seeds.start();
+    let settings = regression::settings(&loaded, &path);
+    let attempts = settings.as_ref().map_or(1, |settings| settings.attempts);
     let mut records = Vec::new();
-    for seed in seeds {
+    for (seed, attempt) in seeds.flat_map(|seed| (0..attempts).map(move |n| (seed, n))) {
         let repeat = repeat_command(call, seed);
         let run = |save_in| {
-            let plan = loaded.plan(seed).to_yaml_text();
+            let plan = regression::attempt_plan(&loaded.plan(seed), attempt).to_yaml_text();
             let request = Request {
                 plan,
                 source: loaded.source.clone(),
@@ -127,7 +131,7 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
             .join(seed.to_string());
         let result = run(Some(dir.into()))?;
         let meaning = result.record.test_result();
-        if (seed == first_seed || meaning != TestResult::Met) && run(None)?.digest != result.digest
+        if (records.is_empty() || meaning != TestResult::Met) && run(None)?.digest != result.digest
         {
             return Err(TestFailure::Nondeterministic {
                 seed,
@@ -155,6 +159,11 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
             checker: checker.to_string(),
             runs,
         });
+    }
+    if let Some(settings) = &settings
+        && let Some(reason) = regression::ineffective_faults(&loaded.plan(0), settings, &records)
+    {
+        return Err(TestFailure::IneffectiveFaults(reason));
     }
     let expected = scenario::expectations(&loaded.scenario, &path, runs as u64);
     if let Some((_, event)) = Sweep::of(vec![expected], records).missing_events().first() {

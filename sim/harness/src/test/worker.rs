@@ -172,7 +172,7 @@ fn execute(request: &Request, systems: &Systems) -> Result<RunResult, Error> {
         None => run::Recording::default(),
     };
     let mut checked = recording.run_until(&plan, None, systems)?;
-    let record = Record::of(&checked.report, plan.expect.checker());
+    let record = squall_engine::regression::attempt_record(&checked.report);
     let text = checked.to_text();
     let mut report = String::new();
     if let Some(dir) = request

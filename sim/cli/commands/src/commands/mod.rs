@@ -26,3 +26,4 @@ pub(crate) mod score;
 pub(crate) mod shrink;
 pub(crate) mod sweep;
 pub(crate) mod tune;
+pub(crate) mod verify;

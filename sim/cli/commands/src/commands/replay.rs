@@ -5,7 +5,7 @@ use crate::terminal::show;
 use squall_engine::{Error, Exit, Systems, artifacts, replay::Replay, run::Recording};
 use squall_history::{ClientId, NodeId, Party, SimTime};
 use squall_input::units;
-use squall_report::{Format, Moment};
+use squall_report::{CommandLine, Format, Moment};
 use std::{path::PathBuf, time::Duration};
 
 /// The flags that apply only to an ordinary replay, which runs the plan and prints its report.
@@ -201,6 +201,13 @@ fn print_report(replay: &Replay<'_>, args: &Args, systems: &Systems) -> Result<E
     })?;
     if let Some(saved) = &mismatch {
         replay.require_other_build(saved)?;
+    }
+    if exit == Exit::Ok && replay.failed_before() {
+        let command = CommandLine::new("verify").path(&args.plan);
+        output.print_note(&format!(
+            "\nThis plan failed before. Any change gives it another timing, so one pass does not \
+             show a fix.\nverify      {command}"
+        ));
     }
     Ok(exit)
 }

@@ -6,7 +6,7 @@ use crate::{
     terminal::{Progress, columns, show, show_run_progress},
 };
 use squall_engine::{
-    Error, Exit, Systems, artifacts, history, interrupt,
+    Error, Exit, Systems, artifacts, history, interrupt, regression,
     run::{self, CheckedRun, Recording, SeedsEvent, SeedsOptions, StopAt},
     scenario::{self, LoadedScenario},
 };
@@ -14,8 +14,8 @@ use squall_history::SimTime;
 use squall_judge::VerdictKind;
 use squall_report::{CommandLine, Format, ReportKind, RunsWriter};
 use squall_run::Run;
-use squall_scenario::Plan;
-use std::{ops::Range, path::PathBuf};
+use squall_scenario::{Plan, Regression};
+use std::{ops::Range, path::PathBuf, sync::atomic::AtomicBool};
 
 /// The number of runs needed to conclude that a `sometimes` event (one that the scenario expects in
 /// some run) does not happen. With fewer runs, the warning about missing events includes a caveat.
@@ -76,7 +76,7 @@ impl Output {
     }
 
     /// Prints a line of text. It goes to standard error if the format is machine-readable.
-    fn print_note(&self, line: &str) {
+    pub(crate) fn print_note(&self, line: &str) {
         if self.format().for_people {
             println!("{line}")
         } else {
@@ -121,6 +121,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         let mode = Mode::Run {
             source: &loaded.source,
         };
+        if let Some(settings) = regression::settings(&loaded, &args.scenario) {
+            return run_regression(&plan, &settings, mode, &args.output, systems);
+        }
         return run_and_print(&plan, mode, &args.output, systems, |_, _| Ok(None));
     };
     if args.output.history.is_some() || args.output.keep {
@@ -129,6 +132,39 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     }
     note_dropped_faults(&loaded, &loaded.plan(seeds.start));
     run_seeds(&loaded, seeds.clone(), args, systems)
+}
+
+/// Runs a regression's attempts, and prints the report of the first that fails, or else of the
+/// plan's own timing.
+fn run_regression(
+    plan: &Plan,
+    settings: &Regression,
+    mode: Mode<'_>,
+    output: &Output,
+    systems: &Systems,
+) -> Result<Exit, Error> {
+    // There is nothing to save, so a signal keeps its default action.
+    let (progress, cancel) = (Progress::new(), AtomicBool::new(false));
+    let outcome = regression::run_attempts(plan, settings, systems, &cancel, &|event| {
+        progress.update(|| event.to_string())
+    })?;
+    drop(progress);
+    let shown = regression::attempt_plan(plan, outcome.decisive.unwrap_or(0));
+    let exit = run_and_print(&shown, mode, output, systems, |_, _| Ok(None))?;
+    let attempts = settings.attempts;
+    output.print_note(&match outcome.decisive {
+        Some(number) => format!("regression  this is attempt {} of {attempts}", number + 1),
+        None => format!("regression  the bug appeared in 0 of {attempts} attempts"),
+    });
+    let Some(reason) = outcome.ineffective_faults else {
+        return Ok(exit);
+    };
+    output.print_note(&format!("UNKNOWN  {reason}"));
+    Ok(if exit == Exit::Ok {
+        Exit::Inconclusive
+    } else {
+        exit
+    })
 }
 
 /// Prints a note if `plan` omits some of the scenario's faults because they would damage too many

@@ -11,8 +11,8 @@ use std::{path::PathBuf, time::Duration};
 pub(crate) struct Args {
     /// The failing run to shrink: a saved run or a plan file
     plan: PathBuf,
-    /// The CPU time to spend on the search; a bare number is seconds. The result is then run with
-    /// 20 more timing seeds
+    /// The CPU time to spend in total, including the runs that measure how often the result fails;
+    /// a bare number is seconds
     #[arg(long, value_name = "TIME", default_value = "60s")]
     #[arg(value_parser = squall_input::units::budget)]
     budget: Duration,

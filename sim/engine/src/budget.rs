@@ -1,0 +1,80 @@
+//! Measures and limits the CPU time of a command.
+//!
+//! The time comes from the kernel's totals for this process and its children, as `time` reports it.
+//! It therefore includes planning, saving, worker processes and supervised programs.
+
+use crate::clock::unix_ms;
+use std::{
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
+
+/// Returns the CPU-seconds of this process and of all descendants that have been waited for.
+pub(crate) fn process_cpu_s() -> f64 {
+    // SAFETY: `rusage` holds only integers, so zeros are valid, and the call only writes to it.
+    #[allow(unsafe_code, reason = "rustix has no `getrusage`")]
+    let children = unsafe {
+        let mut usage: libc::rusage = std::mem::zeroed();
+        libc::getrusage(libc::RUSAGE_CHILDREN, &mut usage);
+        usage
+    };
+    let seconds = |time: libc::timeval| time.tv_sec as f64 + time.tv_usec as f64 / 1e6;
+    let own = cpu_time::ProcessTime::now().as_duration();
+    own.as_secs_f64() + seconds(children.ru_utime) + seconds(children.ru_stime)
+}
+
+/// Rounds CPU-seconds to the milliseconds that records store.
+pub(crate) fn round_cpu_s(cpu_s: f64) -> f64 {
+    (cpu_s * 1e3).round() / 1e3
+}
+
+/// A limit on CPU time, counted from the budget's creation, and the flag that ends the work early.
+#[derive(Clone, Copy)]
+pub(crate) struct Budget<'a> {
+    start_s: f64,
+    pub(crate) limit_s: f64,
+    /// A wall-clock time at which the budget is also spent, in milliseconds since the Unix epoch.
+    deadline: Option<u64>,
+    pub(crate) cancel: &'a AtomicBool,
+}
+
+impl<'a> Budget<'a> {
+    pub(crate) fn start(limit: Duration, cancel: &'a AtomicBool) -> Budget<'a> {
+        Budget {
+            start_s: process_cpu_s(),
+            limit_s: limit.as_secs_f64(),
+            deadline: None,
+            cancel,
+        }
+    }
+
+    pub(crate) fn with_deadline(self, deadline: Option<u64>) -> Budget<'a> {
+        Budget { deadline, ..self }
+    }
+
+    /// Returns a budget that is spent when `fraction` of this one has been used.
+    pub(crate) fn share(self, fraction: f64) -> Budget<'a> {
+        let now = unix_ms();
+        let earlier = |end: u64| now + (end.saturating_sub(now) as f64 * fraction) as u64;
+        Budget {
+            limit_s: self.limit_s * fraction,
+            deadline: self.deadline.map(earlier),
+            ..self
+        }
+    }
+
+    pub(crate) fn used_s(&self) -> f64 {
+        process_cpu_s() - self.start_s
+    }
+
+    pub(crate) fn is_cancelled(&self) -> bool {
+        self.cancel.load(Ordering::Relaxed)
+    }
+
+    /// Returns true if no further run may start.
+    pub(crate) fn is_spent(&self) -> bool {
+        self.is_cancelled()
+            || self.used_s() >= self.limit_s
+            || self.deadline.is_some_and(|deadline| unix_ms() >= deadline)
+    }
+}

@@ -1,0 +1,130 @@
+//! Runs and checks a plan under numbered timing seeds.
+
+use crate::{
+    Error, Systems,
+    budget::Budget,
+    isolate::{Job, job_cpu_s},
+    parallel,
+    run::run_once,
+    violation::timing_seed,
+};
+use serde::{Deserialize, Serialize};
+use squall_judge::without_minimization;
+use squall_report::{Record, RunReport};
+use squall_scenario::Plan;
+use std::{fmt, ops::Range};
+
+/// Returns the plan of the attempt with this number. Attempt 0 is the plan itself.
+pub fn attempt_plan(plan: &Plan, number: u64) -> Plan {
+    match number {
+        0 => plan.clone(),
+        _ => plan.with_world_seed(timing_seed(number)),
+    }
+}
+
+/// Returns the record of an attempt. Unlike that of other runs, its `named` field also has the
+/// generated ids of faults, so that two faults of one kind can be distinguished.
+pub fn attempt_record(report: &RunReport) -> Record {
+    let mut record = Record::of(report, report.canary.as_deref());
+    for fault in report.facts.faults.keys() {
+        record.named.entry(fault.id.clone()).or_insert(1);
+    }
+    record
+}
+
+/// The progress of a command that tries timing seeds. It displays as one line.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct AttemptProgress {
+    /// The number of runs so far.
+    pub runs: usize,
+    /// The CPU-seconds used so far.
+    pub cpu_s: f64,
+}
+
+impl fmt::Display for AttemptProgress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { runs, cpu_s } = self;
+        write!(f, "trying timings: {runs} runs, {cpu_s:.0} CPU-seconds")
+    }
+}
+
+/// Runs attempts in parallel, and counts them.
+pub(crate) struct Attempts<'a> {
+    systems: &'a Systems,
+    pub(crate) jobs: usize,
+    pub(crate) runs: usize,
+    on_progress: &'a (dyn Fn(AttemptProgress) + Sync),
+}
+
+impl<'a> Attempts<'a> {
+    pub(crate) fn new(
+        systems: &'a Systems,
+        jobs: usize,
+        on_progress: &'a (dyn Fn(AttemptProgress) + Sync),
+    ) -> Attempts<'a> {
+        Attempts {
+            systems,
+            jobs: jobs.max(1),
+            runs: 0,
+            on_progress,
+        }
+    }
+
+    /// Runs `plans`, and returns their records in order. The list is shorter if the work was
+    /// cancelled.
+    pub(crate) fn run(&mut self, plans: &[Plan], budget: Budget<'_>) -> Result<Vec<Record>, Error> {
+        let run = |plan: &Plan| AttemptJob.run_cancellable(plan, self.systems, budget.cancel);
+        let results = parallel::map(plans, self.jobs, run).into_iter();
+        let finished = results.take_while(|result| !matches!(result, Err(Error::Interrupted)));
+        let records = finished.collect::<Result<Vec<_>, _>>()?;
+        self.runs += records.len();
+        let (runs, cpu_s) = (self.runs, budget.used_s());
+        (self.on_progress)(AttemptProgress { runs, cpu_s });
+        Ok(records)
+    }
+
+    /// Runs those of the attempts `numbers` that are not yet in `records`, until `is_done` returns
+    /// true or the budget is spent. The number of jobs does not affect where `is_done` stops.
+    pub(crate) fn extend(
+        &mut self,
+        records: &mut Vec<Record>,
+        plan: &Plan,
+        numbers: Range<u64>,
+        budget: Budget<'_>,
+        is_done: impl Fn(&[Record]) -> bool,
+    ) -> Result<(), Error> {
+        loop {
+            let next = numbers.clone().skip(records.len()).take(self.jobs);
+            let plans: Vec<Plan> = next.map(|number| attempt_plan(plan, number)).collect();
+            if plans.is_empty() || is_done(records) || budget.is_spent() {
+                return Ok(());
+            }
+            for record in self.run(&plans, budget)? {
+                if !is_done(records) {
+                    records.push(record);
+                }
+            }
+        }
+    }
+}
+
+/// A job that runs a plan to its end with all of its checkers.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct AttemptJob;
+
+impl Job for AttemptJob {
+    const NAME: &'static str = "attempt";
+    type Output = Record;
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Record, Error> {
+        let mut record = match without_minimization(|| run_once(plan, systems)) {
+            Err(Error::Aborted(aborted)) => {
+                aborted.to_record(&plan.name, plan.seed.as_deref().unwrap_or_default())
+            }
+            result => attempt_record(&result?.report),
+        };
+        record.cpu_s = job_cpu_s(record.cpu_s);
+        Ok(record)
+    }
+}
