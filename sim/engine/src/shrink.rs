@@ -18,7 +18,7 @@ use crate::{
     budget::Budget,
     isolate::Job,
     plural::plural,
-    regression::header,
+    regression::header::{RATE, SHRUNK, VIOLATION},
     run::Recording,
     scenario::load_plan,
     violation::{Failure, Selection, Violation, find_failure, timing_seed},
@@ -241,16 +241,15 @@ pub(crate) fn shrink_within(
     })
 }
 
-/// Atomically writes the shrunk plan, below the comments that [`header`] reads.
+/// Atomically writes the shrunk plan, below the comments that give its violation and rate.
 fn write_plan(shrunk: &Plan, failure: &Failure, rate: &str, out: &Path) -> Result<(), Error> {
     let text = format!(
-        "# Shrunk from `{}`, seed {}: the violation is {}.\n\
-         # Original failure: {:.SUMMARY_MAX$}\n{}{rate}.\n{}",
+        "{SHRUNK}{}`, seed {}{VIOLATION}{}.\n\
+         # Original failure: {:.SUMMARY_MAX$}\n{RATE}{rate}.\n{}",
         shrunk.name,
         shrunk.seed.as_deref().unwrap_or("?"),
         failure.violation,
         failure.summary,
-        header::RATE,
         shrunk.to_yaml_text()
     );
     let partial = out.with_extension("partial");

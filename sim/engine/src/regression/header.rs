@@ -1,5 +1,6 @@
 //! Reads the comments that `shrink` and `keep` write above a plan. For a plan without a
-//! `regression` section, they are the only record of its violation and failure rate.
+//! `regression` section, they are the only record of its violation and failure rate. Their
+//! wording is therefore a stored format, and must not change.
 
 use super::confidence::attempts_needed;
 use squall_scenario::{ATTEMPTS_MAX, Regression};
@@ -15,6 +16,12 @@ const DERIVED_ATTEMPTS_MAX: u64 = 60;
 
 /// The start of the comment that `keep` adds.
 pub(crate) const KEPT: &str = "# Saved from `";
+
+/// The start of the first comment that `shrink` writes.
+pub(crate) const SHRUNK: &str = "# Shrunk from `";
+
+/// The text before the violation in that comment.
+pub(crate) const VIOLATION: &str = ": the violation is ";
 
 /// The start of the comment in which `shrink` gives the failure rate.
 pub(crate) const RATE: &str = "# This plan fails with the timing seed in `world_seed` below; ";
@@ -44,8 +51,8 @@ pub(crate) fn settings(source: &str) -> Regression {
     let mut regression = Regression::new(attempts);
     regression.rate = rate;
     regression.violation = comments(source).find_map(|line| {
-        let rest = line.strip_prefix("# Shrunk from `")?.strip_suffix('.')?;
-        Some(rest.split_once(": the violation is ")?.1.to_string())
+        let rest = line.strip_prefix(SHRUNK)?.strip_suffix('.')?;
+        Some(rest.split_once(VIOLATION)?.1.to_string())
     });
     regression
 }
