@@ -36,7 +36,7 @@ pub(super) async fn wait_for_removal<E: Env>(
     join_all(replicas[1..].iter().map(async |replica| {
         let transfer = async {
             loop {
-                if let Some(other) = Members::of_group(replica.clone()).successor() {
+                if let Some(other) = Members::of_group(replica.clone()).next_in_rotation() {
                     // On failure, the next round tries again.
                     let _ = move_leader(replica, other, transfer_timeout).await;
                 }

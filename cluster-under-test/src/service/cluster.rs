@@ -365,6 +365,17 @@ impl<E: Env> Members<E> {
             .find(|id| *id != self.replica.id && self.in_sync(*id))
     }
 
+    /// Like [`Self::successor`], but for a leader that group 0 has removed. It cannot know which
+    /// other voters were removed too, so it picks the next id after its own, wrapping around.
+    /// Leadership then reaches a remaining member instead of alternating between two removed ones.
+    pub(crate) fn next_in_rotation(&self) -> Option<u64> {
+        let own = self.replica.id;
+        let voters = self.voters(own).0.into_iter();
+        voters
+            .filter(|id| *id != own && self.in_sync(*id))
+            .min_by_key(|id| id.wrapping_sub(own))
+    }
+
     /// Returns whether a member is active and lags by at most [`LAG_MAX`] entries.
     pub(crate) fn in_sync(&self, id: u64) -> bool {
         if !self.is_active(id) {

@@ -99,7 +99,7 @@ impl<E: Env> Members<E> {
             // A node that group 0 has removed no longer learns of its changes, so another must lead.
             if self.replica.leader_term().is_some()
                 && applied_members(&first).is_some_and(|members| !members.contains_key(&first.id))
-                && let Some(successor) = self.successor()
+                && let Some(successor) = self.next_in_rotation()
             {
                 // On failure, the next round tries again.
                 let _ = move_leader(&self.replica, successor, self.replica.request_timeout).await;
