@@ -3,6 +3,10 @@
 //! Each watch belongs to one group and reports that group's revisions. Watch ids are assigned here,
 //! because the groups' ids would collide. No single revision describes several groups, so a
 //! progress request gets a separate response for each watch.
+//!
+//! etcd responds to create and cancel requests in their order, and clients rely on that to match the
+//! responses. Groups respond independently, so a request is deferred if its response could overtake
+//! an earlier one.
 
 use super::{ResponseStream, RoutedRequest, WatchService, requests::range_error};
 use crate::{
@@ -42,6 +46,10 @@ pub(super) struct MergedStream<E: Env> {
     /// The id of the Raft group that serves each watch, by watch id.
     watches: BTreeMap<i64, u64>,
     next_id: i64,
+    /// The id of the watch whose cancellation its group has not confirmed yet.
+    cancelling: Option<i64>,
+    /// The request that waits for earlier responses. No further request is read meanwhile.
+    deferred: Option<RequestUnion>,
     /// The group that responded last. For fairness, the others are polled first.
     last_group: u64,
     responses: VecDeque<WatchResponse>,
@@ -61,6 +69,8 @@ impl<E: Env> MergedStream<E> {
             streams: parts,
             watches,
             next_id: 0,
+            cancelling: None,
+            deferred: None,
             last_group: 0,
             responses,
         }
@@ -70,6 +80,11 @@ impl<E: Env> MergedStream<E> {
         loop {
             if let Some(response) = self.responses.pop_front() {
                 return Some(Ok(response));
+            }
+            if self.deferred.is_some() && !self.awaits_response(None) {
+                let request_union = self.deferred.take();
+                self.handle_request(WatchRequest { request_union });
+                continue;
             }
             match self.wait().await {
                 Wakeup::Request(Ok(Some(request))) => self.handle_request(request),
@@ -91,15 +106,23 @@ impl<E: Env> MergedStream<E> {
         }
     }
 
+    /// Returns whether a cancellation is unconfirmed, or a creation in a group other than `except`.
+    fn awaits_response(&self, except: Option<u64>) -> bool {
+        let mut streams = self.streams.iter();
+        self.cancelling.is_some()
+            || streams.any(|(group, part)| Some(*group) != except && !part.creating.is_empty())
+    }
+
     async fn wait(&mut self) -> Wakeup {
         let MergedStream {
             requests,
             streams: parts,
             last_group: last,
+            deferred,
             ..
         } = self;
         let next_request = async {
-            match requests {
+            match requests.as_mut().filter(|_| deferred.is_none()) {
                 Some(requests) => requests.message().await,
                 None => std::future::pending().await,
             }
@@ -126,8 +149,12 @@ impl<E: Env> MergedStream<E> {
     fn handle_request(&mut self, request: WatchRequest) {
         match request.request_union {
             Some(RequestUnion::CreateRequest(create)) => self.create(create),
+            cancel @ Some(RequestUnion::CancelRequest(_)) if self.awaits_response(None) => {
+                self.deferred = cancel;
+            }
             Some(RequestUnion::CancelRequest(cancel)) => {
                 if let Some(group) = self.watches.get(&cancel.watch_id) {
+                    self.cancelling = Some(cancel.watch_id);
                     self.send(*group, RequestUnion::CancelRequest(cancel), None);
                 }
             }
@@ -140,45 +167,48 @@ impl<E: Env> MergedStream<E> {
         }
     }
 
+    /// Returns the route to the group that serves a new watch, or the response that rejects it.
+    fn route(&self, create: &WatchCreateRequest) -> Result<Route<E>, Box<WatchResponse>> {
+        let rejection = |by: &Replica<E>, reason: &str| {
+            Box::new(WatchResponse {
+                header: by.header_now(),
+                watch_id: -1,
+                created: true,
+                canceled: true,
+                cancel_reason: reason.to_string(),
+                ..Default::default()
+            })
+        };
+        let shards = &self.service.shards;
+        let slot = shards
+            .slot_of_range(&create.key, &create.range_end)
+            .map_err(|status| rejection(shards.first(), status.message()))?;
+        let route = shards.route(slot);
+        // Reject an invalid range here, so that it does not consume an id.
+        if let Some(reason) = range_error(&create.key, &create.range_end) {
+            return Err(rejection(&route.replica, reason));
+        }
+        if create.watch_id != 0 && self.watches.contains_key(&create.watch_id) {
+            let reason = "mvcc: duplicate watch ID provided on the WatchStream";
+            return Err(rejection(&route.replica, reason));
+        }
+        Ok(route)
+    }
+
     fn create(&mut self, mut create: WatchCreateRequest) {
         // As in etcd, an empty key means the lowest key.
         if create.key.is_empty() {
             create.key = Bytes::from_static(b"\0");
         }
-        let error = |by: &Replica<E>, reason: &str| {
-            let (header, cancel_reason) = (by.header_now(), reason.to_string());
-            WatchResponse {
-                header,
-                watch_id: -1,
-                created: true,
-                canceled: true,
-                cancel_reason,
-                ..Default::default()
-            }
-        };
-        let slot = match self
-            .service
-            .shards
-            .slot_of_range(&create.key, &create.range_end)
-        {
-            Ok(slot) => slot,
-            Err(status) => {
-                return self
-                    .responses
-                    .push_back(error(self.service.shards.first(), status.message()));
-            }
-        };
-        let Route { replica, mark } = self.service.shards.route(slot);
-        // Reject an invalid range here, so that it does not consume an id.
-        if let Some(reason) = range_error(&create.key, &create.range_end) {
-            return self.responses.push_back(error(&replica, reason));
+        let route = self.route(&create);
+        if self.awaits_response(route.as_ref().ok().map(|route| route.replica.group)) {
+            self.deferred = Some(RequestUnion::CreateRequest(create));
+            return;
         }
-        if create.watch_id != 0 && self.watches.contains_key(&create.watch_id) {
-            return self.responses.push_back(error(
-                &replica,
-                "mvcc: duplicate watch ID provided on the WatchStream",
-            ));
-        }
+        let Route { replica, mark } = match route {
+            Ok(route) => route,
+            Err(rejection) => return self.responses.push_back(*rejection),
+        };
         if create.watch_id == 0 {
             while self.watches.contains_key(&self.next_id) {
                 self.next_id += 1;
@@ -231,6 +261,8 @@ impl<E: Env> MergedStream<E> {
             None
         };
         if response.canceled {
+            self.cancelling
+                .take_if(|id| !response.created && *id == response.watch_id);
             self.watches.remove(
                 &requested_id
                     .filter(|_| response.watch_id < 0)
