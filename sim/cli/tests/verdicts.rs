@@ -251,3 +251,55 @@ fn a_single_election_timeout_is_the_start_of_a_range() {
     );
     assert_valid(&simulate(body, 1).1);
 }
+
+#[test]
+fn the_default_deadline_allows_for_slow_elections() {
+    let body = "cluster: { nodes: 3, heartbeat: 3s, election_timeout: 30s..60s }\n\
+         workloads: [ register: { clients: 1, think: 1s } ]\nduration: 1s";
+    assert_valid(&simulate(body, 1).1);
+}
+
+#[test]
+fn default_deadlines_follow_the_cluster_and_survive_printing() {
+    for (keys, seconds) in [
+        ("", 10),
+        ("liveness: { heal: quorum }", 10),
+        ("cluster: { election_timeout: 5s }", 61),
+        (
+            "cluster: { election_timeout: 5s, network: { latency: 1s } }",
+            109,
+        ),
+        ("cluster: { election_timeout: 5s, disk: { sync: 1s } }", 85),
+        (
+            "cluster: { election_timeout: 5s }\nliveness: { within: 10s }",
+            10,
+        ),
+    ] {
+        let text = source(&format!("workloads: [ kv: {{}} ]\nduration: 1s\n{keys}"));
+        let scenario = parse("x", &text).unwrap();
+        for text in [
+            text,
+            scenario.to_yaml_text(),
+            plan(&scenario, 1).to_yaml_text(),
+        ] {
+            let within = parse("x", &text).unwrap().liveness.within;
+            assert_eq!(within.as_secs(), seconds, "{text}");
+        }
+    }
+}
+
+#[test]
+fn leases_that_outlive_leaders_fail_only_with_a_limit() {
+    let transfers = "faults: [ { every: 700ms, transfer-leader: { to: one-follower } } ]";
+    for (limit, faults, expect) in [
+        ("2s", transfers, &["lease"][..]),
+        ("2s", "", &[]),
+        ("~", transfers, &[]),
+    ] {
+        let body = format!(
+            "cluster: {{ nodes: 3 }}\nduration: 8s\n{faults}\n\
+             workloads: [ lease: {{ clients: 2, ttl: 1, expires_within: {limit} }} ]"
+        );
+        assert_eq!(simulate(&body, 1).1.violated(), expect, "{body}");
+    }
+}

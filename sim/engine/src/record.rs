@@ -13,6 +13,7 @@ use squall_history::{Entry, EntryKind, History, SimTime, View};
 use squall_judge::{Verdict, all_checkers, check_all};
 use squall_run::{
     ClientOptions, Connect, Driver, HistorySink, NewClient, Pack, RealContext, StreamSink,
+    record_time_limits,
 };
 use squall_scenario::{Number, Plan};
 use std::{
@@ -214,6 +215,12 @@ async fn run_clients(
     let mut tasks = Vec::new();
     driver.start(plan.planned_workloads(), |_, client| {
         tasks.push(TokioEnv::spawn(client))
+    });
+    let (limits_plan, limits_sink) = (plan.clone(), sink.clone());
+    // The runtime drops this task if the recording ends first.
+    let _limits = TokioEnv::spawn(async move {
+        let sleep_until = |at: SimTime| TokioEnv::sleep(at.since(limits_sink.now()));
+        record_time_limits(&limits_plan, Duration::ZERO, &*limits_sink, sleep_until).await;
     });
     TokioEnv::sleep(plan.duration).await;
     driver.stop();

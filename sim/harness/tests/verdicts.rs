@@ -93,9 +93,13 @@ fn register(one_in: u64) -> Harness<Op, u32> {
 
 fn simulate(pack: &Arc<dyn Pack>, body: &str) -> Result<History, RunError> {
     let text = format!("format: 1\nname: x\nduration: 1s\nliveness: {{ within: 2s }}\n{body}\n");
+    simulate_text(pack, &text)
+}
+
+fn simulate_text(pack: &Arc<dyn Pack>, text: &str) -> Result<History, RunError> {
     let scenario = parse(
         "x",
-        &text,
+        text,
         &Vocabulary {
             services: vec![Arc::new(service(&**pack))],
         },
@@ -358,4 +362,40 @@ fn a_service_that_recovers_from_its_disk_passes_without_a_warning() {
         events.contains(&"node-restarted") && !events.contains(&"restart-without-disk-read"),
         "{events:?}"
     );
+}
+
+#[test]
+#[allow(
+    clippy::disallowed_methods,
+    reason = "a hosted service uses tokio's timers"
+)]
+fn leadership_must_settle_unless_it_may_change_without_faults() {
+    for (terms, loss, stable_leader, expect) in [
+        (u64::MAX, "0%", true, "unstable-leader"),
+        (20, "0%", true, "valid"),
+        (u64::MAX, "0%", false, "valid"),
+        (u64::MAX, "1%", true, "valid"),
+    ] {
+        let harness = register(2).service(move |node: Node| async move {
+            let elect = async {
+                for term in 1..terms {
+                    node.report_leader(term);
+                    tokio::time::sleep(std::time::Duration::from_millis(300)).await;
+                }
+            };
+            tokio::join!(serve(node.clone(), Some), elect).0
+        });
+        let text = format!(
+            "format: 1\nname: x\nduration: 1s\nliveness: {{ stable_leader: {stable_leader} }}\n\
+             cluster: {{ nodes: 1, network: {{ loss: {loss} }} }}\n\
+             workloads: [ mixed: {{ clients: 1, think: 300ms }} ]"
+        );
+        let history = simulate_text(&harness.pack(), &text).unwrap();
+        let checked = squall_judge::check_history(&history, &["liveness".to_string()], &[]);
+        let found = match &checked.verdicts[0].1 {
+            Verdict::Invalid(witness) => witness.kind,
+            other => other.as_str(),
+        };
+        assert_eq!(found, expect, "{terms} terms in {text}");
+    }
 }

@@ -41,6 +41,7 @@ mod available;
 mod compat;
 mod disk_errors;
 mod leaderless;
+mod leadership;
 mod liveness;
 mod log_index_map;
 mod model;
@@ -51,15 +52,18 @@ mod prompt;
 mod quorum_writes;
 mod replicas_equal;
 mod results;
+mod slack;
 mod verdict;
 
 pub use compat::*;
+pub use leadership::{Elections, LEADERSHIP_DUE};
 pub use liveness::FINAL_STATE_MISSING;
 pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};
 pub use named_model::check_with_model;
 pub use quorum_writes::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
 pub use results::{CheckResults, check_history};
+pub use slack::{DEADLINE_SLACK, time_until};
 pub use verdict::{Verdict, VerdictKind, Witness, worst_verdict};
 
 use squall_history::View;

@@ -1,7 +1,11 @@
 //! The `liveness` checker: within a time limit after all faults are healed, every client completes
-//! an operation successfully, a write succeeds, and every running replica catches up.
+//! an operation successfully, a write succeeds, leadership settles, and every running replica
+//! catches up.
 
-use crate::{Checker, Verdict, disk_errors::DiskErrors, leaderless::no_leader_hint};
+use crate::{
+    Checker, Verdict, disk_errors::DiskErrors, leaderless::no_leader_hint,
+    leadership::check_leadership,
+};
 use squall_collections::{Lookup, LookupSet};
 use squall_history::{
     ClientId, CompletedOp, DiskHealth, EntryKind, Event, EventKind, NodeId, Observation, OpEnd,
@@ -82,6 +86,9 @@ fn check(view: &View<'_>) -> Verdict {
     let writes = check_writes(view, healed, last, within);
     if matches!(writes, Verdict::Invalid(_)) {
         return writes;
+    }
+    if let Some(violation) = check_leadership(view, healed) {
+        return violation;
     }
     let replicas = check_replicas(view, nodes, within, deadline);
     if replicas == Verdict::Valid {

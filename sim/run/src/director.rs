@@ -1,7 +1,7 @@
 //! Runs a plan from boot to end.
 //!
 //! ```text
-//! faults and load │ heal │ recovery │ final reads │ replicas converge │ end
+//! faults and load │ heal │ recovery │ final reads │ leaders settle │ replicas converge │ end
 //! ```
 
 use crate::{
@@ -15,6 +15,7 @@ use crate::{
     faults::Faults,
     heal::{Healer, with_background},
     interpreter::Interpreter,
+    leadership::await_stable_leaders,
     load_factor::LoadFactor,
     membership::{Membership, reserve_nodes},
     overrides::Overrides,
@@ -23,6 +24,7 @@ use crate::{
     recorder::{ContinueFn, MonitorSchedule, Recorder},
     service_events::FinalReadPlan,
     settle::settle,
+    time_limits::record_time_limits,
     timeouts,
     trace::Trace,
 };
@@ -478,6 +480,14 @@ impl Director {
                 .await;
         };
         let play = with_background(play, membership.restart_on_request());
+        let context = &*self.context;
+        let limits = record_time_limits(
+            &context.plan,
+            timeouts::slack(&context.plan),
+            context,
+            |at| context.machine.sleep_until(at),
+        );
+        let play = with_background(play, limits);
         match clients_leave {
             None => play.await,
             Some(at) => with_background(play, self.clients_leave(at)).await,
@@ -639,8 +649,13 @@ impl Director {
         context.record(EntryKind::FinalReads);
         // Even after a late recovery, the client needs time to find the remaining nodes.
         let until = deadline.max(context.now() + driver.read_grace());
-        self.final_reads(&driver, driver.final_read_plan(), until)
-            .await;
+        self.final_reads(
+            &driver,
+            driver.final_read_plan(timeouts::slack(&context.plan)),
+            until,
+        )
+        .await;
+        await_stable_leaders(context, healer.recovery_deadline(healed)).await;
         // Waiting for data to expire may have outlasted the recovery deadline.
         settle(
             context,

@@ -200,9 +200,9 @@ impl<E: Env> Driver<E> {
     }
 
     /// Returns the reads to perform at the end of the run, to verify the effects of the operations
-    /// so far.
-    pub(crate) fn final_read_plan(&self) -> FinalReadPlan {
-        FinalReadPlan::new(&*self.shared.lock().final_reads)
+    /// so far. Data gets `slack` more time to expire.
+    pub(crate) fn final_read_plan(&self, slack: Duration) -> FinalReadPlan {
+        FinalReadPlan::new(&*self.shared.lock().final_reads, slack)
     }
 
     /// Performs the reads in `plan` as the first client (c1), to verify the data at the end of the
@@ -276,7 +276,7 @@ impl<E: Env> Driver<E> {
     /// for up to `within`.
     pub fn run_final_reads(&self, within: Duration) -> impl Future<Output = ()> + Send + use<E> {
         let deadline = self.shared.history.now() + within;
-        self.final_reads(self.final_read_plan(), deadline, 1)
+        self.final_reads(self.final_read_plan(Duration::ZERO), deadline, 1)
     }
 }
 

@@ -103,6 +103,7 @@ mod heal;
 mod history_sink;
 mod interpreter;
 mod io_tracker;
+mod leadership;
 mod lifecycle;
 mod load_factor;
 mod membership;
@@ -120,6 +121,7 @@ mod service_events;
 mod session;
 mod settle;
 mod target_tracker;
+mod time_limits;
 mod timeouts;
 mod trace;
 mod write_recovery;
@@ -143,6 +145,7 @@ pub use pack::{
 pub use recorder::{ContinueFn, HISTORY_MAX};
 pub use service_events::{FinalReads, ServiceEvents};
 pub use target_tracker::TargetTracker;
+pub use time_limits::record_time_limits;
 
 pub use compat::*;
 pub use squall_effect::Exemption;

@@ -11,6 +11,7 @@ use squall_effect::{
     budget::{Configuration, Voters},
 };
 use squall_history::{ClientId, Entry, EntryKind, Event, History, NodeId, Observation, SimTime};
+use squall_judge::Elections;
 use squall_machine::{HostId, Machine, Tap, Watcher};
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -85,6 +86,7 @@ pub(crate) struct AwaitedEvent {
 struct RecorderState {
     history: History,
     events: EventDeriver,
+    elections: Elections,
     /// The events that can trigger faults. Their occurrences are queued in `unseen`.
     awaited: BTreeSet<Event>,
     unseen: VecDeque<AwaitedEvent>,
@@ -174,6 +176,7 @@ impl Recorder {
         let state = RecorderState {
             history: History::with_capacity(HISTORY_CAPACITY),
             events: EventDeriver::new(service_events),
+            elections: Elections::default(),
             awaited: BTreeSet::new(),
             unseen: VecDeque::new(),
             event_waker: None,
@@ -253,6 +256,11 @@ impl Recorder {
     /// Returns the node that most recently became leader, if it is still running.
     pub(crate) fn leader(&self) -> Option<NodeId> {
         self.lock().events.leader()
+    }
+
+    /// Calls `inspect` with the elections so far. It must not use the recorder or the machine.
+    pub(crate) fn with_elections<T>(&self, inspect: impl FnOnce(&Elections) -> T) -> T {
+        inspect(&self.lock().elections)
     }
 
     /// Returns the client that believes it holds the exclusive resource, such as a lock.
@@ -339,6 +347,9 @@ impl RecorderState {
         if self.history.len() >= HISTORY_MAX {
             self.overflowed = true;
             return;
+        }
+        if let EntryKind::Node { node, saw } = &what {
+            self.elections.observe(t, *node, saw);
         }
         let events = self.events.derive(&what, any_cut);
         self.history.push(Entry { t, what });

@@ -105,12 +105,15 @@ pub(crate) struct FinalReadPlan {
 
 impl FinalReadPlan {
     /// Creates a plan from the current state of `final_reads`: its final reads, and the reads to
-    /// repeat until data has expired.
-    pub(crate) fn new(final_reads: &dyn FinalReads) -> FinalReadPlan {
+    /// repeat until data has expired, which may take `slack` longer than usual.
+    pub(crate) fn new(final_reads: &dyn FinalReads, slack: Duration) -> FinalReadPlan {
         FinalReadPlan {
             reads: final_reads.reads(),
             polls: final_reads.looks(),
-            poll_timeout: final_reads.lives(),
+            poll_timeout: match final_reads.polls_follow_reads() {
+                true => final_reads.lives(),
+                false => final_reads.lives() + slack,
+            },
         }
     }
 

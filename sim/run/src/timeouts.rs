@@ -4,25 +4,6 @@
 use squall_scenario::{ClientOptions, Plan};
 use std::time::Duration;
 
-/// The number of one-way network trips that the slowest operation needs on a new connection. That
-/// operation connects, opens a session and writes, all through a follower.
-const TRIPS: u32 = 16;
-
-/// The number of disk syncs that the slowest operation may wait for, including those queued ahead
-/// of its own.
-const SYNCS: u32 = 8;
-
-/// Returns an upper bound on the duration of one operation in a healthy system.
-fn slowest_operation(plan: &Plan) -> Duration {
-    let network = &plan.cluster.network;
-    let latency = network.latency.0.max
-        + network
-            .zones
-            .as_ref()
-            .map_or(Duration::ZERO, |zones| zones.between.0.max);
-    latency * TRIPS + plan.cluster.disk.sync.0.max * SYNCS
-}
-
 /// Returns the client options that apply once all faults have ended. The timeout is the longest of
 /// the default recovery timeout, the duration of the slowest operation, and `clients.timeout`. The
 /// last is capped at a third of `liveness.within` to leave time for retries.
@@ -30,7 +11,10 @@ pub(crate) fn healed_clients(plan: &Plan) -> ClientOptions {
     let options = ClientOptions::after_heal(&plan.cluster.network, plan.prompt.as_ref());
     let requested = plan.client_options.timeout.min(plan.liveness.within / 3);
     ClientOptions {
-        timeout: options.timeout.max(requested).max(slowest_operation(plan)),
+        timeout: options
+            .timeout
+            .max(requested)
+            .max(plan.cluster.slowest_operation()),
         ..options
     }
 }
@@ -38,5 +22,23 @@ pub(crate) fn healed_clients(plan: &Plan) -> ClientOptions {
 /// Returns the minimum time that replicas get to converge after the last operation. Followers may
 /// learn of a commit only with a heartbeat.
 pub(crate) fn settling(plan: &Plan) -> Duration {
-    Duration::from_secs(3).max(plan.cluster.heartbeat * 2 + slowest_operation(plan))
+    Duration::from_secs(3).max(plan.cluster.heartbeat * 2 + plan.cluster.slowest_operation())
+}
+
+/// Returns the time for which a leader must last for its group to count as settled. Returns `None`
+/// if leaders may change without a fault, by design or because heartbeats can be late.
+pub(crate) fn stable_tenure(plan: &Plan) -> Option<Duration> {
+    (plan.stable_leader && plan.cluster.has_timely_heartbeats())
+        .then(|| Duration::from_secs(2).max(plan.cluster.slowest_failover() * 2))
+}
+
+/// Returns the time by which the cluster is slower than the checkers' fixed deadlines assume. They
+/// allow for an election timeout of 2 s and an operation of 3 s.
+pub(crate) fn slack(plan: &Plan) -> Duration {
+    let (election, operation) = (
+        plan.cluster.election_timeout.0.min,
+        plan.cluster.slowest_operation(),
+    );
+    election.saturating_sub(Duration::from_secs(2))
+        + operation.saturating_sub(Duration::from_secs(3))
 }

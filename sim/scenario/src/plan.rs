@@ -201,6 +201,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     if scenario.swarm.is_some() {
         vary::draw_settings(&mut plan, &mut nodes, seed);
         conditions::draw_wan(&mut plan, seed);
+        plan.adapt_deadline(&scenario.cluster);
     }
     plan.cluster.nodes = Nodes(vec![nodes]);
     let size = RunSize {

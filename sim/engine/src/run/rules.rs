@@ -34,6 +34,7 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("liveness", "no-writes") => {
             "After the faults end, writes must succeed again within the time limit."
         }
+        ("liveness", "unstable-leader") => "After the faults end, leadership must settle.",
         ("liveness", "lagging-replica") => "After the faults end, every replica must catch up.",
         ("liveness", "dead-replica") => "After the faults end, every healthy node must be running.",
         ("available", _) => {

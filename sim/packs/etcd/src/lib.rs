@@ -249,7 +249,13 @@ impl Pack for Etcd {
                 .iter()
                 .map(|(id, addr)| (u64::from(id.0), *addr))
                 .collect();
+            let defaults = NodeConfig::new(u64::from(node.id.0), members);
+            let retry_for = node.cluster.recovery_time();
             let config = NodeConfig {
+                request_timeout: node
+                    .cluster
+                    .slowest_operation()
+                    .max(defaults.request_timeout),
                 heartbeat: node.cluster.heartbeat,
                 election_timeout_min: node.cluster.election_timeout.0.min,
                 election_timeout_max: node.cluster.election_timeouts().max,
@@ -271,7 +277,7 @@ impl Pack for Etcd {
                 sessions_max: 6,
                 shards: node.cluster.shards.0,
                 founding: !node.joins,
-                ..NodeConfig::new(u64::from(node.id.0), members)
+                ..defaults
             };
             let observer = Arc::new(HistoryObserver {
                 reporter: node.reporter.clone(),
@@ -313,15 +319,15 @@ impl Pack for Etcd {
                         Admin::Snapshot | Admin::Defragment => admin.snapshot().await,
                         Admin::AddMember { node } => {
                             let add = || admin.add_member(node.0.into(), hosts[&node]);
-                            change_membership(add, "already exist").await
+                            change_membership(add, "already exist", retry_for).await
                         }
                         Admin::AddLearner { node } => {
                             let add = || admin.add_learner(node.0.into(), hosts[&node]);
-                            change_membership(add, "already exist").await
+                            change_membership(add, "already exist", retry_for).await
                         }
                         Admin::RemoveMember { node } => {
                             let remove = || admin.remove_member(node.0.into());
-                            change_membership(remove, "member not found").await
+                            change_membership(remove, "member not found", retry_for).await
                         }
                         Admin::MoveShard { key, to, seed } => {
                             admin
@@ -427,13 +433,14 @@ pub fn simulated_client(client: &ClientContext, hidden_peers: Vec<String>) -> Bo
 /// Performs a membership change. An error that contains `already_done` counts as success: the change
 /// is in effect, for example after an attempt whose response was lost.
 ///
-/// Retries for up to 10 s, because there may be no leader, the response may be lost, or another
-/// change may be in progress.
+/// Retries for up to `retry_for`, because there may be no leader, the response may be lost, or
+/// another change may be in progress.
 async fn change_membership<F: Future<Output = Result<(), String>>>(
     attempt: impl Fn() -> F,
     already_done: &str,
+    retry_for: Duration,
 ) -> Result<(), String> {
-    let deadline = SimEnv::now() + Duration::from_secs(10);
+    let deadline = SimEnv::now() + retry_for;
     loop {
         match attempt().await {
             Err(reason) if reason.contains(already_done) => return Ok(()),

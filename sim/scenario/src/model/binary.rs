@@ -133,7 +133,9 @@ pub(super) fn fit(d: &mut Decoder, scenario: &mut Scenario, tree: &Node) {
     let section = tree.get("cluster");
     let setting = |key: &str| section?.get(key).filter(|node| !node.is_explicit_null());
     if setting("election_timeout").is_none() {
+        let before = scenario.cluster.clone();
         binary.raise_election_timeout(&mut scenario.cluster);
+        scenario.adapt_deadline(&before);
     }
     for conflict in binary.conflicts(&scenario.cluster, |key| setting(key).is_some()) {
         let place = setting(conflict.key).or(section).unwrap_or(tree).place;

@@ -9,7 +9,10 @@ use super::{
     },
     never::{Never, NeverArguments},
     phases::Phase,
-    properties::{Available, Expect, LatencyBound, Liveness, QuorumWrites, Sensitivity, Violation},
+    properties::{
+        Available, Expect, Heal, LatencyBound, Liveness, LivenessSection, QuorumWrites,
+        Sensitivity, Violation,
+    },
     regression::RegressionSection,
     scenario::Scenario,
     schedule::ScheduledFault,
@@ -101,7 +104,7 @@ arguments! {
         /// planning under `dropped`, and the report lists those skipped during the run
         allow_data_loss: bool = false,
         /// the requirement that the system recovers after the faults end
-        liveness: Liveness = Liveness::default(),
+        liveness: LivenessSection = LivenessSection::default(),
         /// a limit on the length of outages
         available: Option<Available>,
         /// the requirement that a connected quorum serves writes during faults
@@ -125,6 +128,26 @@ arguments! {
         regression: Option<RegressionSection>,
     }
     check check_document
+}
+
+impl Document {
+    /// Returns the recovery requirement, with the default deadline filled in.
+    pub(super) fn liveness(&self) -> Liveness {
+        let default = || default_deadline(&self.cluster, self.world_seed.0.is_some());
+        Liveness {
+            heal: self.liveness.heal,
+            within: self.liveness.within.unwrap_or_else(default),
+        }
+    }
+}
+
+/// Returns the value of an omitted `liveness.within`. It is constant in a plan, so that a saved plan
+/// keeps its meaning.
+fn default_deadline(cluster: &Cluster, is_plan: bool) -> Duration {
+    match is_plan {
+        true => Liveness::default().within,
+        false => cluster.recovery_time(),
+    }
 }
 
 fn check_document(args: &Document, check: &mut Check<'_>) {
@@ -159,7 +182,7 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
     }
     if let Some(text) = args
         .clients
-        .conflict(args.cluster.smallest(), &args.liveness)
+        .conflict(args.cluster.smallest(), &args.liveness())
     {
         check.error("clients", text);
     }
@@ -176,7 +199,7 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
     if let Some(text) = args
         .prompt
         .as_ref()
-        .and_then(|prompt| prompt.conflict(&args.liveness))
+        .and_then(|prompt| prompt.conflict(&args.liveness()))
     {
         check.error("prompt", text);
     }
@@ -303,6 +326,22 @@ impl Value for Lines {
 }
 
 impl Scenario {
+    /// Returns the `liveness` section to write.
+    fn liveness_section(&self) -> LivenessSection {
+        let Liveness { heal, within } = self.liveness;
+        let is_plan = self.world_seed.is_some();
+        let may_omit = match is_plan {
+            true => heal == Heal::All,
+            false => self.derives_deadline,
+        };
+        let is_omitted = may_omit && within == default_deadline(&self.cluster, is_plan);
+        LivenessSection {
+            heal,
+            within: (!is_omitted).then_some(within),
+            stable_leader: self.stable_leader,
+        }
+    }
+
     /// Converts the scenario into a YAML value.
     pub(crate) fn to_value(&self) -> Yaml {
         let named = |id: &String| Name(id.clone());
@@ -338,7 +377,7 @@ impl Scenario {
             }),
             dropped: PlanOnly((!self.dropped.is_empty()).then(|| Lines(self.dropped.clone()))),
             allow_data_loss: self.allow_data_loss,
-            liveness: self.liveness.clone(),
+            liveness: self.liveness_section(),
             available: self.available.clone(),
             quorum_writes: self.quorum_writes.clone(),
             prompt: self.prompt.clone(),
@@ -424,7 +463,7 @@ pub(crate) fn parts() -> Vec<(&'static str, Vec<Argument>)> {
         ("swarm", arguments_of::<SwarmSection>()),
         ("swarm.aimed", arguments_of::<Aimed>()),
         ("swarm.short_runs", arguments_of::<ShortRuns>()),
-        ("liveness", arguments_of::<Liveness>()),
+        ("liveness", arguments_of::<LivenessSection>()),
         ("available", arguments_of::<Available>()),
         ("quorum_writes", arguments_of::<QuorumWrites>()),
         ("latency_bound", arguments_of::<LatencyBound>()),

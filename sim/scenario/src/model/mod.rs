@@ -10,6 +10,7 @@ mod limits;
 mod names;
 mod never;
 mod never_checks;
+mod pace;
 mod phases;
 mod properties;
 mod read;

@@ -3,7 +3,9 @@
 use super::names::CheckerName;
 use crate::{
     Decoder, Vocabulary,
-    language::{Arguments, Check, Value, arguments, as_written, word_value, words},
+    language::{
+        Arguments, Check, Value, arguments, as_written, default_arguments, word_value, words,
+    },
     values::{Number, format_duration},
     yaml::{Diagnostic, Kind, Node},
 };
@@ -25,9 +27,7 @@ words! {
 arguments! {
     /// The requirement that the system recovers after the faults end.
     pub struct Liveness, "`liveness`" {
-        /// the extent of the repairs when the faults end: `all` repairs everything; `quorum`
-        /// repairs the network and a quorum of nodes, and leaves a minority down unless a
-        /// membership change was requested
+        /// the extent of the repairs when the faults end
         heal: Heal = Heal::All,
         /// the time within which every client must complete an operation, counted from the end of
         /// all faults
@@ -41,6 +41,29 @@ impl Default for Liveness {
             heal: Heal::All,
             within: Duration::from_secs(10),
         }
+    }
+}
+
+arguments! {
+    /// The requirement that the system recovers after the faults end.
+    pub(crate) struct LivenessSection, "`liveness`" {
+        /// the extent of the repairs when the faults end: `all` repairs everything; `quorum`
+        /// repairs the network and a quorum of nodes, and leaves a minority down unless a
+        /// membership change was requested
+        heal: Heal = Heal::All,
+        /// the time within which every client must complete an operation, counted from the end of
+        /// all faults. If omitted, it is 10s, or the time for three elections with the `cluster`
+        /// settings if that is longer. In a plan, it is 10s unless given
+        within: Option<Duration>,
+        /// whether leadership must settle within that time. Set it to false for a service that
+        /// rotates its leader by design
+        stable_leader: bool = true,
+    }
+}
+
+impl Default for LivenessSection {
+    fn default() -> Self {
+        default_arguments()
     }
 }
 

@@ -208,6 +208,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         .iter()
         .map(|workload| workload.clients())
         .sum();
+    let liveness = document.liveness();
     let bounds = RunBounds {
         clients: Some(clients),
         end: None,
@@ -274,7 +275,9 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         swarm: document.swarm.map(|placed| placed.value.faults),
         allow_data_loss: document.allow_data_loss,
         dropped: document.dropped.0.map_or(vec![], |lines| lines.0),
-        liveness: document.liveness,
+        liveness,
+        derives_deadline: document.liveness.within.is_none() && document.world_seed.0.is_none(),
+        stable_leader: document.liveness.stable_leader,
         available: document.available,
         quorum_writes: document.quorum_writes,
         prompt: document.prompt,

@@ -56,6 +56,10 @@ pub struct Scenario {
     pub dropped: Vec<String>,
     /// The requirement that the system recovers after the faults end.
     pub liveness: Liveness,
+    /// Whether `liveness.within` was omitted, and so follows the settings that each seed draws.
+    pub(crate) derives_deadline: bool,
+    /// Whether leadership must settle after the faults end.
+    pub stable_leader: bool,
     /// The limit on the length of outages, if any.
     pub available: Option<Available>,
     /// The time limit, if any, within which a quorum of connected nodes must serve writes while
@@ -86,6 +90,13 @@ pub struct Scenario {
 }
 
 impl Scenario {
+    /// Adapts a default `liveness.within` to the cluster's settings, which were `before`.
+    pub(crate) fn adapt_deadline(&mut self, before: &Cluster) {
+        if self.derives_deadline && self.liveness.within == before.recovery_time() {
+            self.liveness.within = self.liveness.within.max(self.cluster.recovery_time());
+        }
+    }
+
     /// Returns the total number of clients of all workloads.
     pub fn clients(&self) -> u32 {
         self.workloads.iter().map(|w| w.clients()).sum()

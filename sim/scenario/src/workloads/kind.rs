@@ -9,7 +9,7 @@ use crate::{
     vocabulary::WorkloadKind,
 };
 use serde_yaml::Value as Yaml;
-use squall_history::Op;
+use squall_history::{Event, Op};
 use std::{any::Any, fmt::Debug, time::Duration};
 
 /// A kind of workload. Implement it for the struct of the workload's arguments.
@@ -39,6 +39,12 @@ pub trait PlannedKind {
     /// Returns the operation generator for `client`, counted from 1. The generator should include
     /// `name` in the values that it writes, to make them unique.
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource>;
+
+    /// Returns a time limit that the workload sets for a checker, and the event that conveys it.
+    /// Checkers cannot see the plan, so the event is recorded when that much of the run has passed.
+    fn time_limit(&self) -> Option<(Duration, Event)> {
+        None
+    }
 }
 
 impl WorkloadKind {
@@ -118,6 +124,10 @@ impl<K: Kind> PlannedWorkload for Planned<K> {
 
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
         self.0.source(client, name)
+    }
+
+    fn time_limit(&self) -> Option<(Duration, Event)> {
+        self.0.time_limit()
     }
 
     fn written(&self) -> Box<dyn Workload> {

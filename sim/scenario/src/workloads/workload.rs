@@ -3,7 +3,7 @@
 use super::source::OpSource;
 use crate::language::{Part, PlanRng, Visit};
 use serde_yaml::Value as Yaml;
-use squall_history::Op;
+use squall_history::{Event, Op};
 use std::{any::Any, fmt::Debug, time::Duration};
 
 /// A workload as written in a scenario: a group of clients and the operations that they invoke.
@@ -66,6 +66,12 @@ pub trait PlannedWorkload: Debug + Send + Sync {
     /// Returns the operation generator for `client`, counted from 1. The generator includes `name`
     /// in the values that it writes, to make them unique.
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource>;
+
+    /// Returns a time limit that the workload sets for a checker, and the event that conveys it.
+    /// Checkers cannot see the plan, so the event is recorded when that much of the run has passed.
+    fn time_limit(&self) -> Option<(Duration, Event)> {
+        None
+    }
 
     /// Converts this workload back into a [`Workload`], the type that scenarios use.
     fn written(&self) -> Box<dyn Workload>;

@@ -969,7 +969,6 @@ const CASES: &[(&str, &str)] = &[
     ("kinds: [delay]", "kinds: [delays]"),
     ("liveness: {", "liveness: [] #"),
     ("heal: all", "heal: most"),
-    (", within: 5s", ""),
     ("available: {", "available: [] #"),
     ("max_gap: 3s, ", ""),
     ("during: faults", "during: lunch"),

@@ -52,6 +52,13 @@ events! {
         |ops| reason_unless_any(ops, uses_session, "no workload uses sessions");
 }
 
+/// The event whose time is the `expires_within` of a `lease` workload.
+pub(crate) const EXPIRY_LIMIT: Event = Event::custom(&EventKind {
+    name: "lease-expiry-limit",
+    subject: None,
+    about: "the run has lasted as long as a lease may outlive its TTL",
+});
+
 const NO_WATCH: &str = "no workload uses watches";
 
 fn is_watch(op: &Op) -> bool {

@@ -221,6 +221,7 @@ pub fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "A lease must not expire before its TTL has passed since its last renewal."
         }
         ("lease", "never-ends") => "A lease that is not renewed must expire.",
+        ("lease", "overdue") => "A lease must not outlive its TTL by more than `expires_within`.",
         ("lease", "revived") => "An expired or revoked lease must never reappear.",
         ("lease", "not-at-once") => "All keys of a lease must be deleted in the same revision.",
         ("lease", "wrong-keys") => "A lease must list exactly the keys that are attached to it.",

@@ -2,7 +2,10 @@
 //!
 //! In the built-in cluster, a node's member id is its node id.
 
+use crate::checks::slack::Slack;
+use crate::events::EXPIRY_LIMIT;
 use crate::ops::{EntryKind, NodeId, Observation, OpId, Role, SimTime, View};
+use squall_judge::time_until;
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -19,6 +22,9 @@ pub(super) struct Facts {
     pub(super) healed: Option<SimTime>,
     /// The start of the final period without faults or leader changes.
     pub(super) calm_since: Option<SimTime>,
+    /// The time by which a lease may outlive its TTL during faults, if the scenario limits it.
+    pub(super) expiry_limit: Option<Duration>,
+    pub(super) slack: Slack,
     /// The highest revision up to which a node has compacted.
     pub(super) compacted: u64,
     /// The time and the member id of each node's exit.
@@ -92,6 +98,8 @@ impl Facts {
                 _ => {}
             }
         }
+        facts.expiry_limit = time_until(EXPIRY_LIMIT, view.entries());
+        facts.slack = Slack::of(view.entries());
         facts.calm_since = facts.healed.map(|healed| healed.max(elected));
         facts.members = view
             .members()

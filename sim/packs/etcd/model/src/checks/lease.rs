@@ -22,6 +22,8 @@
 //!   change, it also counts down from earlier renewals and reports.
 //! * `never-ends`: once no renewal is possible and the leader is stable, the lease expires within
 //!   its TTL plus a grace period.
+//! * `overdue`: if a workload sets `expires_within`, the lease expires within its TTL plus that
+//!   limit after its last possible renewal, whatever the faults and leader changes.
 //!
 //! All times are true time, which is stricter than what a client with a drifting clock may assume.
 //! A slow clock may make a lease expire late. A clock that runs up to 10 % fast must not make it
@@ -31,7 +33,8 @@
 //! Background renewals are not in the history, so an automatically renewed lease counts as granted
 //! once and may live longer.
 
-use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard, private};
+use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard, private, slack::Slack};
+use crate::events::EXPIRY_LIMIT;
 use crate::ops::{
     CompletedOp, Entry, EntryKind, LEASE_NOT_FOUND, LeaseId, LeaseOp, LeaseOutput, Observation, Op,
     OpEnd, OpId, Output, Role, SimTime, StreamEvent, View, WaitQueueOp, call::Family,
@@ -39,6 +42,7 @@ use crate::ops::{
 };
 use squall_collections::{Lookup, LookupSet};
 use squall_history::Ownership;
+use squall_judge::time_until;
 use std::{collections::BTreeMap, time::Duration};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -382,9 +386,11 @@ fn check(view: &View<'_>) -> Verdict {
         })
         .collect();
     let clocks = Clocks::of(view, leaps);
+    let limit = time_until(EXPIRY_LIMIT, view.entries());
     for (lease, record) in lease_histories(view, ops) {
-        if let Some(witness) = check_lifetime(lease, &record, settled, &clocks.leaps)
+        if let Some(witness) = check_lifetime(lease, &record, settled, &clocks)
             .or_else(|| check_remaining_ttl(lease, &record, &clocks))
+            .or_else(|| check_overdue(lease, &record, limit?))
         {
             return Verdict::Invalid(Box::new(witness));
         }
@@ -401,6 +407,8 @@ struct Clocks {
     leader_changes: Vec<SimTime>,
     /// The largest error in the rate of any clock, in parts per million.
     off_ppm: u64,
+    /// A new etcd leader also adds an election timeout to every lease.
+    slack: Slack,
 }
 
 impl Clocks {
@@ -419,6 +427,7 @@ impl Clocks {
             leaps,
             leader_changes,
             off_ppm,
+            slack: Slack::of(view.entries()),
         }
     }
 
@@ -447,7 +456,7 @@ fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -
     for (at, (evidence, left)) in record.remaining.iter().enumerate() {
         let reported = Duration::from_secs(*left);
         // A new leader may extend the TTL by the time that it takes to detect its leadership.
-        if reported > ttl + Duration::from_secs(2) {
+        if reported > ttl + clocks.slack.step(Duration::from_secs(2)) {
             let text = format!(
                 "{} reported {left} s remaining for lease {lease}, whose TTL is {} s",
                 evidence.op,
@@ -557,7 +566,7 @@ fn check_lifetime(
     lease: LeaseId,
     record: &LeaseHistory,
     settled: Option<(SimTime, SimTime)>,
-    leaps: &[(SimTime, Duration)],
+    Clocks { leaps, slack, .. }: &Clocks,
 ) -> Option<Witness> {
     let witness = |kind, at, ops: &[OpId], text: String| {
         Some(Witness {
@@ -632,7 +641,7 @@ fn check_lifetime(
     } else {
         record.renewable_until
     };
-    let due = quiet.max(renewable) + record.ttl + GRACE;
+    let due = quiet.max(renewable) + record.ttl + slack.step(GRACE);
     let late = record.alive.iter().find(|alive| alive.invoked > due)?;
     let text = format!(
         "lease {lease} (TTL {}) still existed at {}, according to {}. That is {} after the last \
@@ -645,6 +654,33 @@ fn check_lifetime(
     witness("never-ends", late.returned, &[late.op], text)
 }
 
+/// Checks that no operation found `lease` alive more than `limit` after its TTL had run out.
+fn check_overdue(lease: LeaseId, record: &LeaseHistory, limit: Duration) -> Option<Witness> {
+    let grant = record.renewed.first().filter(|_| !record.auto_renewed)?;
+    record.alive.iter().find_map(|alive| {
+        let windows = record.renewal_windows.iter();
+        let renewed = windows
+            .filter(|(invoked, _)| *invoked <= alive.returned)
+            .fold(grant.returned, |latest, (_, until)| latest.max(*until));
+        let age = alive.invoked.since(renewed);
+        (age > record.ttl + limit).then(|| Witness {
+            kind: "overdue",
+            summary: format!(
+                "{} found lease {lease} (TTL {}) alive {} after its last possible renewal, but \
+                 `expires_within` allows only {} beyond the TTL",
+                alive.op,
+                format_duration(record.ttl),
+                format_duration(age),
+                format_duration(limit)
+            ),
+            details: vec![],
+            at: alive.returned,
+            ops: vec![grant.op, alive.op],
+            surviving: vec![],
+        })
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -655,7 +691,7 @@ mod tests {
     ///
     /// Invocations look like `call 1 grant` or `call 1 attach k`, and responses like `1 granted` or
     /// `1 gone`. `deleted 9 k 5` means that watch 9 receives the deletion of `k` at revision 5. The
-    /// other steps are `leap 500`, `slow 1000`, `leader`, `healed` and `finals`.
+    /// other steps are `leap 500`, `slow 1000`, `leader`, `limit`, `slack`, `healed` and `finals`.
     fn verdict(script: &str) -> &'static str {
         let lease = LeaseId(7);
         let mut history = Vec::new();
@@ -777,6 +813,14 @@ mod tests {
                     within: 1,
                     nodes: vec![],
                 },
+                ["limit"] => EntryKind::Event {
+                    event: EXPIRY_LIMIT,
+                    node: None,
+                },
+                ["slack"] => EntryKind::Event {
+                    event: squall_judge::DEADLINE_SLACK,
+                    node: None,
+                },
                 ["finals"] => EntryKind::FinalReads,
                 _ => panic!("{line}"),
             };
@@ -791,6 +835,42 @@ mod tests {
                 witness.kind
             }
             other => other.as_str(),
+        }
+    }
+
+    #[test]
+    fn slow_cluster_gets_exactly_its_slack() {
+        let granted = "0 call 1 grant; 10 1 granted; 4000 slack; 5000 healed; 5000 finals";
+        for (script, expect) in [
+            ("15000 call 2 left; 15010 2 left 8", "valid"),
+            ("15000 call 2 left; 15010 2 left 9", "left-too-much"),
+            ("15001 call 2 left; 15010 2 alive", "never-ends"),
+        ] {
+            assert_eq!(verdict(&format!("{granted}; {script}")), expect, "{script}");
+        }
+    }
+
+    #[test]
+    fn expiry_limit_counts_from_the_last_possible_renewal() {
+        let granted = "0 call 1 grant; 10 1 granted; 1000 limit; 1500 leader";
+        for (script, expect) in [
+            ("3010 call 2 left; 9000 2 alive", "valid"),
+            ("3011 call 2 left; 3020 2 alive", "overdue"),
+            (
+                "3011 call 2 left; 3020 2 alive; 3030 call 3 keep",
+                "overdue",
+            ),
+            ("1600 call 3 keep; 9000 call 2 left; 9010 2 alive", "valid"),
+            (
+                "1600 call 3 keep; 1700 3 renewed; 4700 call 2 left; 4710 2 left 0",
+                "valid",
+            ),
+            (
+                "1600 call 3 keep; 1700 3 renewed; 4701 call 2 left; 4710 2 left 0",
+                "overdue",
+            ),
+        ] {
+            assert_eq!(verdict(&format!("{granted}; {script}")), expect, "{script}");
         }
     }
 

@@ -18,6 +18,7 @@ mod revisions;
 mod script;
 mod sessions;
 pub(crate) mod shards;
+mod slack;
 mod watch;
 mod writes;
 

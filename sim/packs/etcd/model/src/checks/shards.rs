@@ -10,6 +10,7 @@
 //! The checker compares the arrivals and departures that nodes report, including a hash of the
 //! shard's content. The other checkers verify what clients observe of the moved keys.
 
+use crate::checks::slack::Slack;
 use crate::{
     checks::{Checker, Verdict, Witness},
     ops,
@@ -203,10 +204,11 @@ fn check(view: &View<'_>) -> Verdict {
         .iter()
         .map(|((shard, ..), event)| (*shard, event))
         .collect();
+    let limit = Slack::of(view.entries()).recovery(MAX_TRANSFER_TIME);
     if let Some((healed, end)) = healed.zip(end)
         && let Some(lost) = last
             .values()
-            .find(|event| !event.arrived && event.at.max(healed) + MAX_TRANSFER_TIME <= end)
+            .find(|event| !event.arrived && event.at.max(healed) + limit <= end)
     {
         let text = format!(
             "shard {} left group {} in epoch {}, but never arrived at another group",

@@ -2,14 +2,17 @@
 //! check whether the leases and keys still exist.
 
 use super::{Requests, calls};
+use crate::events::EXPIRY_LIMIT;
 use crate::ops::{
     Answer, LeaseId, LeaseOp, LeaseOutput, Op, Output, SeededStream, call::Family, stream,
 };
+use squall_history::Event;
 use squall_scenario::{
-    language::arguments,
+    language::{Check, arguments},
     values::{Number, SampledSpan, Seconds, Seed, Span},
     workloads::{Clients, Kind, OpSource, OpTiming, PlannedKind, asks, source},
 };
+use std::time::Duration;
 
 arguments! {
     /// Grants, renews, revokes and abandons leases, attaches keys to them, and reads the leases and
@@ -21,11 +24,24 @@ arguments! {
         think: SampledSpan = SampledSpan(Span::millis(20, 400)),
         /// maximum time to live (TTL) in seconds; each lease gets a TTL from 1 up to this maximum
         ttl: Seconds<1, 60> = Seconds(3),
+        /// the longest time by which any lease of the run may outlive its TTL, even during faults
+        /// and leader changes. If omitted, leases must expire only after the faults have ended
+        expires_within: Option<Duration>,
         /// `all` also chooses ids and extreme TTLs, moves keys between leases, uses leases that have
         /// ended, and abandons calls
         requests: Requests = Requests::Common,
         /// seed for generating operations; if omitted, one is drawn at random
         seed: Seed,
+    }
+    check check_lease
+}
+
+fn check_lease(args: &Lease, check: &mut Check<'_>) {
+    if args.expires_within.is_some_and(|limit| limit.is_zero()) {
+        check
+            .error("expires_within", "`expires_within` must be greater than 0")
+            .help =
+            Some("allow time for the longest outage and one more TTL, for example 10s".to_string());
     }
 }
 
@@ -75,6 +91,10 @@ impl PlannedKind for PlannedLease {
             Requests::Common => source(common),
             Requests::All => source(common.with_calls()),
         }
+    }
+
+    fn time_limit(&self) -> Option<(Duration, Event)> {
+        self.expires_within.map(|limit| (limit, EXPIRY_LIMIT))
     }
 }
 
@@ -132,6 +152,10 @@ impl Source {
 
     fn abandon(&mut self) {
         self.former.extend(self.current.take());
+        if self.workload.expires_within.is_some() {
+            // Follow the oldest leases until they end, because they become overdue first.
+            self.former.truncate(MAX_REMEMBERED);
+        }
         let surplus = self.former.len().saturating_sub(MAX_REMEMBERED);
         self.former.drain(..surplus);
     }
@@ -153,10 +177,12 @@ impl squall_scenario::workloads::Source for Source {
             self.abandon();
         }
         let time_left = |lease: LeaseId| Op::Lease(LeaseOp::TimeLeft { lease });
-        // An abandoned lease may be renewed just before it expires, or too late.
+        // An abandoned lease may be renewed just before it expires, or too late. That would hide a
+        // lease that is overdue.
+        let may_renew = self.workload.expires_within.is_none();
         let revisit = |former: &[LeaseId], rng: &mut SeededStream| {
             let lease = *rng.pick(former);
-            if rng.ratio(1, 2) {
+            if may_renew && rng.ratio(1, 2) {
                 Op::Lease(LeaseOp::KeepAlive { lease })
             } else {
                 time_left(lease)
@@ -227,8 +253,12 @@ impl squall_scenario::workloads::Source for Source {
                     | LeaseOutput::Left { ttl: -1, .. }
                     | LeaseOutput::Revoked,
                 ),
-            ) if request.lease() == self.current => {
-                self.abandon();
+            ) => {
+                if request.lease() == self.current {
+                    self.abandon();
+                } else if self.workload.expires_within.is_some() {
+                    self.former.retain(|lease| Some(*lease) != request.lease());
+                }
             }
             _ => {}
         }

@@ -161,6 +161,7 @@ impl PlannedKind for PlannedShard {
         let sources = match role {
             3 => {
                 let workload = PlannedLease {
+                    expires_within: None,
                     clients: self.clients,
                     think,
                     ttl: Seconds(3),

@@ -32,7 +32,30 @@ const MAX_STUCK_CALLS: usize = 3;
 
 /// Checks that no lease exists long after its last possible grant or renewal.
 pub(super) fn check_expiry(round: &Round<'_>) -> Option<Witness> {
-    let calm = round.facts.calm_since?;
+    let Facts {
+        calm_since,
+        expiry_limit,
+        ..
+    } = *round.facts;
+    let overdue =
+        expiry_limit.and_then(|limit| find_late_lease(round, "overdue", SimTime(0), limit));
+    overdue.or_else(|| {
+        find_late_lease(
+            round,
+            "never-ends",
+            calm_since?,
+            round.facts.slack.step(GRACE),
+        )
+    })
+}
+
+/// Finds a lease that outlived its TTL by more than `grace`. Time before `from` does not count.
+fn find_late_lease(
+    round: &Round<'_>,
+    kind: &'static str,
+    from: SimTime,
+    grace: Duration,
+) -> Option<Witness> {
     let mut renewable = BTreeMap::new();
     round.ops.iter().find_map(|(op, call)| {
         let until = match op.end {
@@ -51,9 +74,9 @@ pub(super) fn check_expiry(round: &Round<'_>) -> Option<Witness> {
                     ..
                 }),
             ) => {
-                let since = calm.max(*renewable.get(lease)?);
+                let since = from.max(*renewable.get(lease)?);
                 let age = op.invoked.since(since);
-                return (age > Duration::from_secs(ttl.unsigned_abs()) + GRACE).then(|| {
+                return (age > Duration::from_secs(ttl.unsigned_abs()) + grace).then(|| {
                     let summary = format!(
                         "lease {lease} (TTL {ttl} s) still existed at {}, according to {}. That is \
                          {} after its last possible renewal",
@@ -61,7 +84,7 @@ pub(super) fn check_expiry(round: &Round<'_>) -> Option<Witness> {
                         op.id,
                         format_duration(age)
                     );
-                    witness("never-ends", &[op], summary)
+                    witness(kind, &[op], summary)
                 });
             }
             _ => &[],
@@ -153,7 +176,7 @@ pub(super) fn check_cancelled_calls(round: &Round<'_>) -> Option<Witness> {
             keys.iter()
                 .any(|it| it.key == entry.key && it.created == entry.created)
         };
-        let due = calm.max(seen) + CLEANUP_TIME;
+        let due = calm.max(seen) + round.facts.slack.step(CLEANUP_TIME);
         let (read, _) = reads()
             .find(|(op, (_, keys))| op.invoked > due && has(keys, entry) && has(keys, in_front))?;
         let summary = format!(

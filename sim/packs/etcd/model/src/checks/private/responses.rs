@@ -20,7 +20,7 @@ pub(super) type Match = Result<(), String>;
 const MAX_MINIMUM_TTL: i64 = 60;
 
 /// The number of seconds by which a new leader may extend a lease.
-const MAX_EXTENSION: i64 = 2;
+const MAX_EXTENSION: Duration = Duration::from_secs(2);
 
 fn require(condition: bool, expected: impl FnOnce() -> String) -> Match {
     if condition { Ok(()) } else { Err(expected()) }
@@ -144,8 +144,9 @@ impl Step<'_> {
         let elapsed = self.round.facts.max_elapsed(lease.renewed, self.returned);
         let guaranteed = Duration::from_secs(lease.ttl().unsigned_abs()).saturating_sub(elapsed);
         let least = guaranteed.as_secs() as i64;
+        let extension = self.round.facts.slack.step(MAX_EXTENSION).as_secs() as i64;
         let is_possible =
-            (*ttl >= least || guaranteed.is_zero()) && *ttl <= lease.ttl() + MAX_EXTENSION;
+            (*ttl >= least || guaranteed.is_zero()) && *ttl <= lease.ttl() + extension;
         require(is_possible, || format!("{least} to {} s left", lease.ttl()))?;
         let attached = state.keys.iter().filter(|it| with_keys && it.lease == id);
         let mut expected: Vec<&str> = attached.map(|it| &*it.key).collect();

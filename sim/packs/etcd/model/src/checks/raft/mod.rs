@@ -33,6 +33,7 @@ mod election;
 mod membership;
 mod node;
 
+use crate::checks::slack::Slack;
 use crate::checks::{Checker, Verdict};
 use election::Elections;
 use membership::{MembershipEntry, MembershipHistory};
@@ -122,10 +123,11 @@ fn unresolved_truncation(view: &View<'_>, raft: &Raft) -> Option<(SimTime, Strin
         .last()
         .filter(|_| view.is_complete())
         .map(|(_, e)| e.t)?;
+    let limit = || Slack::of(view.entries()).recovery(SNAPSHOT_DEADLINE);
     let pending = |state: &NodeState| {
         let since = state
             .needless_since
-            .filter(|since| state.is_up && (*since).max(healed) + SNAPSHOT_DEADLINE <= end)?;
+            .filter(|since| state.is_up && (*since).max(healed) + limit() <= end)?;
         Some((since, state.needless_truncation.clone()?))
     };
     raft.nodes.values().find_map(pending)

@@ -31,6 +31,7 @@
 
 mod streams;
 
+use crate::checks::slack::Slack;
 use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard, writes};
 use crate::ops::{
     ChangeKind, ClientId, EntryKind, Observation, Op, OpId, SimTime, StreamEvent, View, WatchEvent,
@@ -181,7 +182,7 @@ impl<'h> Watches<'h> {
     /// Checks each watch's stream by itself, and collects the delivered changes.
     fn check_streams(view: &View<'h>) -> Result<Watches<'h>, Violation> {
         let mut watches = Watches::default();
-        let mut streams = streams::Streams::new(view.is_shard());
+        let mut streams = streams::Streams::new(view.is_shard(), Slack::of(view.entries()));
         for (_, entry) in view.entries() {
             if streams.consume(entry, &mut watches)? {
                 continue;

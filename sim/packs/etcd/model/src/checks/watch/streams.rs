@@ -5,6 +5,7 @@
 //! watch is catching up.
 
 use super::{Violation, WatchKey, WatchState, Watches, violation};
+use crate::checks::slack::Slack;
 use crate::ops::{
     ClientId, Entry, EntryKind, LeaseId, LeaseOp, Observation, Op, OpId, SimTime, StreamEvent,
     call::{Call, Envelope, WatchCreate, WatchMessage, WatchRequest, WatchStream},
@@ -71,8 +72,6 @@ struct Stream<'h> {
     silent_since: Option<SimTime>,
     /// The envelope of the response whose content is the next event.
     envelope: Option<&'h Envelope>,
-    /// Whether responses can no longer be matched with requests, because a shard moved.
-    is_ambiguous: bool,
 }
 
 /// One response, and the operation that received it.
@@ -102,6 +101,7 @@ pub(super) struct Streams<'h> {
     ops: Lookup<OpId, (ClientId, &'h WatchStream)>,
     by_client: BTreeMap<ClientId, Stream<'h>>,
     is_sharded: bool,
+    slack: Slack,
     is_healed: bool,
     has_clock_faults: bool,
     /// The key and the lease of each put in progress.
@@ -113,9 +113,10 @@ pub(super) struct Streams<'h> {
 }
 
 impl<'h> Streams<'h> {
-    pub(super) fn new(is_sharded: bool) -> Streams<'h> {
+    pub(super) fn new(is_sharded: bool, slack: Slack) -> Streams<'h> {
         Streams {
             is_sharded,
+            slack,
             ..Default::default()
         }
     }
@@ -162,9 +163,9 @@ impl<'h> Streams<'h> {
             .ops
             .get(&op)
             .and_then(|(client, _)| self.by_client.get(client));
-        let stream = stream.filter(|stream| stream.opened_after_faults && !stream.is_ambiguous);
+        let stream = stream.filter(|stream| stream.opened_after_faults);
         match stream.and_then(|stream| stream.silent_since) {
-            Some(since) if at.since(since) >= MAX_SILENCE => {
+            Some(since) if at.since(since) >= self.slack.step(MAX_SILENCE) => {
                 let summary = format!(
                     "the watch stream of {op} was opened after the faults ended, but left its \
                      requests without a response for {}",
@@ -186,7 +187,7 @@ impl<'h> Streams<'h> {
         let (client, request) = self.ops[&op];
         let stream = self.by_client.entry(client).or_default();
         let StreamEvent::Watching(message) = event else {
-            let Some(envelope) = stream.envelope.take().filter(|_| !stream.is_ambiguous) else {
+            let Some(envelope) = stream.envelope.take() else {
                 return Ok(());
             };
             if let StreamEvent::Events { events, .. } = event {
@@ -351,11 +352,6 @@ impl<'h> Stream<'h> {
         let Some((position, create)) = self.pending_creates().next() else {
             return response.fail("created-twice", "but every create request had its response");
         };
-        if watches.have_moved && self.pending_creates().count() > 1 {
-            // The requests may have gone to different replica groups, which respond in any order.
-            self.is_ambiguous = true;
-            return Ok(());
-        }
         let pending = self
             .pending
             .remove(position)
@@ -379,7 +375,6 @@ impl<'h> Stream<'h> {
         for earlier in self.pending.drain(..position) {
             if let WatchRequest::Cancel { id } = earlier.request
                 && self.running.contains_key(id)
-                && !watches.have_moved
             {
                 let why = format!("but no response to the earlier cancellation of watch id {id}");
                 return response.fail("no-response", &why);

@@ -1,0 +1,27 @@
+//! The time that is added to fixed deadlines if the cluster is configured to be slow.
+
+use squall_history::Entry;
+use squall_judge::{DEADLINE_SLACK, time_until};
+use std::time::Duration;
+
+/// The slack of a run. It is zero for ordinary timeouts, links and disks.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Slack(Duration);
+
+impl Slack {
+    pub(super) fn of<'h, O: 'h, A: 'h, H: 'h>(
+        entries: impl Iterator<Item = (usize, &'h Entry<O, A, H>)>,
+    ) -> Slack {
+        Slack(time_until(DEADLINE_SLACK, entries).unwrap_or_default())
+    }
+
+    /// Extends a deadline that covers one operation and one election timeout.
+    pub(super) fn step(self, deadline: Duration) -> Duration {
+        deadline + self.0
+    }
+
+    /// Extends a deadline that covers a recovery: three elections of up to four timeouts each.
+    pub(super) fn recovery(self, deadline: Duration) -> Duration {
+        deadline + self.0 * 12
+    }
+}

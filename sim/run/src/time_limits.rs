@@ -1,0 +1,25 @@
+//! Records a plan's time limits in the history, where checkers can read them.
+
+use crate::history_sink::HistorySink;
+use squall_history::{EntryKind, SimTime};
+use squall_judge::DEADLINE_SLACK;
+use squall_scenario::Plan;
+use std::time::Duration;
+
+/// Records the event of each workload's time limit, and of the `slack` for a slow cluster, once that
+/// much of the run has passed. `sleep_until` waits for a time of the history.
+pub async fn record_time_limits<F: Future<Output = ()>>(
+    plan: &Plan,
+    slack: Duration,
+    history: &dyn HistorySink,
+    sleep_until: impl Fn(SimTime) -> F,
+) {
+    let workloads = plan.planned_workloads().iter();
+    let mut limits: Vec<_> = workloads.filter_map(|it| it.time_limit()).collect();
+    limits.extend((!slack.is_zero()).then_some((slack, DEADLINE_SLACK)));
+    limits.sort();
+    for (limit, event) in limits {
+        sleep_until(SimTime(0) + limit).await;
+        history.write(EntryKind::Event { event, node: None });
+    }
+}
