@@ -27,7 +27,7 @@ impl Cluster {
     }
 
     /// Returns an upper bound on the time from the loss of a leader until its successor has served
-    /// an operation, if the first election succeeds. The old leader's lease expires first.
+    /// an operation, if the first election succeeds. Noticing the loss can take two timeouts.
     pub fn slowest_failover(&self) -> Duration {
         self.election_timeouts().max * 2 + self.slowest_operation()
     }

@@ -256,6 +256,10 @@ const CASES: &[(&str, &str)] = &[
         "register: { clients: 2, mix: { get: 1 } }",
         "lease: { ttl: 0, think: soon }",
     ),
+    (
+        "register: { clients: 2, mix: { get: 1 } }",
+        "lease: { expires_within: 0s }",
+    ),
     ("register: { clients: 2, mix: { get: 1 } }", "lock: []"),
     (
         "register: { clients: 2, mix: { get: 1 } }",
