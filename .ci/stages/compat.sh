@@ -11,12 +11,13 @@ programs=$(grep -c '^test result: ok. [1-9]' "$work/output" || true)
 frozen=$root/target/frozen
 rm -rf "$frozen"
 cp -r .ci/fixtures/6ceb66f/programs "$frozen"
+cp -r .ci/fixtures/eedefd9c/programs "$frozen/eedefd9c"
 find "$frozen" -name Cargo.toml -exec sed -i "s|\"SQUALL/|\"$root/|; s|\"\.\./\.\./|\"$root/sim/|; /^\[profile/,\$d" {} +
-for program in template pack linear-docs; do cp Cargo.lock "$frozen/$program"; done
+for program in template pack linear-docs eedefd9c; do cp Cargo.lock "$frozen/$program"; done
 
-for program in template worked pack; do
+for program in template worked pack eedefd9c; do
   echo "checking the frozen $program"
-  cargo check --quiet --manifest-path "$frozen/$program/Cargo.toml" --workspace --bins --examples
+  cargo check --quiet --manifest-path "$frozen/$program/Cargo.toml" --workspace --lib --bins --examples
 done
 echo "checking the frozen services for production"
 without_flags cargo check --quiet --manifest-path "$frozen/template/Cargo.toml" --package ledger

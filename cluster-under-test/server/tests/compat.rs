@@ -21,7 +21,7 @@ use tempfile::TempDir;
 
 const NODE: &str = env!("CARGO_BIN_EXE_squall-node");
 const CTL: &str = env!("CARGO_BIN_EXE_squall-ctl");
-const RELEASES: [&str; 2] = ["1657bdb", "6ceb66f"];
+const RELEASES: [&str; 3] = ["1657bdb", "6ceb66f", "eedefd9c"];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -279,7 +279,16 @@ async fn a_data_directory_of_1657bdb_is_served() {
 
 #[tokio::test]
 async fn a_data_directory_of_6ceb66f_is_served() {
-    let node = Restored::start("6ceb66f", "node-data", 51851, &[]).await;
+    assert_sessions_and_leases_are_served("6ceb66f", 51851).await;
+}
+
+#[tokio::test]
+async fn a_data_directory_of_eedefd9c_is_served() {
+    assert_sessions_and_leases_are_served("eedefd9c", 51852).await;
+}
+
+async fn assert_sessions_and_leases_are_served(release: &str, founding_port: u16) {
+    let node = Restored::start(release, "node-data", founding_port, &[]).await;
     // The first lease and the first request of session 1 are in the snapshot. The second of each is
     // in the log after it.
     assert_eq!(node.snapshot_index(0).await, Some(0x27));
@@ -300,7 +309,7 @@ async fn a_data_directory_of_6ceb66f_is_served() {
         tonic::Code::OutOfRange,
         "revision 10 is the oldest"
     );
-    node.assert_json_keys("6ceb66f");
+    node.assert_json_keys(release);
     assert_eq!(node.put("once", Some("1 3 1")).await, 37);
 }
 

@@ -1,6 +1,7 @@
 //! Stored files, flags and JSON keys of released commits keep working. The fixtures are in
 //! `.ci/fixtures`.
 
+mod binaries;
 mod interface;
 mod sweeps;
 
@@ -16,8 +17,9 @@ use std::{
 };
 use tempfile::TempDir;
 
-const OLD: &str = "1657bdb";
-const NEW: &str = "6ceb66f";
+const FIRST: &str = "1657bdb";
+const SECOND: &str = "6ceb66f";
+const THIRD: &str = "eedefd9c";
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -50,6 +52,18 @@ fn stored(release: &str) -> TempDir {
         fs::copy(input.path(), dir.path().join(input.file_name())).unwrap();
     }
     dir
+}
+
+/// Compiles the server and the client program among a release's inputs, if it has them.
+fn compile_programs(dir: &TempDir) {
+    for name in ["server", "client"] {
+        let source = dir.path().join(name).with_extension("c");
+        let mut cc = Command::new("cc");
+        cc.args(["-pthread", "-o", name])
+            .arg(&source)
+            .current_dir(dir);
+        assert!(!source.exists() || cc.status().unwrap().success());
+    }
 }
 
 /// Runs `squall` with whitespace-separated arguments, asserts its exit code, and returns its
@@ -89,7 +103,7 @@ fn released_scenarios_and_plans_parse() {
     let vocabulary = Vocabulary {
         services: packs().map(|pack| Arc::new(service(pack))).into(),
     };
-    for (release, scenarios, plans) in [(OLD, 91, 2), (NEW, 143, 156)] {
+    for (release, scenarios, plans) in [(FIRST, 91, 2), (SECOND, 143, 156), (THIRD, 185, 223)] {
         let dir = unpack(release, "scenarios.tar.gz");
         let mut counts = (0, 0);
         for path in crate::support::files_below(dir.path())
@@ -151,10 +165,12 @@ fn released_scenarios_and_plans_parse() {
 fn saved_histories_are_read_whole_and_get_their_recorded_verdicts() {
     // Counts of entries and operations, as the release reported them.
     for (release, run, pack, entries, ops) in [
-        (OLD, "kept-run", 0, 986, 97),
-        (OLD, "kept-run-primary-backup", 2, 1568, 742),
-        (NEW, "kept-run", 0, 1051, 109),
-        (NEW, "kept-run-primary-backup", 1, 154, 63),
+        (FIRST, "kept-run", 0, 986, 97),
+        (FIRST, "kept-run-primary-backup", 2, 1568, 742),
+        (SECOND, "kept-run", 0, 1051, 109),
+        (SECOND, "kept-run-primary-backup", 1, 154, 63),
+        (THIRD, "kept-run", 0, 917, 94),
+        (THIRD, "kept-run-primary-backup", 1, 154, 63),
     ] {
         let dir = stored(release);
         let history = squall_history::read_jsonl(
@@ -198,31 +214,46 @@ fn saved_histories_are_read_whole_and_get_their_recorded_verdicts() {
 #[test]
 fn saved_runs_and_exports_replay() {
     for (release, run, scenario, seed, fingerprint) in [
-        (OLD, "kept-run", "stored", "1", None),
+        (FIRST, "kept-run", "stored", "1", None),
         (
-            OLD,
+            FIRST,
             "kept-run-primary-backup",
             "00-broken-store",
             "7",
             Some("linearizable/no-order"),
         ),
-        (NEW, "kept-run", "stored", "1", None),
+        (SECOND, "kept-run", "stored", "1", None),
         (
-            NEW,
+            SECOND,
             "kept-run-primary-backup",
             "failing",
             "1",
             Some("tickets/no-order"),
         ),
         (
-            NEW,
+            SECOND,
             "kept-run-primary-backup/plan.min.yaml",
             "failing",
             "1",
             Some("tickets/no-order"),
         ),
         (
-            NEW,
+            SECOND,
+            "exported.zip",
+            "failing",
+            "1",
+            Some("tickets/no-order"),
+        ),
+        (THIRD, "kept-run", "stored", "1", None),
+        (
+            THIRD,
+            "kept-run-primary-backup",
+            "failing",
+            "1",
+            Some("tickets/no-order"),
+        ),
+        (
+            THIRD,
             "exported.zip",
             "failing",
             "1",
@@ -250,7 +281,7 @@ fn saved_runs_and_exports_replay() {
 
 #[test]
 fn the_old_broken_store_runs_and_is_checked_as_a_register() {
-    let dir = stored(OLD);
+    let dir = stored(FIRST);
     let caught = json(&dir, "run 00-broken-store.yaml --seeds 0..1", 0);
     assert_eq!(
         caught["canary"],
@@ -291,7 +322,7 @@ fn the_old_broken_store_runs_and_is_checked_as_a_register() {
 
 #[test]
 fn histories_of_other_tools_keep_their_verdicts() {
-    let dir = stored(NEW);
+    let dir = stored(SECOND);
     let valid = json(&dir, "check register.jsonl --model register --witness", 0);
     assert_eq!(valid["orders"], json!([{ "key": "x", "order": [1, 2] }]));
     let stale = json(&dir, "check register.log --model cas-register", 1);
@@ -311,7 +342,7 @@ fn histories_of_other_tools_keep_their_verdicts() {
 
 #[test]
 fn check_format_edn_still_exports() {
-    let dir = stored(OLD);
+    let dir = stored(FIRST);
     let history = "kept-run-primary-backup/history.jsonl";
     let exported = stdout(&dir, &format!("check {history} --export edn"), 0);
     assert_eq!(exported.matches(":type :invoke").count(), 742);

@@ -1,7 +1,7 @@
 //! Tests that the flags of earlier releases are still accepted, and that their JSON keys are still
 //! emitted.
 
-use super::{NEW, OLD, documents, fixture, read, stored};
+use super::{FIRST, SECOND, THIRD, compile_programs, documents, fixture, read, stored};
 use crate::support::{expect_exit, squall, text};
 use serde_json::{Value, json};
 use std::fs;
@@ -20,7 +20,7 @@ fn released_flags_are_accepted() {
                 .collect::<Vec<_>>(),
         )
     };
-    for release in [OLD, NEW] {
+    for release in [FIRST, SECOND, THIRD] {
         let flags = fs::read_to_string(fixture(release, "flags.txt")).unwrap();
         let lines: Vec<&str> = flags
             .lines()
@@ -126,6 +126,7 @@ fn keys_are_emitted(release: &str) {
         stored(release),
         fs::read_to_string(fixture(release, "json-keys.txt")).unwrap(),
     );
+    compile_programs(&dir);
     let (mut step, mut output, mut errors, mut values) = ("", String::new(), String::new(), None);
     let (mut checked, mut missing) = (0, vec![]);
     for line in steps.lines().filter(|line| !line.starts_with('#')) {
@@ -156,10 +157,15 @@ fn keys_are_emitted(release: &str) {
 
 #[test]
 fn json_keys_of_1657bdb_are_emitted() {
-    keys_are_emitted(OLD);
+    keys_are_emitted(FIRST);
 }
 
 #[test]
 fn json_keys_of_6ceb66f_are_emitted() {
-    keys_are_emitted(NEW);
+    keys_are_emitted(SECOND);
+}
+
+#[test]
+fn json_keys_of_eedefd9c_are_emitted() {
+    keys_are_emitted(THIRD);
 }

@@ -1,7 +1,7 @@
 //! Tests that `merge` and `night` accept the sweep directories and `nights.jsonl` files that
 //! earlier releases wrote.
 
-use super::{NEW, OLD, documents, json, read, stdout, stored};
+use super::{FIRST, SECOND, THIRD, documents, json, read, stdout, stored};
 use serde_json::Value;
 use std::fs;
 use tempfile::TempDir;
@@ -34,8 +34,13 @@ fn released_fingerprints(sweep: &Value) -> Value {
 }
 
 #[test]
-fn sweeps_and_shards_of_6ceb66f_merge() {
-    let dir = stored(NEW);
+fn released_sweeps_and_shards_merge() {
+    sweep_and_shards_merge(SECOND);
+    sweep_and_shards_merge(THIRD);
+}
+
+fn sweep_and_shards_merge(release: &str) {
+    let dir = stored(release);
     let recorded = &documents(&read(&dir, "nights.jsonl"))[0]["night"];
     for parts in ["sweep", "shard-1 shard-2"] {
         let merged = json(&dir, &format!("merge {parts}"), 1);
@@ -73,13 +78,33 @@ fn sweeps_and_shards_of_6ceb66f_merge() {
 }
 
 #[test]
-fn nightly_history_of_6ceb66f_is_read_and_extended() {
-    let dir = stored(NEW);
+fn a_regression_of_eedefd9c_still_fails() {
+    let sweep = json(&stored(THIRD), "sweep regressions --jobs 1", 1);
+    assert_eq!(sweep["fingerprints"][0]["fingerprint"], "tickets/no-order");
+}
+
+#[test]
+fn a_failure_summary_of_eedefd9c_is_reported() {
+    let dir = stored(THIRD);
+    let summary = &documents(&read(&dir, "sweep/failing/1/failure.json"))[0];
+    let report = stdout(&dir, "merge sweep --format html", 1);
+    let rule = summary["violations"][0]["rule"].as_str().unwrap();
+    assert!(report.contains(rule), "{rule}");
+}
+
+#[test]
+fn released_nightly_histories_are_read_and_extended() {
+    nightly_history_is_read_and_extended(SECOND, "night 2 of 2");
+    nightly_history_is_read_and_extended(THIRD, "night 1 of 1");
+}
+
+fn nightly_history_is_read_and_extended(release: &str, position: &str) {
+    let dir = stored(release);
     let before = read(&dir, "nights.jsonl");
     // The file has this sweep already, and marks its finding as known.
     let table = stdout(&dir, "night add sweep", 0);
     assert!(
-        ["tickets/no-order", "TICKET-1", "night 2 of 2"]
+        ["tickets/no-order", "TICKET-1", position]
             .iter()
             .all(|part| table.contains(part)),
         "{table}"
@@ -90,7 +115,7 @@ fn nightly_history_of_6ceb66f_is_read_and_extended() {
 
     stdout(
         &dir,
-        "night add sweep --commit 6ceb66f --nights fresh.jsonl",
+        &format!("night add sweep --commit {release} --nights fresh.jsonl"),
         1,
     );
     let (added, recorded) = (
@@ -104,7 +129,7 @@ fn nightly_history_of_6ceb66f_is_read_and_extended() {
 
 #[test]
 fn a_sweep_of_1657bdb_merges_and_is_added_to_the_nightly_history() {
-    let dir = stored(OLD);
+    let dir = stored(FIRST);
     for parts in ["sweep", "sweep reports/latest"] {
         let merged = json(&dir, &format!("merge {parts}"), 0);
         assert_eq!(verdicts(&merged), json!({ "stored": { "valid": 2 } }));
@@ -169,7 +194,7 @@ fn write_old_shard(dir: &TempDir, shard: u64, runs: &[(&str, &str, &str, bool)])
 
 #[test]
 fn canaries_regressions_and_missing_shards_of_1657bdb_are_recognized() {
-    let dir = stored(OLD);
+    let dir = stored(FIRST);
     // In that release `met` was true for a canary only in the run that caught it.
     let first = [
         ("fixed", "1", "valid", true),
