@@ -8,13 +8,13 @@ mod single;
 mod third_party;
 
 pub use single::{TIME_LIMIT, measure_one};
-pub use squall_etcd_model::checks::generate::HistorySpec;
+pub use squall_etcd_model::{checks::generate::HistorySpec, robustness::ReportSpec};
 
 use crate::Spread;
 use serde_json::{Value, json};
 use single::{SQUALL, SQUALL_EXPLAIN};
 use squall_engine::Error;
-use squall_etcd_model::checks::generate::generate;
+use squall_etcd_model::{checks::generate::generate, robustness};
 use squall_history::{Entry, write_jsonl};
 use std::{
     fs::{self, File},
@@ -105,6 +105,26 @@ pub fn write_generated(file: &Path, spec: HistorySpec) -> Result<(), Error> {
         .map_err(Error::io(file))
 }
 
+/// Writes a generated report of etcd's robustness tests to `file`.
+pub fn write_report(file: &Path, spec: ReportSpec) -> Result<(), Error> {
+    let mut out = BufWriter::new(File::create(file).map_err(Error::io(file))?);
+    (robustness::generate(spec).iter())
+        .try_for_each(|record| writeln!(out, "{record}"))
+        .and_then(|()| out.flush())
+        .map_err(Error::io(file))
+}
+
+/// Like [`measure_all`], but measures only the generated reports of etcd's robustness tests.
+pub fn measure_reports(seed: u64, times: u64, on_row: &dyn Fn(&Row)) -> Result<Vec<Row>, Error> {
+    let mut suite = Suite {
+        times,
+        rows: Vec::new(),
+        on_row,
+    };
+    suite.measure_reports(seed)?;
+    Ok(suite.rows)
+}
+
 /// Measures the recorded histories in the directory `recorded`, if it is given, and then histories
 /// generated from `seed`. Each row holds the medians of `times` measurements.
 ///
@@ -125,6 +145,7 @@ pub fn measure_all(
         suite.measure_recorded(dir)?;
     }
     suite.measure_generated(seed)?;
+    suite.measure_reports(seed)?;
     Ok(suite.rows)
 }
 
@@ -255,21 +276,45 @@ impl Suite<'_> {
                 seed,
             };
             write_generated(&file, spec)?;
-            let reports: Vec<Value> = (0..self.times)
-                .filter_map(|_| run_child(&["check", "--model", "kv", "--json"], &file))
-                .collect();
-            let median = |key: &str| {
-                let values = reports.iter().filter_map(|report| report[key].as_f64());
-                Spread::of(values).map(|spread| spread.median)
-            };
-            let measured = json!({
-                "verdict": reports.first().map(|report| &report["verdict"]),
-                "read_ms": median("read_cpu_ms"),
-                "check_ms": median("check_cpu_ms"),
-                "peak_mb": median("peak_mb"),
-            });
-            self.add(name, SQUALL, "valid", Some(measured));
+            self.measure_check(name, &file, "valid");
         }
         Ok(())
+    }
+
+    fn measure_reports(&mut self, seed: u64) -> Result<(), Error> {
+        let dir = tempfile::tempdir().map_err(Error::io(&std::env::temp_dir()))?;
+        let file = dir.path().join("operations.json");
+        for (name, stale_read, expected) in [
+            (
+                "robustness report, 10,000 records, 800 timeouts",
+                false,
+                "valid",
+            ),
+            ("the same with a stale read at a revision", true, "invalid"),
+        ] {
+            let mut spec = ReportSpec::default();
+            (spec.stale_read, spec.seed) = (stale_read, seed);
+            write_report(&file, spec)?;
+            self.measure_check(name, &file, expected);
+        }
+        Ok(())
+    }
+
+    /// Adds a row for `squall check --model kv` on `file`.
+    fn measure_check(&mut self, name: &str, file: &Path, expected: &str) {
+        let reports: Vec<Value> = (0..self.times)
+            .filter_map(|_| run_child(&["check", "--model", "kv", "--json"], file))
+            .collect();
+        let median = |key: &str| {
+            let values = reports.iter().filter_map(|report| report[key].as_f64());
+            Spread::of(values).map(|spread| spread.median)
+        };
+        let measured = json!({
+            "verdict": reports.first().map(|report| &report["verdict"]),
+            "read_ms": median("read_cpu_ms"),
+            "check_ms": median("check_cpu_ms"),
+            "peak_mb": median("peak_mb"),
+        });
+        self.add(name, SQUALL, expected, Some(measured));
     }
 }

@@ -2,11 +2,11 @@
 
 use clap::value_parser;
 use squall_bench::{
-    checker::{self, HistorySpec, Row, TIME_LIMIT},
+    checker::{self, HistorySpec, ReportSpec, Row, TIME_LIMIT},
     differential::{self, Agreement, Disagreement},
 };
 use squall_engine::{Error, Exit};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use tabled::{builder::Builder, settings::Style};
 
 #[derive(clap::Args)]
@@ -24,6 +24,9 @@ pub(crate) struct Args {
     /// Instead of measuring, test that all algorithms agree on the random histories of N seeds
     #[arg(long, value_name = "N", conflicts_with_all = ["generate", "histories"])]
     differential: Option<u64>,
+    /// Measure or generate only reports of etcd's robustness tests
+    #[arg(long, conflicts_with_all = ["histories", "differential", "ranges_per_mille"])]
+    robustness: bool,
     /// Number of operations in the generated history
     #[arg(long, requires = "generate", default_value_t = 100_000)]
     ops: u64,
@@ -66,21 +69,18 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
         return Ok(Exit::Ok);
     }
     if let Some(file) = &args.generate {
-        let spec = HistorySpec {
-            ops: args.ops,
-            clients: args.clients,
-            keys: args.keys,
-            unknown_per_mille: args.unknown_per_mille,
-            ranges_per_mille: args.ranges_per_mille,
-            seed: args.seed,
-        };
-        return checker::write_generated(file, spec).map(|()| Exit::Ok);
+        return generate(args, file).map(|()| Exit::Ok);
     }
-    let rows = checker::measure_all(args.histories.as_deref(), args.seed, args.times, &|row| {
+    let on_row = |row: &Row| {
         if args.json {
             println!("{}", row.to_json());
         }
-    })?;
+    };
+    let rows = if args.robustness {
+        checker::measure_reports(args.seed, args.times, &on_row)?
+    } else {
+        checker::measure_all(args.histories.as_deref(), args.seed, args.times, &on_row)?
+    };
     if !args.json {
         print_table(&rows);
     }
@@ -88,6 +88,25 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
         return Ok(Exit::Violation);
     }
     Ok(Exit::Ok)
+}
+
+fn generate(args: &Args, file: &Path) -> Result<(), Error> {
+    if args.robustness {
+        let mut spec = ReportSpec::default();
+        spec.records = args.ops as usize;
+        spec.timeouts = (args.ops.saturating_mul(args.unknown_per_mille) / 1000) as usize;
+        (spec.clients, spec.keys, spec.seed) = (args.clients as usize, args.keys, args.seed);
+        return checker::write_report(file, spec);
+    }
+    let spec = HistorySpec {
+        ops: args.ops,
+        clients: args.clients,
+        keys: args.keys,
+        unknown_per_mille: args.unknown_per_mille,
+        ranges_per_mille: args.ranges_per_mille,
+        seed: args.seed,
+    };
+    checker::write_generated(file, spec)
 }
 
 fn run_differential(first_seed: u64, count: u64) -> Exit {

@@ -1,19 +1,31 @@
 //! Checks the `operations.json` files that etcd's robustness tests save for each client.
 //!
-//! The store starts empty at revision 1, and leases do not expire, as those tests assume. Requests
-//! that cannot affect the store and need not be linearizable are skipped and counted in a remark.
+//! The store starts empty at revision 1, and leases do not expire, as those tests assume. The
+//! revisions in the responses decide nearly every history, and the general search decides the rest.
+//! Records that cannot be checked are counted in a remark.
 
+mod generate;
+#[cfg(test)]
+mod oracle_tests;
 mod record;
+mod revisions;
 mod store;
 #[cfg(test)]
 mod tests;
 
+pub use generate::{ReportSpec, generate};
+
+use revisions::{Stop, Violation};
+use squall_collections::{Lookup, LookupSet};
 use squall_linear::{
-    CheckResult, Model, NEVER, Options, RawCall, RawHistory, RawOutcome, Remark, UnsupportedCall,
-    Value, check_history,
+    CheckResult, Effort, HistoryVerdict, Model, NEVER, Options, RawCall, RawHistory, RawOutcome,
+    Remark, UnsupportedCall, Value, check_history,
 };
-use std::collections::BTreeSet;
-use store::{Operation, Request, Response, Store};
+use store::{Operation, Record, Request, Store};
+
+/// The number of unknown outcomes up to which the general search is fast enough to be used just for
+/// its counterexample.
+const FEW_UNKNOWN: usize = 4;
 
 /// Checks that a history from etcd's robustness tests is linearizable. Use
 /// [`squall_linear::formats::load`] to read the history from those tests' operation records, which
@@ -29,52 +41,120 @@ pub fn check(
         calls: history.calls.iter().map(reopen_if_unknown).collect(),
         remarks: vec![],
     };
-    let parse = |call: &RawCall| {
-        record::parse(call).map_err(|what| UnsupportedCall {
+    let mut records = parse(&history)?;
+    merge_unread_values(&mut records);
+    let result = |verdict| CheckResult {
+        calls: records.len(),
+        keys: 1,
+        verdict,
+        remarks: remarks(&history, records.len()),
+    };
+    if records.iter().all(|record| record.output.is_none()) {
+        return Ok(result(HistoryVerdict::nothing_succeeded()));
+    }
+    Ok(result(
+        match revisions::linearize(&records, &mut *options.watchdog) {
+            Ok(Some(order)) => {
+                let order = if options.order { order } else { vec![] };
+                HistoryVerdict::Linearizable(vec![(None, order)])
+            }
+            Ok(None) => search(&history, &records, options),
+            Err(Stop::Watchdog) => HistoryVerdict::Unknown(
+                "the search was stopped before it had found the write behind every revision".into(),
+            ),
+            Err(Stop::Violation(violation)) => {
+                let verdict = HistoryVerdict::Not(Box::new(violation.counterexample(&records)));
+                (options.found)(&result(verdict.clone()));
+                minimized(&violation, &history, &records, options).unwrap_or(verdict)
+            }
+        },
+    ))
+}
+
+fn parse(history: &RawHistory) -> Result<Vec<Record>, UnsupportedCall> {
+    let mut records = vec![];
+    for call in &history.calls {
+        let parsed = record::parse(call).map_err(|what| UnsupportedCall {
             kind: call.kind.to_string(),
             process: call.process.clone(),
             what,
-        })
-    };
-    let (mut observed, mut skipped) = (Observed::default(), 0);
-    for call in &history.calls {
-        match parse(call)? {
-            Some((request, response)) => observed.add(&request, response.as_ref()),
-            None => skipped += 1,
-        }
+        })?;
+        records.extend(parsed.map(|(input, output)| Record {
+            id: call.id,
+            input,
+            output,
+            invoked: call.invoked,
+            returned: call.returned,
+        }));
     }
-    let store = Store {
-        counts_versions: observed.versions,
+    records.sort_by_key(|record| record.invoked);
+    Ok(records)
+}
+
+/// Runs the general search, whose time is exponential in the number of unknown outcomes.
+fn search(history: &RawHistory, records: &[Record], options: &mut Options<'_>) -> HistoryVerdict {
+    let mut by_id = Lookup::default();
+    for record in records {
+        by_id.insert(record.id, record);
+    }
+    let parsed = |call: &RawCall, _| {
+        Ok(by_id
+            .get(&call.id)
+            .map(|record| (record.input.clone(), record.output.clone())))
     };
-    let simplified = |call: &RawCall, _| {
-        Ok(parse(call)?.map(|(request, response)| observed.simplify(request, response)))
-    };
-    let mut judged = check_history(|_, _| vec![store], simplified, false, &history, options)?;
-    let mut remark = |count: u64, what: &str| {
-        judged.remarks.extend((count > 0).then(|| Remark {
-            what: what.into(),
-            count,
-            line: None,
-        }))
-    };
-    remark(
-        skipped,
-        "of the records went unchecked: reads at a given revision, failed reads, compactions \
-         and defragmentations",
+    let result = check_history(
+        |_, _| vec![Store::new(records)],
+        parsed,
+        false,
+        history,
+        options,
     );
-    if history.calls.len() > 1
-        && history
-            .calls
-            .windows(2)
-            .all(|pair| pair[0].process == pair[1].process)
+    result.expect("the records are already parsed").verdict
+}
+
+/// Returns the general search's counterexample if `violation` has no witness and the search is cheap.
+fn minimized(
+    violation: &Violation,
+    history: &RawHistory,
+    records: &[Record],
+    options: &mut Options<'_>,
+) -> Option<HistoryVerdict> {
+    let unknown = records.iter().filter(|record| record.output.is_none());
+    if violation.has_witness()
+        || options.explain == Effort::Nothing
+        || unknown.count() > FEW_UNKNOWN
     {
-        remark(
-            history.calls.len() as u64,
+        return None;
+    }
+    let may_explain = std::cell::RefCell::new(&mut options.may_explain);
+    let poll = |progress| may_explain.borrow_mut()(progress);
+    let mut limited = Options::with_callbacks(poll, poll, |_| {});
+    limited.explain = options.explain;
+    let verdict = search(history, records, &mut limited);
+    matches!(verdict, HistoryVerdict::Not(_)).then_some(verdict)
+}
+
+fn remarks(RawHistory { calls, .. }: &RawHistory, checked: usize) -> Vec<Remark> {
+    let has_one_client = calls.len() > 1 && calls.iter().all(|it| it.process == calls[0].process);
+    let counts = [
+        (
+            calls.len() - checked,
+            "of the records went unchecked: failed reads, rejected requests and defragmentations",
+        ),
+        (
+            if has_one_client { calls.len() } else { 0 },
             "records are all from one client; for a whole report, concatenate \
              client-*/operations.json",
-        );
-    }
-    Ok(judged)
+        ),
+    ];
+    let remark = |(count, what): (usize, &str)| {
+        (count > 0).then(|| Remark {
+            what: what.into(),
+            count: count as u64,
+            line: None,
+        })
+    };
+    counts.into_iter().filter_map(remark).collect()
 }
 
 /// Returns a copy of the history for display in reports. Each call's input and output are replaced
@@ -84,11 +164,9 @@ pub fn describe_calls(history: &RawHistory) -> RawHistory {
         let Ok(Some((request, response))) = record::parse(&call) else {
             return call;
         };
-        let kind = Store {
-            counts_versions: true,
-        }
-        .show_call(&request, response.as_ref())
-        .into();
+        let kind = Store::default()
+            .show_call(&request, response.as_ref())
+            .into();
         RawCall {
             kind,
             input: Value::Nil,
@@ -124,52 +202,29 @@ fn reopen_if_unknown(call: &RawCall) -> RawCall {
     }
 }
 
-/// The data that a history depends on: the values that appear in responses, and whether any call
-/// uses key versions. The linearizability search ignores other values and unused versions, so that
-/// it has fewer states to explore.
-#[derive(Default)]
-struct Observed {
-    values: BTreeSet<Value>,
-    versions: bool,
-}
-
-impl Observed {
-    fn add(&mut self, request: &Request, response: Option<&Response>) {
-        self.versions |= matches!(request, Request::Txn { conditions, .. }
-            if conditions.iter().any(|condition| condition.version > 0));
-        for (_, entry) in response
-            .iter()
-            .flat_map(|response| &response.results)
-            .flat_map(|result| &result.entries)
-        {
-            self.values.insert(entry.value.clone());
-            self.versions |= entry.version != 0;
+/// In the requests whose outcome is unknown, replaces each value that appears in no response with
+/// the same placeholder. The searches can then treat such writes as interchangeable.
+fn merge_unread_values(records: &mut [Record]) {
+    let mut read = LookupSet::default();
+    let responses = records.iter().filter_map(|record| record.output.as_ref());
+    for result in responses.flat_map(|response| &response.results) {
+        for (_, entry) in &result.entries {
+            read.insert(entry.value.clone());
         }
     }
-
-    /// Simplifies a request whose outcome is unknown: each written value that appears in no
-    /// response is replaced with the same placeholder. The linearizability search can then treat
-    /// such writes as interchangeable.
-    fn simplify(
-        &self,
-        mut request: Request,
-        response: Option<Response>,
-    ) -> (Request, Option<Response>) {
-        if let (
-            Request::Txn {
-                success, failure, ..
-            },
-            None,
-        ) = (&mut request, &response)
-        {
-            for operation in success.iter_mut().chain(failure) {
-                if let Operation::Put { value, .. } = operation
-                    && !self.values.contains(value)
-                {
-                    *value = Value::list([Value::text("unread")]);
-                }
+    for record in records.iter_mut().filter(|record| record.output.is_none()) {
+        let Request::Txn {
+            success, failure, ..
+        } = &mut record.input
+        else {
+            continue;
+        };
+        for operation in success.iter_mut().chain(failure) {
+            if let Operation::Put { value, .. } = operation
+                && !read.contains(value)
+            {
+                *value = Value::list([Value::text("unread")]);
             }
         }
-        (request, response)
     }
 }

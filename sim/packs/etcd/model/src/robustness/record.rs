@@ -3,7 +3,9 @@
 //!
 //! The records are Go structs, so an absent field has its zero value.
 
-use super::store::{Condition, Entry, Operation, OperationResult, Request, Response};
+use super::store::{
+    Condition, Entry, KeyRange, Operation, OperationResult, Rejection, Request, Response,
+};
 use squall_linear::{RawCall, RawOutcome, Value};
 use std::sync::Arc;
 
@@ -102,17 +104,23 @@ pub(super) fn is_unknown(output: &Value) -> bool {
 }
 
 /// Parses a record into its request and, if the outcome is known, its response. Returns `None` for
-/// a record that the checker skips, such as a compaction.
+/// a record that the checker skips, such as a failed read.
 pub(super) fn parse(call: &RawCall) -> Result<Option<(Request, Option<Response>)>, String> {
     let input = Object::new(&call.input, "Input")?;
     let kind = input.text("Type")?;
     let request = match &*kind {
-        "range" if input.object("Range")?.int("Revision")? != 0 => return Ok(None),
-        "range" => Request::Txn {
-            conditions: vec![],
-            success: vec![range(input.object("Range")?)?],
-            failure: vec![],
-        },
+        "range" => {
+            let options = input.object("Range")?;
+            let range = range(options.only(&["Start", "End", "Limit", "KeysOnly", "Revision"])?)?;
+            match options.int("Revision")? {
+                revision @ 1.. => Request::ReadAt(revision, range),
+                _ => Request::Txn {
+                    conditions: vec![],
+                    success: vec![Operation::Range(range)],
+                    failure: vec![],
+                },
+            }
+        }
         "txn" => {
             let txn = input.object("Txn")?.only(&[
                 "Conditions",
@@ -131,7 +139,8 @@ pub(super) fn parse(call: &RawCall) -> Result<Option<(Request, Option<Response>)
         }
         "leaseGrant" => Request::LeaseGrant(input.object("LeaseGrant")?.int("LeaseID")?),
         "leaseRevoke" => Request::LeaseRevoke(input.object("LeaseRevoke")?.int("LeaseID")?),
-        "compact" | "defragment" => return Ok(None),
+        "compact" => Request::Compact(input.object("Compact")?.int("Revision")?),
+        "defragment" => return Ok(None),
         _ => {
             let expected = "range, txn, leaseGrant, leaseRevoke, compact or defragment, as in \
                 the reports of etcd's robustness tests";
@@ -144,9 +153,28 @@ pub(super) fn parse(call: &RawCall) -> Result<Option<(Request, Option<Response>)
     let RawOutcome::Ok(Some(output)) = &call.end else {
         return Ok((!request.is_read_only()).then_some((request, None)));
     };
-    let output = Object::new(output, "Output")?;
+    let response = response(&kind, &request, Object::new(output, "Output")?)?;
+    Ok(response.map(|response| (request, Some(response))))
+}
+
+/// The endings of the `ClientError` texts that the model predicts. Records have no error codes.
+const REJECTIONS: [(&str, Rejection); 2] = [
+    ("has been compacted", Rejection::Compacted),
+    ("is a future revision", Rejection::Future),
+];
+
+/// Returns `None` if etcd rejected the request for a reason that the model does not cover.
+fn response(kind: &str, request: &Request, output: Object<'_>) -> Result<Option<Response>, String> {
     if !is_zero(output.get("ClientError")) {
-        return Ok(None);
+        let error = output.text("ClientError")?;
+        let known = REJECTIONS.iter().find(|(text, _)| error.ends_with(text));
+        return Ok(request
+            .named_revision()
+            .and(known)
+            .map(|(_, rejection)| Response {
+                rejection: Some(*rejection),
+                ..Response::default()
+            }));
     }
     let present = |name: &str| match output.get(name) {
         Value::Nil => Err(format!(
@@ -154,7 +182,7 @@ pub(super) fn parse(call: &RawCall) -> Result<Option<(Request, Option<Response>)
         )),
         value => Object::new(value, name),
     };
-    let (failed, results) = match &*kind {
+    let (failed, results) = match kind {
         "range" => (false, vec![result(present("Range")?)?]),
         "txn" => (
             !is_zero(present("Txn")?.get("Failure")),
@@ -162,30 +190,27 @@ pub(super) fn parse(call: &RawCall) -> Result<Option<(Request, Option<Response>)
         ),
         _ => (false, vec![]),
     };
-    // A grant does not touch the keys, so its revision is not checked.
-    let revision = if matches!(request, Request::LeaseGrant(_)) {
+    // The revision in the response to a grant or a compaction need not be linearizable.
+    let revision = if matches!(request, Request::LeaseGrant(_) | Request::Compact(_)) {
         0
     } else {
         output.int("Revision")?
     };
-    Ok(Some((
-        request,
-        Some(Response {
-            revision,
-            failed,
-            results,
-        }),
-    )))
+    Ok(Some(Response {
+        revision,
+        failed,
+        results,
+        rejection: None,
+    }))
 }
 
-fn range(options: Object<'_>) -> Result<Operation, String> {
-    options.only(&["Start", "End", "Limit", "KeysOnly"])?;
+fn range(options: Object<'_>) -> Result<KeyRange, String> {
     let (start, end, limit) = (
         options.text("Start")?,
         options.text("End")?,
         options.int("Limit")?,
     );
-    Ok(Operation::Range {
+    Ok(KeyRange {
         start,
         end,
         limit,
@@ -205,7 +230,10 @@ fn condition(fields: Object<'_>) -> Result<Condition, String> {
 fn operation(fields: Object<'_>) -> Result<Operation, String> {
     fields.only(&["Type", "Range", "Put", "Delete"])?;
     match &*fields.text("Type")? {
-        "range-operation" => range(fields.object("Range")?),
+        "range-operation" => {
+            let options = fields.object("Range")?;
+            range(options.only(&["Start", "End", "Limit", "KeysOnly"])?).map(Operation::Range)
+        }
         "put-operation" => {
             let put = fields.object("Put")?.only(&["Key", "Value", "LeaseID"])?;
             Ok(Operation::Put {

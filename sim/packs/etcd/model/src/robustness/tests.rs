@@ -117,7 +117,7 @@ fn values_revisions_and_ranges_are_checked() {
             1,
             4
         )),
-        "a read of the past is skipped"
+        "a read of the past"
     );
     let delete = |deleted: i64| {
         txn(
@@ -187,6 +187,93 @@ fn revoking_a_lease_deletes_its_keys() {
         Ok(false),
         "the lease was never granted"
     );
+}
+
+fn get_at(at: i64, entries: &[(&str, &str, i64)], revision: i64) -> Exchange {
+    range(
+        json!({"Start": "a", "Revision": at}),
+        entries,
+        entries.len(),
+        revision,
+    )
+}
+
+fn timed_out((request, _): Exchange) -> Exchange {
+    (request, json!({"Error": "context deadline exceeded"}))
+}
+
+#[test]
+fn reads_at_a_revision_return_what_the_store_held_then() {
+    for (read, expected) in [
+        (get_at(1, &[], 3), true),
+        (get_at(2, &[("a", "1", 2)], 3), true),
+        (get_at(-1, &[("a", "2", 3)], 3), true),
+        (get_at(-1, &[("a", "1", 2)], 3), false),
+        (get_at(2, &[("a", "never written", 2)], 3), false),
+        (get_at(2, &[("a", "2", 3)], 3), false),
+        (get_at(3, &[("a", "1", 2)], 3), false),
+        (get_at(2, &[], 3), false),
+        (get_at(4, &[("a", "2", 3)], 3), false),
+        (get_at(2, &[("a", "1", 2)], 2), false),
+        // Without the store's revision, the general search decides.
+        (get_at(2, &[("a", "1", 2)], 0), true),
+        (get_at(2, &[("a", "2", 2)], 0), false),
+    ] {
+        for first in [put("a", "1", 2), timed_out(put("a", "1", 2))] {
+            let found = is_valid(&[first, put("a", "2", 3), read.clone()]);
+            assert_eq!(found, Ok(expected), "{read:?}");
+        }
+    }
+}
+
+#[test]
+fn compactions_and_rejected_revisions_are_checked() {
+    let compact = |revision: i64| {
+        let request = json!({"Type": "compact", "Compact": {"Revision": revision}});
+        (request, json!({"Compact": {}, "Revision": -1}))
+    };
+    let rejected = |(request, _): Exchange, why: &str| {
+        (
+            request,
+            json!({"ClientError": format!("mvcc: required revision {why}")}),
+        )
+    };
+    let gone = |exchange| rejected(exchange, "has been compacted");
+    let future = |exchange| rejected(exchange, "is a future revision");
+    let read = || get_at(2, &[("a", "1", 2)], 3);
+    for (rest, expected) in [
+        (vec![compact(2), read(), gone(compact(2))], true),
+        (vec![compact(3), gone(read()), future(compact(4))], true),
+        (vec![timed_out(compact(3)), read(), gone(read())], true),
+        (vec![timed_out(compact(3)), gone(read()), read()], false),
+        (vec![compact(3), read()], false),
+        (vec![compact(2), gone(read())], false),
+        (vec![compact(2), compact(2)], false),
+        (vec![compact(i64::MAX)], false),
+        (vec![future(read())], false),
+    ] {
+        let all = [&[put("a", "1", 2), put("a", "2", 3)], &rest[..]].concat();
+        assert_eq!(is_valid(&all), Ok(expected), "{rest:?}");
+    }
+}
+
+#[test]
+fn each_timed_out_write_explains_at_most_one_revision() {
+    let keys: Vec<String> = (100..160).map(|n| format!("k{n}")).collect();
+    let after_timeouts = |last: Exchange| {
+        let writes = keys.iter().map(|key| timed_out(put(key, key, 0)));
+        is_valid(&writes.chain([last]).collect::<Vec<_>>()).unwrap()
+    };
+    assert!(after_timeouts(get(&[], 61)) && !after_timeouts(get(&[], 62)));
+    let mut entries: Vec<_> = keys
+        .iter()
+        .zip(0..)
+        .map(|(key, n)| (&**key, &**key, 2 + n * 7 % 60))
+        .collect();
+    let all = || json!({"Start": "k", "End": "l"});
+    assert!(after_timeouts(range(all(), &entries, 60, 61)));
+    entries[0].2 = entries[1].2;
+    assert!(!after_timeouts(range(all(), &entries, 60, 61)));
 }
 
 #[test]
