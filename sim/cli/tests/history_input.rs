@@ -201,6 +201,75 @@ fn etcd_robustness_records_are_checked_as_kv() {
 }
 
 #[test]
+fn generated_robustness_reports_are_valid() {
+    let dir = tempfile::tempdir().unwrap();
+    let args = "bench checker --robustness --generate report --ops 300 --unknown-per-mille 100";
+    expect_exit(&squall(dir.path(), &args.split(' ').collect::<Vec<_>>()), 0);
+    let report = fs::read_to_string(dir.path().join("report")).unwrap();
+    assert_eq!(report.matches("deadline exceeded").count(), 30);
+    assert_check(report, "- --model kv", 0, "300 calls");
+}
+
+#[test]
+fn a_robustness_report_with_nothing_to_check_is_unknown() {
+    let record = r#"{"ClientId":1,"Input":{"Type":"defragment"},"Call":1,"Output":{},"Return":2}"#;
+    assert_check(record, "- --model kv", 4, "nothing to check");
+}
+
+#[test]
+fn the_event_without_a_key_is_named_with_or_without_independent() {
+    let history =
+        "0 :invoke :add [0 1]\n0 :ok :add [0 1]\n1 :invoke :read [0 nil]\n1 :ok :read [0 1 2]";
+    for args in ["- --model set-full", "- --model set-full --independent"] {
+        assert_check(history, args, 2, "line 4: ");
+    }
+}
+
+#[test]
+fn events_without_a_process_are_paired_unless_that_is_ambiguous() {
+    let events = [
+        "{:type :invoke :value [[:append 1 7] [:r 2 nil]]}",
+        "{:type :ok :value [[:append 1 7] [:r 2 []]]}",
+        "{:type :invoke :value [[:append 2 8] [:r 1 nil]]}",
+        "{:type :ok :value [[:append 2 8] [:r 1 []]]}",
+        "{:type :fail}",
+        "{:type :fail :process 0}",
+    ];
+    for (order, level, code, expected) in [
+        ([0, 1, 2, 3], "serializable", 1, "G2-item"),
+        ([0, 2, 1, 3], "serializable", 1, "G2-item"),
+        (
+            [0, 2, 3, 1],
+            "snapshot-isolation",
+            0,
+            "2 calls have no process",
+        ),
+        (
+            [0, 1, 2, 3],
+            "strong-session-serializable",
+            2,
+            "no `process`",
+        ),
+        (
+            [0, 2, 4, 1],
+            "serializable",
+            2,
+            "matches 2 of the 2 open calls",
+        ),
+        ([0, 1, 2, 5], "serializable", 2, "in every event or in none"),
+        ([0, 1, 3, 2], "serializable", 2, "none is open"),
+    ] {
+        let args = format!("- --model list-append --isolation {level}");
+        assert_check(
+            order.map(|event| events[event]).join("\n"),
+            &args,
+            code,
+            expected,
+        );
+    }
+}
+
+#[test]
 fn export_is_escaped_and_keeps_the_verdict() {
     let edn = assert_check(NATIVE, "- --export edn", 0, r#":key "a\n\u001b[31m""#);
     let report = assert_check(&edn, "- --model register", 1, r"a\n\u001b[31m");

@@ -7,6 +7,7 @@ use squall_input::LossyText;
 use squall_linear::{
     NilReads, RawHistory,
     formats::{self, Format, Loaded, ReadOptions},
+    txn::Level,
 };
 use squall_run::Pack;
 use std::{
@@ -181,6 +182,16 @@ pub(super) fn parse_foreign(
 ) -> Result<Loaded, CheckError> {
     let loaded = formats::load(&input, read_options(options));
     let mut loaded = loaded.map_err(|error| CheckError::input(path, error))?;
+    // Suggest --independent only if it would work.
+    if loaded.looks_keyed
+        && let Err(error) = formats::load(&input, ReadOptions { independent: true })
+    {
+        let reason = format!(
+            "{error}\n  Every invocation has a `[key value]` pair, so the completions need one \
+             too. Correct this event, and check the history with --independent"
+        );
+        return Err(CheckError::input(path, reason));
+    }
     if let Some(reason) = mismatch(&loaded, options) {
         return Err(CheckError::input(path, reason));
     }
@@ -199,6 +210,10 @@ fn mismatch(loaded: &Loaded, options: &CheckOptions) -> Option<String> {
         ));
     };
     let needs_real_time = options.isolation.unwrap_or_default() == Default::default();
+    let needs_sessions = matches!(
+        options.isolation,
+        Some(Level::StrongSessionSerializable | Level::StrongSessionSnapshotIsolation)
+    );
     let nil_is_ambiguous = matches!(loaded.format, Format::Edn | Format::JepsenText);
     let reason = if options.nil_means_absent && !nil_is_ambiguous {
         format!(
@@ -232,6 +247,10 @@ fn mismatch(loaded: &Loaded, options: &CheckOptions) -> Option<String> {
         "the history has no invocations (records of when each call started), so \
          strict-serializable cannot be checked. Pass an isolation level that ignores real-time \
          order, such as --isolation serializable"
+            .into()
+    } else if loaded.lacks_processes && needs_sessions {
+        "the history's events have no `process`, so the order within a session cannot be checked. \
+         Add `process` to every event, or pass a level such as --isolation serializable"
             .into()
     } else if loaded.has_decimals && model == "priority-queue" {
         "the model `priority-queue` can order numbers only if they are 64-bit integers; scale \

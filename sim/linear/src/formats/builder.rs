@@ -1,6 +1,7 @@
 //! Pairs invocations with completions. All formats share these rules.
 
 use super::{
+    anonymous,
     event::{Event, Type, is_transaction, pair, quoted, repeats_argument, returns_value},
     fields::{Fields, Needs},
     notes::{Note, Notes},
@@ -43,6 +44,8 @@ pub(super) struct Builder {
     /// completion had no matching invocation.
     pub(super) saw_invocation: bool,
     pub(super) saw_lone_completion: bool,
+    /// Whether the first invocation had no process, in which case no event may have one.
+    pub(super) lacks_processes: bool,
 }
 
 impl Builder {
@@ -73,6 +76,12 @@ impl Builder {
     ) -> Result<(), String> {
         self.reads = self.reads.or(event.reads);
         self.saw_invocation |= event_type == Type::Invoke;
+        if event_type == Type::Invoke && self.calls.is_empty() {
+            self.lacks_processes = event.process.is_none();
+        }
+        if self.lacks_processes {
+            event.process = self.implied_process(event_type, &event, at)?;
+        }
         if self.independent {
             self.split_key(event_type, &mut event)?;
         } else if event.is_tuple {
@@ -93,6 +102,27 @@ impl Builder {
             _ if self.completions_only => self.whole_call(event_type, event, at),
             Type::Ok | Type::Fail | Type::Info => self.complete(event_type, event, at),
         }
+    }
+
+    fn implied_process(
+        &mut self,
+        event_type: Type,
+        event: &Event<'_>,
+        at: usize,
+    ) -> Result<Option<Value>, String> {
+        if event.process.is_some() {
+            let problem = "the first invocation has no `process`, but this event has one; name the \
+                           process in every event or in none";
+            return Err(problem.into());
+        }
+        if event_type == Type::Invoke {
+            self.notes.add(Note::MissingProcess, at);
+            return Ok(Some(anonymous::process(self.calls.len() + 1)));
+        }
+        anonymous::completed(
+            event,
+            self.open.values().map(|call| &self.calls[*call]).collect(),
+        )
     }
 
     /// Splits a value of the form `[key value]` into the event's `key` and its actual value.
@@ -231,7 +261,7 @@ impl Builder {
     ) -> Result<(), String> {
         let process = event
             .process
-            .get_or_insert_with(|| Value::text(&format!("#{}", self.calls.len() + 1)))
+            .get_or_insert_with(|| anonymous::process(self.calls.len() + 1))
             .clone();
         let is_read = event
             .kind
@@ -285,6 +315,9 @@ impl Builder {
                 Some(process) => Err(format!(
                     "process {process} completes a call, but has no open invocation"
                 )),
+                None if self.lacks_processes => {
+                    Err("the event completes a call, but none is open".into())
+                }
                 None => Err("the event has no `process`".into()),
             };
         };

@@ -4,6 +4,7 @@
 //! Nothing is skipped silently. What a reader ignores or has to assume is in the history's remarks,
 //! and ambiguous input is an error.
 
+mod anonymous;
 mod builder;
 mod detect;
 mod edn_writer;
@@ -133,6 +134,9 @@ pub struct Loaded {
     /// follow one another in file order, which says nothing about real time, so they must not be
     /// checked for linearizability or strict serializability.
     pub completions_only: bool,
+    /// Whether the invocations name no process. Each call then has its own, so guarantees about
+    /// sessions cannot be checked.
+    pub lacks_processes: bool,
     /// Whether the values are almost certainly `[key value]` pairs although
     /// [`ReadOptions::independent`] was not set.
     pub looks_keyed: bool,
@@ -287,6 +291,7 @@ impl Source<'_> {
             (builder, result) = self.pass(layout, completions_only, pool);
         }
         let (declared, has_records) = (builder.reads, builder.records.first_offset().is_some());
+        let lacks_processes = builder.lacks_processes;
         let mut history = result
             .and_then(|()| builder.finish(self.text))
             .map_err(|error| self.locate(error))?;
@@ -330,6 +335,7 @@ impl Source<'_> {
             history,
             reads,
             completions_only,
+            lacks_processes,
             looks_keyed,
             has_records,
             has_decimals,

@@ -15,6 +15,7 @@ pub(super) enum Note {
     FailedCasIsMismatch,
     MissingValueIsNil,
     MissingResultIsUnknown,
+    MissingProcess,
 }
 
 impl Note {
@@ -44,6 +45,7 @@ impl Note {
                 "failed `cas` <call has|calls have> no error; such a call is assumed to have \
                  failed because the current value differed from the expected value"
             }
+            Note::MissingProcess => "<call has|calls have> no process, so each was given its own",
             Note::MissingValueIsNil => "<event has|events have> no value, which was read as nil",
             Note::MissingResultIsUnknown => {
                 "`ok` <event has|events have> no output, so the result was not checked"

@@ -351,7 +351,10 @@ fn contradictory_events_are_rejected_with_their_line() {
     );
     assert_rejected("{:process 0 :type :okay}", "unknown event type `okay`");
     assert_rejected("{:process 0 :type :invoke :value 9}", "has no `f`");
-    assert_rejected("{:type :invoke :f :read}", "has no `process`");
+    assert_rejected(
+        "{:process 0 :type :invoke :f :read} {:type :invoke :f :read}",
+        "has no `process`",
+    );
     assert_rejected("{\"history\": []}", "has no `type`");
     assert_rejected("INFO jepsen.core - Analyzing", "use the run's history.edn");
     assert_rejected("[{\"squall_history\": 6}]", "must start the file");
