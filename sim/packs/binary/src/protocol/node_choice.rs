@@ -111,7 +111,7 @@ impl<T: Transport> Attempt for Operation<'_, T> {
 /// Returns the start of `text`, on one line.
 pub(super) fn shorten(text: &str) -> String {
     let words: Vec<&str> = text.split_whitespace().take(ERROR_MAX).collect();
-    let line = words.join(" ").replace(char::is_control, "?");
+    let line = words.join(" ").replace(squall_input::needs_escape, "?");
     match line.char_indices().nth(ERROR_MAX) {
         Some((end, _)) => format!("{}...", &line[..end]),
         None => line,

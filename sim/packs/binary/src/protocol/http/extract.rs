@@ -52,7 +52,7 @@ pub(super) fn list(extractor: Option<&Extractor>, response: &HttpResponse) -> Re
 fn items(extractor: Option<&Extractor>, response: &HttpResponse) -> Result<Vec<String>, String> {
     let source = match extractor.and_then(|it| it.header.as_ref()) {
         Some(name) => response.header(&name.0).unwrap_or_default(),
-        None => response.body.trim(),
+        None => response.body.trim_start_matches('\u{feff}').trim(),
     };
     let mut items = match (
         extractor.and_then(|it| it.pointer.as_ref()),

@@ -42,6 +42,11 @@ pub(super) fn operation(
     line.to_string()
 }
 
+/// Returns whether `line` is meant as an outcome, unlike a log line.
+pub(super) fn is_outcome(line: &str) -> bool {
+    serde_json::from_str::<Json>(line).is_ok_and(|line| line.get("outcome").is_some())
+}
+
 /// Parses the outcome of operation number `id`, and returns it with the node that it names. An error
 /// describes how the line violates the protocol.
 pub(super) fn outcome(
@@ -57,7 +62,9 @@ pub(super) fn outcome(
     };
     if let Some(key) = fields.keys().find(|key| !OUTCOME_KEYS.contains(&&key[..])) {
         let (key, known) = (Json::from(&key[..]), OUTCOME_KEYS.join(", "));
-        return Err(format!("an outcome has no key {key}: its keys are {known}"));
+        return Err(format!(
+            "an outcome has no key {key}: its keys are {known}. Print logs to standard error"
+        ));
     }
     let given = |key: &str| fields.get(key).filter(|value| !value.is_null());
     if given("id").is_some_and(|given| given.as_f64() != Some(id as f64)) {

@@ -1,5 +1,6 @@
 //! One process of a client program.
 
+use super::messages::is_outcome;
 use crate::protocol::node_choice::shorten;
 use squall_env::Env;
 use squall_machine::{AbortKind, Process};
@@ -26,6 +27,8 @@ pub(super) enum Event {
 struct Output {
     /// True from the sending of an operation until the next line of standard output.
     awaits_line: bool,
+    /// The last line that an operation received.
+    received: String,
     /// The first line of standard output that no operation waited for.
     unexpected: Option<String>,
     /// The last lines of standard error.
@@ -60,6 +63,8 @@ impl ClientProcess {
         let (shared, lines) = (output.clone(), sender.clone());
         let on_output = move |stream, line: &str| {
             let mut output = lock(&shared);
+            // .NET and PowerShell can start their output with a byte order mark.
+            let line = line.trim_start_matches('\u{feff}');
             if line.trim().is_empty() {
                 return;
             }
@@ -70,7 +75,9 @@ impl ClientProcess {
                 output.log.push_back(shorten(line));
             } else if std::mem::take(&mut output.awaits_line) {
                 _ = lines.send(Event::Line(line.to_string()));
-            } else {
+                line.clone_into(&mut output.received);
+            } else if output.received.is_empty() || is_outcome(&output.received) {
+                // Otherwise the earlier line is the wrong one, and its operation reports it.
                 output.unexpected.get_or_insert_with(|| shorten(line));
             }
         };

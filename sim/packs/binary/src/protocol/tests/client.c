@@ -40,14 +40,17 @@ int main(int argc, char **argv) {
     fprintf(stderr, "%s knows %s\n", getenv("SQUALL_CLIENT"), getenv("SQUALL_NODES"));
     if (!strcmp(mode, "crash")) return 3;
     if (!strcmp(mode, "banner")) puts("connected");
+    if (!strcmp(mode, "bom")) fputs("\xef\xbb\xbf", stdout);
     if (!strcmp(mode, "slow-start")) sleep(3);
     for (int count = 1; fgets(line, sizeof line, stdin); count++) {
         if (count == 8 && !strcmp(mode, "hang")) sleep(60);
         if (count == 8 && !strcmp(mode, "exit")) return 1;
+        if (!strcmp(mode, "json-log")) puts("{\"level\":\"info\"}");
         if (!strcmp(mode, "no-value")) puts("{\"outcome\":\"ok\"}");
         else if (!strcmp(mode, "wrong-node")) puts("{\"outcome\":\"fail\",\"node\":\"n7\"}");
         else perform(line);
         if (!strcmp(mode, "twice")) perform(line);
+        if (!strcmp(mode, "log-after")) puts("done\xe2\x80\x8b");
         if (strcmp(mode, "buffered")) fflush(stdout);
     }
     return 0;

@@ -223,6 +223,12 @@ fn a_program_that_hangs_or_exits_is_restarted() {
 }
 
 #[test]
+fn a_byte_order_mark_before_an_outcome_is_skipped() {
+    let finished = Programs::build().run("plain", &program("bom"), &[ONE_NODE, LOAD]);
+    assert_eq!(finished.unwrap().expect(VerdictKind::Valid).unknown(""), 0);
+}
+
+#[test]
 fn faults_kill_and_pause_the_program_and_its_log_is_recorded() {
     let faults = "faults:\n- { at: 200ms, kill: { target: c1, restart_after: 100ms } }\n\
                   - { at: 300ms, pause: { target: c2, for: 500ms } }\n";
@@ -241,7 +247,9 @@ fn faults_kill_and_pause_the_program_and_its_log_is_recorded() {
 fn a_program_that_breaks_the_protocol_ends_the_run_without_a_verdict() {
     let programs = Programs::build();
     for (mode, expected) in [
-        ("banner", "logs to standard error"),
+        ("banner", "printed `connected`"),
+        ("json-log", r#"printed `{"level":"info"}`"#),
+        ("log-after", "printed `done?`"),
         ("twice", "exactly one line"),
         ("no-value", "needs a `value`"),
         ("wrong-node", "`node` must be"),
