@@ -3,6 +3,7 @@ format: 1
 name: etcd
 about: etcd 3.4 or 3.5, unmodified.
 binary: etcd
+install: { packages: [etcd-server] }
 protocol: etcd
 args:
   - --name={name}
@@ -34,3 +35,8 @@ events:
   snapshot-built: saved snapshot
   snapshot-installed: applied snapshot|finished applying incoming snapshot
   log-truncated: found conflict at index
+  # These narrow the entries of etcd.known-failures.yaml. Only 3.4 logs a rejected transaction.
+  conf-change-ignored: ignoring conf change|ignored since pending unapplied configuration
+  txn-rejected: 'failed to apply request.*request_(?:put|delete_range).*mvcc: required revision'
+  version-3-4: 'etcd Version: 3\.4\.'
+  version-3-5: '"etcd-version":"3\.5\.'

@@ -40,6 +40,11 @@ expect_exit 1 "${watches[@]}" --node-binary "$SQUALL_ETCD_34/etcd"
 expect_output 'FAIL  watch/'
 expect_exit 0 "${watches[@]}"
 
+echo "A generated job passes despite etcd's known failures"
+squall night init --scheduler cron "${etcd[@]}" --node-binary "$SQUALL_ETCD_34/etcd" --count 4 scenarios/binaries/{watches,transactions}.yaml
+expect_exit 0 ./squall-night.sh
+expect_output 'KNOWN  watch/'
+
 echo "An HTTP service gets a verdict from the files of squall init, without a Rust toolchain"
 install_debian python3 openssl
 mkdir "$work/own" && cd "$work/own"

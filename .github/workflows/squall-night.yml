@@ -67,6 +67,11 @@ jobs:
           path: nights.jsonl
           key: squall-night-history-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: squall-night-history-
+      - name: Restore marks
+        run: |
+          # The nights come from the cache, and any marks from the repository.
+          { grep -asv '^{"known"' nights.jsonl; git grep -h '^{"known"' HEAD -- nights.jsonl; } >nights.new || true
+          mv nights.new nights.jsonl
       - name: Merge
         run: |
           target/release/squall merge parts --reports merged --strict --junit junit.xml

@@ -4,6 +4,9 @@ format: 1
 name: nats
 about: NATS 2.10 or later with JetStream, which by default syncs every two minutes.
 binary: nats-server
+install:
+  packages: [nats-server, python3-pip]
+  run: [python3 -m pip install --target site-packages --requirement requirements.txt]
 args: [--config, nats.conf]
 ports: { client: 4222, peer: 6222 }
 peers: { each: '"nats://{ip}:{peer_port}"' }
@@ -20,6 +23,5 @@ protocol: json-lines
 client:
   binary: ./client.py
   workloads: [set]
-  # pip install --target site-packages --requirement requirements.txt
   mounts: { /opt/site-packages: site-packages }
   env: { PYTHONPATH: /opt/site-packages }

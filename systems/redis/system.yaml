@@ -3,6 +3,7 @@ format: 1
 name: redis
 about: A Redis primary, two replicas and three sentinels, unmodified.
 binary: redis-server
+install: { packages: [redis-server, python3-redis] }
 args: [redis.conf]
 ports: { client: 6379 }
 ready: Ready to accept connections

@@ -18,6 +18,7 @@ mod harness_failures;
 mod history_input;
 mod import_cycles;
 mod isolation;
+mod known_failures;
 mod members;
 mod messages;
 mod never;

@@ -10,6 +10,7 @@ mod init;
 mod kubernetes;
 mod scripts;
 mod site;
+mod system;
 
 use crate::support::{broken_store, quick};
 use serde_json::Value;

@@ -10,7 +10,7 @@ use std::{
 use tempfile::TempDir;
 
 /// The path of `squall-node`, which is built if it is missing.
-static NODE: LazyLock<PathBuf> = LazyLock::new(|| {
+pub static NODE: LazyLock<PathBuf> = LazyLock::new(|| {
     let built = binary().with_file_name("squall-node");
     if !built.exists() {
         let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".into());

@@ -23,7 +23,7 @@ use crate::{
     bundle::RunInput,
     plural::plural,
     scenario::{load_plan, without_regression},
-    violation::{Selection, find_failure, single_line},
+    violation::{Selection, find_failure, saved_target, single_line},
 };
 use runner::Runner;
 use squall_history::SimTime;
@@ -142,8 +142,8 @@ pub fn explain(
     if let Some(mismatch) = environment_mismatch(&path, systems) {
         on_event(ExplainEvent::EnvironmentMismatch(&mismatch));
     }
-    let Some((failure, history)) = find_failure(&plan, Selection::Earliest, systems, cancel)?
-    else {
+    let selection = saved_target(&path).map_or(Selection::Earliest, Selection::Matching);
+    let Some((failure, history)) = find_failure(&plan, selection, systems, cancel)? else {
         let operation = "explain";
         return Err(Error::DoesNotFail { name, operation });
     };

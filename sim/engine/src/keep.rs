@@ -16,6 +16,7 @@ use crate::{
     regression::{self, AttemptProgress, Attempts, confidence::attempts_needed, header},
     scaffold::is_valid_name,
     scenario::{load_plan, without_regression},
+    violation::saved_target,
 };
 use measure::{Sample, measure};
 use squall_report::Record;
@@ -113,7 +114,10 @@ pub fn keep_measured(
 
     let mut attempts = Attempts::new(systems, limits.jobs, on_progress);
     let recorded = plan.regression.clone();
-    let recorded = recorded.unwrap_or_else(|| header::settings(&source));
+    let mut recorded = recorded.unwrap_or_else(|| header::settings(&source));
+    if let Some(target) = saved_target(&file) {
+        recorded.violation = Some(target.to_string());
+    }
     let plan = without_regression(plan);
     let Some((plan, first, violation)) = first_failure(&plan, &recorded, &mut attempts, budget)?
     else {

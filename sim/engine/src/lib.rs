@@ -9,6 +9,7 @@
 //! | load a scenario and plan it for a seed | [`scenario`] |
 //! | run and check one plan, or a range of seeds | [`run`] |
 //! | run many scenarios in supervised processes | [`sweep`] |
+//! | let a sweep pass despite known failures | [`known`] |
 //! | combine the shards of a sweep | [`merge`] |
 //! | measure how quickly scenarios detect planted bugs | [`score`] |
 //! | generate scheduled jobs and track their findings | [`night`] |
@@ -58,6 +59,7 @@ mod input;
 pub mod interrupt;
 mod isolate;
 pub mod keep;
+pub mod known;
 pub mod merge;
 pub mod night;
 mod parallel;

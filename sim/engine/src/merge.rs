@@ -21,6 +21,7 @@ pub use error::{MergeError, ShardDifference};
 use crate::{
     Error,
     artifacts::create_report_dir,
+    known::{KnownSources, default_marks},
     sweep::{
         SweepEvent, SweepOutcome,
         outcome::{load_shrunk_plans, load_summaries},
@@ -65,11 +66,24 @@ pub fn merge(
     options: &MergeOptions,
     on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
 ) -> Result<SweepOutcome, Error> {
+    merge_with_known_failures(paths, options, &KnownSources::default(), on_event)
+}
+
+/// Like [`merge`], with these lists of known failures. The default `sources` stand for the lists
+/// that the shards were given, as they are now.
+pub fn merge_with_known_failures(
+    paths: &[PathBuf],
+    options: &MergeOptions,
+    sources: &KnownSources,
+    on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
+) -> Result<SweepOutcome, Error> {
     let (inputs, _extracted_archives) = input::load_all(paths, options.trust_commit)?;
+    let mut sources = sources.or_recorded(&inputs[0].manifest.known_failures);
+    let known = sources.load(default_marks())?;
     let dir = create_report_dir(&options.reports)?;
     let path = dir.join("records.jsonl");
     let mut records = BufWriter::new(File::create_new(&path).map_err(Error::io(&path))?);
-    let (mut sweep, mut shards) = (Sweep::default(), BTreeSet::new());
+    let (mut sweep, mut shards) = (Sweep::with_known_failures(known), BTreeSet::new());
     let any_sharded = inputs.iter().any(|input| input.manifest.shard.is_some());
     for input in &inputs {
         let record_count = copy::copy_sweep(input, &dir, &mut sweep, &mut records)?;
@@ -82,6 +96,9 @@ pub fn merge(
     let mut manifest = inputs[0].manifest.clone();
     (manifest.shard, manifest.ended) = (None, None);
     manifest.ended_after = Some(sweep.runs());
+    // JSON cannot hold other paths.
+    sources.files.retain(|path| path.to_str().is_some());
+    manifest.known_failures = sources;
     manifest.merged = shards.into_iter().collect();
     for input in &inputs {
         manifest.retain_common_environment(&input.manifest.environment);

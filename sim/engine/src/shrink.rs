@@ -21,7 +21,7 @@ use crate::{
     regression::header::{RATE, SHRUNK, VIOLATION},
     run::Recording,
     scenario::load_plan,
-    violation::{Failure, Selection, Violation, find_failure, timing_seed},
+    violation::{Failure, Selection, Violation, find_failure, saved_target, timing_seed},
 };
 use candidate_errors::CandidateErrors;
 use oracle::TrialOracle;
@@ -181,7 +181,8 @@ pub(crate) fn shrink_within(
         )));
     }
     let plan = load_plan(&path, systems)?;
-    let Some((failure, history)) = find_failure(&plan, Selection::Primary, systems, cancel)? else {
+    let selection = saved_target(&path).map_or(Selection::Primary, Selection::Matching);
+    let Some((failure, history)) = find_failure(&plan, selection, systems, cancel)? else {
         return Err(Error::DoesNotFail {
             name: path.display().to_string(),
             operation: "shrink",

@@ -11,10 +11,10 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_history::{History, OpId, Party, SimTime, stream};
 use squall_judge::{Verdict, Witness, without_minimization};
-use squall_report::fingerprint;
+use squall_report::{Record, fingerprint};
 use squall_run::{Exemption, Overrides};
 use squall_scenario::Plan;
-use std::{fmt, sync::atomic::AtomicBool};
+use std::{fmt, fs, path::Path, sync::atomic::AtomicBool};
 
 /// The identity of a violation. Two runs fail in the same way if both fields are equal.
 ///
@@ -91,6 +91,25 @@ pub(crate) enum Selection {
     Earliest,
     /// The given violation, if the run has it.
     Matching(Violation),
+}
+
+/// The file in a saved run that names its new violation, if its main violation is a known failure.
+const TARGET_FILE: &str = "new-violation.json";
+
+/// Stores the violation under which a saved run is filed, for [`saved_target`].
+pub(crate) fn save_target(record: &Record) -> Result<(), Error> {
+    let (Some(dir), Some((checker, kind))) = (&record.kept, record.replayable_violation()) else {
+        return Ok(());
+    };
+    let path = Path::new(dir).join(TARGET_FILE);
+    let json = serde_json::json!({ "format": 1, "checker": checker, "kind": kind });
+    fs::write(&path, format!("{json}\n")).map_err(Error::io(&path))
+}
+
+/// Returns the violation that a sweep found to be new in the saved run of this plan file, if it is
+/// not the run's main one.
+pub(crate) fn saved_target(plan: &Path) -> Option<Violation> {
+    serde_json::from_slice(&fs::read(plan.with_file_name(TARGET_FILE)).ok()?).ok()
 }
 
 impl Selection {

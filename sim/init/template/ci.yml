@@ -1,6 +1,6 @@
 # A short sweep for every change and a long one each night, each with new seeds. The reports are in the artifact `reports`.
 # To change the nightly number of seeds, set the repository variable SQUALL_NIGHTLY_SEEDS.
-# To use several runners, see `cargo harness night init --engine github`.
+# To use several runners, see `cargo harness night init --scheduler github`.
 name: squall
 on:
   push:
@@ -27,6 +27,12 @@ jobs:
           path: nights.jsonl
           key: squall-history-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: squall-history-
+      - name: Restore marks
+        if: github.event_name == 'schedule'
+        run: |
+          # The nights come from the cache, and any marks from the repository.
+          { grep -asv '^{"known"' nights.jsonl; git grep -h '^{"known"' HEAD -- nights.jsonl; } >nights.new || true
+          mv nights.new nights.jsonl
       - name: Sweep
         id: sweep
         run: |

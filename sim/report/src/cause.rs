@@ -23,6 +23,20 @@ const STANDARD_PANICS: &[&str] = &[
     "range",
 ];
 
+/// The checker whose fingerprints have a cause.
+pub(crate) const NO_PANIC: &str = "no-panic";
+
+/// The fingerprint reported for a canary scenario whose planted bug was not found.
+pub(crate) const NOT_CAUGHT: &str = "canary/not-caught";
+
+/// Returns whether the fingerprint `stored` equals `current` or is a prefix of it. Earlier releases
+/// stored fingerprints without the final `/CAUSE` part.
+pub(crate) fn covers(stored: &str, current: &str) -> bool {
+    current
+        .strip_prefix(stored)
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
 /// Returns the fingerprint of a run with these verdicts. `base` is the `CHECKER/KIND` of the run's
 /// main violation, or `None` if there is no violation.
 pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)]) -> Option<String> {
@@ -36,7 +50,7 @@ pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)])
     // kind.
     match verdicts
         .iter()
-        .find(|(name, _)| *name == "no-panic" && base.split('/').next() == Some(*name))
+        .find(|(name, _)| *name == NO_PANIC && base.split('/').next() == Some(*name))
     {
         Some((_, Verdict::Invalid(witness))) => {
             Some(format!("{base}/{}", of_summary(&witness.summary)))
@@ -47,7 +61,7 @@ pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)])
 
 /// Returns the cause part of the fingerprint for a panic or a fatal error. `summary` has the form
 /// `CONTEXT: MESSAGE`.
-fn of_summary(summary: &str) -> String {
+pub(crate) fn of_summary(summary: &str) -> String {
     let message = summary
         .split_once(": ")
         .map_or(summary, |(_, message)| message)

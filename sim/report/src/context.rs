@@ -20,6 +20,8 @@ pub struct SweepContext {
     /// The path of each plan file, keyed by (scenario name, seed). The seed is part of the key
     /// because several plans can have the same scenario name.
     pub plan_files: BTreeMap<(String, String), String>,
+    /// The scenarios that have a swarm, each with the fault kinds that only the swarm injects.
+    pub swarms: BTreeMap<String, Vec<String>>,
     /// Whether coverage gaps fail the sweep (`--strict`).
     pub strict: bool,
     /// The reason why some runs are missing: an interrupt, an internal error, or missing results

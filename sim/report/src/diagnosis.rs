@@ -29,7 +29,10 @@ impl Sweep {
 
     pub(crate) fn diagnosis_of(&self, record: &Record, fingerprint: &str) -> Diagnosis<'_> {
         let kept = record.kept.as_deref().unwrap_or_default();
-        let violation = |dir: &str| self.failure_summaries.get(dir)?.violation(fingerprint);
+        // A summary describes only the first violation of each checker.
+        let is_first = !record.reasons.contains_key(fingerprint);
+        let summary = |dir: &str| self.failure_summaries.get(dir).filter(|_| is_first);
+        let violation = |dir: &str| summary(dir)?.violation(fingerprint);
         let shrunk = violation(&format!("{kept}/small"));
         let plan = self.small.get(kept).map(|small| small.plan.as_str());
         Diagnosis {

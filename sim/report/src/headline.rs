@@ -1,6 +1,11 @@
 //! States the result of a sweep: its one-line summary, its warnings and its coverage gaps.
 
-use crate::{FailureGroup, Sweep, plain::count, sweep::SEEDS_FOR_SOMETIMES, tally::Tally};
+use crate::{
+    FailureGroup, Sweep,
+    plain::{count, flat},
+    sweep::SEEDS_FOR_SOMETIMES,
+    tally::Tally,
+};
 
 /// The minimum number of runs for which the summary gives an upper bound on the failure rate. With
 /// fewer runs, the bound is too high to be useful.
@@ -39,7 +44,11 @@ impl Sweep {
     /// the failure rate.
     pub fn summary(&self) -> String {
         let (runs, failed) = (self.runs(), self.failures().len());
-        let mut text = format!("{} passed, {failed} failed", runs - failed);
+        let known = self.known_runs();
+        let mut text = format!("{} passed, {failed} failed", runs - failed - known);
+        if known > 0 {
+            text.push_str(&format!(", {}", count(known as u64, "known failure")));
+        }
         let problems = self.problems();
         for (kind, one, many) in [
             ("mute-canary", "canary not caught", "canaries not caught"),
@@ -69,7 +78,7 @@ impl Sweep {
         text.push('.');
         // Canaries are meant to fail, so their runs are excluded from the failure rate.
         let trials: u64 = self.tallies().map(|tally| tally.non_canary_runs).sum();
-        if failed == 0 && trials >= RUNS_FOR_BOUND {
+        if failed + known == 0 && trials >= RUNS_FOR_BOUND {
             // The rule of three (Hanley and Lippman-Hand 1983).
             text.push_str(&format!(
                 " Failure rate below {} % at 95 % confidence.",
@@ -99,7 +108,36 @@ impl Sweep {
                 .sum();
             (runs > 0).then(|| format!("in {}, {text}", count(runs, "run")))
         };
-        WARNINGS.into_iter().filter_map(warning).collect()
+        let known_misses = self.missed_canaries().into_iter().filter_map(|canary| {
+            let (name, entry) = (&canary.scenario, self.known_miss(canary)?);
+            let (link, day) = (&entry.link, entry.last_day());
+            Some(flat(&format!(
+                "the canary {name} was not caught, which is known: {link} (until {day})"
+            )))
+        });
+        WARNINGS
+            .into_iter()
+            .filter_map(warning)
+            .chain(known_misses)
+            .collect()
+    }
+
+    /// Returns one message for each swarm whose gaps may be due to chance.
+    fn chance_gaps(&self) -> Vec<(&str, String)> {
+        let (mut missing, mut faults) = (self.missing_events(), self.unfired_faults());
+        missing.retain(|(scenario, _)| self.may_miss_event(scenario));
+        faults.retain(|(scenario, fault)| self.may_miss_fault(scenario, fault));
+        missing.extend(faults);
+        missing.sort_by_key(|(scenario, _)| *scenario);
+        let by_scenario = missing.chunk_by(|a, b| a.0 == b.0).map(|gaps| {
+            let names: Vec<String> = gaps.iter().map(|(_, name)| format!("`{name}`")).collect();
+            let (names, runs) = (names.join(", "), self.runs_of(gaps[0].0));
+            (
+                gaps[0].0,
+                format!("{names} did not occur in {runs} runs of the swarm, possibly by chance"),
+            )
+        });
+        by_scenario.collect()
     }
 
     /// Returns what the scenarios were meant to test but did not, as (scenario, message).
@@ -134,6 +172,7 @@ impl Sweep {
                 ),
             ));
         }
+        gaps.extend(self.chance_gaps());
         let pending = self.pending_events();
         for events in pending.chunk_by(|a, b| a.0 == b.0) {
             let (scenario, names) = (

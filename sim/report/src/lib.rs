@@ -39,6 +39,8 @@ mod excerpt;
 mod failure;
 mod headline;
 mod impact;
+mod known;
+mod known_groups;
 mod model;
 mod moment;
 mod narrative;
@@ -68,6 +70,7 @@ pub use compat::*;
 pub use context::SweepContext;
 pub use excerpt::trace_excerpt;
 pub use failure::FailureSummary;
+pub use known::{KnownFailure, KnownFailures};
 pub use model::{PlanInfo, RunReport};
 pub use moment::Moment;
 pub use nightly::{

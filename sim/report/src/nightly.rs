@@ -9,7 +9,11 @@
 //!
 //! A finding is resolved once it has been absent for more runs than chance can plausibly explain.
 
-use crate::{CommandLine, ParseError, Sweep, recovery::leaderless};
+use crate::{
+    CommandLine, KnownFailure, KnownFailures, ParseError, Record, Sweep,
+    cause::{NOT_CAUGHT, covers},
+    recovery::leaderless,
+};
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,9 +24,6 @@ const FORMAT: u32 = 1;
 /// The significance level: a finding counts as resolved once the probability that it is absent by
 /// mere chance falls below this value.
 const SIGNIFICANCE: f64 = 0.05;
-
-/// The fingerprint reported for a canary scenario whose planted bug was not found.
-const NOT_CAUGHT: &str = "canary/not-caught";
 
 /// One line of a nightly history file. Files can be merged by concatenation, because order and
 /// duplicates do not matter.
@@ -200,6 +201,7 @@ impl NightlyRun {
             }
             found.entry(key).and_modify(|known| known.count = count);
         }
+        add_known_failures(&mut found, sweep, &file);
         let missed = sweep.missed_canaries().into_iter().map(|s| NightlyFailure {
             scenario: s.scenario.clone(),
             file: file(&s.scenario),
@@ -222,13 +224,109 @@ impl NightlyRun {
     }
 }
 
+/// Adds the known failures of `sweep` to `found`, which is keyed by scenario and fingerprint.
+fn add_known_failures(
+    found: &mut BTreeMap<(String, String), NightlyFailure>,
+    sweep: &Sweep,
+    file: &dyn Fn(&str) -> String,
+) {
+    // The count of a new failure leaves out known ones with the same fingerprint.
+    let new: BTreeSet<(String, String)> = found.keys().cloned().collect();
+    let mut add = |example: &Record, fingerprint: &str, why: &str, count: u64| {
+        let key = (example.scenario.clone(), fingerprint.to_string());
+        let first = || NightlyFailure {
+            scenario: example.scenario.clone(),
+            file: file(&example.scenario),
+            fingerprint: fingerprint.to_string(),
+            count: 0,
+            seed: example.seed.clone(),
+            why: why.to_string(),
+            kept: example.kept.clone(),
+        };
+        if !new.contains(&key) {
+            found.entry(key).or_insert_with(first).count += count;
+        }
+    };
+    for ((_, fingerprint), runs) in sweep.tallies().flat_map(|tally| &tally.known) {
+        add(&runs.example, fingerprint, &runs.summary, runs.count());
+    }
+    // A known failure that occurs only beside new ones has not been resolved.
+    for record in sweep.failures() {
+        let violated = record
+            .reasons
+            .iter()
+            .filter(|(checker, _)| record.violated_at(checker).is_finite());
+        for (checker, why) in violated {
+            let fingerprint = record.fingerprint_of(checker);
+            if sweep
+                .known
+                .covering_all(&record.scenario, &fingerprint)
+                .is_some()
+            {
+                add(record, &fingerprint, why, 1);
+            }
+        }
+    }
+}
+
 /// The contents of one or more `nights.jsonl` files.
 #[derive(Clone, Debug, Default)]
 pub struct NightlyHistory {
     lines: Vec<NightlyEntry>,
-    /// The command that reproduces each finding, keyed by (start time of the nightly run, its
-    /// digest, scenario, fingerprint).
-    commands: BTreeMap<(u64, String, String, String), CommandLine>,
+    /// The command that reproduces each failure.
+    commands: BTreeMap<FailureKey, CommandLine>,
+    /// The issue of each failure whose runs were all known.
+    issues: BTreeMap<FailureKey, KnownIssue>,
+    consequences: BTreeSet<Consequence>,
+}
+
+/// A scenario, a fingerprint, and the `CHECKER/KIND` of a violation that followed it in some run.
+type Consequence = (String, String, String);
+
+/// The start time and the digest of a nightly run, a scenario and a fingerprint.
+type FailureKey = (u64, String, String, String);
+
+fn key(night: &NightlyRun, scenario: &str, fingerprint: &str) -> FailureKey {
+    (
+        night.at,
+        night.digest.clone(),
+        scenario.into(),
+        fingerprint.into(),
+    )
+}
+
+/// An element of the `issues` list of a nightly run. Older files have no such list.
+#[derive(Serialize, Deserialize)]
+struct StoredIssue {
+    scenario: String,
+    #[serde(flatten)]
+    issue: KnownIssue,
+}
+
+impl StoredIssue {
+    fn new(found: &NightlyFailure, entry: &KnownFailure) -> StoredIssue {
+        StoredIssue {
+            scenario: found.scenario.clone(),
+            issue: KnownIssue {
+                fingerprint: found.fingerprint.clone(),
+                link: entry.link.clone(),
+                until: entry.until,
+            },
+        }
+    }
+
+    /// Returns the issue of `found`, if all of its runs in `sweep` are known.
+    fn of(found: &NightlyFailure, sweep: &Sweep) -> Option<StoredIssue> {
+        let mut known = sweep.tally(&found.scenario).known.keys();
+        let entry = match known.find(|(_, fingerprint)| *fingerprint == found.fingerprint) {
+            Some(_) if sweep.failure(&found.scenario, &found.seed).is_some() => return None,
+            Some((entry, _)) => &sweep.known.entries[*entry],
+            None => sweep
+                .known
+                .covering_all(&found.scenario, &found.fingerprint)?,
+        };
+        Some(StoredIssue::new(found, entry))
+    }
 }
 
 /// The command that reproduces one failure, as stored in the `commands` list of a nightly run.
@@ -248,7 +346,9 @@ impl NightlyHistory {
     /// Serializes `night` as one line of JSON, without a trailing newline. The line includes the
     /// command that reproduces each failure, which is derived from `sweep`.
     pub fn line(night: &NightlyRun, sweep: &Sweep) -> String {
-        let failures = sweep.failures();
+        let mut failures = sweep.failures();
+        let known = sweep.tallies().flat_map(|tally| tally.known.values());
+        failures.extend(known.map(|runs| &runs.example));
         let stored = |found: &NightlyFailure| {
             let arguments = match failures
                 .iter()
@@ -271,7 +371,95 @@ impl NightlyHistory {
         let mut line = serde_json::json!({ "night": night });
         line["night"]["commands"] =
             serde_json::json!(night.found.iter().filter_map(stored).collect::<Vec<_>>());
+        let issues = night
+            .found
+            .iter()
+            .filter_map(|found| StoredIssue::of(found, sweep));
+        line["night"]["issues"] = serde_json::json!(issues.collect::<Vec<_>>());
+        let consequences = sweep.failures().into_iter().flat_map(|record| {
+            record
+                .consequences()
+                .map(move |kind| (&record.scenario, record.group(), kind))
+        });
+        line["night"]["consequences"] = serde_json::json!(BTreeSet::from_iter(consequences));
         line.to_string()
+    }
+
+    /// Returns an entry for the violations that have followed those of `cause` in the same runs, if
+    /// there were any besides crashes. It covers them only in those scenarios, and beside `cause`.
+    pub fn consequences_of(&self, cause: &KnownFailure) -> Option<KnownFailure> {
+        let found = self.consequences.iter();
+        let (scenarios, kinds): (BTreeSet<_>, BTreeSet<_>) = found
+            .filter(|(scenario, fingerprint, _)| cause.names(scenario, fingerprint))
+            .map(|(scenario, _, kind)| (scenario.clone(), kind.clone()))
+            .unzip();
+        (!kinds.is_empty()).then(|| KnownFailure {
+            fingerprints: kinds.into_iter().collect(),
+            scenarios: scenarios.into_iter().collect(),
+            witnesses: vec![],
+            with: cause.fingerprints.clone(),
+            ..cause.clone()
+        })
+    }
+
+    /// Removes a nightly run, so that it can be read again with other known failures.
+    pub fn remove(&mut self, night: &NightlyRun) {
+        let is_other = |at: u64, digest: &str| (at, digest) != (night.at, &night.digest);
+        self.issues
+            .retain(|(at, digest, ..), _| is_other(*at, digest));
+        self.lines.retain(|line| match line {
+            NightlyEntry::Night(other) => is_other(other.at, &other.digest),
+            NightlyEntry::Known(_) => true,
+        });
+    }
+
+    /// Marks the recorded failures that `known` covers regardless of the details of their runs.
+    pub fn apply(&mut self, known: &KnownFailures) {
+        for night in self.sorted().0 {
+            for found in &night.found {
+                if let Some(entry) = known.covering_all(&found.scenario, &found.fingerprint) {
+                    let key = key(&night, &found.scenario, &found.fingerprint);
+                    self.issues
+                        .insert(key, StoredIssue::new(found, entry).issue);
+                }
+            }
+        }
+    }
+
+    /// Like [`findings`], but a finding is also known if a list of known failures covered its latest
+    /// runs. `nights` and `marks` are the result of [`NightlyHistory::sorted`].
+    pub fn findings<'n>(
+        &'n self,
+        nights: &'n [NightlyRun],
+        marks: &'n [KnownIssue],
+        now: u64,
+    ) -> Vec<Finding<'n>> {
+        let mut all = findings(nights, marks, now);
+        for finding in &mut all {
+            let NightlyFailure {
+                scenario,
+                fingerprint,
+                ..
+            } = finding.last;
+            let issue = |night: &NightlyRun| {
+                let issue = self.issues.get(&key(night, scenario, fingerprint));
+                issue.filter(|issue| issue.until >= now)
+            };
+            finding.known = issue(finding.nights.1).or(finding.known);
+            // A failure is new if all earlier ones with its fingerprint had a known cause.
+            let is_same = |found: &NightlyFailure| {
+                found.scenario == *scenario && covers(&found.fingerprint, fingerprint)
+            };
+            let occurrences = nights
+                .iter()
+                .filter(|night| night.found.iter().any(is_same));
+            let is_first = occurrences.filter(|night| issue(night).is_none()).count() == 1;
+            if finding.known.is_none() && finding.status.is_seen() && is_first {
+                finding.status = FindingStatus::New;
+            }
+        }
+        all.sort_by_key(|finding| (finding.known.is_some(), finding.status));
+        all
     }
 
     /// Adds the entries of a nightly history file. Damaged lines, such as those truncated by a
@@ -332,18 +520,19 @@ impl NightlyHistory {
             return Ok(false);
         };
         if let NightlyEntry::Night(night) = &line {
+            let consequences = Vec::<Consequence>::deserialize(&value["night"]["consequences"]);
+            self.consequences.extend(consequences.unwrap_or_default());
             for stored in
                 Vec::<StoredCommand>::deserialize(&value["night"]["commands"]).unwrap_or_default()
             {
-                self.commands.insert(
-                    (
-                        night.at,
-                        night.digest.clone(),
-                        stored.scenario,
-                        stored.fingerprint,
-                    ),
-                    stored.arguments,
-                );
+                let key = key(night, &stored.scenario, &stored.fingerprint);
+                self.commands.insert(key, stored.arguments);
+            }
+            for stored in
+                Vec::<StoredIssue>::deserialize(&value["night"]["issues"]).unwrap_or_default()
+            {
+                let key = key(night, &stored.scenario, &stored.issue.fingerprint);
+                self.issues.insert(key, stored.issue);
             }
         }
         self.lines.push(line);
@@ -358,12 +547,9 @@ impl NightlyHistory {
     /// Returns the command that reproduces the latest occurrence of a finding.
     pub fn command(&self, finding: &Finding<'_>) -> CommandLine {
         let (night, found) = (finding.nights.1, finding.last);
-        let stored = self.commands.get(&(
-            night.at,
-            night.digest.clone(),
-            found.scenario.clone(),
-            found.fingerprint.clone(),
-        ));
+        let stored = self
+            .commands
+            .get(&key(night, &found.scenario, &found.fingerprint));
         stored
             .cloned()
             .unwrap_or_else(|| match found.fingerprint.as_str() {
@@ -393,14 +579,6 @@ pub fn sort_nightly_entries(
     known.sort_by(|a, b| (&a.fingerprint, a.until).cmp(&(&b.fingerprint, b.until)));
     known.dedup();
     (nights, known)
-}
-
-/// Returns whether the fingerprint `stored` equals `current` or is a prefix of it. Earlier releases
-/// stored fingerprints without the final `/CAUSE` part.
-pub(crate) fn covers(stored: &str, current: &str) -> bool {
-    current
-        .strip_prefix(stored)
-        .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 /// Returns every finding with its current status, new and regressed ones first.

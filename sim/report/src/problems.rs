@@ -38,7 +38,8 @@ impl Sweep {
             command: None,
         };
         let mut all = Vec::new();
-        for canary in self.missed_canaries() {
+        let missed = self.missed_canaries().into_iter();
+        for canary in missed.filter(|canary| self.known_miss(canary).is_none()) {
             let checker = canary.canary.as_deref().unwrap_or_default();
             let message = format!(
                 "canary not caught: `{checker}` found no violation in {} seeds",
@@ -90,13 +91,15 @@ impl Sweep {
     /// message).
     pub(crate) fn gap_messages(&self) -> Vec<(&str, String)> {
         let mut gaps = Vec::new();
-        for (scenario, event) in self.missing_events() {
+        let events = self.missing_events().into_iter();
+        for (scenario, event) in events.filter(|(name, _)| !self.may_miss_event(name)) {
             gaps.push((
                 scenario,
                 format!("`{event}` is listed under `sometimes` but never happened"),
             ));
         }
-        for (scenario, fault) in self.unfired_faults() {
+        let faults = self.unfired_faults().into_iter();
+        for (scenario, fault) in faults.filter(|(name, fault)| !self.may_miss_fault(name, fault)) {
             gaps.push((scenario, format!("the fault `{fault}` never fired")));
         }
         for (scenario, verb, count) in self.verbs_without_success() {

@@ -132,6 +132,16 @@ impl CommandLine {
         self
     }
 
+    /// Like [`CommandLine::with_recorded_system`], with the options that `other` has.
+    #[must_use]
+    pub fn with_system_of(self, other: &CommandLine) -> CommandLine {
+        let pairs = other.arguments.windows(2).filter_map(|pair| match pair {
+            [Argument::Text(name), Argument::Text(value)] => Some((name.clone(), value.clone())),
+            _ => None,
+        });
+        self.with_recorded_system(&pairs.collect::<Vec<_>>())
+    }
+
     /// Appends a flag or a fixed word.
     #[must_use]
     pub fn arg(mut self, word: impl AsRef<OsStr>) -> CommandLine {

@@ -4,7 +4,7 @@ use crate::{RunReport, cause};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use squall_history::{Latency, OpCounts, Recovery};
-use squall_judge::{Verdict, VerdictKind};
+use squall_judge::{Verdict, VerdictKind, Witness};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The version of the record format. Version 1 differs in that it sets the `met` (passed) field to
@@ -112,7 +112,8 @@ pub struct Record {
     pub canary: Option<CanaryResult>,
     /// Each checker's verdict: `valid`, `invalid` or `unknown`.
     pub checkers: BTreeMap<String, String>,
-    /// The reason for each verdict other than `valid`, by checker.
+    /// The reason for each verdict other than `valid`, by checker. A sweep adds the violations that
+    /// follow a checker's first one, by `CHECKER/KIND/CAUSE`.
     #[serde(default)]
     pub reasons: BTreeMap<String, String>,
     /// The key that groups failures with the same probable cause: `CHECKER/KIND`, followed by
@@ -219,16 +220,16 @@ const CHECKER_PRIORITY: &[&str] = &[
     "prompt",
 ];
 
+/// Returns a checker's position in [`CHECKER_PRIORITY`]. Checkers that are not listed rank with the
+/// client-visible safety checkers.
+fn checker_rank(name: &str) -> usize {
+    let position = CHECKER_PRIORITY.iter().position(|known| *known == name);
+    position.unwrap_or(3)
+}
+
 /// Returns the checker and the kind of the main violation, such as `liveness/not-served`.
 /// [`Record::fingerprint`] may add a cause.
 pub fn fingerprint(verdicts: &[(&'static str, Verdict)]) -> Option<String> {
-    // Checkers that are not listed rank with the client-visible safety checkers.
-    let rank = |name: &str| {
-        CHECKER_PRIORITY
-            .iter()
-            .position(|t| *t == name)
-            .unwrap_or(3)
-    };
     let broken = verdicts.iter().filter_map(|(name, v)| {
         if let Verdict::Invalid(witness) = v {
             Some((*name, witness.kind))
@@ -237,7 +238,7 @@ pub fn fingerprint(verdicts: &[(&'static str, Verdict)]) -> Option<String> {
         }
     });
     broken
-        .min_by_key(|(name, _)| rank(name))
+        .min_by_key(|(name, _)| checker_rank(name))
         .map(|(name, kind)| format!("{name}/{kind}"))
 }
 
@@ -423,6 +424,74 @@ impl Record {
         self.fingerprint.as_deref().unwrap_or(self.verdict.as_str())
     }
 
+    /// Returns the fingerprint of the first violation that `checker` found.
+    pub(crate) fn fingerprint_of(&self, checker: &str) -> String {
+        let kind = self.broken.keys().find(|kind| cause::covers(checker, kind));
+        match (kind, self.reasons.get(checker)) {
+            _ if cause::covers(checker, self.group()) => self.group().to_string(),
+            (Some(kind), Some(summary)) if checker == cause::NO_PANIC => {
+                format!("{kind}/{}", cause::of_summary(summary))
+            }
+            _ => kind.map_or(checker, String::as_str).to_string(),
+        }
+    }
+
+    /// Returns the time of the first violation that `checker` found, in virtual seconds, or infinity.
+    pub(crate) fn violated_at(&self, checker: &str) -> f64 {
+        let found = self
+            .broken
+            .iter()
+            .find(|(kind, _)| cause::covers(checker, kind));
+        found.map_or(f64::INFINITY, |(_, at)| *at)
+    }
+
+    /// Returns `CHECKER/KIND` of the violations that may be consequences of the main one: those that
+    /// are neither earlier nor crashes.
+    pub(crate) fn consequences(&self) -> impl Iterator<Item = &String> {
+        let start = self.violated_at(self.group().split('/').next().unwrap_or_default());
+        let others = self.broken.iter().filter(move |(kind, at)| {
+            **at >= start
+                && !cause::covers(kind, self.group())
+                && !cause::covers(cause::NO_PANIC, kind)
+        });
+        others.map(|(kind, _)| kind)
+    }
+
+    /// Adds a violation that follows the first one of `checker`, unless it differs from an earlier
+    /// one only in its values.
+    pub fn add_later_violation(&mut self, checker: &str, witness: &Witness) {
+        let (kind, cause) = (
+            format!("{checker}/{}", witness.kind),
+            cause::of_summary(&witness.summary),
+        );
+        let first = self.reasons.get(checker).map(|why| cause::of_summary(why));
+        if !self.broken.contains_key(&kind) || first.as_ref() != Some(&cause) {
+            let entry = self.reasons.entry(format!("{kind}/{cause}"));
+            entry.or_insert_with(|| witness.summary.clone());
+        }
+    }
+
+    /// Returns `CHECKER/KIND/CAUSE` and the summary of each violation that follows the first one of
+    /// its checker.
+    pub(crate) fn later_violations(&self) -> impl Iterator<Item = (&str, &str)> {
+        let reasons = self
+            .reasons
+            .iter()
+            .map(|(key, why)| (key.as_str(), why.as_str()));
+        reasons.filter(|(key, _)| key.contains('/') && !self.checkers.contains_key(*key))
+    }
+
+    /// Returns the checker and the kind of the violation that the fingerprint names, if that is the
+    /// checker's first violation, which a replay reports.
+    pub fn replayable_violation(&self) -> Option<(&str, &str)> {
+        let kind = self
+            .broken
+            .keys()
+            .find(|kind| cause::covers(kind, self.group()))?;
+        kind.split_once('/')
+            .filter(|_| !self.reasons.contains_key(self.group()))
+    }
+
     /// Returns whether the run passed, failed or found a canary's planted bug.
     pub fn test_result(&self) -> TestResult {
         TestResult::of(self.verdict, self.canary.as_ref().map(|c| c.caught))
@@ -431,10 +500,8 @@ impl Record {
     /// Returns the reason for the run's failure, as given by the checker that the fingerprint
     /// names. Falls back to the first entry of `reasons`, and then to an empty string.
     pub fn main_reason(&self) -> &str {
-        let reason = self
-            .group()
-            .split('/')
-            .take(2)
+        let reason = std::iter::once(self.group())
+            .chain(self.group().split('/').take(2))
             .find_map(|checker| self.reasons.get(checker))
             .or_else(|| self.reasons.values().next());
         reason.map_or("", String::as_str)

@@ -1,7 +1,10 @@
 //! The report model for a sweep, which counts runs and groups failures by fingerprint.
 
 use crate::{
-    AddResult, FailureSummary, Record, RunReport, RunStatus, TestResult, VerdictCounts,
+    AddResult, FailureSummary, KnownFailure, KnownFailures, Record, RunReport, RunStatus,
+    TestResult, VerdictCounts,
+    cause::{NOT_CAUGHT, covers},
+    known::Match,
     tally::Tally,
 };
 use serde::{Deserialize, Serialize};
@@ -37,6 +40,8 @@ pub struct Sweep {
     pub selected: Vec<SelectedScenario>,
     /// The aggregated runs, by scenario name.
     tallies: BTreeMap<String, Tally>,
+    /// The failures that do not fail the sweep.
+    pub(crate) known: KnownFailures,
     /// The reason why the sweep stopped early, if it did.
     pub cut_short: Option<String>,
     /// Whether the text report includes the coverage counts and the recovery times.
@@ -72,7 +77,7 @@ pub struct FailureGroup<'s> {
     pub scenarios: BTreeSet<&'s str>,
     /// The number of failed runs.
     pub count: u64,
-    /// The failed run that used the least CPU time.
+    /// The failed run that used the least CPU time, among the saved ones if there are any.
     pub cheapest: &'s Record,
 }
 
@@ -92,6 +97,14 @@ pub struct ViolationCount<'s> {
 /// enforced.
 pub(crate) const SEEDS_FOR_SOMETIMES: usize = 20;
 
+/// The number of runs from which `sometimes` is enforced for a swarm. An event that occurs in 3 % of
+/// the runs is then missed by about one sweep in 10,000.
+const SWARM_RUNS_FOR_SOMETIMES: usize = 300;
+
+/// The number of runs, for each kind that a swarm draws from, by which every kind must have fired.
+/// A kind that fires a tenth as often as its share is then missed by one sweep in 20,000.
+const SWARM_RUNS_PER_KIND: usize = 100;
+
 /// The minimum number of times that a kind of operation must be attempted before a report warns
 /// that it never succeeded.
 const UNSUCCESSFUL_OPS_MIN: u64 = 20;
@@ -107,16 +120,67 @@ impl Sweep {
         sweep
     }
 
+    /// Creates an empty sweep in which a run does not count as failed if `known` covers all of its
+    /// violations.
+    pub fn with_known_failures(known: KnownFailures) -> Sweep {
+        Sweep {
+            known,
+            ..Sweep::default()
+        }
+    }
+
+    /// Returns the failures that do not fail this sweep.
+    pub fn known_failures(&self) -> &KnownFailures {
+        &self.known
+    }
+
+    fn classify(&self, record: &mut Record) -> Vec<Match> {
+        match record.test_result() {
+            TestResult::Failed => self.known.classify(record),
+            TestResult::Met | TestResult::Caught => vec![],
+        }
+    }
+
+    /// Returns whether `record` has only known failures, each of which already has a saved run.
+    pub fn repeats_known_failures(&self, record: &Record) -> bool {
+        let (matches, tally) = (
+            self.classify(&mut record.clone()),
+            self.tally(&record.scenario),
+        );
+        let is_saved = |found: Match| {
+            let runs = tally.known.get(&(found.entry, found.fingerprint));
+            runs.is_some_and(|runs| runs.example.kept.is_some() && runs.example.seed != record.seed)
+        };
+        !matches.is_empty() && matches.into_iter().all(is_saved)
+    }
+
+    /// Returns the number of runs that failed only in known ways.
+    pub fn known_runs(&self) -> usize {
+        self.tallies().map(Tally::known_runs).sum()
+    }
+
+    /// Returns the record of a run that fails the sweep, filed under its first new violation.
+    pub fn failure(&self, scenario: &str, seed: &str) -> Option<&Record> {
+        let record = self.tally(scenario).record(seed);
+        record.filter(|record| record.test_result() == TestResult::Failed)
+    }
+
+    /// Returns the known failure that allows `canary` to miss its planted bug.
+    pub(crate) fn known_miss(&self, canary: &SelectedScenario) -> Option<&KnownFailure> {
+        self.known.covering_all(&canary.scenario, NOT_CAUGHT)
+    }
+
     /// Adds a run. If the sweep already has a run with the same seed, the result says whether the
     /// two runs agree.
-    pub fn add(&mut self, record: Record) -> AddResult {
+    pub fn add(&mut self, mut record: Record) -> AddResult {
+        let matches = self.classify(&mut record);
         match self.tallies.get_mut(&record.scenario) {
-            Some(tally) => tally.add(record),
+            Some(tally) => tally.add(record, matches),
             None => self
                 .tallies
                 .entry(record.scenario.clone())
                 .or_default()
-                .add(record),
+                .add(record, matches),
         }
     }
 
@@ -197,7 +261,7 @@ impl Sweep {
         hex::encode(hash.finalize())
     }
 
-    /// Returns the failed runs, grouped by scenario.
+    /// Returns the failed runs, grouped by scenario, except those that have only known failures.
     pub fn failures(&self) -> Vec<&Record> {
         // Use the order of selection, and put scenarios that were not selected last.
         let rank = |name: &str| {
@@ -386,16 +450,32 @@ impl Sweep {
 
     /// Returns whether the sweep has no coverage gap. A gap is a `sometimes` event that never
     /// occurred, a fault that never fired, a kind of operation that never succeeded, or a checker
-    /// that never reached a verdict.
+    /// that never reached a verdict. Gaps in a swarm do not count while chance can explain them.
     pub fn has_full_coverage(&self) -> bool {
-        let unjudged = self
-            .checkers_without_verdict()
-            .into_iter()
-            .any(|(_, _, runs)| runs >= SEEDS_FOR_SOMETIMES);
-        self.missing_events().is_empty()
-            && self.unfired_faults().is_empty()
+        let mut idle = self.checkers_without_verdict().into_iter();
+        self.missing_events()
+            .iter()
+            .all(|(scenario, _)| self.may_miss_event(scenario))
+            && self
+                .unfired_faults()
+                .iter()
+                .all(|(scenario, fault)| self.may_miss_fault(scenario, fault))
             && self.verbs_without_success().is_empty()
-            && !unjudged
+            && idle.all(|(_, _, runs)| runs < SEEDS_FOR_SOMETIMES)
+    }
+
+    /// Returns whether chance can explain that an event never occurred in `scenario`.
+    pub(crate) fn may_miss_event(&self, scenario: &str) -> bool {
+        self.context.swarms.contains_key(scenario)
+            && self.runs_of(scenario) < SWARM_RUNS_FOR_SOMETIMES
+    }
+
+    /// Returns whether chance can explain that `fault` never fired in `scenario`.
+    pub(crate) fn may_miss_fault(&self, scenario: &str, fault: &str) -> bool {
+        self.context.swarms.get(scenario).is_some_and(|kinds| {
+            kinds.iter().any(|kind| kind == fault)
+                && self.runs_of(scenario) < SWARM_RUNS_PER_KIND * kinds.len()
+        })
     }
 
     /// Returns two labelled maps of run counts. `faults` counts the runs in which each fault kind
@@ -433,7 +513,10 @@ impl Sweep {
                 count: records.len() as u64,
                 cheapest: records
                     .into_iter()
-                    .min_by(|a, b| a.cpu_s.total_cmp(&b.cpu_s))
+                    .min_by(|a, b| {
+                        let unsaved = a.kept.is_none().cmp(&b.kept.is_none());
+                        unsaved.then(a.cpu_s.total_cmp(&b.cpu_s))
+                    })
                     .expect("a failure group must have at least one run"),
             })
             .collect();
@@ -478,11 +561,20 @@ impl Sweep {
     /// Returns the worst status among the failures, or `None` if nothing failed. A canary whose bug
     /// was not found counts as invalid if all its seeds ran, and otherwise as unknown.
     pub fn worst(&self) -> Option<RunStatus> {
-        let missed = (!self.missed_canaries().is_empty()).then_some(RunStatus::Invalid);
+        let is_new = |canary| self.known_miss(canary).is_none();
+        let missed = self
+            .missed_canaries()
+            .into_iter()
+            .any(is_new)
+            .then_some(RunStatus::Invalid);
         let undecided = (!self.undecided_canaries().is_empty()).then_some(RunStatus::Unknown);
         self.failures()
             .iter()
-            .map(|r| r.verdict)
+            .map(|r| match r.verdict {
+                // The violations of this run are known.
+                RunStatus::Invalid if covers("unknown", r.group()) => RunStatus::Unknown,
+                verdict => verdict,
+            })
             .max()
             .max(missed)
             .max(undecided)

@@ -1,7 +1,7 @@
 //! Aggregates the runs of one scenario. To scale to large sweeps, a full record is kept only for a
 //! run that failed or found a canary's planted bug.
 
-use crate::{Record, RunStatus, TestResult, recovery::RecoveryTimes};
+use crate::{Record, RunStatus, TestResult, known::Match, recovery::RecoveryTimes};
 use squall_history::OpCounts;
 use squall_judge::VerdictKind;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,9 +31,27 @@ impl std::fmt::Display for Seed {
 pub(crate) struct RunSummary {
     pub(crate) verdict: RunStatus,
     pub(crate) test_result: TestResult,
+    /// True if the run failed, but only in known ways.
+    pub(crate) is_known: bool,
     pub(crate) cpu_ms: u32,
     digest: Box<str>,
     pub(crate) saved_dir: Option<Box<str>>,
+}
+
+/// The runs of one scenario that have the same known failure.
+#[derive(Clone, Debug)]
+pub(crate) struct KnownRuns {
+    seeds: BTreeSet<Seed>,
+    /// The first run that was saved, or else the first run.
+    pub(crate) example: Record,
+    /// The summary of the example's violation.
+    pub(crate) summary: String,
+}
+
+impl KnownRuns {
+    pub(crate) fn count(&self) -> u64 {
+        self.seeds.len() as u64
+    }
 }
 
 /// The frequency of an event or a fault kind: the number of runs that had it, and its total
@@ -79,6 +97,8 @@ pub(crate) struct Tally {
     runs: BTreeMap<Seed, RunSummary>,
     /// The full records of the runs that failed or found a canary's planted bug.
     full_records: BTreeMap<Seed, Record>,
+    /// The runs that failed only in known ways, by the index of the entry and the fingerprint.
+    pub(crate) known: BTreeMap<(usize, String), KnownRuns>,
     /// The number of runs that are not canary runs.
     pub(crate) non_canary_runs: u64,
     pub(crate) ok: u64,
@@ -128,7 +148,8 @@ fn count(into: &mut BTreeMap<String, Frequency>, from: &BTreeMap<String, u64>, i
 }
 
 impl Tally {
-    pub(crate) fn add(&mut self, record: Record) -> AddResult {
+    /// Adds a run. `matches` is empty unless the run failed only in known ways.
+    pub(crate) fn add(&mut self, record: Record, matches: Vec<Match>) -> AddResult {
         let seed = Seed::of(&record.seed);
         if let Some(known) = self.runs.get(&seed) {
             if !has_verdict(record.verdict) {
@@ -144,10 +165,11 @@ impl Tally {
             // The earlier run had no verdict, so it contributed only to the run count.
             self.non_canary_runs -= u64::from(record.canary.is_none());
             self.full_records.remove(&seed);
-            self.insert(seed, record);
+            self.remove_known(&seed);
+            self.insert(seed, record, matches);
             return AddResult::Instead;
         }
-        self.insert(seed, record);
+        self.insert(seed, record, matches);
         AddResult::New
     }
 
@@ -167,12 +189,39 @@ impl Tally {
         };
         if let Some(summary) = self.runs.get_mut(&seed) {
             (summary.verdict, summary.test_result) = (record.verdict, record.test_result());
+            summary.is_known = false;
         }
+        self.remove_known(&seed);
         self.full_records.insert(seed, record);
         AddResult::Differs
     }
 
-    fn insert(&mut self, seed: Seed, record: Record) {
+    fn remove_known(&mut self, seed: &Seed) {
+        self.known.retain(|_, runs| {
+            runs.seeds.remove(seed);
+            !runs.seeds.is_empty()
+        });
+    }
+
+    fn insert_known(&mut self, seed: &Seed, record: &Record, found: Match) {
+        let entry = self.known.entry((found.entry, found.fingerprint));
+        let runs = entry.or_insert_with(|| KnownRuns {
+            seeds: BTreeSet::new(),
+            example: record.clone(),
+            summary: found.summary.clone(),
+        });
+        runs.seeds.insert(seed.clone());
+        if runs.example.kept.is_none() && record.kept.is_some() {
+            (runs.example, runs.summary) = (record.clone(), found.summary);
+        }
+    }
+
+    /// Returns the number of runs that failed only in known ways.
+    pub(crate) fn known_runs(&self) -> usize {
+        self.runs.values().filter(|run| run.is_known).count()
+    }
+
+    fn insert(&mut self, seed: Seed, record: Record, matches: Vec<Match>) {
         let (verdict, test_result) = (record.verdict, record.test_result());
         let is_decided = matches!(verdict, RunStatus::Valid | RunStatus::Invalid);
         self.non_canary_runs += u64::from(record.canary.is_none());
@@ -214,6 +263,7 @@ impl Tally {
         let summary = RunSummary {
             verdict,
             test_result,
+            is_known: !matches.is_empty(),
             cpu_ms: thousandths(record.cpu_s) as u32,
             digest: record.digest.as_str().into(),
             saved_dir: record.kept.as_deref().map(Into::into),
@@ -237,7 +287,11 @@ impl Tally {
         {
             self.missed.insert(name);
         }
-        if test_result != TestResult::Met {
+        if !matches.is_empty() {
+            for found in matches {
+                self.insert_known(&seed, &record, found);
+            }
+        } else if test_result != TestResult::Met {
             self.full_records.insert(seed, record);
         }
     }

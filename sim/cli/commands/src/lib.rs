@@ -83,7 +83,7 @@ enum Command {
     Bench(commands::bench::Args),
     /// Check that this computer can run unmodified binaries, and show how to fix what is missing
     #[cfg(feature = "etcd")]
-    Doctor(commands::doctor::Args),
+    Doctor(WithSystem<commands::doctor::Args>),
     /// Print a shell completion script
     Completions {
         /// The shell to generate completions for
@@ -186,7 +186,7 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
         #[cfg(feature = "etcd")]
         Command::Bench(args) => commands::bench::run(&args, &systems),
         #[cfg(feature = "etcd")]
-        Command::Doctor(args) => Ok(commands::doctor::run(&args)),
+        Command::Doctor(with) => commands::doctor::run(&with, &systems),
         Command::Completions { shell } => {
             clap_complete::generate(shell, &mut Cli::command(), "squall", &mut std::io::stdout());
             Ok(Exit::Ok)

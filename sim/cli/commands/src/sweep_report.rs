@@ -4,7 +4,7 @@ use crate::{
     format::FormatOf,
     terminal::{columns, print_error, print_nondeterminism_causes, show},
 };
-use squall_engine::{Error, Exit, sweep::SweepOutcome};
+use squall_engine::{Error, Exit, known::KnownSources, sweep::SweepOutcome};
 use squall_report::{Format, ReportKind, Sweep};
 use std::{
     fs::{self, File},
@@ -42,9 +42,22 @@ pub(crate) struct Output {
     /// a kind of operation that never succeeded
     #[arg(long)]
     pub(crate) strict: bool,
+    /// Apply this list of known failures in addition to ./known-failures.yaml; can be repeated
+    #[arg(long, value_name = "FILE")]
+    known_failures: Vec<PathBuf>,
+    /// Treat known failures like any other
+    #[arg(long, conflicts_with = "known_failures")]
+    no_known_failures: bool,
 }
 
 impl Output {
+    pub(crate) fn known_sources(&self) -> KnownSources {
+        let mut sources = KnownSources::default();
+        sources.files.clone_from(&self.known_failures);
+        sources.disabled = self.no_known_failures;
+        sources
+    }
+
     /// Writes a placeholder failure to the `--junit` file, and then calls `command`. If the command
     /// does not complete, for example because the process is killed, the file still reports a
     /// failure.

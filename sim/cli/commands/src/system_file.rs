@@ -2,10 +2,10 @@
 //!
 //! This option is the only way to start a binary. No file or environment variable selects one.
 
-use squall_engine::{Error, Systems};
+use squall_engine::{Error, Systems, night::JobExtras};
 #[cfg(feature = "etcd")]
 use {
-    squall_binary::{BinaryPack, Overrides, SystemFile},
+    squall_binary::{BinaryPack, HostNeeds, Overrides, SystemFile},
     squall_run::Pack,
     std::{collections::BTreeMap, path::PathBuf, sync::Arc},
 };
@@ -66,6 +66,11 @@ pub(crate) fn of_worker(builtin: &Systems) -> Result<Systems, Error> {
 
 #[cfg(not(feature = "etcd"))]
 impl SystemOptions {
+    /// Returns nothing to install, because this build cannot run binaries.
+    pub(crate) fn job_extras(&self) -> Result<JobExtras, Error> {
+        Ok(JobExtras::default())
+    }
+
     /// Returns `builtin`, because this build cannot run binaries.
     pub(crate) fn apply(&self, builtin: &Systems, _will_run: bool) -> Result<Systems, Error> {
         Ok(builtin.clone())
@@ -74,6 +79,33 @@ impl SystemOptions {
 
 #[cfg(feature = "etcd")]
 impl SystemOptions {
+    fn overrides(&self) -> Result<Overrides, Error> {
+        let mut overrides = Overrides::default();
+        (overrides.binary, overrides.role_binaries) = by_role("--node-binary", &self.node_binary)?;
+        (overrides.upgrade_binary, overrides.role_upgrade_binaries) =
+            by_role("--upgrade-binary", &self.upgrade_binary)?;
+        Ok(overrides)
+    }
+
+    /// Returns what a job needs in order to run the system file, if one was given.
+    pub(crate) fn job_extras(&self) -> Result<JobExtras, Error> {
+        let mut extras = JobExtras::default();
+        let Some(path) = &self.system else {
+            return Ok(extras);
+        };
+        let needs = HostNeeds::of(
+            &SystemFile::load(path).map_err(convert)?,
+            &self.overrides()?,
+        );
+        extras.programs.extend(needs.programs);
+        extras.files.push(path.clone());
+        extras.files.extend(needs.files);
+        (extras.packages, extras.system_commands) = (needs.packages, needs.commands);
+        let list = path.with_extension(squall_engine::known::DEFAULT_FILE);
+        extras.known_failures.extend(list.exists().then_some(list));
+        Ok(extras)
+    }
+
     /// Returns `builtin`, with the system file's pack as the default system if one was given. If
     /// `will_run` is true, fails unless its binaries can run here.
     pub(crate) fn apply(&self, builtin: &Systems, will_run: bool) -> Result<Systems, Error> {
@@ -87,10 +119,7 @@ impl SystemOptions {
                 "the system file {path} must be a regular file"
             )));
         }
-        let mut overrides = Overrides::default();
-        (overrides.binary, overrides.role_binaries) = by_role("--node-binary", &self.node_binary)?;
-        (overrides.upgrade_binary, overrides.role_upgrade_binaries) =
-            by_role("--upgrade-binary", &self.upgrade_binary)?;
+        let overrides = self.overrides()?;
         let file = SystemFile::load(path).map_err(convert)?;
         file.check_has_clients().map_err(convert)?;
         let pack = BinaryPack::new(file, &overrides);

@@ -2,7 +2,7 @@
 
 use super::site::{Files, Outcome, Site, list, scalar, unpack};
 use serde_json::Value;
-use std::{collections::BTreeMap, fs, path::PathBuf};
+use std::{collections::BTreeMap, fs, os::unix::fs::PermissionsExt as _, path::PathBuf};
 
 /// Creates the volumes of a pod, and returns a map from each mount path to the local directory that
 /// emulates it.
@@ -32,6 +32,10 @@ fn mounts(site: &Site, objects: &[Value], pod: &Value) -> BTreeMap<String, PathB
                 &list(&map["items"]).iter().map(file).collect::<Files>(),
                 &dir.join("..data"),
             );
+            for item in list(&map["items"]) {
+                let mode = fs::Permissions::from_mode(item["mode"].as_u64().unwrap() as u32);
+                fs::set_permissions(dir.join("..data").join(scalar(&item["path"])), mode).unwrap();
+            }
             for name in fs::read_dir(dir.join("..data"))
                 .unwrap()
                 .map(|entry| entry.unwrap().file_name())

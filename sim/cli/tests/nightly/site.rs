@@ -198,6 +198,11 @@ impl Site {
     /// Runs `squall night init` to generate a short nightly job for `scheduler`. The job is split
     /// into two parallel tasks, except for cron.
     pub fn generate(&self, scheduler: &str) {
+        self.generate_with(scheduler, &[]);
+    }
+
+    /// Like [`Site::generate`], with further arguments.
+    pub fn generate_with(&self, scheduler: &str, extra: &[&str]) {
         let count = super::SEEDS.to_string();
         let mut args = vec![
             "night",
@@ -219,6 +224,7 @@ impl Site {
                 "0123abc",
             ]);
         }
+        args.extend(extra);
         expect_exit(&self.squall(&args), 0);
     }
 

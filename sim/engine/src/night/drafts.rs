@@ -163,9 +163,12 @@ fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
     };
     // A single replay cannot show that two runs differ.
     if !last.fingerprint.starts_with("harness/non-deterministic") {
+        let replay = saved
+            .replay_command()
+            .with_system_of(&history.command(finding));
         text.push_str(&format!(
             "To replay the saved run:\n\n{}\n",
-            code_block("sh", &saved.replay_command().to_string())
+            code_block("sh", &replay.to_string())
         ));
     }
     let read = |path: PathBuf| fs::read_to_string(path).ok();

@@ -96,16 +96,38 @@ pub enum NightError {
     /// This scenario is not below the current directory, so a ConfigMap cannot hold it.
     #[error(
         "{} is outside the current directory, so the job's ConfigMap cannot include it: copy the \
-         scenario into the current directory",
+         file into the current directory",
         .0.display()
     )]
     ScenarioOutsideProject(PathBuf),
+    /// The system file can run none of the scenarios in this directory.
+    #[error("{} has no scenario that the system file can run: name other scenarios", .0.display())]
+    NoScenarioFits(PathBuf),
+    /// The service needs this program or file, which the job's pods would lack.
+    #[error(
+        "the service needs `{0}`, which the pods would lack. Add an `install` section to the \
+         system file, or pass --install COMMAND or --image NAME"
+    )]
+    ServiceNotInstalled(String),
+    /// The service needs this file or directory, which a ConfigMap cannot hold.
+    #[error(
+        "the job's ConfigMap cannot hold {}, because it takes only 200 KiB of text from below the \
+         current directory. Pass --repository URL or --image NAME",
+        .0.display()
+    )]
+    FileNotCarried(PathBuf),
+    /// An install command has text that a scheduler would change.
+    #[error(
+        "job files cannot hold an install command with `${{{{`, `$$` or control characters: move \
+         the command into a script"
+    )]
+    CommandNotEmbeddable,
     /// No scenario files were found for the ConfigMap.
     #[error("there are no scenarios to copy into the job")]
     NoScenarios,
     /// The scenarios do not fit into a ConfigMap.
     #[error(
-        "the scenarios exceed the 200 KiB limit for the job's ConfigMap: pass --repository URL or \
+        "the files exceed the 200 KiB limit for the job's ConfigMap: pass --repository URL or \
          --image NAME"
     )]
     ConfigMapTooLarge,

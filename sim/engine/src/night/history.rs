@@ -10,9 +10,10 @@ use crate::{
     Error,
     build_info::checked_out_commit,
     clock::unix_ms,
+    known::{self, KnownSources},
     sweep::{manifest::MANIFEST_FILE, records::read_sweep},
 };
-use squall_report::{KnownIssue, NightlyEntry, NightlyHistory, NightlyRun};
+use squall_report::{KnownFailure, KnownIssue, NightlyEntry, NightlyHistory, NightlyRun};
 use std::{
     collections::BTreeSet,
     fs::{self, File},
@@ -37,8 +38,9 @@ pub fn add_sweeps(
     if path.exists() {
         read_into(&mut history, path, on_warning)?;
     }
+    history.apply(&KnownSources::default().load(vec![])?);
     for dir in sweeps.iter().map(|dir| resolve_latest(dir)) {
-        let (manifest, sweep) = read_sweep(&dir)?;
+        let (manifest, sweep) = read_sweep(&dir, history.sorted().1)?;
         if sweep.runs() == 0 {
             return Err(NightError::EmptySweep(dir).into());
         }
@@ -59,15 +61,20 @@ pub fn add_sweeps(
         let is_same = |other: &NightlyRun| {
             other.digest == night.digest && (is_undated || other.at == night.at)
         };
-        if history.sorted().0.iter().any(is_same) {
+        let earlier = history.sorted().0.into_iter().find(is_same);
+        if let Some(earlier) = &earlier {
             on_warning(NightWarning::AlreadyAdded {
                 sweep: dir,
                 history: path.to_path_buf(),
             });
-            continue;
+            // The result reflects the current known failures, which may uncover other violations.
+            (night.at, night.commit) = (earlier.at, earlier.commit.clone());
+            history.remove(earlier);
         }
         let line = NightlyHistory::line(&night, &sweep);
-        append(path, &line)?;
+        if earlier.is_none() {
+            append(path, &line)?;
+        }
         let parsed = history.read(line.as_bytes());
         parsed.map_err(|reason| Error::invalid_file(path, reason))?;
     }
@@ -86,23 +93,65 @@ pub fn mark_known(
 ) -> Result<(), Error> {
     let mut history = NightlyHistory::default();
     read_into(&mut history, path, on_warning)?;
-    let (nights, _) = history.sorted();
-    let findings = nights.iter().flat_map(|night| &night.found);
-    let fingerprints: BTreeSet<&str> = findings.map(|f| f.fingerprint.as_str()).collect();
-    let prefix = format!("{}/", known.fingerprint);
-    let is_covered = |found: &&str| *found == known.fingerprint || found.starts_with(&prefix);
-    if !fingerprints.iter().any(is_covered) {
-        return Err(Error::Night(NightError::UnknownFinding {
-            path: path.to_path_buf(),
-            fingerprint: known.fingerprint,
-            known: fingerprints.into_iter().map(escape_line).collect(),
-        }));
-    }
+    check_finding(&history, path, &known.fingerprint)?;
     let line = serde_json::to_string(&NightlyEntry::Known(known));
     append(
         path,
         &line.expect("a nightly history entry must serialize to JSON"),
     )
+}
+
+/// Appends `entry` to the known failures in the file `list`.
+///
+/// If `with_consequences` is true and `nights.jsonl` shows that other violations follow this one,
+/// also appends and returns an entry for those. See [`NightlyHistory::consequences_of`].
+pub fn add_known_failure(
+    list: &Path,
+    entry: &KnownFailure,
+    with_consequences: bool,
+    on_warning: &dyn Fn(NightWarning),
+) -> Result<Option<KnownFailure>, Error> {
+    known::append(list, entry)?;
+    let (path, mut history) = (Path::new(known::DEFAULT_HISTORY), NightlyHistory::default());
+    // The failure may come from a job whose history is elsewhere.
+    if !path.exists() {
+        return Ok(None);
+    }
+    read_into(&mut history, path, on_warning)?;
+    for fingerprint in &entry.fingerprints {
+        if let Err(error) = check_finding(&history, path, fingerprint) {
+            on_warning(NightWarning::NotInHistory(error));
+        }
+    }
+    let consequences = history.consequences_of(entry).filter(|_| with_consequences);
+    consequences
+        .iter()
+        .try_for_each(|entry| known::append(list, entry))?;
+    Ok(consequences)
+}
+
+/// Fails unless `history`, from the file at `path`, has a finding whose fingerprint is `fingerprint`
+/// or starts with its parts.
+fn check_finding(
+    history: &NightlyHistory,
+    path: &Path,
+    fingerprint: &str,
+) -> Result<(), NightError> {
+    let (nights, _) = history.sorted();
+    let findings = nights.iter().flat_map(|night| &night.found);
+    let fingerprints: BTreeSet<&str> = findings.map(|f| f.fingerprint.as_str()).collect();
+    let prefix = format!("{fingerprint}/");
+    if fingerprints
+        .iter()
+        .any(|found| *found == fingerprint || found.starts_with(&prefix))
+    {
+        return Ok(());
+    }
+    Err(NightError::UnknownFinding {
+        path: path.to_path_buf(),
+        fingerprint: fingerprint.to_string(),
+        known: fingerprints.into_iter().map(escape_line).collect(),
+    })
 }
 
 /// Combines the given history files, and writes the result to `out` as an HTML page.
@@ -118,6 +167,7 @@ pub fn write_page(
     if history.sorted().0.is_empty() {
         return Err(NightError::EmptyHistory.into());
     }
+    history.apply(&KnownSources::default().load(vec![])?);
     fs::write(out, history.page(unix_ms())).map_err(Error::io(out))
 }
 

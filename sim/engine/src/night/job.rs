@@ -3,13 +3,15 @@
 use super::{
     error::NightError,
     kubernetes,
-    options::{JobKind, JobOptions, Scheduler},
+    options::{JobExtras, JobKind, JobOptions, JobValue, Scheduler},
+    scenarios, service,
     setup::{self, Host, Setup},
     template::{Values, flag, render},
     warning::{NightWarning, OnWarning},
 };
 use crate::{
     Error, Systems,
+    known::KnownSources,
     sweep::{PreparedSweep, Selection, SweepOptions, launcher::without_leading_dash},
 };
 use squall_report::CommandLine;
@@ -35,6 +37,11 @@ const GITLAB_MAX_SHARDS: u64 = 200;
 /// The file that GitLab reads first.
 const GITLAB_MAIN_FILE: &str = ".gitlab-ci.yml";
 
+/// The commands that undo the replacement of a committed history's marks by a cached history.
+const RESTORE_MARKS: &str = r#"# The nights come from the cache, and any marks from the repository.
+{ grep -asv '^{"known"' nights.jsonl; git grep -h '^{"known"' HEAD -- nights.jsonl; } >nights.new || true
+mv nights.new nights.jsonl"#;
+
 /// The files that [`generate_job`] wrote, and the instructions for using them.
 #[derive(Debug)]
 pub struct GeneratedJob {
@@ -55,15 +62,27 @@ pub fn generate_job(
     systems: &Systems,
     on_warning: &dyn Fn(NightWarning),
 ) -> Result<GeneratedJob, Error> {
+    generate_job_with(options, &JobExtras::default(), systems, on_warning)
+}
+
+/// Like [`generate_job`], for a job that also installs a service or has further lists of known
+/// failures.
+pub fn generate_job_with(
+    options: &JobOptions,
+    extras: &JobExtras,
+    systems: &Systems,
+    on_warning: &dyn Fn(NightWarning),
+) -> Result<GeneratedJob, Error> {
     options.validate(on_warning)?;
-    let (scheduler, mode) = (options.scheduler, options.kind.name());
+    validate_extras(extras)?;
+    let scheduler = options.scheduler;
     let in_image = scheduler == Scheduler::Kubernetes && options.image.is_some();
     let host = match (in_image, scheduler.is_script()) {
         (true, _) => Host::Image,
         (false, true) => Host::Local,
         (false, false) => Host::Remote,
     };
-    let scenarios = options.scenario_paths();
+    let scenarios = scenarios::choose(options, systems, on_warning)?;
     let missing = scenarios.iter().find(|path| !path.exists());
     if let Some(path) = missing.cloned() {
         if !in_image && options.repository.is_none() {
@@ -72,23 +91,30 @@ pub fn generate_job(
         on_warning(NightWarning::ScenariosNotChecked(path));
     }
     let setup = Setup::choose(options, host, on_warning)?;
-    let mut values = options.template_values(&setup, &scenarios)?;
+    let mut values = options.template_values(&setup, &scenarios, extras)?;
+    values.extend(service::steps(options, extras, host, on_warning)?);
     if setup.is_this_program && missing.is_none() {
         validate_selection(&scenarios, systems)?;
     }
     if scheduler == Scheduler::Kubernetes {
         values.extend(kubernetes::sources(
-            options, &setup, &scenarios, on_warning,
+            options, extras, &setup, &scenarios, systems, on_warning,
         )?);
     }
 
+    write_job(options, &values)
+}
+
+/// Renders the scheduler's templates, and writes the files.
+fn write_job(options: &JobOptions, values: &Values) -> Result<GeneratedJob, Error> {
+    let (scheduler, mode) = (options.scheduler, options.kind.name());
     let mut files = Vec::new();
     for (name, template) in scheduler.templates() {
         let path = options.out.join(name.replace("MODE", mode));
         if path.exists() && !options.overwrite {
             return Err(NightError::FileExists(path).into());
         }
-        files.push((path, render(template, &values)));
+        files.push((path, render(template, values)));
     }
     let gitlab_main = options.out.join(GITLAB_MAIN_FILE);
     if scheduler == Scheduler::Gitlab && !gitlab_main.exists() {
@@ -232,18 +258,8 @@ impl JobOptions {
         })
     }
 
-    /// Returns the scenario paths as command-line arguments.
-    fn scenario_paths(&self) -> Vec<PathBuf> {
-        if self.scenarios.is_empty() {
-            let nightly = Some("scenarios/nightly").filter(|dir| Path::new(dir).is_dir());
-            return vec![nightly.unwrap_or("scenarios").into()];
-        }
-        let paths = self.scenarios.iter().map(|path| Path::new(&**path));
-        paths.map(without_leading_dash).collect()
-    }
-
     /// Returns the arguments of `sweep` that all shards have in common.
-    fn sweep_arguments(&self, scenarios: &[PathBuf]) -> String {
+    fn sweep_arguments(&self, scenarios: &[PathBuf], extras: &JobExtras) -> String {
         let (default_count, until_quiet) = match self.kind {
             JobKind::PullRequest => (100_000, ""),
             JobKind::Nightly => (500_000, ""),
@@ -255,11 +271,10 @@ impl JobOptions {
             _ => squall_scenario::format_duration(self.budget()),
         };
         let mut paths: Vec<String> = scenarios.iter().map(CommandLine::quote).collect();
-        for (name, path) in squall_report::system_options() {
-            paths.extend([
-                name.to_string(),
-                CommandLine::quote(without_leading_dash(path)),
-            ]);
+        paths.extend(service::system_arguments());
+        for list in &extras.known_failures {
+            let list = CommandLine::quote(without_leading_dash(list));
+            paths.push(format!("--known-failures {list}"));
         }
         format!(
             "{} --count {} --time-budget {budget}{until_quiet} --shrink",
@@ -269,7 +284,12 @@ impl JobOptions {
     }
 
     /// Returns the values of the templates' placeholders.
-    fn template_values(&self, setup: &Setup, scenarios: &[PathBuf]) -> Result<Values, NightError> {
+    fn template_values(
+        &self,
+        setup: &Setup,
+        scenarios: &[PathBuf],
+        extras: &JobExtras,
+    ) -> Result<Values, NightError> {
         let shard_count = self.shards.unwrap_or(DEFAULT_SHARDS).max(1);
         let shard_indexes: Vec<String> = (1..=shard_count).map(|i| i.to_string()).collect();
         let (up, out) = if self.scheduler.is_script() {
@@ -294,7 +314,8 @@ impl JobOptions {
             ("ARTIFACT_DIR", artifact_dir.to_string()),
             ("SET_PATH", setup.set_path.clone()),
             ("PROGRAM", setup.program.clone()),
-            ("SELECTION", self.sweep_arguments(scenarios)),
+            ("SELECTION", self.sweep_arguments(scenarios, extras)),
+            ("RESTORE_MARKS", RESTORE_MARKS.to_string()),
             ("IMAGE", image.to_string()),
             ("TASKS", shard_count.to_string()),
             ("PARALLEL", flag(shard_count > 1)),
@@ -325,6 +346,24 @@ fn script_directory(out: &Path) -> Result<(String, String), NightError> {
     }
     let prefix = CommandLine::quote(Path::new(".").join(out)) + "/";
     Ok((up, prefix))
+}
+
+/// Checks the lists of known failures, and that job files can hold the paths and package names.
+fn validate_extras(extras: &JobExtras) -> Result<(), Error> {
+    let system = squall_report::system_options().iter().map(|(_, path)| path);
+    let paths = system.chain(&extras.known_failures);
+    let paths = paths.map(|path| path.to_str().unwrap_or_default());
+    for text in paths.chain(extras.packages.iter().map(String::as_str)) {
+        text.parse::<JobValue>()?;
+    }
+    let sources = KnownSources {
+        files: extras.known_failures.clone(),
+        disabled: false,
+    };
+    sources
+        .load(vec![])
+        .map(drop)
+        .map_err(|cause| Error::JobNotWritten(Box::new(cause)))
 }
 
 /// Prepares a sweep of `scenarios` without running it, so that invalid scenarios are reported now

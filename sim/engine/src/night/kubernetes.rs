@@ -2,30 +2,40 @@
 
 use super::{
     error::NightError,
-    options::{JobOptions, JobValue},
+    options::{JobExtras, JobOptions, JobValue},
+    service::{system_file, within_project},
     setup::{Setup, warn_if_local},
     template::{Values, flag},
-    warning::OnWarning,
+    warning::{NightWarning, OnWarning},
 };
-use crate::{Error, input, scenario::find_files, sweep::selection::regressions_dir};
+use crate::{
+    Error, Systems, input, known::DEFAULT_FILE, scenario::find_files,
+    sweep::selection::regression_files,
+};
 use squall_build::portable_url;
 use squall_report::CommandLine;
 use std::{
-    path::{Component, Path, PathBuf},
+    collections::BTreeMap,
+    fs,
+    os::unix::fs::MetadataExt as _,
+    path::{Path, PathBuf},
     process::Command,
 };
+use walkdir::WalkDir;
 
 /// The maximum size of the scenarios in a ConfigMap, in bytes. `kubectl apply` stores the whole
 /// object in an annotation, which is limited to 256 KiB.
 const MAX_CONFIG_MAP_BYTES: usize = 200 << 10;
 
 /// Returns the template values that give the pods the project's files: a repository to clone or, if
-/// no clone is needed, a ConfigMap of the scenarios. All values are empty if the job's image
+/// no clone is needed, a ConfigMap with copies. All values are empty if the job's image
 /// already contains the files.
 pub(super) fn sources(
     options: &JobOptions,
+    extras: &JobExtras,
     setup: &Setup,
     scenarios: &[PathBuf],
+    systems: &Systems,
     on_warning: OnWarning<'_>,
 ) -> Result<Values, Error> {
     let (mut clone, mut data, mut items) = (String::new(), Vec::new(), Vec::new());
@@ -37,7 +47,9 @@ pub(super) fn sources(
         warn_if_local(&url, "--repository", on_warning);
         clone = CommandLine::quote(&*url);
     } else if options.image.is_none() {
-        (data, items) = config_map(scenarios)?;
+        let mut files = sweep_files(scenarios, extras, systems)?;
+        add_service_files(&mut files, extras, on_warning)?;
+        (data, items) = config_map(&files)?;
     }
     Ok(vec![
         ("COPY", flag(!clone.is_empty() || !data.is_empty())),
@@ -47,28 +59,89 @@ pub(super) fn sources(
     ])
 }
 
-/// Returns the YAML lines of a ConfigMap's `data` and of its volume's `items`, for the scenarios
-/// and regressions.
-fn config_map(scenarios: &[PathBuf]) -> Result<(Vec<String>, Vec<String>), Error> {
-    let mut paths = Vec::from_iter(regressions_dir());
-    paths.extend_from_slice(scenarios);
+/// The contents of the files in a ConfigMap, by their paths in the project.
+type Files = BTreeMap<PathBuf, String>;
+
+/// Reads the scenarios, the regressions that fit the system, and the lists of known failures.
+fn sweep_files(
+    scenarios: &[PathBuf],
+    extras: &JobExtras,
+    systems: &Systems,
+) -> Result<Files, Error> {
+    let mut paths = [regression_files(systems)?, find_files(scenarios)?].concat();
+    if paths.is_empty() {
+        return Err(NightError::NoScenarios.into());
+    }
+    paths.extend(Some(PathBuf::from(DEFAULT_FILE)).filter(|path| path.exists()));
+    paths.extend_from_slice(&extras.known_failures);
+    paths.extend(system_file().map(Path::to_path_buf));
+    let read = |path: PathBuf| match within_project(&path) {
+        Some(name) => Ok((name, input::read(&path)?)),
+        None => Err(NightError::ScenarioOutsideProject(path).into()),
+    };
+    paths.into_iter().map(read).collect()
+}
+
+/// Adds the files that the system file or an install command refers to.
+fn add_service_files(
+    files: &mut Files,
+    extras: &JobExtras,
+    on_warning: OnWarning<'_>,
+) -> Result<(), NightError> {
+    for path in extras.files.iter().filter(|path| path.is_relative()) {
+        if within_project(path).is_some_and(|name| files.contains_key(&name)) {
+            continue;
+        }
+        match read_text_below(path) {
+            Some(found) => files.extend(found),
+            None if extras.has_commands() => on_warning(NightWarning::FileNotCarried(path.clone())),
+            None => return Err(NightError::FileNotCarried(path.clone())),
+        }
+    }
+    let project = Path::new("");
+    let system_dir = system_file().and_then(Path::parent).unwrap_or(project);
+    for (dir, commands) in [
+        (system_dir, &extras.system_commands),
+        (project, &extras.commands),
+    ] {
+        let words = commands.iter().flat_map(|line| line.split_whitespace());
+        let named = words
+            .map(|word| dir.join(word))
+            .filter(|path| path.is_file());
+        files.extend(named.filter_map(|path| read_text_below(&path)).flatten());
+    }
+    Ok(())
+}
+
+/// Reads the files at or below `path`. Returns `None` if a ConfigMap cannot hold them.
+fn read_text_below(path: &Path) -> Option<Files> {
+    let (mut files, mut space) = (Files::new(), MAX_CONFIG_MAP_BYTES as u64);
+    let walk = WalkDir::new(path).follow_links(true).into_iter();
+    for entry in walk.filter_entry(|entry| entry.file_name() != "__pycache__") {
+        let entry = entry.ok()?;
+        if entry.file_type().is_file() {
+            space = space.checked_sub(entry.metadata().ok()?.len())?;
+            files.insert(
+                within_project(entry.path())?,
+                fs::read_to_string(entry.path()).ok()?,
+            );
+        }
+    }
+    (!files.is_empty()).then_some(files)
+}
+
+/// Returns the YAML lines of a ConfigMap's `data` and of its volume's `items`.
+fn config_map(files: &Files) -> Result<(Vec<String>, Vec<String>), Error> {
     let quote = |text: &str| serde_json::Value::from(text).to_string();
     let (mut data, mut items) = (Vec::new(), Vec::new());
-    for (i, file) in find_files(&paths)?.into_iter().enumerate() {
-        let mut mounted = PathBuf::from("project");
-        for component in file.components() {
-            match component {
-                Component::CurDir => {}
-                Component::Normal(name) => mounted.push(name),
-                _ => return Err(NightError::ScenarioOutsideProject(file).into()),
-            }
-        }
-        data.push(format!("file-{i}: {}", quote(&input::read(&file)?)));
-        let mounted = quote(&mounted.to_string_lossy());
-        items.push(format!("- {{ key: file-{i}, path: {mounted} }}"));
-    }
-    if data.is_empty() {
-        return Err(NightError::NoScenarios.into());
+    for (i, (path, text)) in files.iter().enumerate() {
+        data.push(format!("file-{i}: {}", quote(text)));
+        let mounted = quote(&Path::new("project").join(path).to_string_lossy());
+        let is_executable = path.metadata().is_ok_and(|meta| meta.mode() & 0o100 != 0);
+        let mode = if is_executable { 0o755 } else { 0o644 };
+        items.push(format!(
+            "- {{ key: file-{i}, path: {mounted}, mode: {mode} }}"
+        ));
     }
     if data.iter().map(String::len).sum::<usize>() > MAX_CONFIG_MAP_BYTES {
         return Err(NightError::ConfigMapTooLarge.into());

@@ -113,3 +113,28 @@ impl JobOptions {
         }
     }
 }
+
+/// What a job needs besides its program and its scenarios.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct JobExtras {
+    /// The lists of known failures to apply in addition to the project's.
+    pub known_failures: Vec<PathBuf>,
+    /// The programs that the service needs on `PATH`.
+    pub programs: Vec<String>,
+    /// The system file, and the files and directories that it refers to.
+    pub files: Vec<PathBuf>,
+    /// The Debian packages to install on a new machine.
+    pub packages: Vec<String>,
+    /// The shell commands that build or install the service, from the system file's directory.
+    pub system_commands: Vec<String>,
+    /// The shell commands to run after those, from the project's directory.
+    pub commands: Vec<String>,
+}
+
+impl JobExtras {
+    /// Returns true if the job runs commands, which may provide any program or file.
+    pub(super) fn has_commands(&self) -> bool {
+        !self.system_commands.is_empty() || !self.commands.is_empty()
+    }
+}

@@ -245,7 +245,7 @@ pub(super) fn local_slurm() -> String {
         .join("\n")
 }
 
-fn prepend_to_path(dir: &Path) -> String {
+pub(super) fn prepend_to_path(dir: &Path) -> String {
     format!("export PATH={}:\"$PATH\"", CommandLine::quote(dir))
 }
 
@@ -258,7 +258,7 @@ fn export_command(name: &str) -> Option<String> {
     ))
 }
 
-fn find_on_path(name: &str) -> Option<PathBuf> {
+pub(super) fn find_on_path(name: &str) -> Option<PathBuf> {
     env::split_paths(&env::var_os("PATH")?)
         .map(|dir| dir.join(name))
         .find(|file| file.is_absolute() && file.is_file())

@@ -1,5 +1,6 @@
 //! Problems that do not prevent generating a job or updating a history.
 
+use super::error::NightError;
 use std::path::PathBuf;
 
 /// The callback that receives warnings.
@@ -37,6 +38,38 @@ pub enum NightWarning {
     /// The job runs the named program, but neither builds nor installs it.
     #[error("the job does not install `{0}`, so that program must already be on the runner's PATH")]
     BinaryNotInstalled(String),
+    /// The service needs this program or file, which the job does not provide.
+    #[error(
+        "the service needs `{0}`, which the job does not provide. Install it where the job runs, \
+         or pass --install COMMAND"
+    )]
+    ServiceNotInstalled(String),
+    /// The service needs this file or directory, which the job's ConfigMap cannot hold.
+    #[error(
+        "the job's ConfigMap does not hold {}, so the install commands must create it. If they \
+         need the project's sources, pass --repository URL",
+        .0.display()
+    )]
+    FileNotCarried(PathBuf),
+    /// A scenario in a directory was left out, because the system file cannot run it.
+    #[error("{}:{line}: left out of the job: {}", path.display(), reason.replace(char::is_control, " "))]
+    ScenarioLeftOut {
+        /// The scenario's file.
+        path: PathBuf,
+        /// The line of its first error.
+        line: usize,
+        /// The message of that error.
+        reason: String,
+    },
+    /// The job names some files of this directory instead of the directory.
+    #[error(
+        "the job names the other files in {} one by one, so generate it again after adding one",
+        .0.display()
+    )]
+    ScenariosListed(PathBuf),
+    /// A failure was marked as known although the history does not have it.
+    #[error(transparent)]
+    NotInHistory(NightError),
     /// A line of a history file could not be parsed, and was skipped.
     #[error("{}:{line}: skipped a damaged line", path.display())]
     DamagedLine {

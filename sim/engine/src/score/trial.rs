@@ -169,6 +169,7 @@ mod tests {
 
     fn set() -> ScenarioSet {
         let entry = |name: &str| ScenarioEntry {
+            swarm: None,
             path: format!("{name}.yaml").into(),
             plan: None,
             within_seeds: None,

@@ -1,7 +1,7 @@
 //! The worker's side of a sweep: runs one seed per request, and writes its record to standard
 //! output.
 
-use super::fork_server;
+use super::{fork_server, later::add_later_violations};
 use crate::{
     Error, Exit, Systems,
     artifacts::{run_dir, save_aborted, save_recorded_to},
@@ -138,6 +138,9 @@ fn execute(
         Some(_) => attempt_record(&checked.report),
         None => Record::of(&checked.report, plan.expect.checker()),
     };
+    if dir.is_some() && record.test_result() == TestResult::Failed {
+        add_later_violations(&mut record, &checked);
+    }
     // This saves failures, and also the run that catches a canary.
     if let Some(dir) = dir.filter(|_| record.test_result() != TestResult::Met) {
         // The verdict is reported even if the run cannot be saved.

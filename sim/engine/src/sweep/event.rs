@@ -41,7 +41,7 @@ pub enum SweepEvent<'a> {
         /// another process.
         total: usize,
     },
-    /// A run has failed.
+    /// A run has failed, and not only in known ways.
     RunFailed(&'a Record),
     /// A run has been recorded.
     Progress {

@@ -22,7 +22,7 @@ use crate::{
     supervise::{self, Output, Termination},
 };
 use squall_history::{Codec, read_jsonl};
-use squall_report::{CanaryResult, Provenance, Record, RunStatus, TestResult};
+use squall_report::{CanaryResult, KnownFailures, Provenance, Record, RunStatus, TestResult};
 use squall_run::CallDifference;
 use squall_scenario::{Plan, Regression};
 use std::{
@@ -37,6 +37,7 @@ pub(super) struct Launcher<'a> {
     pub(super) systems: &'a Systems,
     pub(super) settings: &'a Settings,
     pub(super) bugs: &'a [String],
+    pub(super) known: &'a KnownFailures,
     /// The sweep's directory.
     pub(super) dir: &'a Path,
     /// True if failing runs are saved in `dir`.
@@ -116,12 +117,17 @@ impl Launcher<'_> {
         first: Record,
         server: &mut Option<ForkServer>,
     ) -> Result<Option<Record>, Error> {
+        // A known failure says nothing about the regression's own bug, unless it is that bug.
+        let is_decisive = |record: &Record| {
+            let has_bug = settings
+                .violation
+                .iter()
+                .any(|own| record.broken.contains_key(own));
+            record.test_result() != TestResult::Met && (has_bug || !self.known.covers(record))
+        };
         let mut records = vec![first];
         for number in 1..settings.attempts {
-            if records
-                .last()
-                .is_some_and(|last| last.test_result() != TestResult::Met)
-            {
+            if records.last().is_some_and(is_decisive) {
                 break;
             }
             if self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {

@@ -108,6 +108,7 @@ fn match_files(
                 seeds: 0,
             },
             plan,
+            swarm: None,
             may_share_process: false,
         };
     let mut unmatched_files = files

@@ -7,7 +7,7 @@ use super::{
     settings::Settings,
     shard::Shard,
 };
-use crate::{Error, build_info, environment::Environment, process::hostname};
+use crate::{Error, build_info, environment::Environment, known::KnownSources, process::hostname};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use squall_report::SweepContext;
@@ -40,6 +40,9 @@ pub(crate) struct Manifest {
     /// and are never used to start a binary.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) system_options: Vec<(String, String)>,
+    /// The lists of known failures that the sweep was given.
+    #[serde(default, skip_serializing_if = "KnownSources::is_default")]
+    pub(crate) known_failures: KnownSources,
     /// The path and SHA-256 hash of each scenario file.
     pub(crate) files: Vec<(PathBuf, String)>,
     /// The range of seeds: the first seed, and the exclusive end.
@@ -99,6 +102,7 @@ impl Manifest {
                 .iter()
                 .map(|(name, path)| (name.to_string(), path.display().to_string()))
                 .collect(),
+            known_failures: KnownSources::default(),
             files: hashed.collect::<Result<_, Error>>()?,
             seeds: (selection.seeds.start, selection.seeds.end),
             shard: selection.shard,
@@ -179,6 +183,9 @@ impl Manifest {
         context.timeout = limits.map(|limits| limits.timeout);
         context.memory_limit = limits.map(|limits| limits.memory);
         context.plan_files = self.scenarios.iter().filter_map(plan_file).collect();
+        let swarm =
+            |entry: &ScenarioEntry| Some((entry.expected.scenario.clone(), entry.swarm.clone()?));
+        context.swarms = self.scenarios.iter().filter_map(swarm).collect();
         context
     }
 }

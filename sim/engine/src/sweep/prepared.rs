@@ -18,9 +18,10 @@ use crate::{
     clock::unix_ms,
     environment::software_differences,
     isolate,
+    known::{KnownSources, default_marks},
     shrink::{ShrinkOptions, shrink},
 };
-use squall_report::{RunStatus, SelectedScenario, Sweep};
+use squall_report::{SelectedScenario, Sweep};
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -122,6 +123,20 @@ impl PreparedSweep {
         })
     }
 
+    /// Selects the lists of known failures. With the default `sources`, a resumed sweep keeps those
+    /// that it was started with. Fails if a list cannot be read.
+    pub fn with_known_failures(mut self, sources: &KnownSources) -> Result<PreparedSweep, Error> {
+        if let Some(path) = sources.files.iter().find(|path| path.to_str().is_none()) {
+            return Err(Error::invalid_file(
+                path,
+                "this path must be UTF-8; rename the file",
+            ));
+        }
+        self.manifest.known_failures = sources.or_recorded(&self.manifest.known_failures);
+        self.manifest.known_failures.load(vec![])?;
+        Ok(self)
+    }
+
     /// Returns the scenarios that have runs in this sweep or shard, with their numbers of runs.
     pub fn scenarios(&self) -> Vec<SelectedScenario> {
         expectations(self.manifest.runs(self.manifest.shard))
@@ -138,12 +153,13 @@ impl PreparedSweep {
         on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
     ) -> Result<SweepOutcome, Error> {
         isolate::require_workers()?;
+        let known = self.manifest.known_failures.load(default_marks())?;
         let dir = match &self.resumed_dir {
             Some(dir) => dir.clone(),
             None => create_report_dir(&self.reports)?,
         };
         self.manifest.save(&dir)?;
-        let log = RecordLog::open(&dir, on_event)?;
+        let log = RecordLog::open(&dir, known, on_event)?;
         let selected = self.scenarios();
         if selected.is_empty() && self.manifest.shard.is_some() {
             let mut outcome = SweepOutcome::new(Sweep::default(), dir);
@@ -212,6 +228,7 @@ impl PreparedSweep {
             systems,
             settings: &self.settings,
             bugs: &self.manifest.bugs,
+            known: &log.sweep.known_failures().clone(),
             dir,
             saves_failures: true,
             cancel,
@@ -242,7 +259,7 @@ fn write_interim_reports(sweep: &Sweep, dir: &Path, on_event: OnEvent<'_>) {
 fn shrink_examples(sweep: &Sweep, systems: &Systems, cancel: &AtomicBool, on_event: OnEvent<'_>) {
     for group in sweep.groups() {
         if let Some(dir) = group.cheapest.kept.as_deref().map(Path::new)
-            && group.cheapest.verdict == RunStatus::Invalid
+            && group.cheapest.replayable_violation().is_some()
             && !cancel.load(Ordering::Relaxed)
         {
             on_event(SweepEvent::Shrinking(dir));

@@ -11,8 +11,8 @@ use super::{
     schedule::{ScheduledRun, expectations},
     usage::Usage,
 };
-use crate::Error;
-use squall_report::{AddResult, RECORD_FORMAT, Record, Sweep};
+use crate::{Error, known::KnownSources};
+use squall_report::{AddResult, KnownFailures, KnownIssue, RECORD_FORMAT, Record, Sweep};
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -49,14 +49,16 @@ fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     bytes.split(|b| *b == b'\n').filter(|line| !line.is_empty())
 }
 
-/// Reads the manifest and all records of the sweep in `dir`.
-pub(crate) fn read_sweep(dir: &Path) -> Result<(Manifest, Sweep), Error> {
+/// Reads the manifest and all records of the sweep in `dir`. `marks` are added to its known
+/// failures.
+pub(crate) fn read_sweep(dir: &Path, marks: Vec<KnownIssue>) -> Result<(Manifest, Sweep), Error> {
     let (mut manifest, files) = (Manifest::read(dir)?, record_files(dir)?);
     let is_legacy = manifest.scenarios.is_empty();
     if is_legacy {
         manifest.scenarios = legacy::infer_scenarios(&manifest.files, manifest.seeds, &files)?;
     }
-    let mut sweep = Sweep::default();
+    let sources = KnownSources::default().or_recorded(&manifest.known_failures);
+    let mut sweep = Sweep::with_known_failures(sources.load(marks)?);
     for path in files {
         for line in lines(&fs::read(&path).map_err(Error::io(&path))?) {
             if let Some(mut record) = parse_record(line, &path)? {
@@ -88,7 +90,11 @@ pub(super) struct RecordLog {
 
 impl RecordLog {
     /// Creates a new record file in `dir`, and reads the existing ones.
-    pub(super) fn open(dir: &Path, on_event: OnEvent<'_>) -> Result<RecordLog, Error> {
+    pub(super) fn open(
+        dir: &Path,
+        known: KnownFailures,
+        on_event: OnEvent<'_>,
+    ) -> Result<RecordLog, Error> {
         let mut file_number = 1;
         let (file, path) = loop {
             let path = dir.join(match file_number {
@@ -104,7 +110,7 @@ impl RecordLog {
             file,
             path,
             read_offsets: BTreeMap::new(),
-            sweep: Sweep::default(),
+            sweep: Sweep::with_known_failures(known),
             usage: Usage::default(),
             file_number,
         };

@@ -7,8 +7,9 @@ use super::{
     schedule::ScheduledRun,
     usage::Usage,
 };
-use crate::{Error, clock::unix_ms};
-use squall_report::{Record, TestResult};
+use crate::{Error, clock::unix_ms, violation::save_target};
+use squall_report::Record;
+use std::fs;
 use std::sync::{
     Mutex, MutexGuard, OnceLock, PoisonError,
     atomic::{AtomicUsize, Ordering},
@@ -185,12 +186,21 @@ impl Runner<'_> {
         _ = self.stop.set(reason);
     }
 
-    fn record(&self, record: Record) -> Result<(), Error> {
+    fn record(&self, mut record: Record) -> Result<(), Error> {
         let mut log = self.lock_log();
-        if record.test_result() == TestResult::Failed {
-            (self.on_event)(SweepEvent::RunFailed(&record));
+        // A frequent known failure would otherwise fill the disk.
+        if record.kept.is_some() && log.sweep.repeats_known_failures(&record) {
+            record.kept.take_if(|dir| fs::remove_dir_all(dir).is_ok());
         }
+        let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
+        let original = record.fingerprint.clone();
         log.append(record)?;
+        if let Some(failure) = log.sweep.failure(&scenario, &seed) {
+            (self.on_event)(SweepEvent::RunFailed(failure));
+            if failure.fingerprint != original {
+                save_target(failure)?;
+            }
+        }
         (self.on_event)(SweepEvent::Progress {
             done: log.sweep.runs(),
             total: self.runs.len(),

@@ -22,6 +22,9 @@ pub(crate) struct ScenarioEntry {
     /// The results and coverage that are expected of the scenario. The `seeds` field of this value
     /// is left at 0, because the number of runs depends on the shard.
     pub(crate) expected: SelectedScenario,
+    /// The fault kinds that only the scenario's swarm injects, or `None` if it has no swarm.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) swarm: Option<Vec<String>>,
     /// True if the scenario's system allows several runs in one process; see
     /// [`squall_run::Pack::may_share_process`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -51,6 +51,7 @@ impl<'a> SeedRunner<'a> {
             systems: self.systems,
             settings: &self.settings,
             bugs,
+            known: &Default::default(),
             dir: Path::new("."),
             saves_failures: false,
             cancel: self.cancel,

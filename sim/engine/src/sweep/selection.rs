@@ -9,7 +9,7 @@ use super::{
 use crate::{
     Error, Systems,
     environment::{self, Environment},
-    input,
+    input, known,
     process::hostname,
     scenario::{self, find_files, is_plan},
 };
@@ -71,16 +71,13 @@ impl Selection {
     ) -> Result<Vec<PathBuf>, Error> {
         let paths = input::persist_streams(&self.paths, reports)?;
         if !self.sensitivity {
-            let regressions = regressions_dir().filter(|_| self.regressions);
-            let mut regressions = find_files(&Vec::from_iter(regressions))?;
-            // Keep only the regressions that were saved with the same system file, or, without
-            // `--system`, with none.
-            let given = systems.binary_system().map(|binary| binary.name.clone());
-            regressions.retain(|file| {
-                input::read(file)
-                    .map_or(true, |text| scenario::recorded_system_file(&text) == given)
-            });
+            let regressions = if self.regressions {
+                regression_files(systems)?
+            } else {
+                vec![]
+            };
             let mut selected = find_files(&paths)?;
+            selected.retain(|file| paths.contains(file) || !known::is_list(file));
             // Skip mismatches found in directories. A file that was named explicitly is kept, so
             // that loading it reports the error.
             selected.retain(|file| {
@@ -92,7 +89,8 @@ impl Selection {
             });
             return find_files(&[regressions, selected].concat());
         }
-        let (originals, dir) = (find_files(&paths)?, reports.join("bites"));
+        let (mut originals, dir) = (find_files(&paths)?, reports.join("bites"));
+        originals.retain(|file| !known::is_list(file));
         let mut changed = Vec::new();
         for file in &originals {
             changed.extend(write_with_sensitivity(file, &dir, systems)?);
@@ -110,6 +108,17 @@ impl Selection {
 /// Returns the directory in which `squall keep` saves regressions, if it exists.
 pub(crate) fn regressions_dir() -> Option<PathBuf> {
     Some(PathBuf::from("scenarios/regressions")).filter(|dir| dir.is_dir())
+}
+
+/// Returns the regressions that were saved with the system file of `systems`, or with none if there
+/// is none.
+pub(crate) fn regression_files(systems: &Systems) -> Result<Vec<PathBuf>, Error> {
+    let mut files = find_files(&Vec::from_iter(regressions_dir()))?;
+    let given = systems.binary_system().map(|binary| binary.name.clone());
+    files.retain(|file| {
+        input::read(file).map_or(true, |text| scenario::recorded_system_file(&text) == given)
+    });
+    Ok(files)
 }
 
 /// Derives a seed from text, such as a date or a commit hash. The same text gives the same seed on
@@ -174,6 +183,7 @@ pub(crate) fn load_entries<'a>(
             Expect::Valid => None,
         },
         expected: scenario::expectations(scenario, path, 0),
+        swarm: scenario.swarm.as_ref().map(|_| swarm_only_kinds(scenario)),
         may_share_process: systems
             .get(&scenario.system)
             .is_ok_and(|pack| pack.may_share_process()),
@@ -184,6 +194,21 @@ pub(crate) fn load_entries<'a>(
         loaded.iter().map(entry).collect(),
         environment::of_all(packs),
     ))
+}
+
+/// Returns the fault kinds that the scenario's swarm may draw, and that it does not also list.
+fn swarm_only_kinds(scenario: &Scenario) -> Vec<String> {
+    let is_listed = |kind: &str| {
+        scenario
+            .faults
+            .iter()
+            .any(|entry| entry.fault.kind() == kind)
+    };
+    let kinds = scenario.applicable_swarm_kinds().into_iter();
+    kinds
+        .filter(|kind| !is_listed(kind))
+        .map(str::to_string)
+        .collect()
 }
 
 /// Returns true if `a` and `b` are allowed to have the same scenario name, in which case they are

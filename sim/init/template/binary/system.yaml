@@ -12,6 +12,9 @@ args: @ARGS@
 ports: { client: @PORT@ }
 # peers: { each: "{name}:{client_port}", separator: "," }
 
+# How a job from `squall night init` gets your service onto a new machine.
+# install: { packages: [libssl-dev], run: [make] }
+
 # The date on which every run starts. TLS certificates must be valid on it, so it is the day
 # after this file was written.
 date: @DATE@

@@ -20,6 +20,7 @@ mod executable;
 mod exit;
 mod file;
 mod interpreter;
+mod needs;
 mod node;
 mod nodes;
 mod output;
@@ -34,6 +35,7 @@ mod tests;
 
 pub use error::Error;
 pub use file::SystemFile;
+pub use needs::HostNeeds;
 pub use nodes::BinaryNodes;
 pub use pack::BinaryPack;
 pub use programs::Overrides;

@@ -42,7 +42,8 @@ fn property(text: &str) -> String {
 }
 
 /// Formats a sweep as GitHub annotations. Each group of failed runs, and any other reason why the
-/// sweep fails, becomes an error. The sweep's warnings and gaps in test coverage become warnings.
+/// sweep fails, becomes an error. The sweep's warnings and gaps in test coverage become warnings,
+/// and known failures become notices.
 fn sweep(sweep: &Sweep) -> String {
     let failures = sweep.groups().into_iter().map(|group| {
         let r = group.cheapest;
@@ -100,10 +101,18 @@ fn sweep(sweep: &Sweep) -> String {
         .chain(gaps);
     let warnings = warnings
         .map(|(title, text)| format!("::warning title={}::{}\n", property(title), data(&text)));
+    let known = sweep.known_groups().into_iter().map(|group| {
+        let title = property(&format!("known failure {}", group.title()));
+        format!(
+            "::notice title={title}::{}\n",
+            data(&one_line(&group.issue(), REASON_MAX))
+        )
+    });
     failures
         .chain(problems)
         .take(ANNOTATIONS_MAX)
         .chain(warnings.take(ANNOTATIONS_MAX))
+        .chain(known.take(ANNOTATIONS_MAX))
         .collect()
 }
 

@@ -131,6 +131,19 @@ fn sweep(sweep: &Sweep) -> String {
         .unfired_faults()
         .into_iter()
         .map(|(scenario, fault)| json!({ "scenario": scenario, "fault": fault }));
+    let known = sweep.known_groups().into_iter().map(|group| {
+        json!({
+            "fingerprints": group.fingerprints,
+            "count": group.count,
+            "link": group.entry.link,
+            "until": group.entry.last_day(),
+            "about": group.entry.about,
+            "scenario": group.sample.example.scenario,
+            "seed": group.sample.example.seed,
+            "reason": group.sample.summary,
+            "commands": strings(&sweep.commands(&group.sample.example)),
+        })
+    });
     let all = json!({
         "format": 1,
         "passed": sweep.passed(),
@@ -149,6 +162,8 @@ fn sweep(sweep: &Sweep) -> String {
         "unfired": Value::from_iter(unfired_faults),
         "coverage": sweep.coverage().into_iter().collect::<BTreeMap<_, _>>(),
         "failures": sweep.failures(),
+        "known_runs": sweep.known_runs(),
+        "known_failures": Value::from_iter(known),
     });
     format!("{all}\n")
 }

@@ -4,7 +4,7 @@
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
     CheckReport, CommandLine, Problem, Record, RunStatus, Sweep, TestResult,
-    plain::{one_line, xml},
+    plain::{count, one_line, xml},
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use squall_judge::VerdictKind;
@@ -89,6 +89,32 @@ fn failure_case(sweep: &Sweep, record: &Record) -> TestCase {
     case
 }
 
+/// Returns a skipped case for each known failure of a scenario.
+fn known_cases(sweep: &Sweep, scenario: &str) -> Vec<TestCase> {
+    let cases = sweep
+        .tally(scenario)
+        .known
+        .iter()
+        .map(|((entry, fingerprint), runs)| {
+            let (entry, mut status) = (&sweep.known.entries[*entry], TestCaseStatus::skipped());
+            let (link, day, runs_text) =
+                (&entry.link, entry.last_day(), count(runs.count(), "run"));
+            let message = format!("known failure in {runs_text}: {link} (until {day})");
+            status.set_message(one_line(&message, MESSAGE_MAX));
+            status.set_description(cut(&reason("example", &runs.summary)));
+            let mut case = case(
+                scenario,
+                one_line(&format!("known {fingerprint} {link}"), 300),
+                status,
+            );
+            if let Some(command) = sweep.commands(&runs.example).first() {
+                case.set_system_out(command.to_string());
+            }
+            case
+        });
+    cases.collect()
+}
+
 fn problem_case(suite: &str, problem: &Problem) -> TestCase {
     let (name, kind) = match problem.kind {
         "mute-canary" => ("canary".to_string(), NonSuccessKind::Failure),
@@ -133,9 +159,10 @@ fn sweep(sweep: &Sweep) -> String {
                 .filter(|p| p.scenario.as_deref() == Some(name))
                 .map(|p| problem_case(name, p)),
         );
+        suite.add_test_cases(known_cases(sweep, name));
         let tally = sweep.tally(name);
         let (mut passed, mut passed_time, mut unlisted) = (0, Duration::ZERO, 0);
-        for (seed, run) in tally.runs() {
+        for (seed, run) in tally.runs().filter(|(_, run)| !run.is_known) {
             let time = Duration::from_millis(run.cpu_ms.into());
             let mut listed = match tally
                 .record(&seed)

@@ -3,6 +3,7 @@
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
     CheckReport, CheckedBy, Sweep,
+    known::NOTE,
     plain::{one_line, printable},
 };
 
@@ -61,12 +62,14 @@ fn sweep(sweep: &Sweep) -> String {
     let mut commands = String::new();
     for (i, group) in groups.iter().enumerate() {
         let r = group.cheapest;
+        let note = r.reasons.get(NOTE).map(|note| format!(" ({note})"));
+        let reason = r.main_reason().to_string() + &note.unwrap_or_default();
         let cells = [
             &group.fingerprint,
             &group.count.to_string(),
             &r.scenario,
             &r.seed,
-            r.main_reason(),
+            reason.as_str(),
         ]
         .map(cell);
         let row = format!("| {} |\n", cells.join(" | "));
@@ -101,6 +104,23 @@ fn sweep(sweep: &Sweep) -> String {
     );
     if !commands.is_empty() {
         out.push_str(&format!("\nTo reproduce:\n\n{commands}"));
+    }
+    out + &known_failures(sweep)
+}
+
+fn known_failures(sweep: &Sweep) -> String {
+    let mut out = String::new();
+    for group in sweep.known_groups() {
+        if out.is_empty() {
+            out.push_str("\n| known failure | issue |\n| --- | --- |\n");
+        } else if out.len() > SUMMARY_MAX {
+            return out + "\nand more\n";
+        }
+        out.push_str(&format!(
+            "| {} | {} |\n",
+            cell(&group.title()),
+            cell(&group.issue())
+        ));
     }
     out
 }

@@ -1,8 +1,9 @@
-//! `squall doctor`: checks whether this computer can run unmodified binaries.
+//! `squall doctor`: checks whether this computer can run unmodified binaries, and has those of a
+//! system file.
 
-use crate::terminal::show;
+use crate::{system_file::WithSystem, terminal::show};
 use serde_json::{Value, json};
-use squall_engine::Exit;
+use squall_engine::{Error, Exit, Systems};
 use squall_supervisor::{CpuModel, Requirement, check_requirements, cpu_profile};
 
 #[derive(clap::Args)]
@@ -46,7 +47,8 @@ impl Status {
     }
 }
 
-pub(crate) fn run(args: &Args) -> Exit {
+pub(crate) fn run(with: &WithSystem<Args>, systems: &Systems) -> Result<Exit, Error> {
+    let args = &with.args;
     let (requirements, cpu) = (check_requirements(), cpu_profile(CpuModel::Portable));
     let worst = requirements.iter().map(Status::of).max();
     let worst = worst.unwrap_or(Status::Ok);
@@ -56,8 +58,8 @@ pub(crate) fn run(args: &Args) -> Exit {
         show(&to_text(&requirements, &cpu, worst));
     }
     match worst {
-        Status::Missing => Exit::Violation,
-        Status::Ok | Status::Warning => Exit::Ok,
+        Status::Missing => Ok(Exit::Violation),
+        Status::Ok | Status::Warning => with.options.apply(systems, true).map(|_| Exit::Ok),
     }
 }
 

@@ -3,14 +3,15 @@
 use crate::system_file;
 use serde_json::json;
 use squall_engine::{
-    Error, Exit, Systems,
+    Error, Exit, Systems, known,
     scenario::{find_files, load},
 };
 use std::path::PathBuf;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Scenarios, plans, system files, or directories of them; `-` is standard input
+    /// Scenarios, plans, system files, lists of known failures, or directories of them; `-` is
+    /// standard input
     #[arg(required = true)]
     paths: Vec<PathBuf>,
     /// Print JSON: one object per error
@@ -27,6 +28,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let mut errors = 0;
     for file in &files {
         let result = system_file::lint(file).unwrap_or_else(|| {
+            if known::is_list(file) {
+                return known::read(file).map(drop);
+            }
             let loaded = load(file, &[], systems)?;
             system_file::note_omitted_faults(&loaded.scenario);
             Ok(())

@@ -4,7 +4,7 @@
 use crate::sweep_report::{Output, warn_damaged_summary};
 use squall_engine::{
     Error, Exit,
-    merge::{MergeOptions, merge},
+    merge::{MergeOptions, merge_with_known_failures},
     sweep::SweepEvent,
 };
 use std::path::PathBuf;
@@ -37,6 +37,8 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
             warn_damaged_summary(path, &reason);
         }
     };
+    let sources = args.output.known_sources();
+    let merge = || merge_with_known_failures(&args.parts, &options, &sources, &on_event);
     args.output
-        .with_junit_guard(|| args.output.finish(merge(&args.parts, &options, &on_event)?))
+        .with_junit_guard(|| args.output.finish(merge()?))
 }

@@ -15,12 +15,11 @@ pub(crate) struct Args {
 #[derive(clap::Subcommand)]
 enum Command {
     /// Generate a scheduled job for cron, GitHub, GitLab, Kubernetes or Slurm
-    Init(WithSystem<init::Args>),
+    Init(Box<WithSystem<init::Args>>),
     /// Add a sweep's results to the history of nightly runs, and report which findings (distinct
     /// failures) are new, ongoing, resolved or regressed
     Add(history::AddArgs),
-    /// Mark a finding (a distinct failure) as a known issue until a given date, and link to that
-    /// issue
+    /// Add a failure to known-failures.yaml, so that it does not fail sweeps until a given date
     #[command(aliases = ["know", "acknowledge"])]
     MarkKnown(history::MarkKnownArgs),
     /// Render the history of nightly runs as an HTML page
@@ -40,7 +39,7 @@ impl Args {
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let warn = &|warning: NightWarning| eprintln!("warning: {warning}");
     match &args.command {
-        Command::Init(with) => init::run(&with.args, systems, warn),
+        Command::Init(with) => init::run(&with.args, with.options.job_extras()?, systems, warn),
         Command::Add(args) => history::add(args, warn),
         Command::MarkKnown(args) => history::mark_known(args, warn),
         Command::Page(args) => history::page(args, warn),

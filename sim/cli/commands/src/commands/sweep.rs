@@ -36,7 +36,7 @@ pub(crate) struct Args {
     /// Number of parallel runs [default: the number of cores]
     #[arg(long, value_parser = value_parser!(u64).range(1..=256))]
     jobs: Option<u64>,
-    /// Stop after this many failures [default: 20]
+    /// Stop after this many failures, not counting known ones [default: 20]
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u64).range(1..))]
     max_fail: Option<u64>,
     /// Start no new runs after this much time, such as 30m. With --resume, this sets a new budget
@@ -158,6 +158,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             Some(dir) => PreparedSweep::resume(&dir, &args.options(), systems)?,
             None => PreparedSweep::new(&args.selection(), &args.options(), systems, &on_event)?,
         };
+        let sweep = sweep.with_known_failures(&args.output.known_sources())?;
         if systems.binary_system().is_some() {
             for selected in sweep.scenarios() {
                 let loaded = squall_engine::scenario::load(selected.file.0.as_ref(), &[], systems)?;

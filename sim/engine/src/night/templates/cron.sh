@@ -15,7 +15,16 @@ rm -f reports/junit.xml
 # A compiler cache that outlives the build must not hold the lock.
 @BUILD@ 9>&-
 %end
+@SERVICE_PATH@
 @SET_PATH@
+%if INSTALL
+{
+@INSTALL@
+} 9>&-
+%end
+%if SYSTEM
+@PROGRAM@ doctor @SYSTEM@
+%end
 
 status=0
 @PROGRAM@ sweep @SELECTION@ \

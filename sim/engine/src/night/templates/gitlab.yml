@@ -4,6 +4,10 @@
 # Then add a schedule under Build > Pipeline schedules, such as "@SCHEDULE@". Pushes do not start these jobs.
 %end
 # The merge job gives the result and has the reports.
+%if SYSTEM
+# Also commit the system file, the files that it names and its known failures.
+# A Docker runner must be privileged, or have security_opt = ["seccomp=unconfined"].
+%end
 .squall-@MODE@:
   image: @IMAGE@
   rules:
@@ -42,6 +46,11 @@ squall-@MODE@:
   script:
     - |
       @SET_PATH@
+      @PACKAGES@
+      @INSTALL@
+%if SYSTEM
+      @PROGRAM@ doctor @SYSTEM@
+%end
       @PROGRAM@ sweep @SELECTION@ \
         --seeds-from "$CI_PIPELINE_ID" --shard "${CI_NODE_INDEX:-1}/$CI_NODE_TOTAL" --reports "parts/${CI_NODE_INDEX:-1}"
   artifacts:
@@ -68,6 +77,9 @@ squall-@MODE@-merge:
   script:
     - |
       @SET_PATH@
+%if SCHEDULED
+      @RESTORE_MARKS@
+%end
       status=0
       @PROGRAM@ merge parts --reports merged --strict --junit junit.xml || status=$?
 %if SCHEDULED

@@ -4,6 +4,9 @@
 #   kubectl create job squall-now --from=cronjob/squall-@MODE@
 #   until kubectl get job squall-now -o 'jsonpath={.status.conditions[*].type}' | grep -Eo 'Complete|Failed'; do sleep 30; done
 # The pod with index 0 logs the result. The reports stay on the volume, in runs/JOB-UID, for 14 days.
+%if SYSTEM
+# The pods run without a seccomp profile, because the default one forbids fixed addresses. The namespace must allow that.
+%end
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -14,7 +17,7 @@ spec:
     requests: { storage: 50Gi }
 %if FILES
 ---
-# A copy of the scenarios. After changing them, generate this file again with --force, and apply it.
+# A copy of the scenarios and other files. After changing them, generate this file again with --force, and apply it.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -62,6 +65,9 @@ spec:
           containers:
             - name: squall
               image: @IMAGE@
+%if SYSTEM
+              securityContext: { seccompProfile: { type: Unconfined } }
+%end
               env:
                 - { name: VOLUME, value: /squall }
 %if FILES
@@ -88,6 +94,7 @@ spec:
 %else
                     cp -RL "$SCENARIOS/project/." .
 %end
+                    grep -as '^{"known"' "$VOLUME/nights.jsonl" >>nights.jsonl || true
                     rm -rf "$run/project"
                     cp -R . "$run/project"
 %if BUILD
@@ -111,8 +118,22 @@ spec:
                   status=0
                   if [ "$shard" != 0 ]; then
                     part=$run/parts/$shard
+%if PREPARE
+                    trap 'touch "$run/done/$shard"; exit 2' ERR
+%if COPY
+                    # Each pod installs the service in its own copy of the project.
+                    cd "$(mktemp -d)"
+                    cp -R "$run/project/." .
+%end
+                    @PACKAGES@
+                    @INSTALL@
+%if SYSTEM
+                    @PROGRAM@ doctor @SYSTEM@
+%end
+                    trap - ERR
+%end
                     if [ -e "$part/latest/sweep.json" ]; then
-                      @PROGRAM@ sweep --resume "$part/latest" --jobs 1 || status=$?
+                      @PROGRAM@ sweep --resume "$part/latest"@RESUME_SYSTEM@ --jobs 1 || status=$?
                     else
                       @PROGRAM@ sweep @SELECTION@ \
                         --seeds-from "$JOB_UID" --shard "$shard/@TASKS@" --jobs 1 --reports "$part" || status=$?

@@ -8,10 +8,13 @@
 #SBATCH --open-mode=append
 set -euo pipefail
 @SET_PATH@
+%if SYSTEM
+@PROGRAM@ doctor @SYSTEM@
+%end
 run=$1 part=$2/parts/$SLURM_ARRAY_TASK_ID
 # A requeued task resumes with the rest of its budget. With `exec`, the program receives Slurm's signals.
 if [ -e "$part/latest/sweep.json" ]; then
-  exec @PROGRAM@ sweep --resume "$part/latest" --jobs 1
+  exec @PROGRAM@ sweep --resume "$part/latest"@RESUME_SYSTEM@ --jobs 1
 fi
 exec @PROGRAM@ sweep @SELECTION@ \
   --seeds-from "$run" --shard "$SLURM_ARRAY_TASK_ID/@TASKS@" --jobs 1 --reports "$part"

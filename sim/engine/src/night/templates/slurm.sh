@@ -15,6 +15,8 @@ esac
 @SLURM_PATH@
 @TOOLCHAIN@
 @BUILD@
+@SERVICE_PATH@
+@INSTALL@
 
 # All shards derive their seeds from this name, whenever they start.
 run=$(date -u +%Y-%m-%dT%H-%M-%SZ)-$$

@@ -79,8 +79,20 @@ arguments! {
         disk: Disk = default_arguments(),
         /// the wall time at the start of a run. If omitted, 2026-01-01
         date: Option<Date>,
+        /// how a job from `night init` installs the service. No other command uses it
+        install: Option<Install>,
     }
     check check
+}
+
+arguments! {
+    /// The steps that install a service.
+    pub(crate) struct Install, "`install`" {
+        /// the Debian or Ubuntu packages that a new machine needs
+        packages: List<Text>,
+        /// the shell commands that build or install the rest, from this file's directory
+        run: List<Text>,
+    }
 }
 
 /// The largest number of nodes in a cluster.
@@ -168,11 +180,11 @@ impl Document {
         kinds.collect()
     }
 
-    /// Returns a SHA-256 hash of the values that affect a run. Comments, `about` and paths on the
-    /// host are left out.
+    /// Returns a SHA-256 hash of the values that affect a run. Comments, `about`, `install` and
+    /// paths on the host are left out.
     pub(crate) fn hash(&self) -> String {
         let mut document = self.clone();
-        document.about = None;
+        (document.about, document.install) = (None, None);
         document.ports.remove_defaults();
         let roles = document.nodes.0.iter_mut();
         let roles = roles.map(|(_, role)| (&mut role.binary, &mut role.upgrade, &mut role.mounts));

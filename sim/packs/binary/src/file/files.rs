@@ -52,6 +52,8 @@ pub(crate) struct DataFile {
     pub(super) place: SourceLocation,
     /// The file on the host whose contents [`load`](Self::load) has yet to read.
     source: Option<Source>,
+    /// The file on the host from which the contents come.
+    origin: Option<HostPath>,
     contents: Contents,
 }
 
@@ -87,6 +89,10 @@ impl DataFile {
         Ok(())
     }
 
+    pub(crate) fn origin(&self) -> Option<&HostPath> {
+        self.origin.as_ref()
+    }
+
     pub(super) fn is_unread(&self) -> bool {
         self.source.is_some()
     }
@@ -117,6 +123,7 @@ impl Value for DataFile {
         };
         Some(DataFile {
             place: node.place,
+            origin: source.as_ref().map(|source| source.from.clone()),
             source,
             contents: Contents::Text(Template::parse_file(text).into()),
         })

@@ -1,9 +1,7 @@
 //! The HTML page for nightly runs, which shows each distinct failure and several metrics over time.
 
 use super::{format_date, page};
-use crate::{
-    Finding, KnownIssue, NightlyHistory, NightlyRun, findings, nightly::covers, plain::printable,
-};
+use crate::{Finding, KnownIssue, NightlyHistory, NightlyRun, cause::covers, plain::printable};
 use maud::{Markup, html};
 
 /// The maximum number of nightly runs that are drawn.
@@ -188,7 +186,7 @@ fn render(
     known: &[KnownIssue],
     now: u64,
 ) -> String {
-    let findings = findings(nights, known, now);
+    let findings = history.findings(nights, known, now);
     let shown = &nights[nights.len().saturating_sub(NIGHTS_MAX)..];
     let of = |value: &dyn Fn(&NightlyRun) -> f64| shown.iter().map(value).collect::<Vec<f64>>();
     let runs =

@@ -7,6 +7,7 @@ use super::{
 };
 use crate::{
     FailureGroup, RunStatus, Sweep, TestResult, VerdictCounts,
+    known::NOTE,
     plain::{count, flat, one_line},
     recovery::distributions,
     tally::{RunSummary, Tally},
@@ -28,6 +29,7 @@ const BAR_WIDTH: usize = 300;
 /// relying on colour.
 fn mark_style(run: &RunSummary) -> (&'static str, usize) {
     match (run.test_result, run.verdict) {
+        _ if run.is_known => ("no-verdict", 5),
         (TestResult::Caught, _) => ("caught", 5),
         (TestResult::Met, _) => ("met", 3),
         (TestResult::Failed, RunStatus::Invalid) => ("failed", 7),
@@ -43,7 +45,7 @@ fn run(at: usize, seed: &str, run: &RunSummary) -> Markup {
     );
     html! {
         rect class=(class) x=(x) y=(y) width=(MARK_SIZE - 1) height=(height) {
-            title { "seed " (flat(seed)) ": " (run.verdict.as_str()) }
+            title { "seed " (flat(seed)) ": " (run.verdict.as_str()) @if run.is_known { " (known)" } }
         }
     }
 }
@@ -54,7 +56,7 @@ fn runs(tally: &Tally) -> Markup {
     let few = tally.len() <= RUNS_MAX;
     let drawn: Vec<(String, &RunSummary)> = tally
         .runs()
-        .filter(|(_, run)| few || run.test_result != TestResult::Met)
+        .filter(|(_, run)| few || (run.test_result != TestResult::Met && !run.is_known))
         .take(RUNS_MAX)
         .collect();
     let (wide, high) = (
@@ -143,6 +145,31 @@ fn problems(sweep: &Sweep) -> Markup {
                 }
             }
             @if let Some(command) = &problem.command { p class="command" { code { (command) } } }
+        }
+    }
+}
+
+/// Lists the known failures that occurred, each with an example.
+fn known_failures(sweep: &Sweep) -> Markup {
+    let groups = sweep.known_groups();
+    html! {
+        @if !groups.is_empty() {
+            section {
+                h2 { "Known failures" }
+                @for group in &groups {
+                    p { strong { (flat(&group.title())) } br; (flat(&group.issue())) }
+                    p class="note" {
+                        @match link(group.sample.example.kept.as_deref(), "report.html") {
+                            Some(link) => a href=(link) { "Example" },
+                            None => "Example",
+                        }
+                        ": " (one_line(&group.sample.summary, 300))
+                    }
+                    @if let Some(command) = group.command(sweep) {
+                        p class="command" { code { (command) } }
+                    }
+                }
+            }
         }
     }
 }
@@ -276,6 +303,9 @@ pub(super) fn write(sweep: &Sweep) -> String {
             @if groups.len() > 1 { (index(sweep, &groups)) }
             @for (position, group) in groups.iter().enumerate() {
                 (failure(sweep, position, group))
+                @if let Some(note) = group.cheapest.reasons.get(NOTE) {
+                    p { b { "Note: " } (flat(note)) }
+                }
             }
             (problems(sweep))
             @for warning in sweep.warnings() { p { b { "Warning: " } (warning) } }
@@ -285,12 +315,13 @@ pub(super) fn write(sweep: &Sweep) -> String {
                     @for (scenario, gap) in &gaps { p { (flat(scenario)) ": " (flat(gap)) } }
                 }
             }
+            (known_failures(sweep))
             (canaries(sweep))
             section {
                 h2 { "Runs" }
                 p {
-                    "One mark per run. Tall: failed. Medium: a planted bug was found, as \
-                     expected. Short: passed. Point at a mark to see its seed."
+                    "One mark per run. Tall: failed. Medium: a known failure or a planted \
+                     bug. Short: passed. Point at a mark to see its seed."
                 }
                 div class="wide" tabindex="0" role="region" aria-label="Runs" { (scenarios(sweep)) }
             }

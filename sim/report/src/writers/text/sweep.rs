@@ -4,6 +4,7 @@
 use crate::{
     CommandLine, FailureGroup, RunStatus, Sweep,
     binaries::executable_lines,
+    known::NOTE,
     plain::{count, flat, one_line},
     recovery::distributions,
     tally::Tally,
@@ -42,6 +43,7 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
     }
     sections.push(executable_lines(&sweep.context.environment));
     sections.push(canaries(sweep));
+    sections.push(known_failures(sweep));
     let gaps: String = sweep
         .coverage_gaps()
         .iter()
@@ -71,6 +73,16 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
     sections.extend([problems, flat(&sweep.headline()) + "\n"]);
     sections.retain(|section| !section.is_empty());
     sections.join("\n")
+}
+
+fn known_failures(sweep: &Sweep) -> String {
+    let mut out = String::new();
+    for group in sweep.known_groups() {
+        out.push_str(&format!("KNOWN  {}\n", flat(&group.title())));
+        out.push_str(&field("issue", &group.issue()));
+        out.extend(group.command(sweep).map(|command| format!("  {command}\n")));
+    }
+    out
 }
 
 fn canaries(sweep: &Sweep) -> String {
@@ -143,6 +155,7 @@ fn failure(sweep: &Sweep, group: &FailureGroup<'_>) -> String {
             .filter(|why| *why != record.main_reason())
             .map(|why| field("note", why)),
     );
+    out.extend(record.reasons.get(NOTE).map(|note| field("note", note)));
     if diagnosis.violation.is_some() {
         out.push_str(&field("faults", &diagnosis.faults_note()));
         for fault in diagnosis.faults() {

@@ -4,9 +4,10 @@ use crate::terminal::show;
 use squall_engine::{
     Error, Exit,
     clock::unix_ms,
+    known,
     night::{self, MAX_DRAFTS, NightWarning, escape_line, short_commit},
 };
-use squall_report::{Finding, KnownIssue, NightlyRun, findings};
+use squall_report::{Finding, KnownFailure, KnownIssue, NightlyRun};
 use std::path::PathBuf;
 use tabled::{builder::Builder, settings::Style};
 
@@ -45,14 +46,23 @@ pub(super) struct MarkKnownArgs {
     /// The last day on which the finding counts as known, such as 2027-01-31
     #[arg(long, value_name = "DATE", value_parser = parse_end_of_day)]
     until: u64,
-    /// The file that stores the history of nightly runs
-    #[arg(
-        long,
-        alias = "nights",
-        value_name = "FILE",
-        default_value = "nights.jsonl"
-    )]
-    history: PathBuf,
+    /// Cover only runs of this scenario; can be repeated
+    #[arg(long, value_name = "NAME")]
+    scenario: Vec<String>,
+    /// Cover only violations whose reason contains this text; can be repeated
+    #[arg(long, value_name = "TEXT")]
+    witness: Vec<String>,
+    /// Add no entry for the violations that, according to nights.jsonl, follow this one in the same
+    /// runs
+    #[arg(long)]
+    only: bool,
+    /// The list to add the entry to
+    #[arg(long, value_name = "FILE", default_value = known::DEFAULT_FILE)]
+    known_failures: PathBuf,
+    /// Add a mark to this history of nightly runs instead
+    #[arg(long, alias = "nights", value_name = "FILE")]
+    #[arg(conflicts_with_all = ["scenario", "witness", "known_failures"])]
+    history: Option<PathBuf>,
 }
 
 #[derive(clap::Args)]
@@ -65,19 +75,15 @@ pub(super) struct PageArgs {
     out: PathBuf,
 }
 
-/// Parses a date, and returns its last second in UTC as milliseconds since the Unix epoch.
 fn parse_end_of_day(text: &str) -> Result<u64, String> {
-    chrono::NaiveDate::parse_from_str(text, "%Y-%m-%d")
-        .ok()
-        .and_then(|day| day.and_hms_opt(23, 59, 59))
-        .and_then(|end| u64::try_from(end.and_utc().timestamp_millis()).ok())
+    known::parse_end_of_day(text)
         .ok_or_else(|| format!("`{text}` is not a date such as 2027-01-31"))
 }
 
 pub(super) fn add(args: &AddArgs, warn: &dyn Fn(NightWarning)) -> Result<Exit, Error> {
     let history = night::add_sweeps(&args.history, &args.sweeps, args.commit.as_deref(), warn)?;
     let (nights, known) = history.sorted();
-    let findings = findings(&nights, &known, unix_ms());
+    let findings = history.findings(&nights, &known, unix_ms());
     show(&findings_table(&findings, &nights));
     if let Some(dir) = &args.issues {
         let drafts = night::write_drafts(&findings, &history, dir)?;
@@ -124,12 +130,33 @@ fn findings_table(findings: &[Finding<'_>], nights: &[NightlyRun]) -> String {
 }
 
 pub(super) fn mark_known(args: &MarkKnownArgs, warn: &dyn Fn(NightWarning)) -> Result<Exit, Error> {
-    let known = KnownIssue {
-        fingerprint: args.fingerprint.clone(),
-        link: args.link.clone(),
-        until: args.until,
-    };
-    night::mark_known(&args.history, known, warn)?;
+    let (fingerprint, link, until) = (args.fingerprint.clone(), args.link.clone(), args.until);
+    if until < unix_ms() {
+        eprintln!("warning: --until is in the past, so the failure still fails sweeps");
+    }
+    if let Some(history) = &args.history {
+        night::mark_known(
+            history,
+            KnownIssue {
+                fingerprint,
+                link,
+                until,
+            },
+            warn,
+        )?;
+        return Ok(Exit::Ok);
+    }
+    let mut entry = KnownFailure::default();
+    (entry.fingerprints, entry.link, entry.until) = (vec![fingerprint], link, until);
+    (entry.scenarios, entry.witnesses) = (args.scenario.clone(), args.witness.clone());
+    if let Some(added) = night::add_known_failure(&args.known_failures, &entry, !args.only, warn)? {
+        eprintln!(
+            "note: added a second entry for {}, which followed this failure in the same runs. \
+             Delete it if that is a separate bug",
+            escape_line(&added.fingerprints.join(", "))
+        );
+    }
+    println!("{}", args.known_failures.display());
     Ok(Exit::Ok)
 }
 

@@ -3,7 +3,7 @@
 use clap::{ValueEnum, value_parser};
 use squall_engine::{
     Error, Exit, Systems,
-    night::{self, JobKind, JobOptions, JobValue, NightWarning},
+    night::{self, JobExtras, JobKind, JobOptions, JobValue, NightWarning},
     sweep::MAX_SEEDS,
 };
 use std::{path::PathBuf, time::Duration};
@@ -45,6 +45,14 @@ pub(super) struct Args {
     /// if the job has to build the project]
     #[arg(long, value_name = "URL")]
     repository: Option<JobValue>,
+    /// A shell command that builds or installs the service, after the system file's `install`
+    /// section; can be repeated
+    #[arg(long, value_name = "COMMAND")]
+    install: Vec<String>,
+    /// Apply this list of known failures in addition to ./known-failures.yaml and, with --system
+    /// NAME.yaml, NAME.known-failures.yaml; can be repeated
+    #[arg(long, value_name = "FILE")]
+    known_failures: Vec<PathBuf>,
     /// Directory for the generated files
     #[arg(long, value_name = "DIR", default_value = ".")]
     out: PathBuf,
@@ -52,7 +60,7 @@ pub(super) struct Args {
     #[arg(long)]
     force: bool,
     /// Scenarios, or directories of them [default: scenarios/nightly if it exists, otherwise
-    /// scenarios]
+    /// scenarios; with --system, those that fit the system]
     scenarios: Vec<JobValue>,
 }
 
@@ -84,6 +92,7 @@ enum Mode {
 
 pub(super) fn run(
     args: &Args,
+    mut extras: JobExtras,
     systems: &Systems,
     warn: &dyn Fn(NightWarning),
 ) -> Result<Exit, Error> {
@@ -112,7 +121,12 @@ pub(super) fn run(
         out: args.out.clone(),
         overwrite: args.force,
     };
-    let job = night::generate_job(&options, systems, warn)?;
+    extras.commands.clone_from(&args.install);
+    extras
+        .known_failures
+        .extend_from_slice(&args.known_failures);
+    extras.known_failures.dedup();
+    let job = night::generate_job_with(&options, &extras, systems, warn)?;
     for path in &job.files {
         println!("{}", path.display());
     }

@@ -1,0 +1,98 @@
+//! Reads and extends the lists of known failures, which are reported but do not fail a sweep.
+//!
+//! ```no_run
+//! use squall_engine::{Error, known::KnownSources, sweep::PreparedSweep};
+//!
+//! fn allow_upstream_bugs(sweep: PreparedSweep) -> Result<PreparedSweep, Error> {
+//!     let mut sources = KnownSources::default();
+//!     sources.files.push("upstream.known-failures.yaml".into());
+//!     sweep.with_known_failures(&sources)
+//! }
+//! ```
+
+mod file;
+mod values;
+
+pub use file::{append, read};
+pub use values::parse_end_of_day;
+
+use crate::{Error, clock::unix_ms};
+use serde::{Deserialize, Serialize};
+use squall_report::{KnownFailure, KnownFailures, KnownIssue, NightlyHistory};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+/// The project's list, which applies whenever it is in the current directory.
+pub const DEFAULT_FILE: &str = "known-failures.yaml";
+
+/// The history whose marks also apply.
+pub(crate) const DEFAULT_HISTORY: &str = "nights.jsonl";
+
+/// The lists of known failures that apply. By default they are [`DEFAULT_FILE`] and the marks in
+/// `nights.jsonl`, if the current directory has them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct KnownSources {
+    /// Further lists.
+    pub files: Vec<PathBuf>,
+    /// If true, no failure is known.
+    pub disabled: bool,
+}
+
+impl KnownSources {
+    pub(crate) fn is_default(&self) -> bool {
+        *self == KnownSources::default()
+    }
+
+    /// Returns these sources or, if they are the default, those of `recorded` that exist here.
+    pub(crate) fn or_recorded(&self, recorded: &KnownSources) -> KnownSources {
+        if !self.is_default() {
+            return self.clone();
+        }
+        // A sweep's manifest is untrusted, and the errors of another file would quote that file.
+        let mut sources = recorded.clone();
+        sources.files.retain(|path| path.is_file() && is_list(path));
+        sources
+    }
+
+    /// Reads the lists, and adds `marks` to them.
+    pub(crate) fn load(&self, marks: Vec<KnownIssue>) -> Result<KnownFailures, Error> {
+        if self.disabled {
+            return Ok(KnownFailures::default());
+        }
+        let default = Some(PathBuf::from(DEFAULT_FILE)).filter(|path| path.exists());
+        let mut entries = Vec::new();
+        for path in default.iter().chain(&self.files) {
+            entries.extend(read(path)?);
+        }
+        entries.extend(marks.into_iter().rev().map(|mark| {
+            let mut entry = KnownFailure::default();
+            entry.fingerprints = vec![mark.fingerprint];
+            (entry.link, entry.until) = (mark.link, mark.until);
+            entry
+        }));
+        Ok(KnownFailures::new(entries, unix_ms()))
+    }
+}
+
+/// Returns the marks in `nights.jsonl`.
+pub(crate) fn default_marks() -> Vec<KnownIssue> {
+    let mut history = NightlyHistory::default();
+    // A damaged history must not prevent a sweep. `night add` reports it.
+    _ = history.read(&fs::read(DEFAULT_HISTORY).unwrap_or_default());
+    history.sorted().1
+}
+
+/// Returns whether the file at `path` is meant to be a list of known failures, given its name and
+/// its keys.
+pub fn is_list(path: &Path) -> bool {
+    let is_key = |line: &str| {
+        let key = line.split_once(':').map_or("", |(key, _)| key);
+        key.trim_matches([' ', '"', '\'']) == "known_failures"
+    };
+    path.to_string_lossy().ends_with(DEFAULT_FILE)
+        || crate::input::read(path).is_ok_and(|text| text.split(['\n', '{', ',']).any(is_key))
+}

@@ -1,0 +1,142 @@
+//! The kinds of value in a list of known failures.
+
+use serde_json::{Value as Json, json};
+use squall_scenario::{
+    Decoder, Vocabulary,
+    language::{Value, as_written, schema, serde_yaml::Value as Yaml},
+    yaml::{Diagnostic, Kind, Node},
+};
+
+/// Parses a date such as `2027-01-31`, and returns its last second in UTC as milliseconds since the
+/// Unix epoch.
+pub fn parse_end_of_day(text: &str) -> Option<u64> {
+    let day = chrono::NaiveDate::parse_from_str(text, "%Y-%m-%d").ok()?;
+    u64::try_from(day.and_hms_opt(23, 59, 59)?.and_utc().timestamp_millis()).ok()
+}
+
+fn is_fingerprint(text: &str) -> bool {
+    text.split('/')
+        .all(|part| !part.is_empty() && part == part.trim())
+        && !text.contains(['*', ','])
+}
+
+fn is_text(text: &str) -> bool {
+    !["", "~", "null"].contains(&text.trim())
+}
+
+fn is_date(text: &str) -> bool {
+    parse_end_of_day(text).is_some()
+}
+
+macro_rules! scalars {
+    ($($name:ident, $is_valid:ident, $form:literal;)*) => {$(
+        #[derive(Clone, Debug, PartialEq)]
+        pub(super) struct $name(pub(super) String);
+
+        impl From<$name> for String {
+            fn from(value: $name) -> String {
+                value.0
+            }
+        }
+
+        impl Value for $name {
+            as_written!();
+
+            fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+                decoder.scalar(node, $form, |text| $is_valid(text).then(|| $name(text.into())))
+            }
+
+            fn write(&self) -> Yaml {
+                self.0.as_str().into()
+            }
+
+            fn form() -> String {
+                $form.to_string()
+            }
+
+            fn schema(_vocabulary: &Vocabulary) -> Json {
+                json!({ "type": "string", "minLength": 1 })
+            }
+        }
+    )*};
+}
+
+scalars! {
+    Fingerprint, is_fingerprint, "a fingerprint such as liveness/not-served, or its leading parts";
+    Text, is_text, "text that is not empty";
+    Date, is_date, "a date such as 2027-01-31";
+}
+
+/// One value, or a list of them. A condition is never empty, because leaving out its values by
+/// mistake would widen an entry.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Values<V, const REQUIRED: bool>(pub(super) Vec<V>);
+
+impl<V: Into<String>, const REQUIRED: bool> Values<V, REQUIRED> {
+    pub(super) fn into_strings(self) -> Vec<String> {
+        self.0.into_iter().map(Into::into).collect()
+    }
+}
+
+impl<V: Value, const REQUIRED: bool> Value for Values<V, REQUIRED> {
+    as_written!();
+
+    fn absent() -> Option<Self> {
+        (!REQUIRED).then(|| Values(Vec::new()))
+    }
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        if let Kind::Scalar(_) = node.kind {
+            return Some(Values(vec![V::read(decoder, node)?]));
+        }
+        match List::read(decoder, node)? {
+            List(values) if values.is_empty() => {
+                let error = Diagnostic::new(node.place, "this list must not be empty");
+                decoder.error(error.help(format!("add {}", V::form())))
+            }
+            List(values) => Some(Values(values)),
+        }
+    }
+
+    fn write(&self) -> Yaml {
+        self.0.iter().map(Value::write).collect()
+    }
+
+    fn form() -> String {
+        format!("{}, or a list", V::form())
+    }
+
+    fn schema(vocabulary: &Vocabulary) -> Json {
+        json!({ "anyOf": [V::schema(vocabulary), List::<V>::schema(vocabulary)] })
+    }
+}
+
+/// A list, which may be empty.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct List<V>(pub(super) Vec<V>);
+
+impl<V: Value> Value for List<V> {
+    as_written!();
+
+    fn absent() -> Option<Self> {
+        Some(List(Vec::new()))
+    }
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        let items = decoder.items(node)?.iter();
+        let all: Vec<Option<V>> = items.map(|item| V::read(decoder, item)).collect();
+        all.into_iter().collect::<Option<_>>().map(List)
+    }
+
+    fn write(&self) -> Yaml {
+        self.0.iter().map(Value::write).collect()
+    }
+
+    fn form() -> String {
+        format!("a list, each {}", V::form())
+    }
+
+    fn schema(vocabulary: &Vocabulary) -> Json {
+        schema::list(&V::schema(vocabulary))
+    }
+}

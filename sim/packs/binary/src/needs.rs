@@ -1,0 +1,144 @@
+//! Lists what another machine needs in order to run a system file.
+
+use crate::{
+    file::{HostPath, NodeKind, SystemFile},
+    programs::Overrides,
+    template::Template,
+};
+use std::{
+    collections::BTreeSet,
+    fs::{self, File},
+    io::{BufRead, BufReader, Read},
+    path::{Path, PathBuf},
+};
+
+/// The extensions of scripts, which may load the scripts beside them.
+const SCRIPT_EXTENSIONS: [&str; 7] = ["js", "lua", "mjs", "pl", "py", "rb", "sh"];
+
+/// The programs and files that a system file refers to, and its `install` section.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HostNeeds {
+    /// The programs that are searched for in `PATH`.
+    pub programs: BTreeSet<String>,
+    /// The files and directories, absolute or relative to the current directory. They may be
+    /// missing until `commands` have run.
+    pub files: BTreeSet<PathBuf>,
+    /// The Debian packages to install.
+    pub packages: Vec<String>,
+    /// The shell commands to run in the system file's directory.
+    pub commands: Vec<String>,
+}
+
+impl HostNeeds {
+    /// Returns the needs of `file`, with its binaries replaced by `overrides`.
+    pub fn of(file: &SystemFile, overrides: &Overrides) -> HostNeeds {
+        let (mut needs, dir) = (HostNeeds::default(), file.dir.as_path());
+        for kind in file.document.kinds() {
+            needs.add_binaries(&kind, dir, overrides);
+            let copied = kind.files.iter().filter_map(|(_, file)| file.origin());
+            needs.add_paths(kind.mounts.iter().map(|(_, path)| path).chain(copied), dir);
+            needs.add_named(kind.command_templates(false), dir);
+            needs.add_named(kind.command_templates(true), dir);
+            needs.add_named(
+                kind.files.iter().filter_map(|(_, file)| file.template()),
+                dir,
+            );
+        }
+        if let Some(client) = &file.document.client {
+            needs.add_program(client.binary.0.as_ref(), dir);
+            needs.add_paths(client.mounts.0.iter().map(|(_, path)| path), dir);
+            needs.add_named(client.args.0.iter(), dir);
+            needs.add_named(client.env.0.iter().map(|(_, value)| value), dir);
+        }
+        if let Some(install) = &file.document.install {
+            needs.packages = install
+                .packages
+                .0
+                .iter()
+                .map(|name| name.0.clone())
+                .collect();
+            needs.commands = install.run.0.iter().map(|line| line.0.clone()).collect();
+        }
+        needs
+    }
+
+    fn add_binaries(&mut self, kind: &NodeKind, dir: &Path, overrides: &Overrides) {
+        let first = (
+            kind.binary.as_ref(),
+            overrides.binary.as_ref().filter(|_| kind.inherits_binary),
+            &overrides.role_binaries,
+        );
+        let upgrade = (
+            kind.upgrade.as_ref().map(|upgrade| &upgrade.binary),
+            overrides
+                .upgrade_binary
+                .as_ref()
+                .filter(|_| kind.inherits_upgrade),
+            &overrides.role_upgrade_binaries,
+        );
+        for (written, default, of_roles) in [first, upgrade] {
+            let of_role = kind.role.as_ref().and_then(|role| of_roles.get(role));
+            match (of_role.or(default), written) {
+                (Some(replacement), _) => self.add_program(replacement, Path::new("")),
+                (None, Some(written)) => self.add_program(written.0.as_ref(), dir),
+                (None, None) => {}
+            }
+        }
+    }
+
+    fn add_program(&mut self, program: &Path, dir: &Path) {
+        let name = program.to_string_lossy();
+        if name.contains('/') {
+            self.programs
+                .extend(interpreter_on_path(&dir.join(program)));
+            self.add_file(dir.join(program));
+        } else {
+            self.programs.insert(name.into_owned());
+        }
+    }
+
+    fn add_paths<'a>(&mut self, paths: impl Iterator<Item = &'a HostPath>, dir: &Path) {
+        self.files.extend(paths.map(|path| dir.join(&path.0)));
+    }
+
+    /// Adds the paths that `templates` name below `{system_dir}`.
+    fn add_named<'a>(&mut self, templates: impl Iterator<Item = &'a Template>, dir: &Path) {
+        for rest in templates.flat_map(|text| text.source().split("{system_dir}/").skip(1)) {
+            // Other text or a placeholder may follow, so take the longest path that exists.
+            let line = rest.lines().next().unwrap_or_default();
+            let ends = line.rmatch_indices([' ', '"', '\'', ',', ':', ';', '/']);
+            let ends = std::iter::once(line.len()).chain(ends.map(|(end, _)| end));
+            let mut paths = ends
+                .filter(|end| *end > 0)
+                .map(|end| dir.join(&line[..end]));
+            if let Some(path) = paths.find(|path| path.exists()) {
+                self.add_file(path);
+            }
+        }
+    }
+
+    fn add_file(&mut self, path: PathBuf) {
+        let extension = path.extension().unwrap_or_default();
+        if path.is_relative() && SCRIPT_EXTENSIONS.iter().any(|known| extension == *known) {
+            let entries = fs::read_dir(path.with_file_name(".")).into_iter().flatten();
+            let beside = entries
+                .flatten()
+                .map(|entry| path.with_file_name(entry.file_name()));
+            self.files
+                .extend(beside.filter(|other| other.extension() == Some(extension)));
+        }
+        self.files.insert(path);
+    }
+}
+
+/// Returns the program that the first line of `script` starts with `env`.
+fn interpreter_on_path(script: &Path) -> Option<String> {
+    let file = File::open(Some(script).filter(|path| path.is_file())?).ok()?;
+    let line = BufReader::new(file.take(256)).lines().next()?.ok()?;
+    let mut words = line.strip_prefix("#!")?.split_whitespace();
+    words.next().filter(|program| program.ends_with("/env"))?;
+    words
+        .find(|word| !word.starts_with('-'))
+        .map(str::to_string)
+}

@@ -1,0 +1,208 @@
+//! Decides whether a failed run has only known failures.
+
+use crate::{
+    Record, RunStatus,
+    cause::{NO_PANIC, covers},
+};
+
+/// The key in [`Record::reasons`] of the explanation of why a run is not a known failure.
+pub(crate) const NOTE: &str = "known-failures";
+
+/// An entry in a list of known failures.
+///
+/// It covers a violation that meets all of its conditions. A condition is met if any of its values
+/// matches. An empty condition is always met, except for `fingerprints`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct KnownFailure {
+    /// The violation's fingerprint, or its leading parts.
+    pub fingerprints: Vec<String>,
+    /// A link to the issue that tracks the failure.
+    pub link: String,
+    /// The expiry time, in milliseconds since the Unix epoch.
+    pub until: u64,
+    /// A short description.
+    pub about: Option<String>,
+    /// The name of the run's scenario.
+    pub scenarios: Vec<String>,
+    /// Text that the summary of the violation contains.
+    pub witnesses: Vec<String>,
+    /// The kind or id of a fault that took effect in the run.
+    pub faults: Vec<String>,
+    /// An event that occurred in the run.
+    pub events: Vec<String>,
+    /// The fingerprint, or its leading parts, of a violation that the run also has.
+    pub with: Vec<String>,
+}
+
+fn allows(condition: &[String], matches: impl Fn(&str) -> bool) -> bool {
+    condition.is_empty() || condition.iter().any(|value| matches(value))
+}
+
+impl KnownFailure {
+    /// Returns the last day on which the entry applies, in UTC, such as `2027-01-31`.
+    pub fn last_day(&self) -> String {
+        let time = i64::try_from(self.until).ok();
+        let time = time.and_then(chrono::DateTime::from_timestamp_millis);
+        time.map_or("an unknown date".into(), |time| {
+            time.date_naive().to_string()
+        })
+    }
+
+    pub(crate) fn names(&self, scenario: &str, fingerprint: &str) -> bool {
+        self.fingerprints
+            .iter()
+            .any(|known| covers(known, fingerprint))
+            && allows(&self.scenarios, |name| name == scenario)
+    }
+
+    fn matches(&self, symptom: &Symptom<'_>, all: &[Symptom<'_>], record: &Record) -> bool {
+        let run_has = |known: &str| all.iter().any(|other| covers(known, &other.fingerprint));
+        self.names(&record.scenario, &symptom.fingerprint)
+            && allows(&self.witnesses, |text| symptom.summary.contains(text))
+            && allows(&self.faults, |fault| record.fault_took_effect(fault))
+            && allows(&self.events, |event| record.events.get(event) > Some(&0))
+            && allows(&self.with, run_has)
+    }
+}
+
+/// A list of known failures at a point in time.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct KnownFailures {
+    pub(crate) entries: Vec<KnownFailure>,
+    now: u64,
+}
+
+/// One reason for which a run failed: a violation, an undecided checker or a missing verdict.
+struct Symptom<'r> {
+    fingerprint: String,
+    summary: &'r str,
+    /// True if the checker reported another violation first.
+    is_later: bool,
+}
+
+/// A violation that an entry covers.
+pub(crate) struct Match {
+    /// The index of the entry.
+    pub(crate) entry: usize,
+    pub(crate) fingerprint: String,
+    pub(crate) summary: String,
+}
+
+impl KnownFailures {
+    /// Creates a list. Entries that expired before `now`, in milliseconds since the Unix epoch,
+    /// cover nothing, but reports name them.
+    pub fn new(entries: Vec<KnownFailure>, now: u64) -> KnownFailures {
+        KnownFailures { entries, now }
+    }
+
+    /// Returns whether `record` has failures, all of which are known.
+    pub fn covers(&self, record: &Record) -> bool {
+        !self.classify(&mut record.clone()).is_empty()
+    }
+
+    /// Returns an entry that covers every failure with this fingerprint in `scenario`.
+    pub(crate) fn covering_all(&self, scenario: &str, fingerprint: &str) -> Option<&KnownFailure> {
+        self.entries.iter().find(|entry| {
+            let conditions = [&entry.witnesses, &entry.faults, &entry.events, &entry.with];
+            entry.until >= self.now
+                && entry.names(scenario, fingerprint)
+                && conditions.iter().all(|values| values.is_empty())
+        })
+    }
+
+    /// If every symptom of a failed run is known, returns the first one that each entry covers.
+    /// Otherwise files the run under its first new symptom, and returns nothing.
+    pub(crate) fn classify(&self, record: &mut Record) -> Vec<Match> {
+        if self.entries.is_empty() {
+            return vec![];
+        }
+        let (all, mut matches) = (symptoms(record), Vec::<Match>::new());
+        for symptom in &all {
+            let fits = |entry: &KnownFailure| entry.matches(symptom, &all, record);
+            let applies = |entry: &KnownFailure| entry.until >= self.now && fits(entry);
+            let Some(entry) = self.entries.iter().position(applies) else {
+                let expired = self.entries.iter().filter(|entry| fits(entry));
+                let note = note(symptom, expired.max_by_key(|entry| entry.until), &matches);
+                let (fingerprint, summary) = (symptom.fingerprint.clone(), symptom.summary.into());
+                if symptom.is_later {
+                    record.reasons.insert(fingerprint.clone(), summary);
+                }
+                record
+                    .reasons
+                    .extend(note.map(|note| (NOTE.to_string(), note)));
+                record.fingerprint = Some(fingerprint);
+                return vec![];
+            };
+            if matches.iter().all(|earlier| earlier.entry != entry) {
+                matches.push(Match {
+                    entry,
+                    fingerprint: symptom.fingerprint.clone(),
+                    summary: symptom.summary.to_string(),
+                });
+            }
+        }
+        matches
+    }
+}
+
+/// Explains why a run fails although the list has entries for it.
+fn note(symptom: &Symptom<'_>, expired: Option<&KnownFailure>, known: &[Match]) -> Option<String> {
+    if let Some(entry) = expired {
+        return Some(format!(
+            "the known-failure entry for {} expired after {}: fix the failure, or extend `until`",
+            entry.link,
+            entry.last_day()
+        ));
+    }
+    let known = &known.first()?.fingerprint;
+    Some(if symptom.is_later {
+        format!(
+            "this run also has the known failure {known}. A replay reports only the first \
+             violation of each checker, so look for this one in the saved history"
+        )
+    } else {
+        format!("this run also has the known failure {known}")
+    })
+}
+
+/// Returns the symptoms of a failed run, in the order in which they may name it.
+fn symptoms(record: &Record) -> Vec<Symptom<'_>> {
+    let first = |fingerprint: String, checker: &str| Symptom {
+        fingerprint,
+        summary: record.reasons.get(checker).map_or("", String::as_str),
+        is_later: false,
+    };
+    if record.verdict > RunStatus::Invalid {
+        // Further reasons belong to violations whose kinds were not recorded.
+        let only = (record.reasons.len() == 1).then(|| first(record.group().into(), "harness"));
+        return Vec::from_iter(only);
+    }
+    let with_verdict = |verdict: &'static str| {
+        let checkers = record.checkers.iter().filter(move |(_, v)| *v == verdict);
+        checkers.map(|(checker, _)| checker.as_str())
+    };
+    let mut violated: Vec<&str> = with_verdict("invalid").collect();
+    // The main violation comes first, and then the earliest, which may have caused the others.
+    violated.sort_by(|a, b| record.violated_at(a).total_cmp(&record.violated_at(b)));
+    violated.sort_by_key(|checker| !covers(checker, record.group()));
+    let violations = violated
+        .into_iter()
+        .map(|name| first(record.fingerprint_of(name), name));
+    let later = record.later_violations().map(|(key, summary)| {
+        let parts = if covers(NO_PANIC, key) { usize::MAX } else { 2 };
+        Symptom {
+            fingerprint: key.split('/').take(parts).collect::<Vec<_>>().join("/"),
+            summary,
+            is_later: true,
+        }
+    });
+    // A run can also be undecided for a reason other than a checker.
+    let main = record.group().strip_prefix("unknown/");
+    let others = with_verdict("unknown").filter(|name| Some(*name) != main);
+    let undecided = main
+        .into_iter()
+        .chain(others)
+        .map(|name| first(format!("unknown/{name}"), name));
+    violations.chain(later).chain(undecided).collect()
+}
