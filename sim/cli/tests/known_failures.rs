@@ -249,7 +249,11 @@ fn known_failures_neither_fail_nor_end_a_sweep_until_they_expire() {
         "night mark-known tickets --link X --until 2999-01-01 --history nights.jsonl",
         0,
     );
-    expect(dir, "sweep red.yaml --count 1", 0);
+    expect(
+        dir,
+        "sweep red.yaml --count 1 --known-failures nights.jsonl",
+        0,
+    );
 }
 
 #[test]

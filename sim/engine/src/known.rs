@@ -27,16 +27,15 @@ use std::{
 /// The project's list, which applies whenever it is in the current directory.
 pub const DEFAULT_FILE: &str = "known-failures.yaml";
 
-/// The history whose marks also apply.
+/// The history of a generated job.
 pub(crate) const DEFAULT_HISTORY: &str = "nights.jsonl";
 
-/// The lists of known failures that apply. By default they are [`DEFAULT_FILE`] and the marks in
-/// `nights.jsonl`, if the current directory has them.
+/// The lists of known failures that apply. By default that is only [`DEFAULT_FILE`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct KnownSources {
-    /// Further lists.
+    /// Further lists. A `.jsonl` file is a history of nightly runs, whose marks apply if it exists.
     pub files: Vec<PathBuf>,
     /// If true, no failure is known.
     pub disabled: bool,
@@ -54,19 +53,25 @@ impl KnownSources {
         }
         // A sweep's manifest is untrusted, and the errors of another file would quote that file.
         let mut sources = recorded.clone();
-        sources.files.retain(|path| path.is_file() && is_list(path));
+        sources
+            .files
+            .retain(|path| path.is_file() && (is_history(path) || is_list(path)));
         sources
     }
 
     /// Reads the lists, and adds `marks` to them.
-    pub(crate) fn load(&self, marks: Vec<KnownIssue>) -> Result<KnownFailures, Error> {
+    pub(crate) fn load(&self, mut marks: Vec<KnownIssue>) -> Result<KnownFailures, Error> {
         if self.disabled {
             return Ok(KnownFailures::default());
         }
         let default = Some(PathBuf::from(DEFAULT_FILE)).filter(|path| path.exists());
         let mut entries = Vec::new();
         for path in default.iter().chain(&self.files) {
-            entries.extend(read(path)?);
+            if is_history(path) {
+                marks.extend(read_marks(path));
+            } else {
+                entries.extend(read(path)?);
+            }
         }
         entries.extend(marks.into_iter().rev().map(|mark| {
             let mut entry = KnownFailure::default();
@@ -78,11 +83,16 @@ impl KnownSources {
     }
 }
 
-/// Returns the marks in `nights.jsonl`.
-pub(crate) fn default_marks() -> Vec<KnownIssue> {
+fn is_history(path: &Path) -> bool {
+    path.extension()
+        .is_some_and(|extension| extension == "jsonl")
+}
+
+/// Returns the marks in the history at `path`. A job has no history before its first night, and a
+/// damaged one, which `night add` reports, must not prevent its sweep.
+fn read_marks(path: &Path) -> Vec<KnownIssue> {
     let mut history = NightlyHistory::default();
-    // A damaged history must not prevent a sweep. `night add` reports it.
-    _ = history.read(&fs::read(DEFAULT_HISTORY).unwrap_or_default());
+    _ = history.read(&fs::read(path).unwrap_or_default());
     history.sorted().1
 }
 

@@ -21,7 +21,7 @@ pub use error::{MergeError, ShardDifference};
 use crate::{
     Error,
     artifacts::create_report_dir,
-    known::{KnownSources, default_marks},
+    known::KnownSources,
     sweep::{
         SweepEvent, SweepOutcome,
         outcome::{load_shrunk_plans, load_summaries},
@@ -79,7 +79,7 @@ pub fn merge_with_known_failures(
 ) -> Result<SweepOutcome, Error> {
     let (inputs, _extracted_archives) = input::load_all(paths, options.trust_commit)?;
     let mut sources = sources.or_recorded(&inputs[0].manifest.known_failures);
-    let known = sources.load(default_marks())?;
+    let known = sources.load(vec![])?;
     let dir = create_report_dir(&options.reports)?;
     let path = dir.join("records.jsonl");
     let mut records = BufWriter::new(File::create_new(&path).map_err(Error::io(&path))?);

@@ -42,7 +42,8 @@ pub(crate) struct Output {
     /// a kind of operation that never succeeded
     #[arg(long)]
     pub(crate) strict: bool,
-    /// Apply this list of known failures in addition to ./known-failures.yaml; can be repeated
+    /// Apply this list of known failures, or the marks in this .jsonl history, in addition to
+    /// ./known-failures.yaml; can be repeated
     #[arg(long, value_name = "FILE")]
     known_failures: Vec<PathBuf>,
     /// Treat known failures like any other

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     Error, Systems,
-    known::KnownSources,
+    known::{DEFAULT_HISTORY, KnownSources},
     sweep::{PreparedSweep, Selection, SweepOptions, launcher::without_leading_dash},
 };
 use squall_report::CommandLine;
@@ -272,7 +272,11 @@ impl JobOptions {
         };
         let mut paths: Vec<String> = scenarios.iter().map(CommandLine::quote).collect();
         paths.extend(service::system_arguments());
-        for list in &extras.known_failures {
+        for list in extras
+            .known_failures
+            .iter()
+            .chain([&DEFAULT_HISTORY.into()])
+        {
             let list = CommandLine::quote(without_leading_dash(list));
             paths.push(format!("--known-failures {list}"));
         }

@@ -18,7 +18,7 @@ use crate::{
     clock::unix_ms,
     environment::software_differences,
     isolate,
-    known::{KnownSources, default_marks},
+    known::KnownSources,
     shrink::{ShrinkOptions, shrink},
 };
 use squall_report::{SelectedScenario, Sweep};
@@ -153,7 +153,7 @@ impl PreparedSweep {
         on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
     ) -> Result<SweepOutcome, Error> {
         isolate::require_workers()?;
-        let known = self.manifest.known_failures.load(default_marks())?;
+        let known = self.manifest.known_failures.load(vec![])?;
         let dir = match &self.resumed_dir {
             Some(dir) => dir.clone(),
             None => create_report_dir(&self.reports)?,
