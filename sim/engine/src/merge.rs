@@ -69,7 +69,7 @@ pub fn merge(
     merge_with_known_failures(paths, options, &KnownSources::default(), on_event)
 }
 
-/// Like [`merge`], with these lists of known failures. The default `sources` stand for the lists
+/// Like [`merge`], with these lists of known failures. The default `sources` select the lists
 /// that the shards were given, as they are now.
 pub fn merge_with_known_failures(
     paths: &[PathBuf],

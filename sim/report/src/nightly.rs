@@ -250,7 +250,7 @@ fn add_known_failures(
     for ((_, fingerprint), runs) in sweep.tallies().flat_map(|tally| &tally.known) {
         add(&runs.example, fingerprint, &runs.summary, runs.count());
     }
-    // A known failure that occurs only beside new ones has not been resolved.
+    // A known failure that occurs only with new ones has not been resolved.
     for record in sweep.failures() {
         let violated = record
             .reasons
@@ -386,7 +386,7 @@ impl NightlyHistory {
     }
 
     /// Returns an entry for the violations that have followed those of `cause` in the same runs, if
-    /// there were any besides crashes. It covers them only in those scenarios, and beside `cause`.
+    /// there were any besides crashes. It covers them only in those scenarios, and with `cause`.
     pub fn consequences_of(&self, cause: &KnownFailure) -> Option<KnownFailure> {
         let found = self.consequences.iter();
         let (scenarios, kinds): (BTreeSet<_>, BTreeSet<_>) = found

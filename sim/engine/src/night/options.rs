@@ -114,7 +114,7 @@ impl JobOptions {
     }
 }
 
-/// What a job needs besides its program and its scenarios.
+/// The inputs of a job other than its program and its scenarios.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct JobExtras {

@@ -117,7 +117,7 @@ impl Launcher<'_> {
         first: Record,
         server: &mut Option<ForkServer>,
     ) -> Result<Option<Record>, Error> {
-        // A known failure says nothing about the regression's own bug, unless it is that bug.
+        // A known failure is no evidence about the regression's own bug, unless it is that bug.
         let is_decisive = |record: &Record| {
             let has_bug = settings
                 .violation

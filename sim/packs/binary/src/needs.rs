@@ -12,7 +12,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The extensions of scripts, which may load the scripts beside them.
+/// The extensions of scripts, which may load the scripts next to them.
 const SCRIPT_EXTENSIONS: [&str; 7] = ["js", "lua", "mjs", "pl", "py", "rb", "sh"];
 
 /// The programs and files that a system file refers to, and its `install` section.
