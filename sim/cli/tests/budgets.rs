@@ -41,6 +41,17 @@ fn a_spent_budget_allows_only_the_first_run() {
 }
 
 #[test]
+fn a_sweep_shrinks_only_within_its_time_budget() {
+    let dir = tempfile::tempdir().unwrap();
+    failing_plan(dir.path());
+    let args = ["sweep", "plan.yaml", "--shrink", "--time-budget", "1ms"];
+    let output = squall(dir.path(), &args);
+    let shown = expect_exit(&output, 1) + &String::from_utf8_lossy(&output.stderr);
+    assert!(shown.contains("use the `shrink` command"), "{shown}");
+    assert!(!shown.contains("plan.min.yaml"), "{shown}");
+}
+
+#[test]
 fn a_cancelled_shrink_keeps_its_first_step_which_removes_idle_faults() {
     let dir = tempfile::tempdir().unwrap();
     let ((path, systems), cancel) = (failing_plan(dir.path()), AtomicBool::new(false));

@@ -10,7 +10,7 @@ use std::{
 };
 
 /// Returns the CPU-seconds of this process and of all descendants that have been waited for.
-pub(crate) fn process_cpu_s() -> f64 {
+pub fn process_cpu_s() -> f64 {
     // SAFETY: `rusage` holds only integers, so zeros are valid, and the call only writes to it.
     #[allow(unsafe_code, reason = "rustix has no `getrusage`")]
     let children = unsafe {

@@ -84,6 +84,7 @@ pub mod verify;
 mod violation;
 mod worker;
 
+pub use budget::process_cpu_s;
 pub use environment::EnvironmentMismatch;
 pub use error::{Aborted, BINARY_NONDETERMINISM_CAUSES, Error, NONDETERMINISM_CAUSES};
 pub use exit_code::Exit;

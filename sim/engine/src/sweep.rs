@@ -44,6 +44,7 @@ pub(crate) mod seed_runner;
 pub(crate) mod selection;
 mod settings;
 mod shard;
+mod shrinking;
 mod usage;
 
 pub use error::SweepError;

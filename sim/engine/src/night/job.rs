@@ -22,8 +22,8 @@ use std::{
     time::Duration,
 };
 
-/// The extra minutes that a shard gets beyond its time budget, to finish its last runs, shrink
-/// failures and upload results.
+/// The extra minutes that a shard gets beyond its time budget, to install the service, finish its
+/// last runs and upload results.
 const SHARD_MARGIN_MINUTES: u64 = 45;
 
 /// The time limit, in minutes, of the build step and of the merge step.

@@ -11,21 +11,17 @@ use super::{
     schedule::{ScheduledRun, expectations},
     selection::{MAX_SEEDS, Selection, load_entries},
     settings::{Settings, SweepOptions},
+    shrinking::shrink_examples,
 };
 use crate::{
-    Error, Systems,
-    artifacts::create_report_dir,
-    clock::unix_ms,
-    environment::software_differences,
-    isolate,
-    known::KnownSources,
-    shrink::{ShrinkOptions, shrink},
+    Error, Systems, artifacts::create_report_dir, clock::unix_ms,
+    environment::software_differences, isolate, known::KnownSources,
 };
 use squall_report::{SelectedScenario, Sweep};
 use std::{
     fs,
     path::{Path, PathBuf},
-    sync::atomic::{AtomicBool, Ordering},
+    sync::atomic::AtomicBool,
 };
 
 /// A sweep whose scenarios have been loaded and validated.
@@ -159,7 +155,7 @@ impl PreparedSweep {
             None => create_report_dir(&self.reports)?,
         };
         self.manifest.save(&dir)?;
-        let log = RecordLog::open(&dir, known, on_event)?;
+        let mut log = RecordLog::open(&dir, known, on_event)?;
         let selected = self.scenarios();
         if selected.is_empty() && self.manifest.shard.is_some() {
             let mut outcome = SweepOutcome::new(Sweep::default(), dir);
@@ -167,7 +163,9 @@ impl PreparedSweep {
             return Ok(outcome);
         }
 
-        let Execution { log, stop, error } = self.execute(log, &dir, systems, cancel, on_event);
+        let deadline = self.deadline(&mut log, on_event);
+        let Execution { log, stop, error } =
+            self.execute(log, &dir, deadline, systems, cancel, on_event);
         let mut sweep = log.sweep;
         sweep.selected = selected;
         sweep.cut_short = stop.map(|reason| reason.describe(&log.usage));
@@ -187,7 +185,7 @@ impl PreparedSweep {
         let is_complete = sweep.context.incomplete.is_none();
         if self.settings.shrink && is_complete && !sweep.failures().is_empty() {
             write_interim_reports(&sweep, &dir, on_event);
-            shrink_examples(&sweep, systems, cancel, on_event);
+            shrink_examples(&sweep, deadline, systems, cancel, on_event);
             load_shrunk_plans(&mut sweep);
         }
         load_summaries(&mut sweep, on_event);
@@ -198,11 +196,26 @@ impl PreparedSweep {
         })
     }
 
+    /// Returns the end of the time budget, in milliseconds since the Unix epoch.
+    fn deadline(&self, log: &mut RecordLog, on_event: OnEvent<'_>) -> Option<u64> {
+        let budget_ms = self.settings.time_budget_ms?;
+        let remaining_ms = if self.is_budget_spent {
+            0
+        } else {
+            budget_ms.saturating_sub(log.usage.busy_ms(self.settings.budget_since))
+        };
+        if remaining_ms == 0 && self.resumed_dir.is_some() {
+            on_event(SweepEvent::BudgetAlreadySpent);
+        }
+        Some(unix_ms().saturating_add(remaining_ms))
+    }
+
     /// Executes the runs that are not yet in `log`.
     fn execute(
         &self,
-        mut log: RecordLog,
+        log: RecordLog,
         dir: &Path,
+        deadline: Option<u64>,
         systems: &Systems,
         cancel: &AtomicBool,
         on_event: OnEvent<'_>,
@@ -214,16 +227,6 @@ impl PreparedSweep {
             let first_ordinary = runs.iter().take_while(|run| !run.is_ordinary()).count();
             runs[first_ordinary..].reverse();
         }
-        let remaining_ms = self.settings.time_budget_ms.map(|budget| {
-            if self.is_budget_spent {
-                return 0;
-            }
-            budget.saturating_sub(log.usage.busy_ms(self.settings.budget_since))
-        });
-        if remaining_ms == Some(0) && self.resumed_dir.is_some() {
-            on_event(SweepEvent::BudgetAlreadySpent);
-        }
-        let deadline = remaining_ms.map(|remaining| unix_ms().saturating_add(remaining));
         let launcher = Launcher {
             systems,
             settings: &self.settings,
@@ -238,7 +241,7 @@ impl PreparedSweep {
         let cores = || std::thread::available_parallelism().map_or(1, |n| n.get() as u64);
         let jobs = self.jobs.unwrap_or_else(cores).max(1);
         on_event(SweepEvent::Started { total: runs.len() });
-        let execution = runner::execute(&runs, &launcher, log, jobs, deadline, on_event);
+        let execution = runner::execute(&runs, &launcher, log, jobs, on_event);
         on_event(SweepEvent::RunsEnded);
         execution
     }
@@ -252,28 +255,4 @@ fn write_interim_reports(sweep: &Sweep, dir: &Path, on_event: OnEvent<'_>) {
     load_summaries(&mut interim, &|_| {});
     _ = write_html(&interim, dir);
     on_event(SweepEvent::BeforeShrinking(&interim));
-}
-
-/// Shrinks one run from each group of failures with the same fingerprint: the run that used the
-/// least CPU time. That run is skipped if it has no violation or was not saved.
-fn shrink_examples(sweep: &Sweep, systems: &Systems, cancel: &AtomicBool, on_event: OnEvent<'_>) {
-    for group in sweep.groups() {
-        if let Some(dir) = group.cheapest.kept.as_deref().map(Path::new)
-            && group.cheapest.replayable_violation().is_some()
-            && !cancel.load(Ordering::Relaxed)
-        {
-            on_event(SweepEvent::Shrinking(dir));
-            let on_progress = |progress| on_event(SweepEvent::ShrinkProgress(progress));
-            match shrink(
-                dir,
-                &ShrinkOptions::default(),
-                systems,
-                cancel,
-                &on_progress,
-            ) {
-                Ok(report) => on_event(SweepEvent::Shrunk(&report)),
-                Err(error) => on_event(SweepEvent::ShrinkFailed(&error)),
-            }
-        }
-    }
 }

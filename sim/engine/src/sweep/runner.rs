@@ -5,6 +5,7 @@ use super::{
     launcher::Launcher,
     records::{RecordLog, is_done},
     schedule::ScheduledRun,
+    shrinking::reserved_ms,
     usage::Usage,
 };
 use crate::{Error, clock::unix_ms, violation::save_target};
@@ -56,14 +57,11 @@ pub(super) struct Execution {
 }
 
 /// Executes the runs that `log` has no record of, on `jobs` threads.
-///
-/// `deadline` is the end of the time budget, in milliseconds since the Unix epoch.
 pub(super) fn execute(
     runs: &[ScheduledRun<'_>],
     launcher: &Launcher<'_>,
     log: RecordLog,
     jobs: u64,
-    deadline: Option<u64>,
     on_event: OnEvent<'_>,
 ) -> Execution {
     let runner = Runner {
@@ -72,7 +70,6 @@ pub(super) fn execute(
         log: Mutex::new(log),
         next_index: AtomicUsize::new(0),
         stop: OnceLock::new(),
-        deadline,
         on_event,
     };
     let results: Vec<Result<(), Error>> = std::thread::scope(|scope| {
@@ -110,7 +107,6 @@ struct Runner<'a> {
     log: Mutex<RecordLog>,
     next_index: AtomicUsize,
     stop: OnceLock<StopReason>,
-    deadline: Option<u64>,
     on_event: OnEvent<'a>,
 }
 
@@ -130,10 +126,13 @@ impl Runner<'_> {
             let Some(run) = self.runs.get(index) else {
                 return Ok(());
             };
-            if self.should_start(run, index)?
-                && let Some(record) = self.launcher.run(run, index, &mut server)?
-            {
-                self.record(record)?;
+            if !self.should_start(run, index)? {
+                continue;
+            }
+            match self.launcher.run(run, index, &mut server)? {
+                Some(record) => self.record(record)?,
+                None if self.launcher.cancel.load(Ordering::Relaxed) => {}
+                None => self.stop(StopReason::TimeBudget),
             }
         }
     }
@@ -168,7 +167,8 @@ impl Runner<'_> {
         }
         // The first run starts however small the budget is.
         let is_first = index == 0 && log.sweep.runs() == 0;
-        if !is_first && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
+        let is_due = |deadline| unix_ms() + reserved_ms(&log.sweep, settings) >= deadline;
+        if !is_first && self.launcher.deadline.is_some_and(is_due) {
             return Some(StopReason::TimeBudget);
         }
         // Each scenario runs at least once, whatever happened in the others.

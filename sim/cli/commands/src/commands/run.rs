@@ -260,7 +260,10 @@ pub(crate) fn run_and_print(
         let progress = show_run_progress("running again");
         recording.recheck(plan, &checked, output.fail_fast, systems)?;
         drop(progress);
-        output.print_note("recheck     a second run was identical");
+        let cpu_s = squall_engine::process_cpu_s();
+        output.print_note(&format!(
+            "recheck     a second run was identical ({cpu_s:.2} CPU-seconds in total)"
+        ));
     }
     Ok(checked.exit())
 }
