@@ -26,6 +26,12 @@ known_failures:
     event: version-3-4
     link: https://github.com/etcd-io/etcd/issues/15220
     until: 2027-12-31
+  - about: A watch repeats events after its member installs a snapshot.
+    fingerprint: watch/unique
+    scenario: binaries-snapshots
+    event: version-3-4
+    link: https://github.com/etcd-io/etcd/issues/15271
+    until: 2027-12-31
   - about: Compaction drops a delete event.
     fingerprint: watch/left-out
     fault: compact

@@ -21,3 +21,5 @@ faults:
     at: 3812.275ms
     transfer-leader: { to: { follower: 1 } }
 liveness: { within: 15s }
+# The leader must reject both transfers, so they have no effect.
+regression: { attempts: 20, faults: [shrink-1, kill-1] }

@@ -80,9 +80,10 @@ pub(crate) fn combine(plan: &Plan, regression: &Regression, mut attempts: Vec<Re
         cpu_s,
         ..attempts.swap_remove(0)
     };
-    record
-        .missed
-        .retain(|fault| !attempts.iter().any(|other| other.fault_took_effect(fault)));
+    // With a list of required faults, the others are allowed to have no effect.
+    record.missed.retain(|fault| {
+        regression.faults.is_none() && !attempts.iter().any(|other| other.fault_took_effect(fault))
+    });
     // A canary that passed is a failure anyway.
     if let Some(reason) = reason.filter(|_| record.canary.is_none()) {
         (record.verdict, record.met) = (RunStatus::Unknown, false);

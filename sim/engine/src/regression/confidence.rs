@@ -45,7 +45,7 @@ mod tests {
         for (failed, timings, attempts) in [(0, 4, 3), (1, 5, 5), (3, 8, 6), (6, 6, 2)] {
             let placements = |runs| {
                 (0..1u64 << runs)
-                    .filter(|p| p.count_ones() == failed)
+                    .filter(|p: &u64| p.count_ones() == failed)
                     .count()
             };
             let miss = placements(timings) as f64 / placements(timings + attempts) as f64;

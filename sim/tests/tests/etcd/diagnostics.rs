@@ -350,6 +350,23 @@ const CASES: &[(&str, &str)] = &[
     ("name: good", "name: good\nabout: [a]"),
     ("name: good", "name: good\nseed: ../../etc"),
     ("name: good", "name: good\nworld_seed: -1"),
+    ("name: good", "name: good\nregression: { attempts: 5 }"),
+    (
+        "name: good",
+        "name: good\nworld_seed: 1\nregression: { attempts: 0 }",
+    ),
+    (
+        "name: good",
+        "name: good\nworld_seed: 1\nregression: { attempts: 5, failed: 3, timings: 2 }",
+    ),
+    (
+        "name: good",
+        "name: good\nworld_seed: 1\nregression: { attempts: 5, failed: 3, violation: raft, faults: [missing] }",
+    ),
+    (
+        "name: good",
+        "name: good\nworld_seed: 1\nregression: { attempts: 5, timings: 2 }",
+    ),
     ("name: good", "name: good\nnaem: x"),
     ("name: good", "name: good\non: x"),
     ("system: etcd", "system: etdc"),
