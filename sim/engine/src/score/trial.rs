@@ -217,15 +217,15 @@ mod tests {
         ];
         let (trial, requested) = trial_with(&statuses.map(Some));
         assert_eq!(requested.join(" "), "a10+ b10+ a11+ b11+ b11 a12+ b12+ b12");
-        assert_eq!((trial.runs, trial.cpu_s, trial.errors.len()), (6, 6.0, 3));
-        let reported = trial.within(&set(), Duration::from_secs(6));
+        assert_eq!((trial.runs, trial.cpu_s, trial.errors.len()), (6, 8.0, 3));
+        let reported = trial.within(&set(), Duration::from_secs(8));
         assert_eq!(
             reported.failed_controls[0].command,
             "squall run b.yaml --seed 11"
         );
         let command = reported.detection.unwrap().command;
         assert_eq!(command, "squall run b.yaml --seed 12 --bug bug");
-        assert_eq!(trial.within(&set(), Duration::from_secs(5)).detection, None);
+        assert_eq!(trial.within(&set(), Duration::from_secs(7)).detection, None);
     }
 
     #[test]
