@@ -198,7 +198,7 @@ impl<'r> Faults<'r> {
             context.record_effect(&named, vec![], Change::Nothing, EffectResult::NoTarget);
         }
         let (now, firing) = (context.now(), self.next_firing());
-        if named.kind == "rolling-restart" {
+        if squall_scenario::faults::find(&named.kind).is_some_and(|kind| kind.is_rolling) {
             self.rolling
                 .insert(firing, fault.fault.written().upgrades());
         }

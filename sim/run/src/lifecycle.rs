@@ -2,6 +2,7 @@
 
 use crate::{context::RunContext, restarts::RestartQueue};
 use squall_history::{DiskHealth, NodeId};
+use squall_scenario::faults::{self, Requirement};
 use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
@@ -155,11 +156,9 @@ impl Lifecycle {
 
     /// Returns whether the plan has faults that can change the cluster's membership.
     pub fn may_change_members(&self) -> bool {
-        let mut faults = self.context.plan.planned_faults().iter();
-        faults.any(|planned| {
-            planned.fault.family() == squall_scenario::faults::Family::Membership
-                || planned.fault.kind() == "wipe"
-        })
+        let planned = self.context.plan.planned_faults().iter();
+        let mut kinds = planned.filter_map(|planned| faults::find(planned.fault.kind()));
+        kinds.any(|kind| kind.requires(Requirement::MemberChanges))
     }
 
     /// Requests that the node be restarted after the exit that is about to happen. The restart

@@ -20,14 +20,14 @@ mod strike;
 mod tests;
 
 use crate::{
-    faults::{self, Fault},
+    faults::{self, Fault, Strike},
     model::{Aimed, Scenario, ScheduledFault, Trigger, When},
     target::{PlannedTarget, Target},
     values::Span,
 };
 use squall_history::{Event, EventSubject, SeededStream, stream};
 use std::time::Duration;
-use strike::{Position, Strike, Strikes};
+use strike::{Position, Strikes};
 
 /// Returns the seed to plan with. An aimed swarm mixes in its kinds of workload. Otherwise all the
 /// scenarios of a sweep would draw the same faults for a seed, and make their long runs together.
@@ -59,7 +59,7 @@ pub(crate) fn draw(plan: &Scenario, seed: u64, nodes: u32, limit: usize) -> Vec<
         events,
     };
     // Leave time for the first election, and for the last chain to have an effect.
-    let margin = (planner.strikes.failover() * 2 / 3).min(plan.duration / 4);
+    let margin = (planner.strikes.context.failover * 2 / 3).min(plan.duration / 4);
     let mut start = Span {
         min: margin,
         max: margin * 2,
@@ -109,7 +109,7 @@ impl Planner<'_> {
             .draw(rng);
             let target = self.target(When::At(at), None, rng);
             let armed = Span::fixed(self.plan.duration - at);
-            let strike = self.strikes.draw_failpoint(rng, &target, armed);
+            let strike = faults::draw_armed(rng, &self.strikes.context, &target, armed);
             all.extend(strike.map(|strike| unnamed(When::At(at), strike.fault)));
         }
         let custom = self
@@ -166,7 +166,8 @@ impl Planner<'_> {
             {
                 last.bind = Some(name);
             }
-            causes = events::caused_by(fault.kind(), target.as_ref());
+            let kind = faults::find(fault.kind()).expect("a swarm draws only registered kinds");
+            causes = kind.aim.events(target.as_ref());
             chain.push(unnamed(when, fault));
         }
         chain
@@ -183,7 +184,7 @@ impl Planner<'_> {
         if spontaneous.is_empty() || rng.ratio(3, 4) {
             return When::At(start);
         }
-        let end = start + self.strikes.failover() * 2;
+        let end = start + self.strikes.context.failover * 2;
         self.trigger(*rng.pick(&spontaneous), 1, start, end, rng)
     }
 
@@ -211,7 +212,7 @@ impl Planner<'_> {
             _ => None,
         });
         let count = counts.max().unwrap_or(0) + 1;
-        let end = start + self.strikes.failover() * (2 + 2 * chain.len() as u32);
+        let end = start + self.strikes.context.failover * (2 + 2 * chain.len() as u32);
         self.trigger(event, count, start, end, rng)
     }
 
@@ -254,7 +255,7 @@ impl Planner<'_> {
             sync * 3,
             sync + trip,
             (sync + trip) * 3,
-            self.strikes.failover() / 3,
+            self.strikes.context.failover / 3,
         ];
         Span {
             min: Duration::ZERO,
@@ -270,7 +271,7 @@ impl Planner<'_> {
         } else {
             Span {
                 min: Duration::ZERO,
-                max: self.strikes.failover(),
+                max: self.strikes.context.failover,
             }
             .draw(rng)
         };
@@ -310,7 +311,7 @@ impl Planner<'_> {
             EventSubject::Node => (Target::SUBJECT, 44),
             EventSubject::Client => (Target::SUBJECT, 8),
         }));
-        strike::pick_weighted(rng, &choices).clone()
+        faults::pick_weighted(rng, &choices).clone()
     }
 }
 

@@ -2,7 +2,7 @@
 //! (`swarm.fault_free`).
 
 use crate::{
-    faults::{Family, PlannedAction},
+    faults::PlannedAction,
     model::PlannedStart,
     values::{Probability, Span},
 };
@@ -16,18 +16,15 @@ pub(crate) fn disrupted_period(
     fault: &dyn PlannedAction,
     end: Duration,
 ) -> Option<Span> {
-    use Family::{Disk, Failpoint, Network, Process};
     let PlannedStart::At(min) = start else {
         return None;
     };
-    let never_restarts = matches!(fault.kind(), "kill" | "stop")
-        && fault.written().to_yaml().get("restart_after").is_none();
-    let max = if never_restarts {
+    let max = if fault.written().stays_down() {
         end
     } else {
         end.min(min + fault.max_duration())
     };
-    matches!(fault.family(), Network | Process | Disk | Failpoint).then_some(Span { min, max })
+    fault.family().causes_outages().then_some(Span { min, max })
 }
 
 /// Returns, for each fault, whether to keep it. The `periods` of the kept faults leave at least

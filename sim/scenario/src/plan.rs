@@ -539,9 +539,7 @@ fn draw_swarm(
             min: mean / 3,
             max: mean * 5 / 3,
         };
-        // Every added node and every load spike makes the run more expensive.
-        let is_costly = matches!(kind.name, "grow" | "replace" | "load-spike");
-        let repeat = if is_costly && scenario.swarm_shape.aimed.is_some() {
+        let repeat = if kind.aim.is_costly && scenario.swarm_shape.aimed.is_some() {
             2
         } else {
             u32::MAX

@@ -4,19 +4,18 @@
 
 use crate::{
     Decoder, Service,
-    faults::{self, Family, FaultKind, REGISTRY},
+    faults::{self, Family, FaultKind, Requirement},
     model::{Scenario, Vary, When},
     target::{PlannedTarget, Target},
     yaml::{Diagnostic, SourceLocation},
 };
 use squall_history::{Event, Op};
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 /// A summary of the faults and operations that a scenario can produce.
 struct Reachability {
     service: Arc<Service>,
-    families: BTreeSet<Family>,
-    kinds: BTreeSet<String>,
+    kinds: Vec<&'static FaultKind>,
     ops: Vec<Op>,
     bugs: bool,
     /// Whether the data is split across several replica groups.
@@ -27,22 +26,10 @@ struct Reachability {
 
 impl Reachability {
     fn of(scenario: &Scenario) -> Reachability {
-        let mut kinds: BTreeSet<String> = scenario
-            .faults
-            .iter()
-            .map(|fault| fault.fault.kind().to_string())
-            .collect();
-        kinds.extend(
-            scenario
-                .swarm
-                .iter()
-                .flat_map(|swarm| [swarm.candidates(), swarm.additions()].concat())
-                .map(|kind| kind.name.to_string()),
-        );
-        let families = REGISTRY
-            .iter()
-            .filter(|kind| kinds.contains(kind.name))
-            .map(|kind| kind.family)
+        let written = scenario.faults.iter().map(|entry| entry.fault.kind());
+        let kinds = written
+            .filter_map(faults::find)
+            .chain(scenario.swarm_kinds())
             .collect();
         let ops = scenario
             .workloads
@@ -52,7 +39,6 @@ impl Reachability {
         let bugs = !scenario.bugs.is_empty() || scenario.bites.is_some();
         Reachability {
             service: scenario.service.clone(),
-            families,
             kinds,
             ops,
             bugs,
@@ -64,15 +50,12 @@ impl Reachability {
         }
     }
 
-    fn has_fault(&self, families: &[Family], kinds: &[&str]) -> bool {
-        families.iter().any(|family| self.families.contains(family))
-            || kinds.iter().any(|kind| self.kinds.contains(*kind))
+    fn has_fault(&self, families: &[Family]) -> bool {
+        self.kinds.iter().any(|it| families.contains(&it.family))
     }
 
     fn ends_a_process(&self) -> bool {
-        REGISTRY
-            .iter()
-            .any(|kind| kind.ends_processes && self.kinds.contains(kind.name))
+        self.kinds.iter().any(|kind| kind.ends_processes)
     }
 
     fn writes(&self) -> bool {
@@ -102,7 +85,7 @@ impl Reachability {
             | Event::MemberRemoved
             | Event::MembershipProposed
             | Event::MembershipTruncated => {
-                let changes = self.has_fault(&[Membership, Admin], &[])
+                let changes = self.has_fault(&[Membership, Admin])
                     || self.ops.iter().any(Op::may_change_members);
                 (
                     self.service.gives.admin && changes,
@@ -111,22 +94,27 @@ impl Reachability {
             }
             Event::WriteDuringPartition if !self.writes() => (false, "no workload writes"),
             Event::WriteDuringPartition => {
-                (self.has_fault(&[Network], &[]), "no fault cuts the network")
+                (self.has_fault(&[Network]), "no fault cuts the network")
             }
             Event::WriteAcknowledged => (self.writes(), "no workload writes"),
             Event::SpaceExceeded if !self.writes() => (false, "no workload writes"),
             Event::SpaceExceeded => (
-                self.service.gives.durable && self.has_fault(&[Disk, Failpoint], &[]),
+                self.service.gives.durable && self.has_fault(&[Disk, Failpoint]),
                 "no fault fills a disk",
             ),
             Event::FailpointHit => (
-                !self.service.failpoints.is_empty() && self.has_fault(&[Failpoint], &[]),
+                !self.service.failpoints.is_empty() && self.has_fault(&[Failpoint]),
                 "no fault arms a failpoint",
             ),
-            Event::DiskDamaged => (
-                self.service.gives.durable && self.has_fault(&[Disk, Membership], &["wipe"]),
-                "no fault damages a disk",
-            ),
+            Event::DiskDamaged => {
+                let mut kinds = self.kinds.iter();
+                let damages =
+                    kinds.any(|it| it.family == Disk || it.requires(Requirement::MemberChanges));
+                (
+                    self.service.gives.durable && damages,
+                    "no fault damages a disk",
+                )
+            }
             Event::NodeRefused => (
                 self.bugs || self.ends_a_process(),
                 "no fault can cause a fatal error",
@@ -138,7 +126,7 @@ impl Reachability {
                 });
             }
             Event::ShardMoving | Event::ShardMoved => (
-                self.service.gives.shards && self.sharded && self.has_fault(&[Shards], &[]),
+                self.service.gives.shards && self.sharded && self.has_fault(&[Shards]),
                 "no fault moves a shard",
             ),
             Event::OutcomeUnknown => (true, ""),
@@ -168,6 +156,12 @@ pub(crate) fn is_sharded(scenario: &Scenario) -> bool {
 }
 
 impl Scenario {
+    /// Returns all fault kinds that the scenario's `swarm` selects, whether or not they apply.
+    pub(crate) fn swarm_kinds(&self) -> impl Iterator<Item = &'static FaultKind> {
+        let swarm = self.swarm.iter();
+        swarm.flat_map(|swarm| [swarm.candidates(), swarm.additions()].concat())
+    }
+
     /// Returns the fault kinds that the scenario's random fault mix (`swarm`) picks from, except
     /// kinds that cannot affect this system or cluster.
     pub fn applicable_swarm_kinds(&self) -> Vec<&'static str> {
@@ -181,9 +175,7 @@ impl Scenario {
     /// Returns the fault kinds that the scenario's `swarm` selects but never draws, because they
     /// cannot affect this system or cluster. Each comes with the reason.
     pub fn omitted_swarm_kinds(&self) -> Vec<(&'static str, &'static str)> {
-        let swarm = self.swarm.iter();
-        swarm
-            .flat_map(|swarm| [swarm.candidates(), swarm.additions()].concat())
+        self.swarm_kinds()
             .filter_map(|kind| Some((kind.name, self.why_not_drawn(kind)?)))
             .collect()
     }
@@ -395,9 +387,7 @@ pub(crate) fn check_reachability(
                 "the learners of a system file cannot report their final state",
             );
         }
-        let kind = REGISTRY
-            .iter()
-            .find(|known| known.name == fault.fault.kind());
+        let kind = faults::find(fault.fault.kind());
         if let Some(reason) = kind.and_then(|kind| scenario.why_no_effect(kind)) {
             report(
                 place,
@@ -431,7 +421,9 @@ pub(crate) fn check_reachability(
         }
         let mut aimed = scenario.swarm_shape.aimed.iter();
         if aimed.any(|aimed| !aimed.failpoints.0.is_empty())
-            && !scenario.applicable_swarm_kinds().contains(&"failpoint")
+            && !scenario
+                .swarm_kinds()
+                .any(|it| it.family == Family::Failpoint && scenario.why_not_drawn(it).is_none())
         {
             let what = "`failpoints` has no effect here".to_string();
             report(&place, what, "the swarm does not draw the kind `failpoint`");

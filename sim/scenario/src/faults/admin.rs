@@ -1,6 +1,8 @@
 //! Administrative requests as faults: `transfer-leader`, `compact`, `snapshot` and `defragment`.
 
-use super::{Family, Kind, PlannedEffects, effects_for_each};
+use super::{
+    Aim, ChainContext, Family, Kind, PlannedEffects, Requirement, Strike, effects_for_each,
+};
 use crate::{
     Service,
     effect::{Admin, ClusterView, Effect},
@@ -8,7 +10,7 @@ use crate::{
     target::{NodeTarget, PlannedTarget, Target},
     values::Number,
 };
-use squall_history::{NodeId, SeededStream};
+use squall_history::{Event, NodeId, SeededStream};
 use std::time::Duration;
 
 arguments! {
@@ -49,10 +51,23 @@ impl Kind for TransferLeader {
     const NAME: &'static str = "transfer-leader";
     const FAMILY: Family = Family::Admin;
     const EXAMPLE: &'static str = "transfer-leader: { to: one-follower }";
+    const AIM: Aim =
+        Aim::causing(&[Event::ElectionStarted, Event::LeaderChanged]).weights([16, 20, 24]);
+    const REQUIRES: &'static [Requirement] = &[Requirement::KnownLeader];
 
     fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
         TransferLeader {
             to: NodeTarget(Target::OneFollower),
+        }
+    }
+
+    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, target: &Target) -> Option<Strike> {
+        let fault = Self::draw(rng, chain.service);
+        let aimed = chain.retarget(fault.clone(), rng, target);
+        // The leader cannot be its own successor, so only aim at an earlier fault's target.
+        match target {
+            Target::Chosen(PlannedTarget::Bound(_)) => aimed,
+            _ => Some(Strike::new(Box::new(fault), None)),
         }
     }
 }
@@ -61,6 +76,8 @@ impl Kind for Compact {
     const NAME: &'static str = "compact";
     const FAMILY: Family = Family::Admin;
     const EXAMPLE: &'static str = "compact: { keep: 10 }";
+    const AIM: Aim = Aim::PLAIN.weights([4, 4, 3]);
+    const REQUIRES: &'static [Requirement] = &[Requirement::KnownLeader];
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Compact {
@@ -73,6 +90,8 @@ impl Kind for Snapshot {
     const NAME: &'static str = "snapshot";
     const FAMILY: Family = Family::Admin;
     const EXAMPLE: &'static str = "snapshot: { target: all }";
+    const AIM: Aim = Aim::causing(&[Event::SnapshotBuilt, Event::LogPurged]).weights([4, 4, 3]);
+    const REQUIRES: &'static [Requirement] = &[Requirement::SnapshotRequest];
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Snapshot {
@@ -88,6 +107,7 @@ impl Kind for Defragment {
     const NAME: &'static str = "defragment";
     const FAMILY: Family = Family::Admin;
     const EXAMPLE: &'static str = "defragment: { target: one }";
+    const AIM: Aim = Aim::causing(&[Event::SnapshotBuilt, Event::LogPurged]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Defragment {

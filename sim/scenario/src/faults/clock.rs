@@ -12,7 +12,7 @@
 //! | `leap`   | follows the monotonic clock | jumps ahead, as after a suspend  |
 //! | `reset`  | set to the true time        | runs at the correct rate         |
 
-use super::{Family, Kind, PlannedEffects, effects_for_each};
+use super::{Aim, Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{ClockChange, ClusterView, Effect},
@@ -134,6 +134,7 @@ impl Kind for Skew {
     const FAMILY: Family = Family::Clock;
     const EXAMPLE: &'static str = "clock: { skew: { target: minority, by: -10s..10s, for: 5s } }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Skew {
@@ -149,6 +150,7 @@ impl Kind for Jump {
     const FAMILY: Family = Family::Clock;
     const EXAMPLE: &'static str = "clock: { jump: { target: leader, by: -6s } }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN.weights([4, 4, 3]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Jump {
@@ -164,6 +166,7 @@ impl Kind for Strobe {
     const EXAMPLE: &'static str =
         "clock: { strobe: { target: leader, by: 500ms, period: 20ms, for: 2s } }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Strobe {
@@ -180,6 +183,7 @@ impl Kind for Drift {
     const FAMILY: Family = Family::Clock;
     const EXAMPLE: &'static str = "clock: { drift: { target: one, rate: -10%..10%, for: 5s } }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let rate = RateError(Range {
@@ -199,6 +203,7 @@ impl Kind for Leap {
     const FAMILY: Family = Family::Clock;
     const EXAMPLE: &'static str = "clock: { leap: { target: leader, by: 1s..4s } }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Leap {
@@ -213,6 +218,7 @@ impl Kind for Reset {
     const FAMILY: Family = Family::Clock;
     const EXAMPLE: &'static str = "clock: { reset: { target: all } }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Reset {

@@ -1,6 +1,6 @@
 //! The `crash-loop` fault: processes crash repeatedly, soon after each start.
 
-use super::{Family, Kind, PlannedEffects, kill::kill_effect};
+use super::{Aim, Family, Kind, PlannedEffects, kill::kill_effect};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
@@ -39,6 +39,7 @@ impl Kind for CrashLoop {
     const NAME: &'static str = "crash-loop";
     const FAMILY: Family = Family::Process;
     const EXAMPLE: &'static str = "crash-loop: { target: one, up: 400ms, down: 100ms, for: 5s }";
+    const AIM: Aim = Aim::CRASH;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         CrashLoop {

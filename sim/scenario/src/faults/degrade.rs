@@ -4,7 +4,7 @@
 //! bandwidth applies.
 
 use super::{
-    Family, Kind, PlannedEffects,
+    Aim, Family, Kind, PlannedEffects,
     links::{self, Direction, LinkSelector, Links},
 };
 use crate::{
@@ -138,6 +138,7 @@ impl Kind for Delay {
     const EXAMPLE: &'static str =
         "delay: { target: leader, by: 20ms..200ms, direction: from, for: 5s }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN.weights([3, 2, 1]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let (target, reach) = links::draw(rng);
@@ -160,6 +161,7 @@ impl Kind for Loss {
     const FAMILY: Family = Family::Network;
     const EXAMPLE: &'static str = "loss: { target: all, rate: 10%, links: all, for: 2s..5s }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let (target, reach) = links::draw(rng);
@@ -178,6 +180,7 @@ impl Kind for Bandwidth {
     const EXAMPLE: &'static str =
         "bandwidth: { target: leader, limit: 64KiB/s, direction: from, for: 3s }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN.weights([3, 2, 1]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let (target, reach) = links::draw(rng);
@@ -195,6 +198,7 @@ impl Kind for Reorder {
     const FAMILY: Family = Family::Network;
     const EXAMPLE: &'static str = "reorder: { target: leader, by: 0s..300ms, links: all, for: 5s }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let (target, reach) = links::draw(rng);
@@ -217,6 +221,7 @@ impl Kind for Corrupt {
     const FAMILY: Family = Family::Network;
     const EXAMPLE: &'static str = "corrupt: { target: leader, rate: 1%, links: all, for: 5s }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let (target, reach) = links::draw(rng);
@@ -234,6 +239,7 @@ impl Kind for Duplicate {
     const FAMILY: Family = Family::Network;
     const EXAMPLE: &'static str = "duplicate: { target: all, rate: 20%, for: 5s }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN.weights([3, 2, 1]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let (target, reach) = links::draw_peer_links(rng);

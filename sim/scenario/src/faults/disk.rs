@@ -1,6 +1,6 @@
 //! The `disk` faults that degrade a disk temporarily.
 
-use super::{Family, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
+use super::{Aim, Family, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
 use crate::{
     Service,
     effect::{ClusterView, DiskAccess, DiskChange, Effect, Errno},
@@ -8,7 +8,7 @@ use crate::{
     target::{NodeTarget, PlannedTarget, Target},
     values::{Bytes, Probability, SampledSpan, Set, Span},
 };
-use squall_history::{NodeId, SeededStream};
+use squall_history::{Event, NodeId, SeededStream};
 use std::time::Duration;
 
 word_value!(DiskAccess, "a disk operation", DiskAccess::WORDS);
@@ -107,6 +107,7 @@ impl Kind for Slow {
     const FAMILY: Family = Family::Disk;
     const EXAMPLE: &'static str =
         "disk: { slow: { target: leader, latency: 20ms..80ms, for: 5s } }";
+    const AIM: Aim = Aim::PLAIN.weights([4, 4, 3]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let latency = *rng.pick(&[
@@ -126,6 +127,7 @@ impl Kind for Full {
     const NAME: &'static str = "disk-full";
     const FAMILY: Family = Family::Disk;
     const EXAMPLE: &'static str = "disk: { full: { target: leader, free_space: 8KiB, for: 5s } }";
+    const AIM: Aim = Aim::deposing(&[Event::SpaceExceeded]).weights([8, 6, 3]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let leaves = Bytes(*rng.pick(&[0, 0, 4 << 10, 100 << 10]));
@@ -150,6 +152,8 @@ impl Kind for IoError {
     const FAMILY: Family = Family::Disk;
     const EXAMPLE: &'static str = "disk: { io-error: { target: leader, operations: [sync], \
          rate: 20%, for: 1s, restart_after: 500ms } }";
+    const AIM: Aim =
+        Aim::deposing(&[Event::NodeRestarted, Event::NodeRestarted]).weights([16, 24, 8]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         use DiskAccess::{Sync, Write};
@@ -177,6 +181,7 @@ impl Kind for Misdirect {
     const EXAMPLE: &'static str =
         "disk: { misdirect: { target: one, rate: 10%, for: 2s, restart_after: 500ms } }";
     const DESTROYS: bool = true;
+    const AIM: Aim = Aim::DATA_LOSS;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let rate = Probability::percent(*rng.pick(&[2, 10, 50]));

@@ -1,6 +1,6 @@
 //! The `failpoint` fault: injects a failure when a node reaches a named location in its code.
 
-use super::{Family, Fault, Kind, PlannedEffects, effects_for_each};
+use super::{Aim, ChainContext, Family, Kind, PlannedEffects, Strike, effects_for_each};
 use crate::{
     Decoder, Failpoint, Service, Vocabulary,
     effect::{ArmedFailpoint, ClusterView, Effect, Errno, FailpointAction},
@@ -12,7 +12,7 @@ use crate::{
 };
 use serde_json::Value as Json;
 use serde_yaml::Value as Yaml;
-use squall_history::SeededStream;
+use squall_history::{Event, SeededStream};
 use std::time::Duration;
 
 /// The value of the `point` key: one of the system's failpoints.
@@ -138,6 +138,14 @@ impl Kind for FailpointFault {
     const FAMILY: Family = Family::Failpoint;
     const EXAMPLE: &'static str = "failpoint: { point: after-log-sync, target: leader, \
          action: kill, for: 3s, restart_after: 500ms }";
+    const AIM: Aim = Aim::causing(&[
+        Event::FailpointHit,
+        Event::FailpointHit,
+        Event::FailpointHit,
+        Event::NodeRestarted,
+        Event::LeaderChanged,
+    ])
+    .weights([20, 30, 10]);
 
     fn draw(rng: &mut SeededStream, service: &Service) -> Self {
         let points: Vec<Failpoint> = service
@@ -203,17 +211,32 @@ impl Kind for FailpointFault {
             restart_after: (!action.is_slow()).then(|| Span::millis(0, 1_500)),
         }
     }
+
+    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, target: &Target) -> Option<Strike> {
+        let (min, max) = (chain.failover * 2, chain.failover * 4);
+        draw_armed(rng, chain, target, Span { min, max })
+    }
 }
 
-/// Draws a fault that arms `point` on `target` for `duration`. A pause or delay there lasts for
-/// `hold`, and a node that dies there restarts after `downtime`.
+/// Draws a fault that arms a failpoint for `duration`, if the swarm has failpoints.
 pub(crate) fn draw_armed(
     rng: &mut SeededStream,
-    point: Failpoint,
-    target: Target,
-    [duration, hold, downtime]: [Span; 3],
-) -> Box<dyn Fault> {
+    chain: &ChainContext<'_>,
+    target: &Target,
+    duration: Span,
+) -> Option<Strike> {
     use Action::{Delay, Error, Kill, Pause, PowerLoss};
+    if chain.failpoints.is_empty() || !chain.kinds.contains(&FailpointFault::NAME) {
+        return None;
+    }
+    let point = *rng.pick(&chain.failpoints);
+    // Some failpoints are only reached on a node that no trigger can name in advance.
+    let target = if rng.ratio(1, 2) {
+        &Target::All
+    } else {
+        target
+    };
+    let (hold, downtime) = (chain.outage(rng, true), chain.outage(rng, false));
     let actions: &[Action] = match point {
         Failpoint {
             only_late: true, ..
@@ -236,9 +259,9 @@ pub(crate) fn draw_armed(
         Delay => (*rng.pick(&[1, 1, 20]), hold),
         _ => (1, hold),
     };
-    Box::new(FailpointFault {
+    let fault = Box::new(FailpointFault {
         point: Point(point),
-        target: NodeTarget(target),
+        target: NodeTarget(target.clone()),
         action,
         by: action.is_slow().then_some(hold),
         errno: None,
@@ -246,7 +269,8 @@ pub(crate) fn draw_armed(
         times: Number(times),
         duration,
         restart_after: (!action.is_slow()).then_some(downtime),
-    })
+    });
+    Some(Strike::new(fault, Some(target)))
 }
 
 impl PlannedEffects for PlannedFailpointFault {

@@ -1,10 +1,10 @@
 //! Trait objects that hold a fault of any kind: `Fault` in a scenario, and `PlannedAction` in a
 //! plan.
 
-use super::kind::{Family, Kind, PlannedEffects};
+use super::family::Family;
 use crate::{
     effect::{ClusterView, Effect, Party},
-    language::{Arguments, Part, PlanRng, Value, Visit, is_consistent},
+    language::{Part, PlanRng, Visit},
     target::{PlannedTarget, Target},
 };
 use serde_yaml::Value as Yaml;
@@ -48,6 +48,11 @@ pub trait Fault: Debug + Send + Sync {
         false
     }
 
+    /// Returns whether the fault's targets stay down until all faults end.
+    fn stays_down(&self) -> bool {
+        false
+    }
+
     /// Returns whether the fault adds a member that stays a learner.
     fn adds_learner(&self) -> bool {
         false
@@ -55,72 +60,6 @@ pub trait Fault: Debug + Send + Sync {
 
     /// Returns a boxed clone.
     fn boxed(&self) -> Box<dyn Fault>;
-}
-
-impl<K: Kind> Fault for K {
-    fn kind(&self) -> &'static str {
-        K::NAME
-    }
-
-    fn to_yaml(&self) -> Yaml {
-        self.write()
-    }
-
-    fn plan(&self, rng: &PlanRng) -> Box<dyn PlannedAction> {
-        Box::new(Planned::<K>(self.resolve(rng)))
-    }
-
-    fn planned(&self) -> Option<Box<dyn PlannedAction>> {
-        Some(Box::new(Planned::<K>(self.fixed()?)))
-    }
-
-    fn parts(&mut self, visit: &mut Visit<'_>) {
-        self.each(visit);
-    }
-
-    fn leaner(&self) -> Vec<Box<dyn Fault>> {
-        boxes(Arguments::leaner(self))
-    }
-
-    fn alternatives(&self) -> Vec<Box<dyn Fault>> {
-        boxes(Kind::alternatives(self))
-    }
-
-    fn is_sound(&self) -> bool {
-        is_consistent(self)
-    }
-
-    fn least_nodes(&self) -> u32 {
-        let targets = targets(self);
-        targets
-            .iter()
-            .map(Target::min_nodes)
-            .max()
-            .unwrap_or(1)
-            .max(Kind::least_nodes(self))
-    }
-
-    fn takes_clients(&self) -> bool {
-        K::TAKES_CLIENTS
-    }
-
-    fn upgrades(&self) -> bool {
-        Kind::upgrades(self)
-    }
-
-    fn adds_learner(&self) -> bool {
-        Kind::adds_learner(self)
-    }
-
-    fn boxed(&self) -> Box<dyn Fault> {
-        Box::new(self.clone())
-    }
-}
-
-fn boxes<K: Kind>(all: Vec<K>) -> Vec<Box<dyn Fault>> {
-    all.into_iter()
-        .map(|fault| Box::new(fault) as Box<dyn Fault>)
-        .collect()
 }
 
 impl Clone for Box<dyn Fault> {
@@ -198,62 +137,6 @@ pub trait PlannedAction: Debug + Send + Sync {
 
     /// Returns a boxed clone.
     fn boxed(&self) -> Box<dyn PlannedAction>;
-}
-
-/// A planned fault of kind `K`: its arguments, with their random choices resolved.
-struct Planned<K: Kind>(K::Planned);
-
-impl<K: Kind> Debug for Planned<K> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        self.0.fmt(f)
-    }
-}
-
-impl<K: Kind> PlannedAction for Planned<K> {
-    fn kind(&self) -> &'static str {
-        K::NAME
-    }
-
-    fn family(&self) -> Family {
-        K::FAMILY
-    }
-
-    fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        self.0.effects(view)
-    }
-
-    fn max_duration(&self) -> Duration {
-        self.0.max_duration()
-    }
-
-    fn newcomers(&self) -> u32 {
-        self.0.newcomers()
-    }
-
-    fn destroys(&self) -> bool {
-        K::DESTROYS
-    }
-
-    fn target(&self) -> Option<PlannedTarget> {
-        let from_arguments = || targets(&K::unfix(&self.0)).into_iter().next()?.planned();
-        self.0.target().or_else(from_arguments)
-    }
-
-    fn resolve_target(&self, view: &ClusterView) -> Vec<Party> {
-        let of_target = || Some(self.target()?.resolve(view));
-        self.0
-            .bound_parties(view)
-            .or_else(of_target)
-            .unwrap_or_default()
-    }
-
-    fn written(&self) -> Box<dyn Fault> {
-        Box::new(K::unfix(&self.0))
-    }
-
-    fn boxed(&self) -> Box<dyn PlannedAction> {
-        Box::new(Planned::<K>(self.0.clone()))
-    }
 }
 
 impl Clone for Box<dyn PlannedAction> {

@@ -1,7 +1,7 @@
 //! The `flap` fault: links go down and up repeatedly, as with a bad cable or a restarting switch.
 
 use super::{
-    Family, Kind, PlannedEffects,
+    Aim, Family, Kind, PlannedEffects,
     links::{self, LinkSelector},
 };
 use crate::{
@@ -48,6 +48,7 @@ impl Kind for Flap {
     const FAMILY: Family = Family::Network;
     const EXAMPLE: &'static str = "flap: { target: leader, down: 300ms, up: 200ms, for: 3s..6s }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::ISOLATION;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let mut time = || Duration::from_millis(*rng.pick(&[20, 100, 300, 1_000]));

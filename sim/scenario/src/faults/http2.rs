@@ -1,7 +1,7 @@
 //! Faults that disrupt HTTP/2 connections and calls while the network stays healthy:
 //! `drain-connections`, `limit-streams`, `cancel` and `slow-reader`.
 
-use super::{Family, Kind, PlannedEffects, effects_for_each};
+use super::{Aim, Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{ClusterView, Effect, Party},
@@ -114,6 +114,7 @@ impl Kind for DrainConnections {
     const NAME: &'static str = "drain-connections";
     const FAMILY: Family = Family::Http2;
     const EXAMPLE: &'static str = "drain-connections: { target: leader, age: 500ms }";
+    const AIM: Aim = Aim::PLAIN;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let age = *rng.pick(&[Span::millis(0, 0), Span::millis(100, 3_000)]);
@@ -136,6 +137,7 @@ impl Kind for LimitStreams {
     const NAME: &'static str = "limit-streams";
     const FAMILY: Family = Family::Http2;
     const EXAMPLE: &'static str = "limit-streams: { target: leader, streams: 2, for: 2s }";
+    const AIM: Aim = Aim::PLAIN;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let streams = Number(*rng.pick(&[1, 2, 3, 10]));
@@ -169,6 +171,7 @@ impl Kind for Cancel {
     const FAMILY: Family = Family::Http2;
     const EXAMPLE: &'static str = "cancel: { target: clients }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN.weights([3, 2, 1]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Cancel {
@@ -190,6 +193,7 @@ impl Kind for SlowReader {
     const FAMILY: Family = Family::Http2;
     const EXAMPLE: &'static str = "slow-reader: { target: { clients: 1 }, for: 2s }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         SlowReader {

@@ -1,6 +1,6 @@
 //! The `kill` fault: SIGKILL or a power loss.
 
-use super::{Family, Kind, PlannedEffects, effects_for_each};
+use super::{Aim, Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{ClusterView, Effect, Party, PowerLoss},
@@ -29,6 +29,7 @@ impl Kind for Kill {
     const FAMILY: Family = Family::Process;
     const EXAMPLE: &'static str = "kill: { target: minority, power_loss: true, restart_after: 1s }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::CRASH.weights([30, 30, 110]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let one_client = Target::SomeClients(1);
@@ -59,6 +60,10 @@ impl Kind for Kill {
             power_loss: rng.ratio(2, 3),
             restart_after,
         }
+    }
+
+    fn stays_down(&self) -> bool {
+        self.restart_after.is_none()
     }
 }
 

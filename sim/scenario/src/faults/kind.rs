@@ -1,71 +1,19 @@
 //! The traits that define a kind of fault: its arguments, its random generation and its effects.
 
+use super::{
+    aim::{Aim, ChainContext, Strike},
+    family::{Family, Requirement},
+    fault::{Fault, PlannedAction, targets},
+};
 use crate::{
     Service,
     effect::{ClusterView, Effect, Party},
-    language::Arguments,
-    target::PlannedTarget,
+    language::{Arguments, PlanRng, Value, Visit, is_consistent},
+    target::{PlannedTarget, Target},
 };
+use serde_yaml::Value as Yaml;
 use squall_history::SeededStream;
-use std::time::Duration;
-
-/// A group of related fault kinds. A swarm (a random mix of faults) can enable a whole family by
-/// its name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Family {
-    /// Faults of links, connections and listeners.
-    Network,
-    /// Crashes, pauses, restarts and power losses.
-    Process,
-    /// Administrative requests, such as a compaction.
-    Admin,
-    /// Changes of the cluster's membership.
-    Membership,
-    /// Errors in a clock's time or rate.
-    Clock,
-    /// Disk failures and damage to stored data.
-    Disk,
-    /// Changes of the clients' request rate.
-    Load,
-    /// Failures injected at named locations in the code.
-    Failpoint,
-    /// Moves of shards between replica groups.
-    Shards,
-    /// Disruptions of HTTP/2 connections and streams.
-    Http2,
-}
-
-impl Family {
-    /// Every family.
-    pub const ALL: &'static [Family] = &[
-        Family::Network,
-        Family::Process,
-        Family::Admin,
-        Family::Membership,
-        Family::Clock,
-        Family::Disk,
-        Family::Load,
-        Family::Failpoint,
-        Family::Shards,
-        Family::Http2,
-    ];
-
-    /// Returns the family's name, as written in scenarios.
-    pub fn name(self) -> &'static str {
-        match self {
-            Family::Network => "network",
-            Family::Process => "process",
-            Family::Admin => "admin",
-            Family::Membership => "membership",
-            Family::Clock => "clock",
-            Family::Disk => "disk",
-            Family::Load => "load",
-            Family::Failpoint => "failpoint",
-            Family::Shards => "shards",
-            Family::Http2 => "http2",
-        }
-    }
-}
+use std::{fmt::Debug, time::Duration};
 
 /// A kind of fault. It is implemented by the struct of the fault's arguments.
 pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
@@ -76,6 +24,12 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
     const FAMILY: Family;
     /// An example of the fault, in YAML.
     const EXAMPLE: &'static str;
+    /// How aimed swarms use the fault.
+    const AIM: Aim;
+    /// What the fault needs from the system, in addition to what its family needs.
+    const REQUIRES: &'static [Requirement] = &[];
+    /// Whether the fault restarts nodes one after another.
+    const IS_ROLLING: bool = false;
     /// Whether the fault can target clients as well as nodes.
     const TAKES_CLIENTS: bool = false;
     /// Whether the fault destroys durable data on its targets.
@@ -90,6 +44,12 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
     /// result is then planned like any other fault.
     fn draw(rng: &mut SeededStream, service: &Service) -> Self;
 
+    /// Draws a fault on `target` for a chain of an aimed swarm. Returns `None` if the drawn
+    /// arguments do not fit.
+    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, target: &Target) -> Option<Strike> {
+        chain.retarget(Self::draw(rng, chain.service), rng, target)
+    }
+
     /// Returns the smallest cluster size that the fault needs, regardless of its target.
     fn least_nodes(&self) -> u32 {
         1
@@ -97,6 +57,11 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
 
     /// Returns whether the nodes that the fault stops restart with a system file's second binary.
     fn upgrades(&self) -> bool {
+        false
+    }
+
+    /// Returns whether the fault's targets stay down until all faults end.
+    fn stays_down(&self) -> bool {
         false
     }
 
@@ -144,4 +109,130 @@ pub(crate) fn effects_for_each<T>(
     effects: impl Fn(T) -> Vec<(Duration, Effect)>,
 ) -> Vec<(Duration, Effect)> {
     all.into_iter().flat_map(effects).collect()
+}
+
+impl<K: Kind> Fault for K {
+    fn kind(&self) -> &'static str {
+        K::NAME
+    }
+
+    fn to_yaml(&self) -> Yaml {
+        self.write()
+    }
+
+    fn plan(&self, rng: &PlanRng) -> Box<dyn PlannedAction> {
+        Box::new(Planned::<K>(self.resolve(rng)))
+    }
+
+    fn planned(&self) -> Option<Box<dyn PlannedAction>> {
+        Some(Box::new(Planned::<K>(self.fixed()?)))
+    }
+
+    fn parts(&mut self, visit: &mut Visit<'_>) {
+        self.each(visit);
+    }
+
+    fn leaner(&self) -> Vec<Box<dyn Fault>> {
+        boxes(Arguments::leaner(self))
+    }
+
+    fn alternatives(&self) -> Vec<Box<dyn Fault>> {
+        boxes(Kind::alternatives(self))
+    }
+
+    fn is_sound(&self) -> bool {
+        is_consistent(self)
+    }
+
+    fn least_nodes(&self) -> u32 {
+        let targets = targets(self);
+        targets
+            .iter()
+            .map(Target::min_nodes)
+            .max()
+            .unwrap_or(1)
+            .max(Kind::least_nodes(self))
+    }
+
+    fn takes_clients(&self) -> bool {
+        K::TAKES_CLIENTS
+    }
+
+    fn upgrades(&self) -> bool {
+        Kind::upgrades(self)
+    }
+
+    fn stays_down(&self) -> bool {
+        Kind::stays_down(self)
+    }
+
+    fn adds_learner(&self) -> bool {
+        Kind::adds_learner(self)
+    }
+
+    fn boxed(&self) -> Box<dyn Fault> {
+        Box::new(self.clone())
+    }
+}
+
+fn boxes<K: Kind>(all: Vec<K>) -> Vec<Box<dyn Fault>> {
+    all.into_iter()
+        .map(|fault| Box::new(fault) as Box<dyn Fault>)
+        .collect()
+}
+
+/// A planned fault of kind `K`: its arguments, with their random choices resolved.
+struct Planned<K: Kind>(K::Planned);
+
+impl<K: Kind> Debug for Planned<K> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+impl<K: Kind> PlannedAction for Planned<K> {
+    fn kind(&self) -> &'static str {
+        K::NAME
+    }
+
+    fn family(&self) -> Family {
+        K::FAMILY
+    }
+
+    fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
+        self.0.effects(view)
+    }
+
+    fn max_duration(&self) -> Duration {
+        self.0.max_duration()
+    }
+
+    fn newcomers(&self) -> u32 {
+        self.0.newcomers()
+    }
+
+    fn destroys(&self) -> bool {
+        K::DESTROYS
+    }
+
+    fn target(&self) -> Option<PlannedTarget> {
+        let from_arguments = || targets(&K::unfix(&self.0)).into_iter().next()?.planned();
+        self.0.target().or_else(from_arguments)
+    }
+
+    fn resolve_target(&self, view: &ClusterView) -> Vec<Party> {
+        let of_target = || Some(self.target()?.resolve(view));
+        self.0
+            .bound_parties(view)
+            .or_else(of_target)
+            .unwrap_or_default()
+    }
+
+    fn written(&self) -> Box<dyn Fault> {
+        Box::new(K::unfix(&self.0))
+    }
+
+    fn boxed(&self) -> Box<dyn PlannedAction> {
+        Box::new(Planned::<K>(self.0.clone()))
+    }
 }

@@ -1,6 +1,6 @@
 //! The `load` faults, which raise the clients' request rate or pause their requests.
 
-use super::{Family, Fault, Kind, PlannedEffects};
+use super::{Aim, Family, Fault, Kind, PlannedEffects};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
@@ -32,6 +32,7 @@ impl Kind for Spike {
     const NAME: &'static str = "load-spike";
     const FAMILY: Family = Family::Load;
     const EXAMPLE: &'static str = "load: { spike: { times: 10, for: 2s } }";
+    const AIM: Aim = Aim::PLAIN.costly();
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Spike {
@@ -45,6 +46,7 @@ impl Kind for Idle {
     const NAME: &'static str = "load-idle";
     const FAMILY: Family = Family::Load;
     const EXAMPLE: &'static str = "load: { idle: { for: 3s } }";
+    const AIM: Aim = Aim::PLAIN;
 
     fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
         Idle {

@@ -1,6 +1,9 @@
 //! Membership changes in a running cluster: `grow`, `shrink` and `replace`.
 
-use super::{Family, Fault, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
+use super::{
+    Aim, ChainContext, Family, Fault, Kind, PlannedEffects, Requirement, Strike, effects_for_each,
+    kill::kill_effect,
+};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
@@ -8,7 +11,7 @@ use crate::{
     target::{NodeTarget, PlannedTarget, Target},
     values::{Number, Span},
 };
-use squall_history::{NodeId, SeededStream};
+use squall_history::{Event, NodeId, SeededStream};
 use std::time::Duration;
 
 arguments! {
@@ -49,6 +52,15 @@ impl Kind for Grow {
     const NAME: &'static str = "grow";
     const FAMILY: Family = Family::Membership;
     const EXAMPLE: &'static str = "grow: { nodes: 2 }";
+    const AIM: Aim = Aim::causing(&[
+        Event::MembershipProposed,
+        Event::MembershipProposed,
+        Event::MemberAdded,
+        Event::SnapshotInstalled,
+    ])
+    .weights([8, 3, 2])
+    .costly();
+    const REQUIRES: &'static [Requirement] = &[Requirement::MemberChanges, Requirement::Joining];
 
     fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
         Grow {
@@ -60,12 +72,29 @@ impl Kind for Grow {
     fn adds_learner(&self) -> bool {
         self.learner
     }
+
+    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, target: &Target) -> Option<Strike> {
+        let mut fault = Self::draw(rng, chain.service);
+        if chain.has_learners && rng.ratio(1, 3) {
+            fault.learner = true;
+            return Some(Strike::new(Box::new(fault), None));
+        }
+        chain.retarget(fault, rng, target)
+    }
 }
 
 impl Kind for Shrink {
     const NAME: &'static str = "shrink";
     const FAMILY: Family = Family::Membership;
     const EXAMPLE: &'static str = "shrink: { target: one }";
+    const AIM: Aim = Aim::causing(&[
+        Event::MembershipProposed,
+        Event::MembershipProposed,
+        Event::MemberRemoved,
+    ])
+    .weights([8, 3, 2])
+    .on_subset();
+    const REQUIRES: &'static [Requirement] = &[Requirement::MemberChanges];
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Shrink {
@@ -78,12 +107,22 @@ impl Kind for Shrink {
     fn least_nodes(&self) -> u32 {
         2
     }
+
+    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, target: &Target) -> Option<Strike> {
+        if chain.kinds.contains(&Replace::NAME) && rng.ratio(1, 3) {
+            let fault = draw_returning_member(rng, target.clone());
+            return Some(Strike::new(fault, Some(target)));
+        }
+        chain.retarget(Self::draw(rng, chain.service), rng, target)
+    }
 }
 
 impl Kind for Replace {
     const NAME: &'static str = "replace";
     const FAMILY: Family = Family::Membership;
     const EXAMPLE: &'static str = "replace: { target: one-follower }";
+    const AIM: Aim = Grow::AIM.weights([3, 2, 1]).on_subset();
+    const REQUIRES: &'static [Requirement] = &[Requirement::MemberChanges, Requirement::Joining];
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Replace {
@@ -101,17 +140,9 @@ impl Kind for Replace {
     }
 }
 
-/// Returns a fault that adds a member that stays a learner. System files do not support it.
-pub(crate) fn draw_learner() -> Box<dyn Fault> {
-    Box::new(Grow {
-        nodes: Number(1),
-        learner: true,
-    })
-}
-
 /// Draws a fault that removes `target`, either while it runs or while it is down, and later starts
 /// it again with its old data.
-pub(crate) fn draw_returning_member(rng: &mut SeededStream, target: Target) -> Box<dyn Fault> {
+fn draw_returning_member(rng: &mut SeededStream, target: Target) -> Box<dyn Fault> {
     let target = NodeTarget(target);
     let return_after = Some(*rng.pick(&[Span::millis(50, 600), Span::millis(600, 2_500)]));
     if rng.ratio(1, 2) {

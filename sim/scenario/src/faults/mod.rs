@@ -1,12 +1,14 @@
 //! The kinds of fault. Each is defined in a submodule and listed in [`REGISTRY`].
 
 mod admin;
+mod aim;
 mod clock;
 mod crash_loop;
 mod damage;
 mod degrade;
 mod disk;
 mod failpoint;
+mod family;
 mod fault;
 mod flap;
 mod http2;
@@ -26,13 +28,14 @@ mod rolling;
 mod shards;
 mod stop;
 
+use aim::Aim;
+pub(crate) use aim::{ChainContext, Strike, pick_weighted};
 pub(crate) use failpoint::{Point, draw_armed};
+pub use family::{Family, Requirement};
 pub use fault::{Fault, PlannedAction, named, targets};
-pub use kind::Family;
 use kind::{Kind, PlannedEffects, effects_for_each};
 pub(crate) use load::idle;
-pub(crate) use members::{draw_learner, draw_returning_member};
-pub(crate) use partition::{SHAPE_KEYS, with_other_node};
+pub(crate) use partition::SHAPE_KEYS;
 pub(crate) use registry::keys;
 pub use registry::{FaultKind, GROUPS};
 use std::time::Duration;
@@ -86,6 +89,30 @@ pub const REGISTRY: &[FaultKind] = &[
     FaultKind::of::<http2::Cancel>(),
     FaultKind::of::<http2::SlowReader>(),
 ];
+
+/// The kinds with which an aimed swarm degrades all links or disks. Each entry is equally likely.
+pub(crate) const DEGRADATIONS: &[&str] = &[
+    degrade::Duplicate::NAME,
+    degrade::Duplicate::NAME,
+    degrade::Bandwidth::NAME,
+    degrade::Reorder::NAME,
+    degrade::Delay::NAME,
+    degrade::Loss::NAME,
+    disk::Slow::NAME,
+];
+
+/// Returns the kind of fault with this name.
+pub fn find(name: &str) -> Option<&'static FaultKind> {
+    REGISTRY.iter().find(|kind| kind.name == name)
+}
+
+impl Requirement {
+    /// Returns the name of each kind of fault with this requirement, paired with `reason`.
+    pub fn faults(self, reason: &str) -> impl Iterator<Item = (&'static str, &str)> {
+        let kinds = REGISTRY.iter().filter(move |kind| kind.requires(self));
+        kinds.map(move |kind| (kind.name, reason))
+    }
+}
 
 /// Returns a fault that multiplies the clients' request rate by `times` for `duration`. If `times`
 /// is 0, the fault stops clients from starting operations.

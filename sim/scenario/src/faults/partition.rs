@@ -6,7 +6,7 @@ mod shape;
 pub(crate) use shape::{SHAPE_KEYS, Shape, Word};
 
 use super::{
-    Family, Fault, Kind, PlannedEffects,
+    Aim, ChainContext, Family, Fault, Kind, PlannedEffects, Strike,
     links::{Direction, Links},
 };
 use crate::{
@@ -65,7 +65,7 @@ fn check(args: &Partition, check: &mut Check<'_>) {
 }
 
 /// Returns a partition that separates `target` and one random other node from the rest.
-pub(crate) fn with_other_node(target: Target, duration: Span) -> Box<dyn Fault> {
+fn with_other_node(target: Target, duration: Span) -> Box<dyn Fault> {
     Box::new(Partition {
         shape: Shape::Roles(Groups(vec![vec![Member::Target(target), Member::AnyOther]])),
         direction: Direction::Both,
@@ -79,6 +79,7 @@ impl Kind for Partition {
     const FAMILY: Family = Family::Network;
     const EXAMPLE: &'static str = "partition: { isolate: leader, direction: from, for: 2s..4s }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::ISOLATION.weights([60, 36, 30]).on_subset();
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let isolated = [
@@ -161,6 +162,15 @@ impl Kind for Partition {
             duration: self.duration,
         };
         roles.into_iter().zip(directions).map(isolate).collect()
+    }
+
+    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, target: &Target) -> Option<Strike> {
+        if chain.nodes > 3 && *target != Target::Minority && rng.ratio(1, 3) {
+            let fault = with_other_node(target.clone(), chain.outage(rng, true));
+            return Some(Strike::new(fault, Some(target)));
+        }
+        let strike = chain.retarget(Self::draw(rng, chain.service), rng, target);
+        strike.filter(|strike| strike.target.is_some())
     }
 }
 

@@ -1,7 +1,7 @@
 //! The `pause` fault: SIGSTOP followed by SIGCONT. It models a long garbage collection or a live
 //! migration.
 
-use super::{Family, Kind, PlannedEffects, effects_for_each};
+use super::{Aim, Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
@@ -29,6 +29,7 @@ impl Kind for Pause {
     const EXAMPLE: &'static str = "pause: { target: leader, for: 1s..3s }";
     const TAKES_CLIENTS: bool = true;
     const ENDS_PROCESSES: bool = false;
+    const AIM: Aim = Aim::ISOLATION.weights([12, 12, 8]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let targets = [

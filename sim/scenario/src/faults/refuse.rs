@@ -1,6 +1,6 @@
 //! The `refuse` fault: a host refuses new connections.
 
-use super::{Family, Kind, PlannedEffects, effects_for_each};
+use super::{Aim, Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
@@ -26,6 +26,7 @@ impl Kind for Refuse {
     const NAME: &'static str = "refuse";
     const FAMILY: Family = Family::Network;
     const EXAMPLE: &'static str = "refuse: { target: leader, for: 2s }";
+    const AIM: Aim = Aim::PLAIN;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let target = rng

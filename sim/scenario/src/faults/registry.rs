@@ -1,12 +1,15 @@
 //! Registry entries, which describe, decode and randomly generate each kind of fault.
 
 use super::{
+    aim::{Aim, ChainContext, Strike},
+    family::{Family, Requirement},
     fault::Fault,
-    kind::{Family, Kind},
+    kind::Kind,
 };
 use crate::{
     Decoder, Service, Vocabulary,
     language::{Argument, Value, arguments_of, join_doc_lines},
+    target::Target,
     yaml::Node,
 };
 use serde_json::Value as Json;
@@ -23,11 +26,16 @@ pub struct FaultKind {
     pub example: &'static str,
     /// Whether the fault can cause a process to exit.
     pub(crate) ends_processes: bool,
+    /// Whether the fault restarts nodes one after another.
+    pub is_rolling: bool,
+    pub(crate) aim: Aim,
+    requires: &'static [Requirement],
     about: &'static [&'static str],
     arguments: fn() -> Vec<Argument>,
     pub(crate) schema: fn(&Vocabulary) -> Json,
     pub(crate) read: fn(&mut Decoder, &Node) -> Option<Box<dyn Fault>>,
     pub(crate) draw: fn(&mut SeededStream, &Service) -> Box<dyn Fault>,
+    pub(crate) draw_aimed: fn(&mut SeededStream, &ChainContext<'_>, &Target) -> Option<Strike>,
 }
 
 impl FaultKind {
@@ -37,12 +45,21 @@ impl FaultKind {
             family: K::FAMILY,
             example: K::EXAMPLE,
             ends_processes: K::ENDS_PROCESSES,
+            is_rolling: K::IS_ROLLING,
+            aim: K::AIM,
+            requires: K::REQUIRES,
             about: K::ABOUT,
             arguments: arguments_of::<K>,
             schema: K::schema,
             read: |decoder, node| Some(Box::new(K::read(decoder, node)?)),
             draw: |rng, service| Box::new(K::draw(rng, service)),
+            draw_aimed: K::aim,
         }
+    }
+
+    /// Returns whether faults of this kind have the requirement.
+    pub fn requires(&self, requirement: Requirement) -> bool {
+        self.family.requirement() == Some(requirement) || self.requires.contains(&requirement)
     }
 
     /// Returns a short description of the fault kind.

@@ -2,7 +2,7 @@
 //! state does.
 
 use super::{
-    Family, Kind, PlannedEffects,
+    Aim, Family, Kind, PlannedEffects,
     links::{self, Direction, LinkSelector, Links},
 };
 use crate::{
@@ -30,6 +30,7 @@ impl Kind for ResetConnections {
     const FAMILY: Family = Family::Network;
     const EXAMPLE: &'static str = "reset-connections: { target: leader, links: all }";
     const TAKES_CLIENTS: bool = true;
+    const AIM: Aim = Aim::PLAIN.weights([4, 4, 3]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let (target, LinkSelector { links, .. }) = links::draw(rng);

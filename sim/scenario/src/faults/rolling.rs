@@ -1,6 +1,6 @@
 //! The `rolling-restart` fault: restarts the nodes one at a time, as in an upgrade.
 
-use super::{Family, Kind, PlannedEffects, kill::kill_effect};
+use super::{Aim, Family, Kind, PlannedEffects, kill::kill_effect};
 use crate::{
     Decoder, Service, Vocabulary,
     effect::{ClusterView, Effect, Signal},
@@ -126,6 +126,8 @@ impl Kind for RollingRestart {
     const NAME: &'static str = "rolling-restart";
     const FAMILY: Family = Family::Process;
     const EXAMPLE: &'static str = "rolling-restart: { order: leader-last, down: 300ms, gap: 1s }";
+    const AIM: Aim = Aim::CRASH;
+    const IS_ROLLING: bool = true;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let order = rng

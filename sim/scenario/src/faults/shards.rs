@@ -1,6 +1,6 @@
 //! The `move-shard` fault: moves part of the data to another replica group.
 
-use super::{Family, Kind, PlannedEffects, effects_for_each};
+use super::{Aim, Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{Admin, ClusterView, Effect},
@@ -8,7 +8,7 @@ use crate::{
     target::PlannedTarget,
     values::{AnyKey, Number, Seed},
 };
-use squall_history::SeededStream;
+use squall_history::{Event, SeededStream};
 use std::time::Duration;
 
 arguments! {
@@ -30,6 +30,7 @@ impl Kind for MoveShard {
     const NAME: &'static str = "move-shard";
     const FAMILY: Family = Family::Shards;
     const EXAMPLE: &'static str = "move-shard: { key: kv/1, to: 2 }";
+    const AIM: Aim = Aim::causing(&[Event::ShardMoving, Event::ShardMoved]).weights([30, 12, 4]);
 
     fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
         MoveShard {

@@ -1,6 +1,6 @@
 //! The `stop` fault: a graceful shutdown, as in an upgrade or when an orchestrator moves a process.
 
-use super::{Family, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
+use super::{Aim, Family, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
 use crate::{
     Service,
     effect::{ClusterView, Effect, Signal},
@@ -32,6 +32,7 @@ impl Kind for Stop {
     const NAME: &'static str = "stop";
     const FAMILY: Family = Family::Process;
     const EXAMPLE: &'static str = "stop: { target: leader, grace: 2s, restart_after: 500ms }";
+    const AIM: Aim = Aim::CRASH.weights([3, 2, 1]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let target = rng
@@ -51,6 +52,10 @@ impl Kind for Stop {
             grace,
             restart_after: Some(Span::millis(0, 1_000)),
         }
+    }
+
+    fn stays_down(&self) -> bool {
+        self.restart_after.is_none()
     }
 }
 

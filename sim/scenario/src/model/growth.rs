@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     effect::{Party, RunSize},
-    faults,
+    faults::{self, Family, Requirement},
     language::PlanRng,
     values::format_duration,
 };
@@ -30,8 +30,11 @@ pub(crate) struct Growth {
     joins: Vec<Join>,
 }
 
-/// The kinds of fault that add nodes, and whether they make the cluster larger.
-const ADDING: [(&str, bool); 2] = [("grow", true), ("replace", false)];
+fn adds_nodes(kind: &str) -> bool {
+    faults::find(kind).is_some_and(|kind| {
+        kind.family == Family::Membership && kind.requires(Requirement::Joining)
+    })
+}
 
 impl Growth {
     /// Determines the nodes that these faults add to a cluster of `initial` nodes. `end` is the
@@ -52,16 +55,14 @@ impl Growth {
         );
         let mut joins = Vec::new();
         for scheduled in faults {
-            let Some((_, enlarges)) = ADDING
-                .into_iter()
-                .find(|(kind, _)| *kind == scheduled.fault.kind())
-            else {
+            if !adds_nodes(scheduled.fault.kind()) {
                 continue;
-            };
+            }
             // The seed chooses which nodes are replaced, but not how many.
             let action = scheduled.fault.plan(&rng);
             let (count, duration) = (action.newcomers(), action.max_duration());
-            // Replacements all start at once.
+            // A fault with a target replaces those nodes, all at once.
+            let enlarges = action.target().is_none();
             let spread = if enlarges { duration } else { Duration::ZERO };
             for start in certain_starts(scheduled.when, duration, end) {
                 joins.extend((0..count).map(|i| Join {
@@ -176,7 +177,6 @@ fn certain_starts(when: When, duration: Duration, end: Duration) -> Vec<Duration
 
 /// Returns the highest node number that any seed can produce in a run of the scenario.
 pub(crate) fn last_possible_node(scenario: &Scenario) -> u32 {
-    let is_adding = |kind: &str| ADDING.iter().any(|(adding, _)| *adding == kind);
     let swarm = scenario.swarm.as_ref();
     let varied = if swarm.is_some_and(|swarm| swarm.vary.0.contains(&Vary::Size)) {
         7
@@ -190,15 +190,9 @@ pub(crate) fn last_possible_node(scenario: &Scenario) -> u32 {
         .iter()
         .copied()
         .fold(varied, u32::max);
-    let in_swarm = swarm.is_some_and(|swarm| {
-        swarm
-            .candidates()
-            .iter()
-            .chain(&swarm.additions())
-            .any(|kind| is_adding(kind.name))
-    });
+    let in_swarm = scenario.swarm_kinds().any(|kind| adds_nodes(kind.name));
     let repeats = scenario.faults.iter().any(|it| {
-        is_adding(it.fault.kind()) && matches!(it.when, When::Every { repeat: None, .. })
+        adds_nodes(it.fault.kind()) && matches!(it.when, When::Every { repeat: None, .. })
     });
     if in_swarm || repeats {
         return largest + JOINING_NODES_MAX;

@@ -1,0 +1,177 @@
+//! What a kind of fault needs to take part in the chains of an aimed swarm.
+
+use super::fault::Fault;
+use crate::{Failpoint, Service, language::Part, target::Target, values::Span};
+use squall_history::{
+    Event::{self, *},
+    SeededStream,
+};
+use std::time::Duration;
+
+/// How aimed swarms use a kind of fault. A list repeats its likelier or more interesting events.
+#[derive(Clone, Copy)]
+pub(crate) struct Aim {
+    /// The kind's relative frequency at the start, in the middle and at the end of a chain. A chain
+    /// tends to start with an outage, and to end with a crash, which reveals what was not saved.
+    pub(crate) weights: [u64; 3],
+    /// The events that are likely to follow the fault.
+    causes: &'static [Event],
+    /// The further events that are likely if its target is the leader.
+    on_leader: &'static [Event],
+    /// Whether the target must be some of the nodes, rather than all of them or a client.
+    pub(crate) needs_subset: bool,
+    /// Whether each occurrence makes the run more expensive.
+    pub(crate) is_costly: bool,
+}
+
+impl Aim {
+    /// A fault that causes no particular event.
+    pub(super) const PLAIN: Aim = Aim::causing(&[]);
+    /// A fault that ends a process, which then restarts.
+    pub(super) const CRASH: Aim = Aim::deposing(&[NodeRestarted, NodeRestarted, SnapshotInstalled]);
+    /// A fault after which a node restarts with data missing.
+    pub(super) const DATA_LOSS: Aim = Aim::causing(&[NodeRestarted, SnapshotInstalled]);
+    /// A fault that cuts a running node off from its peers.
+    pub(super) const ISOLATION: Aim = Aim {
+        on_leader: &[
+            ElectionStarted,
+            LeaderChanged,
+            LeaderChanged,
+            LogTruncated,
+            LogTruncated,
+        ],
+        ..Aim::causing(&[SnapshotInstalled])
+    };
+
+    pub(super) const fn causing(causes: &'static [Event]) -> Aim {
+        Aim {
+            weights: [1, 1, 1],
+            causes,
+            on_leader: &[],
+            needs_subset: false,
+            is_costly: false,
+        }
+    }
+
+    /// Like [`causing`](Self::causing), for a fault that also makes a leader lose office.
+    pub(super) const fn deposing(causes: &'static [Event]) -> Aim {
+        Aim {
+            on_leader: &[ElectionStarted, LeaderChanged, LeaderChanged],
+            ..Aim::causing(causes)
+        }
+    }
+
+    pub(super) const fn weights(self, weights: [u64; 3]) -> Aim {
+        Aim { weights, ..self }
+    }
+
+    pub(super) const fn on_subset(mut self) -> Aim {
+        self.needs_subset = true;
+        self
+    }
+
+    pub(super) const fn costly(mut self) -> Aim {
+        self.is_costly = true;
+        self
+    }
+
+    /// Returns the events that are likely to follow the fault on `target`.
+    pub(crate) fn events(&self, target: Option<&Target>) -> Vec<Event> {
+        match target {
+            Some(Target::OneFollower) | None => self.causes.to_vec(),
+            // The subject of an event is often the leader or a candidate.
+            Some(_) => [self.on_leader, self.causes].concat(),
+        }
+    }
+}
+
+/// A fault of a chain.
+pub(crate) struct Strike {
+    pub(crate) fault: Box<dyn Fault>,
+    /// The fault's target, unless its kind has none.
+    pub(crate) target: Option<Target>,
+}
+
+impl Strike {
+    pub(super) fn new(fault: Box<dyn Fault>, target: Option<&Target>) -> Strike {
+        let target = target.cloned();
+        Strike { fault, target }
+    }
+}
+
+/// The system and the swarm that one seed's chains are drawn for.
+pub(crate) struct ChainContext<'p> {
+    pub(crate) service: &'p Service,
+    pub(crate) has_leaders: bool,
+    pub(crate) has_learners: bool,
+    pub(crate) nodes: u32,
+    /// The longest time that the cluster normally needs to replace its leader.
+    pub(crate) failover: Duration,
+    /// The names of the swarm's fault kinds.
+    pub(crate) kinds: Vec<&'static str>,
+    /// The failpoints that may be armed.
+    pub(crate) failpoints: Vec<Failpoint>,
+}
+
+impl ChainContext<'_> {
+    /// Replaces the target and the durations of a random fault. Returns `None` if it is unsuitable
+    /// for a chain.
+    pub(super) fn retarget(
+        &self,
+        mut fault: impl Fault,
+        rng: &mut SeededStream,
+        target: &Target,
+    ) -> Option<Strike> {
+        let mut has_duration = false;
+        fault.parts(&mut |key, _| has_duration |= key == "for");
+        // If the fault has its own duration, keep the restart delay short.
+        let outage = self.outage(rng, *target != Target::All);
+        let downtime = if has_duration {
+            self.outage(rng, false)
+        } else {
+            outage
+        };
+        let (mut aimed, once) = (None, rng.ratio(3, 4));
+        fault.parts(&mut |key, part| match (key, part) {
+            (_, Part::Target(old)) if aimed.is_none() => {
+                aimed = Some(std::mem::replace(old, target.clone()))
+            }
+            (_, Part::Target(other)) if !self.has_leaders => *other = Target::One,
+            ("for", Part::Span(span)) => *span = outage,
+            ("restart_after", Part::Span(span)) => *span = downtime,
+            ("once", Part::Flag(flag)) => *flag = once,
+            _ => {}
+        });
+        let was_for_clients = aimed.as_ref().is_some_and(Target::includes_clients);
+        (!fault.stays_down() && !was_for_clients && fault.is_sound())
+            .then(|| Strike::new(fault.boxed(), aimed.and(Some(target))))
+    }
+
+    /// Draws the range for the length of an outage. It is shorter than a failover unless
+    /// `may_be_long` is true, in which case it usually outlasts one.
+    pub(super) fn outage(&self, rng: &mut SeededStream, may_be_long: bool) -> Span {
+        let failover = self.failover;
+        let between = |min, max| Span { min, max };
+        let long = u64::from(may_be_long);
+        let choices = [
+            (between(failover / 200, failover / 10), 3),
+            (between(failover / 10, failover / 2), 2),
+            (between(failover / 2, failover), 2 * long),
+            (between(failover, failover * 2), 7 * long),
+            (between(failover * 2, failover * 4), long),
+        ];
+        *pick_weighted(rng, &choices)
+    }
+}
+
+/// Draws one of `choices` with a probability proportional to its weight.
+pub(crate) fn pick_weighted<'c, T>(rng: &mut SeededStream, choices: &'c [(T, u64)]) -> &'c T {
+    let mut left = rng.below(choices.iter().map(|(_, weight)| weight).sum());
+    for (choice, weight) in choices {
+        match left.checked_sub(*weight) {
+            Some(rest) => left = rest,
+            None => return choice,
+        }
+    }
+    unreachable!("a number below the total weight must select a choice")
+}
