@@ -25,6 +25,30 @@ pub type Voters = BTreeSet<u64>;
 /// A Raft configuration. A decision needs a quorum in each of its voter sets.
 pub type Configuration = Vec<Voters>;
 
+/// How many nodes of a cluster, or of one of its roles, may fail without losing data or service.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Tolerance {
+    /// Fewer than half, as with majority quorums.
+    #[default]
+    Minority,
+    /// All but one, as with synchronous replication to every node.
+    AllButOne,
+    /// This many, whatever the number of nodes.
+    Count(u32),
+}
+
+impl Tolerance {
+    /// Returns how many of `nodes` nodes may fail.
+    pub fn of(self, nodes: usize) -> usize {
+        match self {
+            Tolerance::Minority => nodes.saturating_sub(1) / 2,
+            Tolerance::AllButOne => nodes.saturating_sub(1),
+            Tolerance::Count(count) => nodes.min(count as usize),
+        }
+    }
+}
+
 /// Tracks the Raft membership configurations that nodes report, for each replica group.
 #[derive(Default)]
 pub struct Configurations(BTreeMap<u64, GroupState>);
@@ -155,7 +179,7 @@ impl GroupState {
 }
 
 /// A view of the cluster's membership and damage, used to decide whether another node may be
-/// damaged or removed without losing a quorum.
+/// damaged or removed without losing a quorum: the nodes that a [`Tolerance`] leaves.
 pub struct Budget<'b> {
     /// The Raft membership configurations that are or may become active.
     pub configurations: BTreeSet<Configuration>,
@@ -175,17 +199,17 @@ impl Budget<'_> {
     /// The undamaged voters must remain a quorum of every voter set, so that each committed entry
     /// survives on one of them. Damaged learners count as damaged voters, because they may soon be
     /// promoted.
-    pub fn may_destroy(&self, node: u64) -> bool {
+    pub fn allows_damage(&self, node: u64, tolerance: Tolerance) -> bool {
         let damaged = self.damaged.len() + usize::from(!self.damaged.contains(&node));
         self.sets().all(|set| {
             let staying = set.difference(self.leaving).count();
-            damaged <= (staying.max(1) - 1) / 2
+            damaged <= tolerance.of(staying)
         })
     }
 
     /// Returns whether this member may be removed from the cluster: either its disk is damaged, or
     /// every voter set keeps a quorum of undamaged members without it.
-    pub fn may_shrink(&self, node: u64) -> bool {
+    pub fn allows_removal(&self, node: u64, tolerance: Tolerance) -> bool {
         self.damaged.contains(&node)
             || self.sets().all(|set| {
                 let damaged = set.intersection(self.damaged).count();
@@ -195,15 +219,16 @@ impl Budget<'_> {
                         **id != node && !self.leaving.contains(id) && !self.damaged.contains(id)
                     })
                     .count();
-                damaged == 0 || damaged < healthy
+                damaged <= tolerance.of(damaged + healthy)
             })
     }
 
     /// Returns the number of voters, in addition to the damaged ones, that may stay down after all
     /// faults have ended without any voter set losing its quorum.
-    pub fn max_dead_voters(&self) -> usize {
+    pub fn spare_voters(&self, tolerance: Tolerance) -> usize {
         let spare_voters = |set: &Voters| {
-            ((set.len().max(1) - 1) / 2).saturating_sub(set.intersection(self.damaged).count())
+            let damaged = set.intersection(self.damaged).count();
+            tolerance.of(set.len()).saturating_sub(damaged)
         };
         self.sets().map(spare_voters).min().unwrap_or(0)
     }
@@ -350,7 +375,10 @@ mod tests {
                 damaged: &damaged,
                 leaving: &leaving,
             };
-            let got = (budget.may_destroy(*node), budget.may_shrink(*node));
+            let got = (
+                budget.allows_damage(*node, Tolerance::Minority),
+                budget.allows_removal(*node, Tolerance::Minority),
+            );
             assert_eq!(
                 got,
                 (*destroyed, *leaves),
@@ -368,7 +396,7 @@ mod tests {
                 damaged: &damaged,
                 leaving: &set([]),
             }
-            .max_dead_voters()
+            .spare_voters(Tolerance::Minority)
         };
         assert_eq!(dead(&[vec![set(1..=7)]], &[]), 3);
         assert_eq!(dead(&[vec![set(1..=6), set(1..=7)]], &[]), 2);

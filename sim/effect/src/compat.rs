@@ -1,7 +1,8 @@
 //! Deprecated names from earlier releases.
 
 use crate::{
-    Probability, budget::Budget, budget::Configuration, budget::Configurations, budget::Voters,
+    Probability,
+    budget::{Budget, Configuration, Configurations, Tolerance, Voters},
 };
 use std::collections::BTreeSet;
 
@@ -24,10 +25,28 @@ impl Probability {
 }
 
 impl Budget<'_> {
-    #[deprecated(note = "renamed to `max_dead_voters`")]
+    #[deprecated(note = "use `allows_damage`")]
+    #[doc(hidden)]
+    pub fn may_destroy(&self, node: u64) -> bool {
+        self.allows_damage(node, Tolerance::Minority)
+    }
+
+    #[deprecated(note = "use `allows_removal`")]
+    #[doc(hidden)]
+    pub fn may_shrink(&self, node: u64) -> bool {
+        self.allows_removal(node, Tolerance::Minority)
+    }
+
+    #[deprecated(note = "use `spare_voters`")]
+    #[doc(hidden)]
+    pub fn max_dead_voters(&self) -> usize {
+        self.spare_voters(Tolerance::Minority)
+    }
+
+    #[deprecated(note = "use `spare_voters`")]
     #[doc(hidden)]
     pub fn may_stay_dead(&self) -> usize {
-        self.max_dead_voters()
+        self.spare_voters(Tolerance::Minority)
     }
 }
 

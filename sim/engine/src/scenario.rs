@@ -66,10 +66,10 @@ pub fn parse(name: &str, source: &str, systems: &Systems) -> Result<LoadedScenar
              system file with `--system FILE`"
         ));
     }
-    let scenario = match &binary {
-        Some(binary) => squall_scenario::parse_for_binaries(name, source, &vocabulary, binary)?,
-        None => squall_scenario::parse(name, source, &vocabulary)?,
-    };
+    let scenario = squall_scenario::parse_with_profiles(name, source, &vocabulary, &|service| {
+        let pack = systems.get(service.name);
+        pack.expect("each service comes from a pack").profile()
+    })?;
     if let Some(given) = given.filter(|_| scenario.system_file().is_none()) {
         return mismatch(format!(
             "tests the system `{}`, which the system file `{given}` does not replace: run it \

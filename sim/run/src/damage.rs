@@ -2,7 +2,7 @@
 //! quorum, so that the cluster can recover.
 
 use crate::{context::RunContext, membership::Membership};
-use squall_effect::budget::{Budget, Voters};
+use squall_effect::budget::{Budget, Tolerance, Voters};
 use squall_history::{DiskHealth, EntryKind, NodeId, Observation};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -103,33 +103,30 @@ impl Damage {
     /// form a quorum, or the plan allows data loss.
     pub(crate) fn may_destroy(&self, node: NodeId) -> bool {
         self.context.plan.allow_data_loss
-            || self.with_budget(node, |budget| budget.may_destroy(node.0.into()))
+            || self.with_budget(node, |it, limit| it.allows_damage(node.0.into(), limit))
     }
 
     /// Returns whether this node may be removed from the cluster. It may if its disk is damaged, if
     /// the other undamaged voters would still form a quorum, or if the plan allows data loss.
     pub(crate) fn may_shrink(&self, node: NodeId) -> bool {
         self.context.plan.allow_data_loss
-            || self.with_budget(node, |budget| budget.may_shrink(node.0.into()))
+            || self.with_budget(node, |it, limit| it.allows_removal(node.0.into(), limit))
     }
 
     /// Returns whether `node` may stay down after all faults end, in addition to the nodes in `down`.
     /// Members with damaged disks count against the limit, because they may fail to start.
     pub(crate) fn may_stay_dead(&self, node: NodeId, down: &[NodeId]) -> bool {
-        let role = self.role_of(node);
-        let is_peer = |id: &&NodeId| role.as_ref().is_none_or(|it| it.contains(&id.0.into()));
-        down.iter().filter(is_peer).count() < self.with_budget(node, |it| it.max_dead_voters())
-    }
-
-    /// Returns the nodes that have the same role as `node`, if the system has roles.
-    fn role_of(&self, node: NodeId) -> Option<Voters> {
         let plan = &self.context.plan;
-        let mut roles = plan.replica_sets(plan.nodes()).into_iter();
-        roles.find(|role| role.contains(&node.0.into()))
+        let (role, _) = plan.tolerance_of(node, plan.nodes());
+        let is_peer = |id: &&NodeId| role.as_ref().is_none_or(|it| it.contains(&id.0.into()));
+        down.iter().filter(is_peer).count()
+            < self.with_budget(node, |it, limit| it.spare_voters(limit))
     }
 
-    /// Calls `f` with the budget that applies to `node`. Each role has its own.
-    fn with_budget<T>(&self, node: NodeId, f: impl FnOnce(&Budget<'_>) -> T) -> T {
+    /// Calls `f` with the budget and the tolerance that apply to `node`. Each role has its own.
+    fn with_budget<T>(&self, node: NodeId, f: impl FnOnce(&Budget<'_>, Tolerance) -> T) -> T {
+        let plan = &self.context.plan;
+        let (role, tolerance) = plan.tolerance_of(node, plan.nodes());
         let ids = |nodes: &mut dyn Iterator<Item = NodeId>| -> Voters {
             nodes.map(|id| u64::from(id.0)).collect()
         };
@@ -138,14 +135,15 @@ impl Damage {
         let damaged = ids(&mut destroyed
             .into_iter()
             .filter(|id| !self.membership.has_left(*id)));
-        let (damaged, configurations) = match self.role_of(node) {
+        let (damaged, configurations) = match role {
             Some(role) => (&role & &damaged, [vec![role]].into()),
             None => (damaged, self.context.recorder.configurations(&founders)),
         };
-        f(&Budget {
+        let budget = Budget {
             configurations,
             damaged: &damaged,
             leaving: &self.membership.leaving_voters(),
-        })
+        };
+        f(&budget, tolerance)
     }
 }

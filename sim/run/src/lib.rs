@@ -153,6 +153,7 @@ pub use squall_judge::Checker;
 pub use squall_linear::StreamingVerdict;
 pub use squall_machine::{SimDisk, SimEnv, SimNet, cpu_clock};
 pub use squall_scenario::{
-    Admin, Capabilities, ClientOptions, Cluster, EventInfo, Failpoint, HolderTarget, NamedItem,
+    Admin, Capabilities, ClientOptions, Cluster, EventInfo, Failpoint, Framing, HolderTarget,
+    NamedItem, Profile, Tolerance,
 };
 pub use squall_wire::{Destination, Schema, TraceEvent, causal_chain};

@@ -17,7 +17,7 @@ use squall_linear::{CheckResult, Options, Progress, RawHistory, StreamingVerdict
 use squall_machine::{SignalListener, SimDisk, SimNet};
 use squall_scenario::{
     Admin, BinarySystem, Capabilities, Cluster, EventInfo, Failpoint, HolderTarget, NamedItem,
-    Service, workloads::WorkloadKind,
+    Profile, Service, workloads::WorkloadKind,
 };
 use squall_wire::Schema;
 use std::{
@@ -87,6 +87,12 @@ pub trait Pack: Send + Sync {
     /// if its nodes are compiled into the program, which is the default.
     fn binary_system(&self) -> Option<Arc<BinarySystem>> {
         None
+    }
+
+    /// Returns the facts that faults and deadlines are fitted to, such as the failover time. The
+    /// default follows [`gives`](Pack::gives) and [`binary_system`](Pack::binary_system).
+    fn profile(&self) -> Profile {
+        Profile::new(self.gives(), self.binary_system())
     }
 
     /// Returns true if the system has no nodes of its own, so that its scenarios run only with a

@@ -257,12 +257,13 @@ impl QuorumMonitor {
             .iter()
             .map(|node| incarnation(Party::Node(*node)))
             .collect();
-        let has_majority = |set: &Voters| {
+        let has_enough_peers = |node: &NodeId| {
+            let (role, tolerance) = context.plan.tolerance_of(*node, context.plan.nodes());
+            let set = role.as_ref().unwrap_or(voters);
             let members = quorum.iter().filter(|node| set.contains(&node.0.into()));
-            2 * members.count() > set.len()
+            set.len() - members.count() <= tolerance.of(set.len())
         };
-        let roles = context.plan.replica_sets(context.plan.nodes());
-        (has_majority(voters) && roles.iter().all(has_majority)).then(|| Snapshot {
+        (!quorum.is_empty() && nodes.iter().all(has_enough_peers)).then(|| Snapshot {
             changes: faults.changes,
             incarnations,
             voters: voters.clone(),

@@ -20,25 +20,25 @@ pub(crate) fn healed_clients(plan: &Plan) -> ClientOptions {
 }
 
 /// Returns the minimum time that replicas get to converge after the last operation. Followers may
-/// learn of a commit only with a heartbeat.
+/// learn of a commit only with a heartbeat, and of a new leader only after a failover.
 pub(crate) fn settling(plan: &Plan) -> Duration {
-    Duration::from_secs(3).max(plan.cluster.heartbeat * 2 + plan.cluster.slowest_operation())
+    let delay = (plan.cluster.heartbeat * 2).max(plan.profile().failover.unwrap_or_default());
+    Duration::from_secs(3).max(delay + plan.cluster.slowest_operation())
 }
 
 /// Returns the time for which a leader must last for its group to count as settled. Returns `None`
 /// if leaders may change without a fault, by design or because heartbeats can be late.
 pub(crate) fn stable_tenure(plan: &Plan) -> Option<Duration> {
     (plan.stable_leader && plan.cluster.has_timely_heartbeats())
-        .then(|| Duration::from_secs(2).max(plan.cluster.slowest_failover() * 2))
+        .then(|| Duration::from_secs(2).max(plan.slowest_failover() * 2))
 }
 
 /// Returns the time by which the cluster is slower than the checkers' fixed deadlines assume. They
 /// allow for an election timeout of 2 s and an operation of 3 s.
 pub(crate) fn slack(plan: &Plan) -> Duration {
-    let (election, operation) = (
-        plan.cluster.election_timeout.0.min,
-        plan.cluster.slowest_operation(),
-    );
+    let failover = plan.profile().failover.unwrap_or_default();
+    let election = plan.cluster.election_timeout.0.min.max(failover);
+    let operation = plan.cluster.slowest_operation();
     election.saturating_sub(Duration::from_secs(2))
         + operation.saturating_sub(Duration::from_secs(3))
 }

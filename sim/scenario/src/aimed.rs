@@ -21,6 +21,7 @@ mod tests;
 
 use crate::{
     faults::{self, Fault, Strike},
+    language::default_arguments,
     model::{Aimed, Scenario, ScheduledFault, Trigger, When},
     target::{PlannedTarget, Target},
     values::Span,
@@ -73,6 +74,10 @@ pub(crate) fn draw(plan: &Scenario, seed: u64, nodes: u32, limit: usize) -> Vec<
         all.extend(fault.map(|fault| unnamed(When::At(margin), fault)));
     }
     all.truncate(limit);
+    let every = match aimed.every == default_arguments::<Aimed>().every {
+        true => plan.stretch_span(aimed.every.0),
+        false => aimed.every.0,
+    };
     for number in 1.. {
         let chain = planner.chain(
             number,
@@ -83,7 +88,7 @@ pub(crate) fn draw(plan: &Scenario, seed: u64, nodes: u32, limit: usize) -> Vec<
             break;
         }
         all.extend(chain);
-        start += aimed.every.0.draw(&mut rng);
+        start += every.draw(&mut rng);
     }
     all
 }
@@ -293,7 +298,7 @@ impl Planner<'_> {
     /// Draws the target of a fault that starts at `when`. `previous` is the name for the previous
     /// fault's targets, if it has any.
     fn target(&self, when: When, previous: Option<&str>, rng: &mut SeededStream) -> Target {
-        let (leader, follower) = if self.plan.service.gives.leaders {
+        let (leader, follower) = if self.plan.profile.capabilities.leaders {
             (Target::LEADER, Target::OneFollower)
         } else {
             (Target::One, Target::One)

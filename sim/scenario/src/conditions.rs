@@ -40,7 +40,9 @@ pub(crate) fn draw_wan(plan: &mut Scenario, seed: u64) {
         Span::millis(100, 150),
     ]);
     plan.cluster.network.latency = SampledSpan(latency);
-    if plan.service.gives.tuning && plan.cluster.election_timeout.0.min <= Duration::from_secs(1) {
+    if plan.profile.capabilities.tuning
+        && plan.cluster.election_timeout.0.min <= Duration::from_secs(1)
+    {
         // The defaults of `squall-node`.
         plan.cluster.heartbeat = Duration::from_millis(100);
         plan.cluster.election_timeout = SampledSpan(Span::millis(1_000, 2_000));
@@ -59,6 +61,7 @@ pub(crate) fn draw_tail(
     nodes: u32,
     faults_end: Duration,
 ) -> Vec<(Duration, Box<dyn Fault>)> {
+    let recovery = plan.stretch(RECOVERY, DURATION_MAX);
     let mut tail = Vec::new();
     let mut append = |plan: &mut Scenario, start: Duration, length: Duration, fault| {
         if start + length <= DURATION_MAX {
@@ -68,7 +71,7 @@ pub(crate) fn draw_tail(
     };
     if let Some(mut rng) = select(plan, Condition::Idle, seed, 2) {
         let idle = Span::millis(3_000, 6_000).draw(&mut rng);
-        append(plan, plan.duration, idle + RECOVERY, faults::idle(idle));
+        append(plan, plan.duration, idle + recovery, faults::idle(idle));
     }
     if let Some(mut rng) = select(plan, Condition::LongFault, seed, 2) {
         let length = plan
@@ -76,10 +79,10 @@ pub(crate) fn draw_tail(
             .as_ref()
             .map_or(plan.liveness.within, |property| property.within)
             + OVERTIME;
-        let fault = faults::long_fault::draw(&mut rng, plan.service.gives, nodes, length);
+        let fault = faults::long_fault::draw(&mut rng, plan.profile.capabilities, nodes, length);
         append(
             plan,
-            plan.duration.max(faults_end + RECOVERY),
+            plan.duration.max(faults_end + recovery),
             length,
             fault,
         );

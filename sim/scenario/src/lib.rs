@@ -42,13 +42,15 @@ pub use model::{
     ATTEMPTS_MAX, Available, ClientOptions, Cluster, Disk, Expect, Heal, KindCount, LatencyBound,
     Liveness, Network, Never, Nodes, PlannedFault, PlannedStart, PlannedTrigger, QuorumWrites,
     Regression, Scenario, ScheduledFault, Sensitivity, Sticky, Swarm, Trigger, Vary, When, Zones,
+    parse_with_profiles,
 };
 pub use plan::{NotAPlan, Plan, plan};
+pub use squall_effect::budget::Tolerance;
 pub use target::{PlannedTarget, RoleTarget, TARGET_WORDS, Target};
 pub use values::{Number, Probability, SampledSpan, Span, format_duration, parse_duration};
 pub use vocabulary::{
-    BinarySystem, Capabilities, Decoder, EventInfo, Failpoint, HolderTarget, NamedItem, NodeRole,
-    Service, Vocabulary,
+    BinarySystem, Capabilities, Decoder, EventInfo, Failpoint, Framing, HolderTarget, NamedItem,
+    NodeRole, Profile, Service, Vocabulary,
 };
 pub use yaml::{Diagnostic, Diagnostics, as_written};
 
@@ -61,7 +63,8 @@ pub const FORMAT: u64 = 1;
 /// # Errors
 /// Returns all errors in the file, each with its location.
 pub fn parse(name: &str, source: &str, vocabulary: &Vocabulary) -> Result<Scenario, Diagnostics> {
-    model::parse(name, source, vocabulary, None)
+    let profile = |service: &Service| Profile::new(service.gives, None);
+    parse_with_profiles(name, source, vocabulary, &profile)
 }
 
 /// Like [`parse`], for a scenario that runs on the binaries of a system file. `vocabulary` must
@@ -76,7 +79,10 @@ pub fn parse_for_binaries(
     vocabulary: &Vocabulary,
     binary: &std::sync::Arc<BinarySystem>,
 ) -> Result<Scenario, Diagnostics> {
-    model::parse(name, source, vocabulary, Some(binary))
+    parse_with_profiles(name, source, vocabulary, &|service| {
+        let is_replaced = service.name == binary.service;
+        Profile::new(service.gives, is_replaced.then(|| binary.clone()))
+    })
 }
 
 /// Parses a YAML file that is not a scenario, such as a system file, with the same diagnostics.

@@ -300,14 +300,13 @@ struct Occurrence {
     fault: Box<dyn PlannedAction>,
 }
 
-/// Removes the faults that would destroy durable data on more than a minority of the nodes. Targets
+/// Removes the faults that would destroy durable data on more nodes than may fail. Targets
 /// that are only known at run time, such as `leader`, are checked against the same rule during the
 /// run.
 fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<PlannedFault>) {
     if plan.allow_data_loss {
         return;
     }
-    let groups = plan.replica_sets(nodes);
     let (mut damaged, mut dropped) = (Voters::new(), Vec::new());
     faults.retain(|fault| {
         if !fault.fault.destroys() {
@@ -326,8 +325,8 @@ fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<Plann
                 }
             })
             .all(|node| {
-                let group = groups.iter().find(|group| group.contains(&node.0.into()));
-                let (voters, damaged) = match group {
+                let (role, tolerance) = plan.tolerance_of(node, nodes);
+                let (voters, damaged) = match &role {
                     Some(role) => (role.clone(), role & &with_these),
                     None => ((1..=u64::from(nodes)).collect(), with_these.clone()),
                 };
@@ -336,7 +335,7 @@ fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<Plann
                     damaged: &damaged,
                     leaving: &Voters::new(),
                 };
-                let may = budget.may_destroy(node.0.into());
+                let may = budget.allows_damage(node.0.into(), tolerance);
                 with_these.insert(node.0.into());
                 may
             });
@@ -535,6 +534,7 @@ fn draw_swarm(
         let mut times = stream(seed, &format!("swarm times of {}", kind.name));
         // Mean gaps of 0.3 s to 9.6 s: each doubling is as likely as the next.
         let mean = Duration::from_millis(300 << times.below(6));
+        let mean = scenario.stretch(mean, duration / 4);
         let gap = Span {
             min: mean / 3,
             max: mean * 5 / 3,

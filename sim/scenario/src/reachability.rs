@@ -3,10 +3,11 @@
 //! fault that cannot affect the system.
 
 use crate::{
-    Decoder, Service,
+    Decoder, Profile, Service,
     faults::{self, Family, FaultKind, Requirement},
     model::{Scenario, Vary, When},
     target::{PlannedTarget, Target},
+    vocabulary::reason_for,
     yaml::{Diagnostic, SourceLocation},
 };
 use squall_history::{Event, Op};
@@ -15,13 +16,12 @@ use std::sync::Arc;
 /// A summary of the faults and operations that a scenario can produce.
 struct Reachability {
     service: Arc<Service>,
+    profile: Arc<Profile>,
     kinds: Vec<&'static FaultKind>,
     ops: Vec<Op>,
     bugs: bool,
     /// Whether the data is split across several replica groups.
     sharded: bool,
-    /// The events that the nodes of a system file report in their output.
-    reported: Vec<Event>,
 }
 
 impl Reachability {
@@ -39,14 +39,11 @@ impl Reachability {
         let bugs = !scenario.bugs.is_empty() || scenario.bites.is_some();
         Reachability {
             service: scenario.service.clone(),
+            profile: scenario.profile.clone(),
             kinds,
             ops,
             bugs,
             sharded: is_sharded(scenario),
-            reported: scenario
-                .binary
-                .as_ref()
-                .map_or(vec![], |binary| binary.reported_events.clone()),
         }
     }
 
@@ -65,20 +62,22 @@ impl Reachability {
     /// Returns the reason why the event cannot occur, or `None` if it can.
     fn why_impossible(&self, event: Event) -> Option<&'static str> {
         use Family::{Admin, Disk, Failpoint, Membership, Network, Shards};
+        let binary = self.profile.binary.as_ref();
+        let is_reported = binary.is_some_and(|it| it.reported_events.contains(&event));
         let (is_possible, reason) = match event {
             Event::LeaderChanged | Event::ElectionStarted => (
-                self.service.gives.leaders,
+                self.profile.capabilities.leaders,
                 "this system does not report leaders",
             ),
             Event::NodeRestarted => (
-                self.bugs || self.ends_a_process() || self.reported.contains(&event),
+                self.bugs || self.ends_a_process() || is_reported,
                 "no fault in this scenario terminates a node's process",
             ),
             Event::SnapshotBuilt
             | Event::LogPurged
             | Event::SnapshotInstalled
             | Event::LogTruncated => (
-                self.service.gives.log || self.reported.contains(&event),
+                self.profile.capabilities.log || is_reported,
                 "this system does not report log or snapshot events",
             ),
             Event::MemberAdded
@@ -88,7 +87,7 @@ impl Reachability {
                 let changes = self.has_fault(&[Membership, Admin])
                     || self.ops.iter().any(Op::may_change_members);
                 (
-                    self.service.gives.admin && changes,
+                    self.profile.capabilities.admin && changes,
                     "no fault (`grow`, `shrink`, `replace`) or workload changes the membership",
                 )
             }
@@ -99,7 +98,7 @@ impl Reachability {
             Event::WriteAcknowledged => (self.writes(), "no workload writes"),
             Event::SpaceExceeded if !self.writes() => (false, "no workload writes"),
             Event::SpaceExceeded => (
-                self.service.gives.durable && self.has_fault(&[Disk, Failpoint]),
+                self.profile.capabilities.durable && self.has_fault(&[Disk, Failpoint]),
                 "no fault fills a disk",
             ),
             Event::FailpointHit => (
@@ -111,7 +110,7 @@ impl Reachability {
                 let damages =
                     kinds.any(|it| it.family == Disk || it.requires(Requirement::MemberChanges));
                 (
-                    self.service.gives.durable && damages,
+                    self.profile.capabilities.durable && damages,
                     "no fault damages a disk",
                 )
             }
@@ -126,7 +125,7 @@ impl Reachability {
                 });
             }
             Event::ShardMoving | Event::ShardMoved => (
-                self.service.gives.shards && self.sharded && self.has_fault(&[Shards]),
+                self.profile.capabilities.shards && self.sharded && self.has_fault(&[Shards]),
                 "no fault moves a shard",
             ),
             Event::OutcomeUnknown => (true, ""),
@@ -138,7 +137,7 @@ impl Reachability {
     /// can.
     fn why_unmatched(&self, target: &Target) -> Option<&'static str> {
         match target {
-            _ if target.needs_leader() && !self.service.gives.leaders => {
+            _ if target.needs_leader() && !self.profile.capabilities.leaders => {
                 Some("this system does not report leaders")
             }
             Target::Chosen(PlannedTarget::Holder(_)) => match self.service.holder {
@@ -194,35 +193,33 @@ impl Scenario {
     pub(crate) fn why_not_drawn(&self, kind: &FaultKind) -> Option<&'static str> {
         let mut named = self.swarm.iter().flat_map(|swarm| &swarm.kinds.0);
         let is_named = named.any(|name| name.0 == kind.name);
-        let opt_in = self.binary.as_ref().filter(|_| !is_named);
-        self.why_no_effect(kind)
-            .or_else(|| opt_in?.why_opt_in(kind.name))
+        let opt_in = reason_for(&self.profile.opt_in_faults, kind.name);
+        self.why_no_effect(kind).or(opt_in.filter(|_| !is_named))
     }
 
     /// Returns the reason why faults of this kind cannot affect the system, or `None` if they can.
     pub(crate) fn why_no_effect(&self, kind: &FaultKind) -> Option<&'static str> {
-        let binary = self.binary.as_ref();
-        binary
-            .and_then(|binary| binary.why_no_fault(kind.name))
-            .or_else(|| why_inapplicable(kind.family, &self.service, is_sharded(self)))
+        reason_for(&self.profile.unsupported_faults, kind.name)
+            .or_else(|| why_inapplicable(kind.family, self))
     }
 }
 
 /// Returns the reason why faults of this family cannot affect the system, or `None` if they can.
-fn why_inapplicable(family: Family, service: &Service, sharded: bool) -> Option<&'static str> {
+fn why_inapplicable(family: Family, scenario: &Scenario) -> Option<&'static str> {
+    let (service, gives) = (&scenario.service, scenario.profile.capabilities);
     match family {
-        Family::Shards if !service.gives.shards => Some("this system has no shards"),
-        Family::Shards if !sharded => {
+        Family::Shards if !gives.shards => Some("this system has no shards"),
+        Family::Shards if !is_sharded(scenario) => {
             Some("there is only one replica group; set `cluster.shards` to 2 or more")
         }
-        Family::Admin | Family::Membership if !service.gives.admin => {
+        Family::Admin | Family::Membership if !gives.admin => {
             Some("this system does not accept administrative requests")
         }
         Family::Failpoint if service.failpoints.is_empty() => Some("this system has no failpoints"),
-        Family::Http2 if !service.gives.http2 => {
+        Family::Http2 if !gives.http2 => {
             Some("this system does not use HTTP/2 through `squall-rpc`")
         }
-        Family::Disk if !service.gives.durable => Some("this system writes nothing to its disk"),
+        Family::Disk if !gives.durable => Some("this system writes nothing to its disk"),
         _ => None,
     }
 }
@@ -236,17 +233,15 @@ fn why_constant(vary: Vary, scenario: &Scenario) -> Option<&'static str> {
         }
         found
     };
+    let binary = scenario.profile.binary.as_ref();
     let (can_vary, reason) = match vary {
         Vary::Snapshots => (
-            scenario.service.gives.tuning
-                && scenario
-                    .binary
-                    .iter()
-                    .all(|binary| binary.settings.contains(&"snapshot_every")),
+            scenario.profile.capabilities.tuning
+                && binary.is_none_or(|binary| binary.settings.contains(&"snapshot_every")),
             "this system has no snapshot interval",
         ),
         Vary::Elections => (
-            scenario.service.gives.tuning && scenario.binary.is_none(),
+            scenario.profile.capabilities.tuning && binary.is_none(),
             "this system does not support `eager_elections`",
         ),
         Vary::Sticky => (
@@ -316,6 +311,7 @@ pub(crate) fn check_reachability(
     places: &[SourceLocation],
 ) {
     let possible = Reachability::of(scenario);
+    let binary = scenario.profile.binary.as_ref();
     let mut report = |place: &SourceLocation, what: String, reason: &str| {
         d.mistakes.push(
             Diagnostic::new(*place, format!("{what}: {reason}"))
@@ -368,19 +364,14 @@ pub(crate) fn check_reachability(
                 reason,
             );
         }
-        if fault.fault.upgrades()
-            && scenario
-                .binary
-                .as_ref()
-                .is_some_and(|binary| !binary.can_upgrade)
-        {
+        if fault.fault.upgrades() && binary.is_some_and(|binary| !binary.can_upgrade) {
             report(
                 place,
                 "`upgrade` has no effect here".to_string(),
                 "the system file has no `upgrade` section",
             );
         }
-        if fault.fault.adds_learner() && scenario.binary.is_some() {
+        if fault.fault.adds_learner() && binary.is_some() {
             report(
                 place,
                 "`learner` is not supported here".to_string(),
@@ -434,7 +425,7 @@ pub(crate) fn check_reachability(
                 report(&place, what, reason);
             }
         }
-        let gives = scenario.service.gives;
+        let gives = scenario.profile.capabilities;
         if swarm.vary.0.contains(&Vary::Timeouts) && !gives.tuning && !gives.durable {
             report(
                 &place,
@@ -453,8 +444,8 @@ mod tests {
         testing::{parse, service},
     };
 
-    /// Summarizes a scenario for the stub system, with these capabilities.
-    fn possible(workloads: &str, faults: &str, gives: Capabilities) -> Reachability {
+    /// Returns a scenario for the stub system, with these capabilities.
+    fn stub(workloads: &str, faults: &str, gives: Capabilities) -> Scenario {
         let text = format!(
             "format: 1\nname: x\nduration: 5s\ncluster: {{ nodes: 3, shards: 2 }}\n\
              workloads: [{workloads}]\nfaults: [{faults}]\n"
@@ -470,7 +461,12 @@ mod tests {
             failpoints,
             ..service()
         });
-        Reachability::of(&scenario)
+        scenario.profile = Arc::new(Profile::new(gives, None));
+        scenario
+    }
+
+    fn possible(workloads: &str, faults: &str, gives: Capabilities) -> Reachability {
+        Reachability::of(&stub(workloads, faults, gives))
     }
 
     fn never(workloads: &str, faults: &str, gives: Capabilities) -> Vec<&'static str> {
@@ -563,8 +559,8 @@ mod tests {
         ] {
             assert_eq!(
                 (
-                    why_inapplicable(family, &all.service, true),
-                    why_inapplicable(family, &none.service, true).is_none()
+                    why_inapplicable(family, &stub(reads, "", Capabilities::EVERYTHING)),
+                    why_inapplicable(family, &stub(reads, "", Capabilities::NOTHING)).is_none()
                 ),
                 (None, there),
                 "{family:?}"

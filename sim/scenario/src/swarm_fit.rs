@@ -1,5 +1,5 @@
-//! Draws the faults of a swarm so that they fit its cluster: its size, its roles, and whether it
-//! has a leader.
+//! Draws the faults of a swarm so that they fit its cluster: its size, its roles, its failover
+//! time, and whether it has a leader.
 
 use crate::{
     faults::{self, Fault, FaultKind},
@@ -13,16 +13,29 @@ const ATTEMPTS: u32 = 100;
 
 /// Draws a fault of this kind. Returns `None` if the cluster is too small for all of them.
 pub(crate) fn draw(kind: &FaultKind, scenario: &Scenario, rng: &PlanRng) -> Option<Box<dyn Fault>> {
+    let mut fault = draw_for_nodes(kind, scenario, rng)?;
+    if kind.family.causes_outages() {
+        fault.parts(&mut |key, part| {
+            if let ("for" | "restart_after" | "down" | "gap", Part::Span(span)) = (key, part) {
+                *span = scenario.stretch_span(*span);
+            }
+        });
+    }
+    Some(fault)
+}
+
+fn draw_for_nodes(kind: &FaultKind, scenario: &Scenario, rng: &PlanRng) -> Option<Box<dyn Fault>> {
     let candidates = || {
         let mut stream = rng.stream();
         let drawn = (0..ATTEMPTS).map(move |_| (kind.draw)(&mut stream, &scenario.service));
         drawn.filter(|fault| fault.least_nodes() <= rng.size.nodes)
     };
-    let Some(binary) = &scenario.binary else {
+    let Some(binary) = &scenario.profile.binary else {
         return candidates().next();
     };
     let can_match = |fault: &dyn Fault| {
-        scenario.service.gives.leaders || !faults::targets(fault).iter().any(Target::needs_leader)
+        scenario.profile.capabilities.leaders
+            || !faults::targets(fault).iter().any(Target::needs_leader)
     };
     let mut fault = candidates()
         .find(|fault| can_match(&**fault))

@@ -7,7 +7,8 @@ use crate::{
     BinarySystem,
     effect::Party,
     faults,
-    model::{ClientOptions, Heal, KindCount, Scenario, Sticky, Vary, When},
+    language::default_arguments,
+    model::{ClientOptions, Heal, KindCount, Scenario, ShortRuns, Sticky, Vary, When},
     values::{Number, SampledSpan, Span},
     workloads,
 };
@@ -48,13 +49,18 @@ fn supports_faults(plan: &Scenario) -> bool {
 /// Makes the run short and small if `swarm.short_runs` selects this seed, and returns whether it
 /// did.
 fn shorten(plan: &mut Scenario, nodes: &mut u32, rng: &mut SeededStream) -> bool {
+    let default = default_arguments::<ShortRuns>().duration;
+    let stretched = plan.stretch_span(default.0);
     let (Some(short), Some(swarm)) = (&plan.swarm_shape.short_runs, &mut plan.swarm) else {
         return false;
     };
     if !rng.ratio(short.share.numerator.into(), short.share.denominator.into()) {
         return false;
     }
-    plan.duration = short.duration.0.draw(rng);
+    plan.duration = match short.duration == default {
+        true => stretched.draw(rng),
+        false => short.duration.0.draw(rng),
+    };
     *nodes = plan.cluster.smallest();
     let fewest = u32::from(plan.swarm_shape.aimed.is_none());
     swarm.pick = KindCount(fewest, swarm.pick.1.min(2));
@@ -76,12 +82,12 @@ impl Vary {
                     let is_last_open = binary.roles.last().is_none_or(|last| last.count.is_none());
                     is_last_open && binary.accepts_size(size) && *nodes > 1
                 };
-                if plan.binary.iter().all(allows) {
+                if plan.profile.binary.iter().all(allows) {
                     *nodes = size;
                 }
             }
             Vary::Timeouts => {
-                let gives = plan.service.gives;
+                let gives = plan.profile.capabilities;
                 // A short run needs fast elections, to fit several of them.
                 let (heartbeat, low) = *rng.pick(if is_short {
                     &[(50, 150), (50, 150), (50, 150), (100, 300)]
@@ -98,7 +104,7 @@ impl Vary {
                     cluster.heartbeat = Duration::from_millis(heartbeat);
                     cluster.election_timeout = SampledSpan(Span::millis(low, 2 * low));
                     cluster.snapshot_every = Number(snapshot_every);
-                    if let Some(binary) = &plan.binary {
+                    if let Some(binary) = &plan.profile.binary {
                         binary.raise_election_timeout(cluster);
                     }
                 }

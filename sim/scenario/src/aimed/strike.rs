@@ -48,13 +48,12 @@ impl<'p> Strikes<'p> {
             let all = plan.service.failpoints.iter();
             failpoints.extend(all.filter(|point| !point.only_moves || is_sharded(plan)));
         }
-        let cluster = &plan.cluster;
         let context = ChainContext {
             service: &plan.service,
-            has_leaders: plan.service.gives.leaders,
-            has_learners: plan.binary.is_none(),
+            has_leaders: plan.profile.capabilities.leaders,
+            has_learners: plan.profile.binary.is_none(),
             nodes,
-            failover: cluster.election_timeout.0.max * if cluster.prompt_elections { 1 } else { 2 },
+            failover: plan.failover(),
             kinds: kinds.iter().map(|(kind, _)| kind.name).collect(),
             failpoints,
         };

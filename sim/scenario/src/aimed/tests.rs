@@ -137,7 +137,7 @@ fn fault_free_time_removes_faults() {
 #[test]
 fn chains_name_no_roles_if_the_system_has_no_leaders() {
     let mut scenario = scenario("{ kinds: [partition, kill, pause], aimed: {} }");
-    Arc::make_mut(&mut scenario.service).gives.leaders = false;
+    Arc::make_mut(&mut scenario.profile).capabilities.leaders = false;
     let chains = (0..40).flat_map(|seed| super::draw(&scenario, seed, 5, 100));
     let targets: Vec<Target> = chains.flat_map(|it| faults::targets(&*it.fault)).collect();
     assert!(targets.contains(&Target::One));

@@ -88,8 +88,9 @@ arguments! {
 }
 
 arguments! {
-    /// Flips a bit in the first byte of TCP segments, which holds part of an HTTP/2 frame's length.
-    /// This tests that corrupted connections fail cleanly. A corrupted UDP datagram is lost.
+    /// Corrupts TCP segments and UDP datagrams, which fail their checksums and are lost. If the
+    /// system's framing is HTTP/2, as in the built-in cluster, a segment instead arrives with a
+    /// bit flipped in its first byte, which normally belongs to a frame's length.
     pub(crate) struct Corrupt => PlannedCorrupt, "a corruption" {
         /// the nodes or clients whose links are affected
         target: Target,

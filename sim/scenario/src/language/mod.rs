@@ -38,7 +38,7 @@ pub use rng::PlanRng;
 pub use {serde_json, serde_yaml};
 
 use crate::{
-    Capabilities, Decoder, Vocabulary,
+    Capabilities, Decoder, Profile, Vocabulary,
     yaml::{Diagnostic, Fields, Kind, Node, SourceLocation, flow},
 };
 use serde_json::Value as Json;
@@ -272,16 +272,13 @@ impl<'c> Check<'c> {
     /// Also returns `None` for a system file, whose settings are checked separately.
     pub(crate) fn capabilities(&self) -> Option<Capabilities> {
         let scope = &self.decoder.scope;
-        scope
-            .service
-            .as_ref()
-            .filter(|_| scope.binary.is_none())
-            .map(|service| service.gives)
+        let is_in_process = scope.service.is_some() && scope.profile.binary.is_none();
+        is_in_process.then_some(scope.profile.capabilities)
     }
 
-    /// Returns whether the scenario runs on a system file.
-    pub(crate) fn has_system_file(&self) -> bool {
-        self.decoder.scope.binary.is_some()
+    /// Returns the profile of the scenario's system.
+    pub(crate) fn profile(&self) -> &Profile {
+        &self.decoder.scope.profile
     }
 
     /// Returns whether the mapping contains `key`, even if the value given equals the default.

@@ -4,6 +4,7 @@ use super::{cluster::Cluster, scenario::Scenario};
 use crate::{
     BinarySystem, Decoder,
     values::{SampledSpan, Span, format_duration},
+    vocabulary::reason_for,
     yaml::{Diagnostic, Kind, Node},
 };
 use std::time::Duration;
@@ -64,10 +65,16 @@ impl BinarySystem {
             ),
         ] {
             if !self.settings.contains(&key) && (is_given(key) || !is_default) {
+                let other = match key {
+                    "election_timeout" => ". To lengthen outages instead, set `failover` there",
+                    _ => "",
+                };
                 report(
                     key,
                     format!("the system file `{name}` does not pass `{key}` to its nodes"),
-                    format!("remove this setting, or use `{{{placeholder}}}` in the system file"),
+                    format!(
+                        "remove this setting, or use `{{{placeholder}}}` in the system file{other}"
+                    ),
                 );
             }
         }
@@ -126,7 +133,7 @@ impl BinarySystem {
 /// and reports the settings and workloads that the binaries do not support. `tree` is the
 /// scenario's source.
 pub(super) fn fit(d: &mut Decoder, scenario: &mut Scenario, tree: &Node) {
-    let Some(binary) = scenario.binary.clone() else {
+    let Some(binary) = scenario.profile.binary.clone() else {
         return;
     };
     super::roles::check(d, scenario, &binary, tree);
@@ -150,7 +157,8 @@ pub(super) fn fit(d: &mut Decoder, scenario: &mut Scenario, tree: &Node) {
         let mut kinds = [workload.kind()]
             .into_iter()
             .chain(ops.iter().filter_map(binary.workload_of));
-        if let Some(reason) = kinds.find_map(|kind| binary.why_no_workload(kind)) {
+        if let Some(reason) = kinds.find_map(|kind| reason_for(&binary.unsupported_workloads, kind))
+        {
             let message = format!(
                 "this `{}` workload cannot run on the system file `{}`: {reason}",
                 workload.kind(),

@@ -21,7 +21,7 @@ use super::{
     workload_list::Workloads,
 };
 use crate::{
-    Decoder, FORMAT, Vocabulary,
+    Decoder, FORMAT, Profile, Vocabulary,
     language::{Alias, Argument, Arguments, Check, Value, arguments, arguments_of, as_written},
     values::{Number, format_duration},
     yaml::{Diagnostic, Kind, Node, SourceLocation},
@@ -80,6 +80,8 @@ arguments! {
         system: Option<SystemName>,
         /// the `name` of the system file that the plan was made for
         system_file: PlanOnly<Name>,
+        /// the system's failover time when the plan was made
+        failover: PlanOnly<Duration>,
         /// the planted bugs to enable (see `squall list bugs`)
         bugs: UniqueList<BugName>,
         /// the cluster's size, consensus settings, network and disks
@@ -131,9 +133,19 @@ arguments! {
 }
 
 impl Document {
+    /// Returns the stated failover time. A plan has only the one that it records, so that it
+    /// replays in the same way after the system's profile has changed.
+    pub(super) fn failover(&self, profile: &Profile) -> Option<Duration> {
+        let is_plan = self.world_seed.0.is_some() && self.swarm.is_none();
+        let stated = self.failover.0.or(profile.failover.filter(|_| !is_plan));
+        let (min, max) = Profile::FAILOVER_RANGE.into_inner();
+        stated.map(|time| time.clamp(min, max))
+    }
+
     /// Returns the recovery requirement, with the default deadline filled in.
-    pub(super) fn liveness(&self) -> Liveness {
-        let default = || default_deadline(&self.cluster, self.world_seed.0.is_some());
+    pub(super) fn liveness(&self, profile: &Profile) -> Liveness {
+        let failover = self.failover(profile);
+        let default = || default_deadline(&self.cluster, failover, self.world_seed.0.is_some());
         Liveness {
             heal: self.liveness.heal,
             within: self.liveness.within.unwrap_or_else(default),
@@ -143,10 +155,10 @@ impl Document {
 
 /// Returns the value of an omitted `liveness.within`. It is constant in a plan, so that a saved plan
 /// keeps its meaning.
-fn default_deadline(cluster: &Cluster, is_plan: bool) -> Duration {
+fn default_deadline(cluster: &Cluster, failover: Option<Duration>, is_plan: bool) -> Duration {
     match is_plan {
         true => Liveness::default().within,
-        false => cluster.recovery_time(),
+        false => cluster.recovery_time_with(failover),
     }
 }
 
@@ -162,6 +174,10 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
                 .map_or(&[][..], |swarm| &swarm.value.faults.vary.0),
             check,
         );
+    }
+    let liveness = args.liveness(check.profile());
+    if matches!(args.failover.0, Some(time) if !Profile::FAILOVER_RANGE.contains(&time)) {
+        check.error("failover", "`failover` must be between 10ms and 10m");
     }
     if let Some(regression) = &args.regression {
         regression.check_against(args.world_seed.0.is_some(), &args.faults, check);
@@ -180,10 +196,7 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
             ),
         );
     }
-    if let Some(text) = args
-        .clients
-        .conflict(args.cluster.smallest(), &args.liveness())
-    {
+    if let Some(text) = args.clients.conflict(args.cluster.smallest(), &liveness) {
         check.error("clients", text);
     }
     if args.available.is_some() && args.clients.sticky.is_some() {
@@ -199,7 +212,7 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
     if let Some(text) = args
         .prompt
         .as_ref()
-        .and_then(|prompt| prompt.conflict(&args.liveness()))
+        .and_then(|prompt| prompt.conflict(&liveness))
     {
         check.error("prompt", text);
     }
@@ -264,7 +277,7 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
         .filter(|_| args.cluster.nodes.0.contains(&1))
     {
         let shape = &swarm.value.shape;
-        if !check.has_system_file() {
+        if check.profile().binary.is_none() {
             check.error("swarm", "`swarm` needs a cluster of at least two nodes");
         } else if shape.aimed.is_some() || !shape.conditions.0.is_empty() {
             check.error(
@@ -334,7 +347,8 @@ impl Scenario {
             true => heal == Heal::All,
             false => self.derives_deadline,
         };
-        let is_omitted = may_omit && within == default_deadline(&self.cluster, is_plan);
+        let default = default_deadline(&self.cluster, self.profile.failover, is_plan);
+        let is_omitted = may_omit && within == default;
         LivenessSection {
             heal,
             within: (!is_omitted).then_some(within),
@@ -361,6 +375,7 @@ impl Scenario {
             world_seed: PlanOnly(self.world_seed.map(Number)),
             system: self.names_system.then(|| SystemName(self.system.clone())),
             system_file: PlanOnly(self.system_file.as_ref().map(named)),
+            failover: PlanOnly(self.profile.failover),
             bugs: UniqueList(self.bugs.iter().cloned().map(BugName).collect()),
             cluster: self.cluster.clone(),
             workloads: Workloads(self.workloads.clone()),

@@ -34,11 +34,12 @@ pub(crate) use growth::{Growth, prune_zones};
 pub(crate) use limits::{DURATION_MAX, FAULTS_MAX};
 pub use never::Never;
 pub use properties::{Available, Expect, Heal, LatencyBound, Liveness, QuorumWrites, Sensitivity};
-pub(crate) use read::{document_tree, parse};
+pub(crate) use read::document_tree;
+pub use read::parse_with_profiles;
 pub use regression::{ATTEMPTS_MAX, Regression};
 pub use scenario::Scenario;
 pub use schedule::{PlannedFault, PlannedStart, PlannedTrigger, ScheduledFault};
-pub(crate) use swarm::{Aimed, Condition, SwarmShape};
+pub(crate) use swarm::{Aimed, Condition, ShortRuns, SwarmShape};
 pub use swarm::{KindCount, Swarm, Vary};
 pub use when::{Trigger, When};
 

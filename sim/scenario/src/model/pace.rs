@@ -1,7 +1,8 @@
 //! Estimates how long a healthy cluster takes to do its work. Default deadlines derive from these
 //! times, so that a slow cluster is not reported as stuck.
 
-use super::{cluster::Cluster, limits::DURATION_MAX, properties::Liveness};
+use super::{cluster::Cluster, limits::DURATION_MAX, properties::Liveness, scenario::Scenario};
+use squall_effect::Span;
 use std::time::Duration;
 
 /// The number of one-way network trips that the slowest operation needs on a new connection. That
@@ -14,6 +15,9 @@ const SYNCS: u32 = 8;
 
 /// The number of elections that a recovery may need, since votes can split.
 const RECOVERY_ELECTIONS: u32 = 3;
+
+/// The failover time with the default `cluster` settings, which random faults are written for.
+const DEFAULT_FAILOVER: Duration = Duration::from_millis(1_200);
 
 impl Cluster {
     fn max_latency(&self) -> Duration {
@@ -39,10 +43,58 @@ impl Cluster {
         self.network.loss.numerator == 0 && acknowledged < self.election_timeout.0.min
     }
 
-    /// Returns the default of `liveness.within`, in whole seconds.
+    /// Returns the default of `liveness.within`, in whole seconds, if no failover time is stated.
     pub fn recovery_time(&self) -> Duration {
-        let needed = (self.slowest_failover() * RECOVERY_ELECTIONS).min(DURATION_MAX);
+        self.recovery_time_with(None)
+    }
+
+    fn slowest_failover_with(&self, stated: Option<Duration>) -> Duration {
+        let stated = stated.unwrap_or_default() + self.slowest_operation();
+        stated.max(self.slowest_failover())
+    }
+
+    pub(super) fn recovery_time_with(&self, failover: Option<Duration>) -> Duration {
+        let needed = (self.slowest_failover_with(failover) * RECOVERY_ELECTIONS).min(DURATION_MAX);
         let seconds = needed.as_secs() + u64::from(needed.subsec_nanos() > 0);
         Duration::from_secs(seconds).max(Liveness::default().within)
+    }
+}
+
+impl Scenario {
+    /// Returns the longest time that the system normally needs to replace its leader.
+    pub(crate) fn failover(&self) -> Duration {
+        let timeout = self.cluster.election_timeout;
+        let election = timeout.0.max * if self.cluster.prompt_elections { 1 } else { 2 };
+        match self.profile.failover {
+            Some(stated) if timeout == Cluster::default().election_timeout => stated,
+            stated => election.max(stated.unwrap_or_default()),
+        }
+    }
+
+    /// Like [`Cluster::slowest_failover`], but allows for the failover time of the profile.
+    pub fn slowest_failover(&self) -> Duration {
+        self.cluster.slowest_failover_with(self.profile.failover)
+    }
+
+    /// Lengthens a time that suits the default cluster in proportion to the failover time of the
+    /// profile, but not beyond `limit`.
+    pub(crate) fn stretch(&self, time: Duration, limit: Duration) -> Duration {
+        let failover = self.profile.failover.unwrap_or(DEFAULT_FAILOVER);
+        let millis = time.as_millis() * failover.as_millis() / DEFAULT_FAILOVER.as_millis();
+        Duration::from_millis(millis as u64).min(limit).max(time)
+    }
+
+    /// Stretches both bounds of a range, up to the length of the run.
+    pub(crate) fn stretch_span(&self, span: Span) -> Span {
+        let [min, max] = [span.min, span.max].map(|time| self.stretch(time, self.duration));
+        Span { min, max }
+    }
+
+    /// Adapts a default `liveness.within` to the cluster's settings, which were `before`.
+    pub(crate) fn adapt_deadline(&mut self, before: &Cluster) {
+        let deadline = |cluster: &Cluster| cluster.recovery_time_with(self.profile.failover);
+        if self.derives_deadline && self.liveness.within == deadline(before) {
+            self.liveness.within = self.liveness.within.max(deadline(&self.cluster));
+        }
     }
 }

@@ -48,12 +48,12 @@ arguments! {
     /// The requirement that the system recovers after the faults end.
     pub(crate) struct LivenessSection, "`liveness`" {
         /// the extent of the repairs when the faults end: `all` repairs everything; `quorum`
-        /// repairs the network and a quorum of nodes, and leaves a minority down unless a
-        /// membership change was requested
+        /// repairs the network and a quorum of nodes, and leaves as many down as the system
+        /// tolerates (by default a minority) unless a membership change was requested
         heal: Heal = Heal::All,
         /// the time within which every client must complete an operation, counted from the end of
-        /// all faults. If omitted, it is 10s, or the time for three elections with the `cluster`
-        /// settings if that is longer. In a plan, it is 10s unless given
+        /// all faults. If omitted, it is 10s, or the time for three failovers if that
+        /// is longer. In a plan, it is 10s unless given
         within: Option<Duration>,
         /// whether leadership must settle within that time. Set it to false for a service that
         /// rotates its leader by design

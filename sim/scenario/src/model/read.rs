@@ -15,7 +15,7 @@ use super::{
     workload_list::Workloads,
 };
 use crate::{
-    BinarySystem, Decoder, Service, Vocabulary,
+    Decoder, Profile, Service, Vocabulary,
     effect::Party,
     language::Value,
     reachability::{check_never, check_reachability},
@@ -38,19 +38,23 @@ pub(crate) fn document_tree(name: &str, source: &str) -> Result<Node, Diagnostic
     Ok(tree)
 }
 
-/// Parses a scenario or a plan.
-pub(crate) fn parse(
+/// Like [`parse`](crate::parse), but calls `profile_of` for the profile of the scenario's system.
+///
+/// # Errors
+/// Returns all errors in the file, including the faults that the profile does not support.
+pub fn parse_with_profiles(
     name: &str,
     source: &str,
     vocabulary: &Vocabulary,
-    binary: Option<&Arc<BinarySystem>>,
+    profile_of: &dyn Fn(&Service) -> Profile,
 ) -> Result<Scenario, Diagnostics> {
     let decode = |tree: &Node| {
+        let service = service_of(tree, vocabulary);
         let mut decoder = Decoder {
             scope: Scope {
                 vocabulary: vocabulary.clone(),
-                service: None,
-                binary: binary.cloned(),
+                profile: service.as_deref().map(profile_of).unwrap_or_default(),
+                service,
             },
             ..Decoder::default()
         };
@@ -84,16 +88,8 @@ fn service_of(tree: &Node, vocabulary: &Vocabulary) -> Option<Arc<Service>> {
 }
 
 fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
-    d.scope.service = service_of(tree, &d.scope.vocabulary);
-    let service = d.scope.service.as_ref().map(|service| service.name);
-    d.scope
-        .binary
-        .take_if(|binary| Some(binary.service) != service);
-    let sized = d
-        .scope
-        .binary
-        .as_ref()
-        .and_then(|it| super::roles::with_default_size(tree, it));
+    let binary = d.scope.profile.binary.as_ref();
+    let sized = binary.and_then(|it| super::roles::with_default_size(tree, it));
     let tree = sized.as_ref().unwrap_or(tree);
     let Some(document) = Document::read(d, tree) else {
         check_faults(d, tree);
@@ -208,7 +204,9 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         .iter()
         .map(|workload| workload.clients())
         .sum();
-    let liveness = document.liveness();
+    let mut profile = d.scope.profile.clone();
+    profile.failover = document.failover(&profile);
+    let liveness = document.liveness(&profile);
     let bounds = RunBounds {
         clients: Some(clients),
         end: None,
@@ -247,7 +245,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         .map(|event| event.place)
         .collect();
     let swarm_place = document.swarm.as_ref().map(|swarm| swarm.place);
-    let binary = d.scope.binary.clone();
+    let binary = profile.binary.as_ref();
     let recorded_file = document.system_file.0.map(|name| name.0);
     let mut scenario = Scenario {
         name: document.name.0,
@@ -259,8 +257,8 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
             .to_string(),
         names_system: document.system.is_some(),
         service,
-        system_file: recorded_file.or_else(|| binary.as_ref().map(|binary| binary.name.clone())),
-        binary,
+        system_file: recorded_file.or_else(|| binary.map(|binary| binary.name.clone())),
+        profile: Arc::new(profile),
         bugs: document.bugs.0.into_iter().map(|bug| bug.0).collect(),
         cluster: document.cluster,
         workloads: document.workloads.0,

@@ -6,7 +6,7 @@ use crate::{
     vocabulary::assign_roles,
     yaml::{Diagnostic, Kind, Node},
 };
-use squall_effect::budget::Voters;
+use squall_effect::budget::{Tolerance, Voters};
 use squall_history::NodeId;
 
 /// Returns the scenario's tree with a `cluster.nodes` that fits the roles, or `None` if it has that
@@ -69,12 +69,12 @@ impl Scenario {
     /// Returns each role of the system file with its nodes in a cluster of `size` nodes. The result
     /// is empty if the system has no roles.
     pub fn roles(&self, size: u32) -> Vec<(&NodeRole, Vec<NodeId>)> {
-        let roles = self.binary.as_ref().map_or(&[][..], |binary| &binary.roles);
+        let binary = self.profile.binary.as_ref();
+        let roles = binary.map_or(&[][..], |binary| &binary.roles);
         assign_roles(roles, size)
     }
 
-    /// Returns the node ids of each role in a cluster of `size` nodes. Squall cannot know which
-    /// roles store data or vote, so it requires a majority of each.
+    /// Returns the node ids of each role in a cluster of `size` nodes.
     pub fn replica_sets(&self, size: u32) -> Vec<Voters> {
         let ids = |nodes: Vec<NodeId>| nodes.iter().map(|id| u64::from(id.0)).collect();
         self.roles(size)
@@ -83,9 +83,24 @@ impl Scenario {
             .collect()
     }
 
+    /// Returns the nodes that share the role of `node` in a cluster of `size` nodes, and how many
+    /// of them may fail. Without roles, returns `None` and the tolerance of the whole cluster.
+    pub fn tolerance_of(&self, node: NodeId, size: u32) -> (Option<Voters>, Tolerance) {
+        let mut roles = self.roles(size).into_iter().zip(self.replica_sets(size));
+        let (role, peers) = roles.find(|((_, nodes), _)| nodes.contains(&node)).unzip();
+        let count = peers.as_ref().map_or(size as usize, Voters::len);
+        let general = match self.profile.tolerance {
+            tolerance if tolerance.of(count) < count => tolerance,
+            _ => Tolerance::AllButOne,
+        };
+        let own = role.and_then(|(role, _)| self.profile.role_tolerance.get(&role.name));
+        (peers, own.copied().unwrap_or(general))
+    }
+
     /// Returns the node that all clients are pinned to, if its role may not serve clients.
     pub(crate) fn unreachable_sticky_node(&self) -> Option<NodeId> {
-        let (Some(binary), Some(Sticky::To(node))) = (&self.binary, self.client_options.sticky)
+        let (Some(binary), Some(Sticky::To(node))) =
+            (&self.profile.binary, self.client_options.sticky)
         else {
             return None;
         };

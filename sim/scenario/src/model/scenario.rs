@@ -9,7 +9,7 @@ use super::{
     schedule::ScheduledFault,
     swarm::{Swarm, SwarmShape},
 };
-use crate::{BinarySystem, Service, workloads::Workload};
+use crate::{Profile, Service, workloads::Workload};
 use squall_history::Event;
 use std::{sync::Arc, time::Duration};
 
@@ -29,8 +29,8 @@ pub struct Scenario {
     pub(crate) names_system: bool,
     /// The name of the system file that the scenario must run on, if any.
     pub(crate) system_file: Option<String>,
-    /// The limits of the system file that the scenario was parsed for, if any.
-    pub(crate) binary: Option<Arc<BinarySystem>>,
+    /// The system's profile. In a plan, its failover time is the one that the plan records.
+    pub(crate) profile: Arc<Profile>,
     /// The names of the enabled planted bugs.
     pub bugs: Vec<String>,
     /// The cluster's configuration.
@@ -90,11 +90,9 @@ pub struct Scenario {
 }
 
 impl Scenario {
-    /// Adapts a default `liveness.within` to the cluster's settings, which were `before`.
-    pub(crate) fn adapt_deadline(&mut self, before: &Cluster) {
-        if self.derives_deadline && self.liveness.within == before.recovery_time() {
-            self.liveness.within = self.liveness.within.max(self.cluster.recovery_time());
-        }
+    /// Returns the profile of the system under test.
+    pub fn profile(&self) -> &Profile {
+        &self.profile
     }
 
     /// Returns the total number of clients of all workloads.

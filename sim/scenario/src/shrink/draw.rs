@@ -53,7 +53,7 @@ pub(super) fn draw(
             suspects.iter().any(binds)
         };
         name_lost_targets(&mut fault, firing, plan, is_bound);
-        if by_role && plan.service.gives.leaders {
+        if by_role && plan.profile.capabilities.leaders {
             target_roles(&mut fault, firing, plan.cluster.smallest());
         }
         starts.push((firing.at, length_of(&fault)));
@@ -225,7 +225,7 @@ fn compensate(candidate: &mut Scenario, evidence: &Evidence, rng: &mut SeededStr
             *workload = with_number(&**workload, "keys", |keys| keys.min(2));
         }
     }
-    if evidence.has_snapshot && candidate.service.gives.tuning && rng.ratio(1, 2) {
+    if evidence.has_snapshot && candidate.profile.capabilities.tuning && rng.ratio(1, 2) {
         let every = &mut candidate.cluster.snapshot_every;
         *every = Number(every.0.min(*rng.pick(&[10, 20, 40])));
     }

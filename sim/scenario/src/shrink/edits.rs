@@ -66,12 +66,14 @@ pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
     let last_ops = candidate.workloads.iter().filter_map(|w| w.last_at());
     let fits = last_ops.max().is_none_or(|at| at < candidate.duration)
         && valid_faults(&candidate).iter().all(|is_valid| *is_valid);
-    let is_supported = match &candidate.binary {
+    let is_supported = match &candidate.profile.binary {
         Some(binary) => {
             binary.supports(&candidate.cluster) && candidate.unreachable_sticky_node().is_none()
         }
         None => {
-            let mut keys = candidate.cluster.unsupported_keys(candidate.service.gives);
+            let mut keys = candidate
+                .cluster
+                .unsupported_keys(candidate.profile.capabilities);
             keys.next().is_none()
         }
     };

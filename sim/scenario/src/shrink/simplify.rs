@@ -96,7 +96,7 @@ impl Shrinker<'_> {
         for edit in CLUSTER_SIMPLIFICATIONS {
             let mut cluster = self.best.cluster.clone();
             edit(&mut cluster);
-            if let Some(binary) = &self.best.binary {
+            if let Some(binary) = &self.best.profile.binary {
                 binary.raise_election_timeout(&mut cluster);
             }
             if cluster != self.best.cluster {

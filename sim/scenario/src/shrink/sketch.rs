@@ -210,7 +210,7 @@ fn sketch(
 /// Slows down the plan's disks and links, which lengthens the time window in which a fault triggers
 /// the bug.
 fn slower(mut plan: Scenario) -> Scenario {
-    if plan.service.gives.durable {
+    if plan.profile.capabilities.durable {
         plan.cluster.disk.sync = SampledSpan(Span::millis(20, 60));
     }
     plan.cluster.network.latency = SampledSpan(Span::millis(10, 50));

@@ -79,7 +79,7 @@ impl RoleTarget {
             share.map_or(Some(Share::All), |it| Share::read(decoder, it)),
         );
         let text = decoder.text(name, "the name of a role")?;
-        let binary = decoder.scope.binary.as_ref();
+        let binary = decoder.scope.profile.binary.as_ref();
         let roles = binary.map_or(Vec::new(), |binary| binary.roles.clone());
         let Some(index) = roles.iter().position(|role| role.name == text) else {
             let names: Vec<&str> = roles.iter().map(|role| role.name.as_str()).collect();

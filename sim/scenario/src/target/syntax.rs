@@ -170,7 +170,8 @@ impl Value for Target {
                     let Some(found) = decoder.word_of_service(node, "a target", &words, names)
                     else {
                         let error = decoder.mistakes.pop()?;
-                        let mut roles = decoder.scope.binary.iter().flat_map(|it| &it.roles);
+                        let mut roles =
+                            decoder.scope.profile.binary.iter().flat_map(|it| &it.roles);
                         let is_role = roles.any(|role| role.name == *text);
                         let hint = is_role.then(|| format!("write `{{ role: {text} }}`"));
                         return decoder

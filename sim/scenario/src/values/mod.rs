@@ -4,6 +4,7 @@ mod bytes;
 mod clock;
 mod number;
 pub(crate) mod patterns;
+mod profile;
 mod ratio;
 mod text;
 mod time;

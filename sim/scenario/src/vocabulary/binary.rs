@@ -79,24 +79,10 @@ impl BinarySystem {
             .iter()
             .all(|(role, nodes)| role.serves_clients || !nodes.contains(&node))
     }
-
-    /// Returns the reason why faults of this kind cannot apply, or `None` if they can.
-    pub(crate) fn why_no_fault(&self, kind: &str) -> Option<&'static str> {
-        reason(&self.unsupported_faults, kind)
-    }
-
-    /// Returns the reason why a swarm must name this kind of fault to draw it, if it must.
-    pub(crate) fn why_opt_in(&self, kind: &str) -> Option<&'static str> {
-        reason(&self.opt_in_faults, kind)
-    }
-
-    /// Returns the reason why workloads of this kind cannot apply, or `None` if they can.
-    pub(crate) fn why_no_workload(&self, kind: &str) -> Option<&'static str> {
-        reason(&self.unsupported_workloads, kind)
-    }
 }
 
-fn reason(all: &[(&'static str, &'static str)], kind: &str) -> Option<&'static str> {
+/// Returns the reason that a list gives for a kind of fault or workload, if it has that kind.
+pub(crate) fn reason_for(all: &[(&'static str, &'static str)], kind: &str) -> Option<&'static str> {
     let found = all.iter().find(|(name, _)| *name == kind);
     found.map(|(_, reason)| *reason)
 }

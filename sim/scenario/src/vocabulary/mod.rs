@@ -4,11 +4,14 @@
 mod binary;
 mod decode;
 mod named;
+mod profile;
 mod role;
 mod system;
 
 pub use binary::BinarySystem;
+pub(crate) use binary::reason_for;
 pub use named::{Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem};
+pub use profile::{Framing, Profile};
 pub use role::NodeRole;
 pub(crate) use role::assign_roles;
 pub use system::{

@@ -4,8 +4,8 @@
 //! scope that lists all workload kinds.
 
 use super::{
-    binary::BinarySystem,
     named::{Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem},
+    profile::Profile,
 };
 use crate::{
     workloads::Workload,
@@ -103,8 +103,8 @@ pub struct Scope {
     pub(crate) vocabulary: Vocabulary,
     /// The scenario's system, once it is known.
     pub(crate) service: Option<Arc<Service>>,
-    /// The system file whose binaries the scenario runs on, if any.
-    pub(crate) binary: Option<Arc<BinarySystem>>,
+    /// The profile of that system.
+    pub(crate) profile: Profile,
 }
 
 /// A decoder for the YAML tree of a scenario.

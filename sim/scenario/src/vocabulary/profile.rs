@@ -1,0 +1,73 @@
+//! The facts about a system's nodes that faults and deadlines are fitted to.
+
+use super::{binary::BinarySystem, named::Capabilities};
+use squall_effect::budget::Tolerance;
+use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc, time::Duration};
+
+/// Everything that the planner and the damage budget know about a system's nodes.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Profile {
+    /// The optional features that the system supports.
+    pub capabilities: Capabilities,
+    /// The longest time that the system normally needs to resume service after losing a node.
+    /// Random outages and default deadlines scale with it. It is clamped to
+    /// [`FAILOVER_RANGE`](Self::FAILOVER_RANGE). If `None`, it follows `cluster.election_timeout`.
+    pub failover: Option<Duration>,
+    /// How many nodes of the cluster, or of each role, may fail. At least one must survive.
+    pub tolerance: Tolerance,
+    /// The roles with a tolerance of their own, by name. It may cover all of a role's nodes.
+    pub role_tolerance: BTreeMap<String, Tolerance>,
+    /// The format of the bytes on the system's connections.
+    pub framing: Framing,
+    /// The fault kinds that cannot apply, each with the reason.
+    pub unsupported_faults: Vec<(&'static str, &'static str)>,
+    /// The fault kinds that a swarm draws only if its `kinds` names them, each with the reason.
+    pub opt_in_faults: Vec<(&'static str, &'static str)>,
+    /// The system file, if the nodes are binaries.
+    pub binary: Option<Arc<BinarySystem>>,
+}
+
+impl Profile {
+    /// The valid failover times.
+    pub const FAILOVER_RANGE: RangeInclusive<Duration> =
+        Duration::from_millis(10)..=Duration::from_secs(600);
+
+    /// Describes a system that tolerates the failure of a minority. Its framing follows
+    /// [`Capabilities::http2`], and its lists of faults are those of `binary`.
+    pub fn new(capabilities: Capabilities, binary: Option<Arc<BinarySystem>>) -> Profile {
+        let file = binary.as_deref();
+        Profile {
+            capabilities,
+            failover: None,
+            tolerance: Tolerance::Minority,
+            role_tolerance: BTreeMap::new(),
+            framing: match capabilities.http2 {
+                true => Framing::Http2,
+                false => Framing::Opaque,
+            },
+            unsupported_faults: file.map_or(vec![], |it| it.unsupported_faults.clone()),
+            opt_in_faults: file.map_or(vec![], |it| it.opt_in_faults.clone()),
+            binary,
+        }
+    }
+}
+
+impl Default for Profile {
+    /// Returns the profile of an in-process system with all capabilities.
+    fn default() -> Profile {
+        Profile::new(Capabilities::EVERYTHING, None)
+    }
+}
+
+/// The format of the bytes on a system's connections, which determines what `corrupt` does.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Framing {
+    /// Any protocol. A corrupted segment fails its TCP checksum, and is retransmitted.
+    #[default]
+    Opaque,
+    /// HTTP/2 on every connection. A corrupted segment arrives with a bit flipped in its first
+    /// byte, which normally belongs to a frame's length.
+    Http2,
+}
