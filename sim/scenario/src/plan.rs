@@ -11,7 +11,7 @@ use crate::{
     effect::RunSize,
     fault_free,
     faults::{self, FaultKind, PlannedAction},
-    language::{PlanRng, canonical},
+    language::PlanRng,
     model::{
         FAULTS_MAX, Growth, Nodes, PlannedFault, PlannedStart, PlannedTrigger, Scenario,
         ScheduledFault, Swarm, SwarmShape, Vary, When, prune_zones,
@@ -229,7 +229,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
                 "{} {} {}",
                 fault.fault.kind(),
                 fault.when.to_text(),
-                canonical(&fault.fault.to_yaml())
+                fault.fault.label()
             )
         });
         let twin = seen.entry(text.clone()).or_default();

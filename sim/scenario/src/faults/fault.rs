@@ -4,7 +4,7 @@
 use super::family::Family;
 use crate::{
     effect::{ClusterView, Effect, Party},
-    language::{Part, PlanRng, Visit},
+    language::{Part, PlanRng, Visit, canonical},
     target::{PlannedTarget, Target},
 };
 use serde_yaml::Value as Yaml;
@@ -17,6 +17,12 @@ pub trait Fault: Debug + Send + Sync {
 
     /// Returns the arguments as YAML.
     fn to_yaml(&self) -> Yaml;
+
+    /// Encodes the arguments for the label of the fault's random streams. Renamed keys have their
+    /// original spelling, so that seeds keep their runs.
+    fn label(&self) -> String {
+        canonical(&self.to_yaml())
+    }
 
     /// Resolves the fault's random choices. Targets that are roles, such as `leader`, are resolved
     /// later, when the fault fires.

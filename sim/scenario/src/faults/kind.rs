@@ -8,10 +8,10 @@ use super::{
 use crate::{
     Service,
     effect::{ClusterView, Effect, Party},
-    language::{Arguments, PlanRng, Value, Visit, is_consistent},
-    target::{PlannedTarget, Target},
+    language::{Alias, Arguments, PlanRng, Value, Visit, canonical, is_consistent},
+    target::{NODE_COUNT, PlannedTarget, Target},
 };
-use serde_yaml::Value as Yaml;
+use serde_yaml::{Mapping, Value as Yaml};
 use squall_history::SeededStream;
 use std::{fmt::Debug, time::Duration};
 
@@ -120,6 +120,10 @@ impl<K: Kind> Fault for K {
         self.write()
     }
 
+    fn label(&self) -> String {
+        canonical(&with_original_keys(self.write(), &K::aliases()))
+    }
+
     fn plan(&self, rng: &PlanRng) -> Box<dyn PlannedAction> {
         Box::new(Planned::<K>(self.resolve(rng)))
     }
@@ -172,6 +176,24 @@ impl<K: Kind> Fault for K {
 
     fn boxed(&self) -> Box<dyn Fault> {
         Box::new(self.clone())
+    }
+}
+
+/// Restores the original spelling of the `aliases` of a mapping, and of the targets within it.
+fn with_original_keys(value: Yaml, aliases: &[Alias]) -> Yaml {
+    let nested = |value: Yaml| match value.as_mapping().map(Mapping::len) {
+        // Next to `role`, the key `nodes` never had another spelling.
+        Some(1) => with_original_keys(value, &[NODE_COUNT]),
+        _ => with_original_keys(value, &[]),
+    };
+    let entry = |(key, value): (Yaml, Yaml)| {
+        let alias = aliases.iter().find(|alias| key == alias.standard);
+        (alias.map_or(key, |it| it.original.into()), nested(value))
+    };
+    match value {
+        Yaml::Mapping(entries) => Yaml::Mapping(entries.into_iter().map(entry).collect()),
+        Yaml::Sequence(items) => items.into_iter().map(nested).collect(),
+        scalar => scalar,
     }
 }
 

@@ -107,7 +107,7 @@ macro_rules! argument {
     (@key $name:ident) => {
         stringify!($name)
     };
-    (@key $name:ident $key:literal) => {
+    (@key $name:ident $key:literal $($original:literal)?) => {
         $key
     };
     (@some $ty:ty,) => {
@@ -271,7 +271,8 @@ macro_rules! arguments {
                 $(
                     $crate::language::argument!(
                         @put ($($flat)?) into,
-                        $crate::language::argument!(@key $name $($key)?), &self.$name, $ty,
+                        $crate::language::argument!(@key $name $($standard)? $($key)?),
+                        &self.$name, $ty,
                         $crate::language::argument!(@some $ty, $($default)?)
                     );
                 )*

@@ -230,20 +230,30 @@ fn original_keys() -> String {
 }
 
 #[test]
-fn both_spellings_of_a_key_give_a_plan_with_the_original_one() {
+fn both_spellings_of_a_key_give_a_plan_with_the_current_one() {
     for seed in 0..4 {
         let text = planned(STANDARD_KEYS, seed).to_yaml_text();
         assert_eq!(text, planned(&original_keys(), seed).to_yaml_text());
         for key in [
-            "prompt_elections:",
-            "leaves:",
-            "fails:",
-            "prompt:",
-            "lasts:",
+            "eager_elections:",
+            "free_space:",
+            "operations:",
+            "latency_bound:",
+            "duration: 3s",
         ] {
             assert!(text.contains(key), "{key} is missing from:\n{text}");
         }
     }
+}
+
+#[test]
+fn labels_keep_the_original_spellings() {
+    let scenario = parse("x", STANDARD_KEYS).unwrap();
+    assert_eq!(
+        scenario.faults[0].fault.label(),
+        "{6:target={5:fixed=#2},6:leaves=4:1KiB,3:for=6:1s..2s}"
+    );
+    assert!(scenario.to_yaml_text().contains("target: { nodes: 2 }"));
 }
 
 #[test]

@@ -84,7 +84,7 @@ const WORDS: &[(&str, Target)] = &[
 ];
 
 /// The key of a target that selects a number of random nodes, as in `{ nodes: 2 }`.
-const NODE_COUNT: Alias = Alias {
+pub(crate) const NODE_COUNT: Alias = Alias {
     original: "fixed",
     standard: "nodes",
 };
@@ -219,7 +219,7 @@ impl Value for Target {
         };
         match self {
             Target::Role(role) => role.write(),
-            Target::Some(n) => one("fixed", (*n).into()),
+            Target::Some(n) => one(NODE_COUNT.standard, (*n).into()),
             Target::Chosen(PlannedTarget::Follower(n)) => one("follower", (*n).into()),
             Target::SomeClients(n) => one("clients", (*n).into()),
             Target::Chosen(PlannedTarget::Bound(name)) => one("as", name.as_str().into()),

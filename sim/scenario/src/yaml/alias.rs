@@ -5,10 +5,9 @@
 /// Declare one in [`arguments!`](crate::arguments) with `FIELD as "STANDARD"`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Alias {
-    /// The key's old name, which is deprecated in scenario files. Code, plan files and the labels
+    /// The key's old name, which is deprecated in scenario files. Code and the labels
     /// of random streams still use this name, so that existing seeds produce the same runs.
     pub original: &'static str,
-    /// The key's current name, which the reference documentation, error messages and suggestions
-    /// use.
+    /// The key's current name, which plans, the manual, error messages and suggestions use.
     pub standard: &'static str,
 }

@@ -3,7 +3,7 @@
 //! runs.
 
 use squall_run::service;
-use squall_scenario::{Diagnostics, Scenario, Vocabulary, faults, language::canonical, plan};
+use squall_scenario::{Diagnostics, Scenario, Vocabulary, faults, plan};
 use std::sync::Arc;
 
 fn scenario(faults: &str) -> String {
@@ -53,7 +53,7 @@ fn labels_of_faults_without_an_id_are_stable() {
     let labels: Vec<String> = all
         .faults
         .iter()
-        .map(|f| format!("{} {}", f.fault.kind(), canonical(&f.fault.to_yaml())))
+        .map(|f| format!("{} {}", f.fault.kind(), f.fault.label()))
         .collect();
     insta::assert_snapshot!(labels.join("\n"));
 }

@@ -77,8 +77,8 @@ mod tests {
             let plan = |args: String| plan_text(&template.replace("ARGS", &args));
             let expected = plan(format!("{original}: {value}")).unwrap();
             assert!(
-                expected.contains(&format!("{original}: {value}")),
-                "plans must use `{original}`:\n{expected}"
+                expected.contains(&format!("{standard}: {value}")),
+                "plans must use `{standard}`:\n{expected}"
             );
             assert_eq!(plan(format!("{standard}: {value}")), Ok(expected));
 
