@@ -896,7 +896,7 @@ fn no_more_than_a_minority_is_destroyed_unless_that_is_allowed() {
     let planned = plan(&parse("x", &source("")).unwrap(), 1);
     assert_eq!(
         planned.dropped,
-        ["b: a minority's disks are damaged at the most"]
+        ["b: it would damage the data of too many nodes"]
     );
     assert!(planned.to_yaml_text().contains("dropped:"));
     let history = run_valid(&source(""));

@@ -110,12 +110,17 @@ impl fmt::Display for DiskChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             DiskChange::Slow(by) => write!(f, "each sync takes {} longer", by.to_text()),
-            DiskChange::Full { leaves } => write!(f, "the disk is full but for {leaves} bytes"),
+            DiskChange::Full { leaves } => match leaves {
+                0 => f.write_str("the disk is full"),
+                n if n.is_multiple_of(1 << 20) => write!(f, "the disk has {} MiB free", n >> 20),
+                n if n.is_multiple_of(1 << 10) => write!(f, "the disk has {} KiB free", n >> 10),
+                n => write!(f, "the disk has {n} B free"),
+            },
             DiskChange::Errors { on, errno, rate } => {
                 let on: Vec<&str> = on.iter().map(|access| access.name()).collect();
                 write!(
                     f,
-                    "{} of {} fails with {}",
+                    "{} of {} calls fail with {}",
                     rate.to_text(),
                     on.join(", "),
                     errno.name()
@@ -125,11 +130,9 @@ impl fmt::Display for DiskChange {
                 let on: Vec<&str> = on.iter().map(|access| access.name()).collect();
                 write!(f, "one {} fails with {}", on.join(" or "), errno.name())
             }
-            DiskChange::Misdirect { rate } => write!(
-                f,
-                "{} of what is written lands somewhere else",
-                rate.to_text()
-            ),
+            DiskChange::Misdirect { rate } => {
+                write!(f, "{} of syncs write at the wrong offset", rate.to_text())
+            }
         }
     }
 }
@@ -151,4 +154,21 @@ pub enum Damage {
         /// The maximum number of bytes to remove.
         bytes: u64,
     },
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_disk_is_described_by_its_free_space() {
+        for (leaves, text) in [
+            (0, "the disk is full"),
+            (100, "the disk has 100 B free"),
+            (8 << 10, "the disk has 8 KiB free"),
+            (3 << 20, "the disk has 3 MiB free"),
+        ] {
+            assert_eq!(DiskChange::Full { leaves }.to_string(), text);
+        }
+    }
 }

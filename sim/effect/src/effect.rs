@@ -55,9 +55,9 @@ impl fmt::Display for Admin {
             Admin::Compact { keep } => write!(f, "compact, keep {keep} revisions"),
             Admin::Snapshot => f.write_str("take a snapshot"),
             Admin::Defragment => f.write_str("defragment"),
-            Admin::AddMember { node } => write!(f, "take {node} in"),
+            Admin::AddMember { node } => write!(f, "add member {node}"),
             Admin::AddLearner { node } => write!(f, "add {node} as a learner"),
-            Admin::RemoveMember { node } => write!(f, "let {node} go"),
+            Admin::RemoveMember { node } => write!(f, "remove member {node}"),
             Admin::MoveShard { key, to, .. } => {
                 let which = key
                     .as_ref()

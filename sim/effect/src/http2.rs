@@ -34,17 +34,18 @@ impl fmt::Display for Http2Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Http2Change::Drain { age } if age.is_zero() => {
-                f.write_str("drains the connections that it accepted")
+                f.write_str("drains incoming connections")
             }
-            Http2Change::Drain { age } => write!(
-                f,
-                "drains the connections that it accepted {age:?} ago or earlier"
-            ),
+            Http2Change::Drain { age } => {
+                write!(f, "drains incoming connections at least {age:?} old")
+            }
             Http2Change::Limit { streams } | Http2Change::Unlimit { streams } => {
-                write!(f, "takes {streams} calls at a time on a connection")
+                write!(f, "limits concurrent streams to {streams} per connection")
             }
-            Http2Change::Cancel => f.write_str("drops the calls that it has made"),
-            Http2Change::StopReading | Http2Change::ReadOn => f.write_str("leaves answers unread"),
+            Http2Change::Cancel => f.write_str("cancels its outgoing calls"),
+            Http2Change::StopReading | Http2Change::ReadOn => {
+                f.write_str("delays reading responses")
+            }
         }
     }
 }

@@ -55,12 +55,12 @@ pub enum FailpointAction {
 impl fmt::Display for FailpointAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            FailpointAction::Kill => f.write_str("it is killed there"),
-            FailpointAction::PowerLoss => f.write_str("it loses power there"),
-            FailpointAction::Pause(lasts) => write!(f, "it is paused there for {lasts:?}"),
-            FailpointAction::Delay(by) => write!(f, "it is held up there by {by:?}"),
+            FailpointAction::Kill => f.write_str("kill the process"),
+            FailpointAction::PowerLoss => f.write_str("cut the power"),
+            FailpointAction::Pause(lasts) => write!(f, "pause for {lasts:?}"),
+            FailpointAction::Delay(by) => write!(f, "delay by {by:?}"),
             FailpointAction::Error(errno) => {
-                write!(f, "what comes next fails with {}", errno.name())
+                write!(f, "fail with {}", errno.name())
             }
         }
     }

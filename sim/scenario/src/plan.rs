@@ -342,7 +342,7 @@ fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<Plann
         match is_within_budget {
             true => damaged = with_these,
             false => dropped.push(format!(
-                "{}: a minority's disks are damaged at the most",
+                "{}: it would damage the data of too many nodes",
                 fault.id
             )),
         }

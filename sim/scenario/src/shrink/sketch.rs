@@ -138,9 +138,9 @@ fn original_op_samples(
     all
 }
 
-/// Returns subsets of the writes in `near` that have the shortest text, rescheduled to run in quick
-/// succession and end at `until`. Each subset is paired with the position in `OPS` of its operation
-/// count.
+/// Returns scripts made of the 1, 2, 4 and 8 simplest writes in `near`, each with the index of its
+/// length in `OPS`. A write is simpler if its YAML is shorter. The writes of a script run in quick
+/// succession, and the last one starts at `until`.
 ///
 /// Only simple writes are used, because reads leave no state for a fault to damage, and complex
 /// writes may depend on state that does not exist so early in a run.
