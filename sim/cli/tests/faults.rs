@@ -8,7 +8,7 @@ use squall_history::{
     Party, Role, SimTime,
 };
 use squall_run::run;
-use squall_scenario::plan;
+use squall_scenario::{Framing, Profile, Tolerance, Vocabulary, parse_with_profiles, plan};
 use std::sync::Arc;
 
 /// Runs the cluster for 6 s with `faults`, asserts that every verdict is valid, and returns the
@@ -950,5 +950,42 @@ fn corrupted_duplicated_and_reordered_links_are_survived() {
     ] {
         let history = history(5, &format!("  - {{ id: bad, at: 1s, {fault} }}\n"));
         assert_eq!(effects(&history, "bad").len(), 2, "{fault}");
+    }
+}
+
+/// Runs three nodes for 2 s with one fault, called `it`, and a changed profile.
+fn run_with_profile(fault: &str, edit: impl FnOnce(&mut Profile)) -> Vec<Entry> {
+    let source = format!(
+        "format: 1\nname: x\ncluster: {{ nodes: 3 }}\nworkloads: [kv: {{ think: 50ms }}]\n\
+         duration: 2s\nfaults: [{{ id: it, at: 1500ms, {fault} }}]\n"
+    );
+    let services = vec![Arc::new(squall_run::service(&squall_etcd::Etcd))];
+    let mut profile = Profile::default();
+    edit(&mut profile);
+    let scenario =
+        parse_with_profiles("x", &source, &Vocabulary { services }, &|_| profile.clone());
+    let plan = plan(&scenario.unwrap(), 1);
+    run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history
+}
+
+#[test]
+fn corruption_is_loss_unless_the_framing_is_http2() {
+    let times = |kind: &str, framing| -> Vec<SimTime> {
+        let fault = format!("{kind}: {{ target: all, rate: 30%, links: all, for: 400ms }}");
+        let history = run_with_profile(&fault, |profile| profile.framing = framing);
+        history.iter().map(|entry| entry.t).collect()
+    };
+    let lossy = times("loss", Framing::Opaque);
+    assert_eq!(times("corrupt", Framing::Opaque), lossy);
+    assert_ne!(times("corrupt", Framing::Http2), lossy);
+}
+
+#[test]
+fn the_tolerance_limits_damage_to_targets_resolved_at_run_time() {
+    for (count, is_spared) in [(0, true), (1, false)] {
+        let edit = |profile: &mut Profile| profile.tolerance = Tolerance::Count(count);
+        let history = run_with_profile("wipe: { target: leader }", edit);
+        let result = effects(&history, "it")[0].1.result;
+        assert_eq!(result == EffectResult::Spared, is_spared, "{result:?}");
     }
 }

@@ -100,13 +100,15 @@ pub(super) fn events(services: &[Arc<Service>]) -> String {
             event.about().to_string(),
         ]
     };
-    let system_events = services
-        .iter()
-        .flat_map(|service| service.events)
-        .map(|info| info.event);
+    let mut all = Event::ALL.to_vec();
+    for info in services.iter().flat_map(|service| service.events) {
+        if all.iter().all(|known| known.name() != info.event.name()) {
+            all.push(info.event);
+        }
+    }
     table(
         ["Event", "Subject", "Description"],
-        Event::ALL.iter().copied().chain(system_events).map(row),
+        all.into_iter().map(row),
     )
 }
 

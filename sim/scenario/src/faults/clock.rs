@@ -26,7 +26,8 @@ use std::time::Duration;
 arguments! {
     /// Offsets wall clocks temporarily.
     pub(crate) struct Skew => PlannedSkew, "a clock fault" {
-        /// the nodes or clients whose clocks are affected. Clients do not read the wall clock
+        /// the nodes or clients whose clocks are affected. Built-in clients ignore the wall clock,
+        /// but client programs can read it
         target: Target,
         /// the offset; a negative one sets the clock back
         by: Shift,
@@ -38,7 +39,8 @@ arguments! {
 arguments! {
     /// Moves wall clocks forward or back permanently.
     pub(crate) struct Jump => PlannedJump, "a clock fault" {
-        /// the nodes or clients whose clocks are affected. Clients do not read the wall clock
+        /// the nodes or clients whose clocks are affected. Built-in clients ignore the wall clock,
+        /// but client programs can read it
         target: Target,
         /// the offset; a negative one sets the clock back
         by: Shift,
@@ -48,7 +50,8 @@ arguments! {
 arguments! {
     /// Moves wall clocks back and forth rapidly.
     pub(crate) struct Strobe => PlannedStrobe, "a clock fault" {
-        /// the nodes or clients whose clocks are affected. Clients do not read the wall clock
+        /// the nodes or clients whose clocks are affected. Built-in clients ignore the wall clock,
+        /// but client programs can read it
         target: Target,
         /// the size of each jump; if it is negative, the first jump is backwards
         by: Shift,

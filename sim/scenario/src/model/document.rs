@@ -101,8 +101,8 @@ arguments! {
         swarm: Option<Located<SwarmSection>>,
         /// the faults that planning removed because they would destroy data on too many nodes
         dropped: PlanOnly<Lines>,
-        /// whether faults may destroy data on a majority of the nodes. If false, faults that would
-        /// damage more than a minority of the disks are left out. A plan lists those removed during
+        /// whether faults may destroy data on more nodes than the system tolerates, which is a
+        /// minority by default. If false, such faults are left out. A plan lists those removed during
         /// planning under `dropped`, and the report lists those skipped during the run
         allow_data_loss: bool = false,
         /// the requirement that the system recovers after the faults end

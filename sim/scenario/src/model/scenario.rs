@@ -48,8 +48,7 @@ pub struct Scenario {
     pub swarm: Option<Swarm>,
     /// The keys of `swarm` that shape each run. They have their defaults in a plan.
     pub(crate) swarm_shape: SwarmShape,
-    /// Whether faults may destroy data on a majority of the nodes. If false, at most a minority of
-    /// the disks is damaged.
+    /// Whether faults may destroy data on more nodes than the system tolerates.
     pub allow_data_loss: bool,
     /// One note for each fault that planning removed because it could destroy too much data while
     /// `allow_data_loss` is false.

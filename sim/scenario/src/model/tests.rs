@@ -1,6 +1,8 @@
 //! Tests of alternative spellings, of the hints for invalid values, and of nodes that join during a
 //! run.
 
+mod profile;
+
 use crate::{Diagnostic, Plan, plan, shrink::with_faults, testing::parse};
 
 const BASE: &str = "\
