@@ -3,16 +3,15 @@
 //! go to every node, in rounds, until the nodes agree.
 
 use crate::{
-    request::{Guarantee, Request, Verb, Workload},
+    definition::Writes,
+    generator::unique_value,
+    request::Request,
     response::Response,
-    workloads::unique_value,
+    spec::{Action, Guarantee},
 };
 use squall_history::{NodeId, Op, OpRequest, OpResponse};
 use squall_run::FinalReads;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::BTreeMap, time::Duration};
 
 /// The number of deliveries per enqueued value after which draining stops, because the queue may
 /// never become empty.
@@ -25,7 +24,8 @@ const ROUNDS_FOR_SILENT_NODES: usize = 3;
 pub(crate) struct Tracker {
     /// The nodes that clients may contact.
     nodes: Vec<NodeId>,
-    keys: BTreeMap<(Workload, String), KeyState>,
+    /// The state of each key, by the index of its workload and its name.
+    keys: BTreeMap<(usize, String), KeyState>,
     last_write: Option<Request>,
     /// The number of invocations and responses so far.
     clock: u64,
@@ -34,12 +34,7 @@ pub(crate) struct Tracker {
 /// The writes that the final read of one key must reflect.
 struct KeyState {
     read: Request,
-    /// The clock values at which the write of each value was invoked and acknowledged.
-    writes: BTreeMap<String, (u64, Option<u64>)>,
-    /// The values that dequeues have returned.
-    observed: BTreeSet<String>,
-    attempted_writes: u64,
-    acknowledged_writes: u64,
+    writes: Writes,
     deliveries: u64,
     /// True if a read since the last write has reflected all acknowledged writes.
     is_settled: bool,
@@ -50,34 +45,9 @@ struct KeyState {
 }
 
 impl KeyState {
-    fn acknowledged(&self) -> impl Iterator<Item = (&String, u64)> {
-        let writes = self.writes.iter();
-        writes.filter_map(|(value, (invoked, done))| done.map(|_| (value, *invoked)))
-    }
-
     /// Returns whether a response with `values` reflects every acknowledged write.
     fn is_complete(&self, response: &Response, values: &[String]) -> bool {
-        let mut acknowledged = self.acknowledged();
-        match (self.read.workload, response) {
-            (_, Response::Count(count)) => {
-                u64::try_from(*count).is_ok_and(|count| count >= self.acknowledged_writes)
-            }
-            (Workload::Register, _) => {
-                let latest = acknowledged.max_by_key(|(_, invoked)| *invoked);
-                latest.is_none_or(|(last, invoked)| match values.first() {
-                    None => last.is_empty(),
-                    Some(value) => {
-                        let write = self.writes.get(value);
-                        write.is_some_and(|(_, done)| done.is_none_or(|done| done > invoked))
-                    }
-                })
-            }
-            (Workload::Queue, _) => acknowledged.all(|(value, _)| self.observed.contains(value)),
-            _ => {
-                let present: BTreeSet<&String> = values.iter().collect();
-                acknowledged.all(|(value, _)| present.contains(value))
-            }
-        }
+        (self.read.spec().definition().is_complete)(&self.writes, response, values)
     }
 
     /// Returns whether the nodes that serve reads agree on a result that reflects every write.
@@ -118,17 +88,15 @@ impl FinalReads for Tracker {
         if request.changes_stored_state() {
             self.last_write = Some(request.clone());
         }
-        if request.workload == Workload::Lock {
+        let workload = request.spec();
+        if workload.definition().durable.is_none() {
             return;
         }
-        for (verb, key, value) in request.accesses() {
-            let entry = self.keys.entry((request.workload, key.to_string()));
+        for (op, key, value) in request.accesses() {
+            let entry = self.keys.entry((workload.index(), key.to_string()));
             let state = entry.or_insert_with(|| KeyState {
                 read: request.inspection(key),
-                writes: BTreeMap::new(),
-                observed: BTreeSet::new(),
-                attempted_writes: 0,
-                acknowledged_writes: 0,
+                writes: Writes::default(),
                 deliveries: 0,
                 is_settled: false,
                 replicas: BTreeMap::new(),
@@ -137,10 +105,13 @@ impl FinalReads for Tracker {
             state.replica_reads += usize::from(request.replica.is_some());
             state.read.guarantee = state.read.guarantee.min(request.guarantee);
             state.read.settle_ms = state.read.settle_ms.max(request.settle_ms);
-            if !matches!(verb, Verb::Read | Verb::Dequeue) {
-                state.attempted_writes += 1;
+            if !op.observes() {
+                state.writes.attempts += 1;
                 if state.read.settle_ms > 0 {
-                    state.writes.insert(value.to_string(), (self.clock, None));
+                    state
+                        .writes
+                        .times
+                        .insert(value.to_string(), (self.clock, None));
                 }
             }
         }
@@ -151,27 +122,30 @@ impl FinalReads for Tracker {
             return;
         };
         self.clock += 1;
-        for (step, (verb, key, value)) in request.accesses().enumerate() {
-            let Some(state) = self.keys.get_mut(&(request.workload, key.to_string())) else {
+        for (step, (op, key, value)) in request.accesses().enumerate() {
+            let Some(state) = self
+                .keys
+                .get_mut(&(request.spec().index(), key.to_string()))
+            else {
                 continue;
             };
             if let Some(node) = request.replica {
                 state.replicas.insert(node, Response::clone(response));
             }
             let values = Response::values(response, step);
-            state.deliveries += u64::from(verb == Verb::Dequeue && !values.is_empty());
+            state.deliveries += u64::from(op.action == Action::Take && !values.is_empty());
             if state.read.settle_ms == 0 {
                 continue;
             }
-            if matches!(verb, Verb::Read | Verb::Dequeue) {
-                if request.workload == Workload::Queue {
-                    state.observed.extend(values.iter().cloned());
+            if op.observes() {
+                if op.action == Action::Take {
+                    state.writes.taken.extend(values.iter().cloned());
                 }
                 state.is_settled = state.is_complete(response, values);
             } else if !matches!(response, Response::Applied(false) | Response::Absent) {
-                state.acknowledged_writes += 1;
+                state.writes.acknowledgements += 1;
                 state.is_settled = false;
-                if let Some((_, done)) = state.writes.get_mut(value) {
+                if let Some((_, done)) = state.writes.times.get_mut(value) {
                     *done = Some(self.clock);
                 }
             }
@@ -187,11 +161,11 @@ impl FinalReads for Tracker {
         let is_delivery = matches!(response.output.get(), Some(Response::Value(Some(_))));
         let dequeue = read
             .get::<Request>()
-            .filter(|read| read.op == Verb::Dequeue);
-        let state = dequeue.and_then(|read| self.keys.get(&(read.workload, read.key.clone())));
+            .filter(|read| read.operation().action == Action::Take);
+        let state =
+            dequeue.and_then(|read| self.keys.get(&(read.spec().index(), read.key.clone())));
         is_delivery
-            && state
-                .is_some_and(|state| state.deliveries <= state.attempted_writes * DELIVERIES_MAX)
+            && state.is_some_and(|state| state.deliveries <= state.writes.attempts * DELIVERIES_MAX)
     }
 
     fn looks(&self) -> Vec<Op> {
@@ -212,20 +186,15 @@ impl FinalReads for Tracker {
 
     /// Repeats the last write with a new value.
     fn write_probe(&self, attempt: u64) -> Option<Op> {
-        let last = self.last_write.as_ref()?;
-        let value = unique_value(0, attempt);
-        let (_, key, _) = last.accesses().find(|(verb, ..)| *verb != Verb::Read)?;
-        Some(Op::new(match last.op {
-            Verb::Txn => last.transaction(Verb::Append, key, value),
-            Verb::Acquire => Request {
-                owner: value,
-                ..last.clone()
-            },
-            _ if last.value.is_empty() => last.clone(),
-            _ => Request {
-                value,
-                ..last.clone()
-            },
-        }))
+        let mut probe = self.last_write.clone()?;
+        // Of a transaction, only the first write remains.
+        probe.steps.retain(|step| !step.value.is_empty());
+        probe.steps.truncate(1);
+        let steps = probe.steps.iter_mut().map(|step| &mut step.value);
+        let values = steps.chain([&mut probe.value, &mut probe.owner]);
+        for value in values.filter(|value| !value.is_empty()) {
+            *value = unique_value(0, attempt);
+        }
+        Some(Op::new(probe))
     }
 }

@@ -1,28 +1,54 @@
-//! Workloads and checkers for any service that stores registers, sets, counters, queues, locks or
-//! lists.
+//! Workloads and checkers for any service that stores objects such as registers, queues or locks.
 //!
 //! The workloads generate [`Request`]s. A client performs each one and returns a [`Response`], and
 //! the checkers test the history against the models of `squall-linear`. This crate has no nodes and
 //! no client: `squall-binary` builds them from a system file, around [`Generic`].
 //!
 //! ```
-//! use squall_generic::{Request, Response, Verb, Workload};
+//! use squall_generic::{Request, Response, WorkloadSpec};
 //!
-//! let read = Request::new(Workload::Counter, Verb::Read, "counter1");
+//! let counter = WorkloadSpec::named("counter").unwrap();
+//! let read = Request::of(counter, counter.operation("read").unwrap(), "counter1");
 //! assert_eq!(read.to_string(), "read counter1");
 //! let response = Response::from_json(&read, Some(&serde_json::json!("7")));
 //! assert_eq!(response, Ok(Response::Count(7)));
 //! ```
 
 mod checks;
+mod compat;
+mod definition;
+mod encoding;
 mod final_reads;
+mod generator;
 mod lock_events;
+mod options;
 mod pack;
 mod request;
 mod response;
-mod workloads;
+mod script;
+mod spec;
+mod workloads {
+    pub(crate) mod counter;
+    pub(crate) mod list_append;
+    pub(crate) mod lock;
+    pub(crate) mod queue;
+    pub(crate) mod register;
+    pub(crate) mod set;
+}
 
+pub use compat::{Verb, Workload};
 pub use pack::Generic;
-pub use request::{Guarantee, Request, Step, Verb, Workload};
+pub use request::{Request, Step};
 pub use response::{ClientEvent, Response};
-pub use workloads::is_placeholder;
+pub use script::is_placeholder;
+pub use spec::{Action, Guarantee, OpSpec, Returns, WorkloadSpec};
+
+/// All workloads, in the order of the manual and of the final reads.
+static WORKLOADS: &[definition::Definition] = &[
+    workloads::register::WORKLOAD,
+    workloads::set::WORKLOAD,
+    workloads::counter::WORKLOAD,
+    workloads::queue::WORKLOAD,
+    workloads::lock::WORKLOAD,
+    workloads::list_append::WORKLOAD,
+];

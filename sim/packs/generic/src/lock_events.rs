@@ -1,8 +1,9 @@
 //! The event and the fault target with which scenarios can aim at the holder of a lock.
 
 use crate::{
-    request::{Request, Verb, Workload},
+    request::Request,
     response::Response,
+    spec::{Action, Returns},
 };
 use squall_history::{ClientId, EntryKind, Event, EventKind, EventSubject, OpId};
 use squall_run::{EventInfo, HolderTarget, ServiceEvents};
@@ -18,7 +19,7 @@ pub(crate) static EVENTS: &[EventInfo] = &[EventInfo {
     event: LOCK_ACQUIRED,
     never: |ops| {
         let mut requests = ops.iter().filter_map(|op| op.get::<Request>());
-        let locks = requests.any(|request| request.workload == Workload::Lock);
+        let locks = requests.any(|request| request.operation().is_locking());
         (!locks).then_some("no workload uses locks")
     },
 }];
@@ -39,9 +40,11 @@ pub(crate) struct Detector {
 impl ServiceEvents for Detector {
     fn of(&mut self, what: &EntryKind, client: Option<ClientId>) -> Option<Event> {
         match what {
-            EntryKind::Invoke { client, op, ask } => match ask.get::<Request>()?.op {
-                Verb::Acquire => _ = self.acquires.insert(*client, *op),
-                Verb::Release => _ = self.holder.take_if(|holder| holder == client),
+            EntryKind::Invoke { client, op, ask } => match ask.get::<Request>()?.operation() {
+                it if it.returns == Returns::Grant => _ = self.acquires.insert(*client, *op),
+                it if it.action == Action::Free => {
+                    _ = self.holder.take_if(|holder| holder == client)
+                }
                 _ => {}
             },
             EntryKind::Ok { op, output, .. }

@@ -4,7 +4,7 @@ use crate::{
     checks, final_reads, lock_events,
     request::Request,
     response::{ClientEvent, Response},
-    workloads,
+    script,
 };
 use squall_history::{Codec, Failure, Op, Outcome, Ownership, View};
 use squall_linear::RawHistory;
@@ -13,6 +13,13 @@ use squall_run::{
     NodeContext, Pack, ServiceEvents,
 };
 use squall_scenario::workloads::WorkloadKind;
+use std::sync::LazyLock;
+
+static KINDS: LazyLock<Vec<WorkloadKind>> = LazyLock::new(|| {
+    let script = WorkloadKind::script(&script::SYNTAX);
+    let generated = crate::WORKLOADS.iter().map(|workload| workload.kind);
+    generated.chain([script]).collect()
+});
 
 const NO_SYSTEM_FILE: &str = "the system `generic` needs a system file: pass `--system FILE`";
 
@@ -46,11 +53,11 @@ impl Pack for Generic {
     }
 
     fn workloads(&self) -> &'static [WorkloadKind] {
-        workloads::ALL
+        &KINDS
     }
 
     fn checkers(&self) -> &'static [Checker] {
-        checks::ALL
+        &checks::ALL
     }
 
     fn dialect(&self) -> Codec {

@@ -1,181 +1,13 @@
 //! The operations that clients perform.
 
+use crate::{
+    compat::{self, Verb, Workload},
+    spec::{Action, Guarantee, OpSpec, Returns, WorkloadSpec},
+};
 use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
 use squall_history::{NodeId, OpRequest, abbreviate};
-use std::fmt;
-
-/// The kind of object that a request accesses, which is also the name of its workload.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Workload {
-    /// A single value.
-    Register,
-    /// A set that only grows.
-    Set,
-    /// A number that only grows.
-    Counter,
-    /// A queue.
-    Queue,
-    /// A lock with named owners.
-    Lock,
-    /// A list that only grows.
-    ListAppend,
-}
-
-impl Workload {
-    /// Every workload.
-    pub const ALL: [Workload; 6] = [
-        Workload::Register,
-        Workload::Set,
-        Workload::Counter,
-        Workload::Queue,
-        Workload::Lock,
-        Workload::ListAppend,
-    ];
-
-    /// Returns the name that scenarios and client programs use.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Workload::Register => "register",
-            Workload::Set => "set",
-            Workload::Counter => "counter",
-            Workload::Queue => "queue",
-            Workload::Lock => "lock",
-            Workload::ListAppend => "list-append",
-        }
-    }
-
-    /// Returns the workload's operations.
-    pub fn verbs(self) -> &'static [Verb] {
-        match self {
-            Workload::Register => &[Verb::Read, Verb::Write, Verb::Cas, Verb::Delete],
-            Workload::Set => &[Verb::Add, Verb::Read],
-            Workload::Counter => &[Verb::Increment, Verb::Read],
-            Workload::Queue => &[Verb::Enqueue, Verb::Dequeue],
-            Workload::Lock => &[Verb::Acquire, Verb::Release],
-            Workload::ListAppend => &[Verb::Append, Verb::Read, Verb::Txn],
-        }
-    }
-
-    /// Returns the name of the key with this number. No two workloads share a key.
-    pub fn key(self, number: u64) -> String {
-        let prefix = match self {
-            Workload::Register => "k",
-            Workload::ListAppend => "list",
-            other => other.name(),
-        };
-        format!("{prefix}{number}")
-    }
-}
-
-/// The kind of an operation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Verb {
-    /// Reads a whole object.
-    Read,
-    /// Sets a register to `value`.
-    Write,
-    /// Sets a register to `value` if it holds `expected`.
-    Cas,
-    /// Empties a register.
-    Delete,
-    /// Adds `value` to a set.
-    Add,
-    /// Adds 1 to a counter.
-    Increment,
-    /// Adds `value` to a queue.
-    Enqueue,
-    /// Removes a value from a queue.
-    Dequeue,
-    /// Takes a lock for `owner` if it is free.
-    Acquire,
-    /// Frees a lock if `owner` holds it.
-    Release,
-    /// Appends `value` to a list.
-    Append,
-    /// Performs `steps` as one transaction.
-    Txn,
-}
-
-impl Verb {
-    /// Returns the name that scripts and client programs use.
-    pub fn name(self) -> &'static str {
-        match self {
-            Verb::Read => "read",
-            Verb::Write => "write",
-            Verb::Cas => "cas",
-            Verb::Delete => "delete",
-            Verb::Add => "add",
-            Verb::Increment => "increment",
-            Verb::Enqueue => "enqueue",
-            Verb::Dequeue => "dequeue",
-            Verb::Acquire => "acquire",
-            Verb::Release => "release",
-            Verb::Append => "append",
-            Verb::Txn => "txn",
-        }
-    }
-
-    /// Returns the fields of a [`Request`] that this operation needs.
-    pub fn fields(self) -> &'static [&'static str] {
-        match self {
-            Verb::Read | Verb::Delete | Verb::Increment | Verb::Dequeue => &["key"],
-            Verb::Write | Verb::Add | Verb::Enqueue | Verb::Append => &["key", "value"],
-            Verb::Cas => &["key", "expected", "value"],
-            Verb::Acquire | Verb::Release => &["key", "owner"],
-            Verb::Txn => &["steps"],
-        }
-    }
-}
-
-/// The guarantee that the service claims. A weaker guarantee precedes a stronger one.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
-pub enum Guarantee {
-    /// Reads of a register, set or counter may be stale for a while.
-    Eventual,
-    /// A queue delivers every value, in any order and possibly more than once.
-    AtLeastOnce,
-    /// A queue is linearizable, but may deliver any of its values.
-    Unordered,
-    /// The isolation level of this name.
-    ReadUncommitted,
-    /// The isolation level of this name.
-    ReadCommitted,
-    /// The isolation level of this name.
-    RepeatableRead,
-    /// The isolation level of this name.
-    SnapshotIsolation,
-    /// The isolation level of this name.
-    StrongSessionSnapshotIsolation,
-    /// The isolation level of this name.
-    Serializable,
-    /// The isolation level of this name.
-    StrongSessionSerializable,
-    /// Linearizability. For a queue this includes FIFO order, and for transactions it is strict
-    /// serializability.
-    #[default]
-    Linearizable,
-}
-
-impl Guarantee {
-    /// Returns whether a read may miss a write that completed before it began.
-    pub(crate) fn allows_stale_reads(self) -> bool {
-        !matches!(self, Guarantee::Linearizable | Guarantee::Unordered)
-    }
-
-    fn applies_to(self, workload: Workload) -> bool {
-        use Workload::{Counter, ListAppend, Queue, Register, Set};
-        match self {
-            Guarantee::Linearizable => true,
-            Guarantee::Eventual => matches!(workload, Register | Set | Counter),
-            Guarantee::AtLeastOnce | Guarantee::Unordered => workload == Queue,
-            _ => workload == ListAppend,
-        }
-    }
-}
+use std::{collections::BTreeMap, fmt};
 
 /// One step of a transaction: a read of a list, or an append to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -187,55 +19,49 @@ pub struct Step {
     /// The name of the list.
     pub key: String,
     /// The value to append.
-    #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub value: String,
 }
 
-/// An operation. The fields that [`Verb::fields`] does not list are empty.
+/// An operation. The fields that [`OpSpec::fields`] does not list are empty.
 ///
 /// Checkers see only the history, so each request also records how it is to be checked.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Request {
-    /// The kind of object.
+    /// The kind of object, if [`Workload`] has a variant for it. Prefer [`Request::names`].
     pub workload: Workload,
-    /// The kind of operation.
+    /// The kind of operation. For other workloads, these two fields are `Register` and `Txn`.
     pub op: Verb,
     /// The name of the object.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub key: String,
     /// The value that a compare-and-swap requires.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub expected: String,
     /// The value to store.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub value: String,
     /// The name under which a lock is held.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub owner: String,
     /// The steps of a transaction.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub steps: Vec<Step>,
     /// The guarantee to check, which must be the same for all requests of a workload.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub guarantee: Guarantee,
     /// The time that the final reads have to agree and to reflect every write, in milliseconds. If it
     /// is 0, each key is read once, and replicas are not compared.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub settle_ms: u32,
     /// The only node to contact. The final reads set this to compare replicas.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub replica: Option<NodeId>,
-}
-
-fn is_default<T: Default + PartialEq>(value: &T) -> bool {
-    *value == T::default()
+    /// The names of the workload and the operation, unless `workload` and `op` denote them.
+    pub(crate) names: Option<(&'static str, &'static str)>,
+    /// The further fields that the operation declares.
+    pub(crate) numbers: BTreeMap<&'static str, u32>,
 }
 
 impl Request {
     /// Creates a linearizable request whose other fields are empty.
-    pub fn new(workload: Workload, op: Verb, key: impl Into<String>) -> Request {
+    pub fn of(workload: &WorkloadSpec, op: &OpSpec, key: impl Into<String>) -> Request {
+        let variants = compat::variants(workload, op);
+        let names = variants.is_none().then_some((workload.name, op.name));
+        let (workload, op) = variants.unwrap_or((Workload::Register, Verb::Txn));
         Request {
             workload,
             op,
@@ -247,82 +73,124 @@ impl Request {
             guarantee: Guarantee::default(),
             settle_ms: 0,
             replica: None,
+            names,
+            numbers: BTreeMap::new(),
         }
+    }
+
+    /// Returns the names of the workload and the operation, such as `("set", "add")`.
+    pub fn names(&self) -> (&'static str, &'static str) {
+        self.names.unwrap_or((self.workload.name(), self.op.name()))
+    }
+
+    /// Returns the description of the workload.
+    pub fn spec(&self) -> &'static WorkloadSpec {
+        WorkloadSpec::named(self.names().0).expect("every workload is registered")
+    }
+
+    /// Returns the description of the operation.
+    pub fn operation(&self) -> &'static OpSpec {
+        self.spec().resolve(self.names().1)
+    }
+
+    /// Returns a numeric field, or `None` if the operation has no such field.
+    pub fn number(&self, field: &str) -> Option<i64> {
+        self.numbers.get(field).copied().map(i64::from)
+    }
+
+    /// Returns `workload`, `op` and the operation's fields, as a client program receives them.
+    pub fn to_json(&self) -> Json {
+        let mut all = json!(self);
+        let fields = ["workload", "op"].iter().chain(self.operation().fields);
+        fields.map(|field| (*field, all[field].take())).collect()
+    }
+
+    /// Returns the names of what a client must support to perform this request, the most specific
+    /// first: an optional operation, several objects, and the workload.
+    pub fn features(&self) -> impl Iterator<Item = &'static str> + use<> {
+        let (workload, op) = (self.spec(), self.operation());
+        let objects = (self.key != workload.key(1)).then_some(workload.objects);
+        let optional = op.optional.map(|_| op.name);
+        optional.into_iter().chain(objects).chain([workload.name])
     }
 
     /// Creates a request with this one's workload and guarantee.
-    pub(crate) fn sibling(&self, op: Verb, key: impl Into<String>) -> Request {
+    pub(crate) fn sibling(&self, op: &OpSpec, key: impl Into<String>) -> Request {
         Request {
             guarantee: self.guarantee,
             settle_ms: self.settle_ms,
-            ..Request::new(self.workload, op, key)
+            ..Request::of(self.spec(), op, key)
         }
     }
 
-    /// Returns the verb, key and value of each step, or of the request if it is not a transaction.
-    pub(crate) fn accesses(&self) -> impl Iterator<Item = (Verb, &str, &str)> {
-        let own = (self.op != Verb::Txn).then_some((self.op, &*self.key, &*self.value));
+    /// Returns the operation, key and value of each step, or else of the request itself.
+    pub(crate) fn accesses(&self) -> impl Iterator<Item = (&'static OpSpec, &str, &str)> {
+        let op = self.operation();
+        let own = (op.returns != Returns::Steps).then_some((op, &*self.key, &*self.value));
+        let op_of = |step: &Step| self.spec().resolve(step.op.name());
         let steps = self.steps.iter();
-        own.into_iter()
-            .chain(steps.map(|step| (step.op, &*step.key, &*step.value)))
+        steps
+            .map(move |step| (op_of(step), &*step.key, &*step.value))
+            .chain(own)
     }
 
-    /// Returns the operation that inspects `key`, in the same form as this request. A queue and a
-    /// lock have no read, so it is a dequeue, or a release by an owner that holds nothing.
+    /// Returns the operation that inspects `key`, in the same form as this request.
     pub(crate) fn inspection(&self, key: &str) -> Request {
-        match (self.workload, self.op) {
-            (Workload::Queue, _) => self.sibling(Verb::Dequeue, key),
-            (Workload::Lock, _) => Request {
-                owner: "0".to_string(),
-                ..self.sibling(Verb::Release, key)
-            },
-            (_, Verb::Txn) => self.transaction(Verb::Read, key, String::new()),
-            _ => self.sibling(Verb::Read, key),
+        let mut request = self.sibling(self.spec().inspection, key);
+        if request.operation().action == Action::Free {
+            // This owner never holds anything.
+            request.owner = "0".to_string();
+        }
+        match self.operation().returns {
+            Returns::Steps => self.with_steps([request]),
+            _ => request,
         }
     }
 
-    /// Creates a transaction of one step, with this request's guarantee.
-    pub(crate) fn transaction(&self, op: Verb, key: &str, value: String) -> Request {
-        let key = key.to_string();
+    /// Returns a transaction like this one that performs `requests`.
+    pub(crate) fn with_steps(&self, requests: impl IntoIterator<Item = Request>) -> Request {
+        let step = |Request { op, key, value, .. }| Step { op, key, value };
         Request {
-            steps: vec![Step { op, key, value }],
-            ..self.sibling(Verb::Txn, "")
+            steps: requests.into_iter().map(step).collect(),
+            ..self.sibling(self.operation(), "")
         }
+    }
+
+    /// Returns the names of the fields that are not empty, apart from those of the guarantee.
+    pub(crate) fn given_fields(&self) -> impl Iterator<Item = &'static str> {
+        let given = [
+            ("key", !self.key.is_empty()),
+            ("expected", !self.expected.is_empty()),
+            ("value", !self.value.is_empty()),
+            ("owner", !self.owner.is_empty()),
+            ("steps", !self.steps.is_empty()),
+            ("replica", self.replica.is_some()),
+        ];
+        let names = given
+            .into_iter()
+            .filter_map(|(name, is_given)| is_given.then_some(name));
+        names.chain(self.numbers.keys().copied())
     }
 
     /// Checks that the fields fit together, and returns the first error.
     pub(crate) fn validate(&self) -> Result<(), String> {
-        let (workload, op) = (self.workload.name(), self.op.name());
-        if !self.workload.verbs().contains(&self.op) {
-            let known: Vec<&str> = self.workload.verbs().iter().map(|op| op.name()).collect();
-            let known = known.join(", ");
-            return Err(format!("`{workload}` has no `{op}`: use one of {known}"));
+        let ((workload, op), spec) = (self.names(), self.spec());
+        let given: Vec<&str> = self.given_fields().collect();
+        let needed = self.operation().fields;
+        if let Some(field) = needed.iter().find(|field| !given.contains(field)) {
+            return Err(format!("`{op}` needs `{field}`"));
         }
-        for (field, is_empty) in [
-            ("key", self.key.is_empty()),
-            ("expected", self.expected.is_empty()),
-            ("value", self.value.is_empty()),
-            ("owner", self.owner.is_empty()),
-            ("steps", self.steps.is_empty()),
-            ("replica", self.replica.is_none()),
-        ] {
-            match (self.op.fields().contains(&field), is_empty) {
-                (true, true) => return Err(format!("`{op}` needs `{field}`")),
-                (false, false) => return Err(format!("`{op}` takes no `{field}`")),
-                _ => {}
-            }
+        if let Some(field) = given.iter().find(|field| !needed.contains(field)) {
+            return Err(format!("`{op}` takes no `{field}`"));
         }
         for step in &self.steps {
-            let request = Request {
-                value: step.value.clone(),
-                ..self.sibling(step.op, &step.key)
-            };
-            if step.op == Verb::Txn {
-                return Err("a step must be a `read` or an `append`".to_string());
-            }
+            let op = spec.operation(step.op.name()).filter(|it| it.name != op);
+            let op = op.ok_or("a step must be a `read` or an `append`")?;
+            let mut request = self.sibling(op, &step.key);
+            request.value.clone_from(&step.value);
             request.validate()?;
         }
-        if !self.guarantee.applies_to(self.workload) {
+        if self.guarantee != Guarantee::Linearizable && !spec.guarantees.contains(&self.guarantee) {
             return Err(format!("this `guarantee` does not apply to `{workload}`"));
         }
         if self.settle_ms > 0 && !self.guarantee.allows_stale_reads() {
@@ -336,12 +204,17 @@ impl fmt::Display for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (i, (op, key, value)) in self.accesses().enumerate() {
             let separator = if i == 0 { "" } else { "; " };
-            write!(f, "{separator}{} {}", op.name(), abbreviate(key))?;
-            if op == Verb::Cas {
+            write!(f, "{separator}{} {}", op.name, abbreviate(key))?;
+            if !self.expected.is_empty() {
                 write!(f, " {} ->", abbreviate(&self.expected))?;
             }
             if !value.is_empty() {
                 write!(f, " {}", abbreviate(value))?;
+            }
+        }
+        for field in self.operation().fields {
+            if let Some(number) = self.number(field) {
+                write!(f, " {field} {number}")?;
             }
         }
         if let Some(node) = self.replica {
@@ -356,15 +229,15 @@ impl fmt::Display for Request {
 
 impl OpRequest for Request {
     fn verb(&self) -> &'static str {
-        self.op.name()
+        self.names().1
     }
 
     fn may_write(&self) -> bool {
-        self.accesses().any(|(op, ..)| op != Verb::Read)
+        self.accesses().any(|(op, ..)| op.action != Action::Read)
     }
 
     /// A dequeue or a release may succeed without changing anything.
     fn changes_stored_state(&self) -> bool {
-        self.may_write() && !matches!(self.op, Verb::Dequeue | Verb::Release)
+        self.accesses().any(|(op, ..)| op.action == Action::Store)
     }
 }

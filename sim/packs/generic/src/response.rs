@@ -1,6 +1,6 @@
 //! The results of operations, and their conversion from the JSON that clients produce.
 
-use crate::request::{Request, Verb, Workload};
+use crate::{request::Request, spec::Returns};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use squall_history::abbreviate;
@@ -39,24 +39,25 @@ impl Response {
     /// # Errors
     /// Describes the expected form, if `value` is missing or has another.
     pub fn from_json(request: &Request, value: Option<&Json>) -> Result<Response, &'static str> {
-        let (response, expected) = match (request.workload, request.op) {
-            (Workload::Register, Verb::Read) | (_, Verb::Dequeue) => (
+        let returns = request.operation().returns;
+        let (response, expected) = match returns {
+            Returns::Value => (
                 value.and_then(|value| match value {
                     Json::Null => Some(Response::Value(None)),
                     _ => Some(Response::Value(Some(text(value)?))),
                 }),
                 "a string, a number or null",
             ),
-            (Workload::Counter, Verb::Read) => (
+            Returns::Count => (
                 value.and_then(|value| match value {
                     Json::Null => Some(Response::Count(0)),
                     _ => text(value)?.parse().ok().map(Response::Count),
                 }),
                 "an integer or null",
             ),
-            (workload, Verb::Read) => (
+            Returns::List | Returns::Set => (
                 value.and_then(list).map(|mut values| {
-                    if workload == Workload::Set {
+                    if returns == Returns::Set {
                         // Numeric order makes a gap visible.
                         values.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
                     }
@@ -64,15 +65,15 @@ impl Response {
                 }),
                 "a list of strings or numbers",
             ),
-            (_, Verb::Cas | Verb::Acquire) => (
+            Returns::Applied | Returns::Grant => (
                 value.and_then(Json::as_bool).map(Response::Applied),
                 "true or false",
             ),
-            (_, Verb::Txn) => (
+            Returns::Steps => (
                 value.and_then(|value| steps(request, value)),
                 "a list with one item per step: a list for a read, and null for an append",
             ),
-            _ => return Ok(Response::Done),
+            Returns::Nothing | Returns::Removal => return Ok(Response::Done),
         };
         response.ok_or(expected)
     }
@@ -120,10 +121,10 @@ fn list(value: &Json) -> Option<Vec<String>> {
 
 fn steps(request: &Request, value: &Json) -> Option<Response> {
     let items = value.as_array()?;
-    let results = request.steps.iter().zip(items);
-    let results = results.map(|(step, item)| match step.op {
-        Verb::Read => list(item),
-        _ => Some(Vec::new()),
+    let results = request.accesses().zip(items);
+    let results = results.map(|((op, ..), item)| match op.observes() {
+        true => list(item),
+        false => Some(Vec::new()),
     });
     let results = results.collect::<Option<_>>()?;
     (items.len() == request.steps.len()).then_some(Response::Steps(results))

@@ -323,7 +323,7 @@ impl<'n> Fields<'n> {
 
     /// Removes `key` from the mapping and returns its value. Returns `None` if the key is absent or
     /// its value is `~` or `null`.
-    pub(crate) fn optional(&mut self, key: &'static str) -> Option<&'n Node> {
+    pub fn optional(&mut self, key: &'static str) -> Option<&'n Node> {
         let node = self.take(key)?;
         if node.is_explicit_null() {
             self.taken.pop();

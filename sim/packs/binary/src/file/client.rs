@@ -3,7 +3,7 @@
 
 use super::values::{HostPath, List, Map, MountPoint, VariableName};
 use crate::template::Template;
-use squall_generic::Workload;
+use squall_generic::WorkloadSpec;
 use squall_scenario::language::{Check, arguments, word_value};
 
 arguments! {
@@ -27,7 +27,7 @@ arguments! {
 
 fn check(client: &ClientProgram, check: &mut Check<'_>) {
     if client.workloads.0.is_empty() {
-        let names = Workload::ALL.map(Workload::name).join(", ");
+        let names = Vec::from_iter(WorkloadSpec::all().map(|it| it.name)).join(", ");
         let message = "`client` must list at least one workload in `workloads`";
         check.error("workloads", message).help = Some(format!("choose from {names}"));
     }
@@ -35,12 +35,12 @@ fn check(client: &ClientProgram, check: &mut Check<'_>) {
 
 /// The name of a generic workload.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct WorkloadName(pub(crate) Workload);
+pub(crate) struct WorkloadName(pub(crate) &'static WorkloadSpec);
 
 word_value!(
     WorkloadName,
     "a workload",
-    Workload::ALL.map(|workload| (workload.name(), WorkloadName(workload)))
+    Vec::from_iter(WorkloadSpec::all().map(|workload| (workload.name, WorkloadName(workload))))
 );
 
 /// Reports a section that `protocol` needs but the file lacks, or one that it does not use.

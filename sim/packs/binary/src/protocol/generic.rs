@@ -8,7 +8,7 @@ use crate::{
     readiness::{Readiness, until_listening},
     template::Member,
 };
-use squall_generic::{Generic, Request, Verb, Workload, is_placeholder};
+use squall_generic::{Generic, Request, WorkloadSpec, is_placeholder};
 use squall_history::Op;
 use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack};
 use squall_scenario::BinarySystem;
@@ -41,74 +41,24 @@ impl GenericProtocol {
     }
 }
 
-/// Returns the name of the feature that denotes a workload's use of more than one key.
-fn several_keys(workload: Workload) -> &'static str {
-    match workload {
-        Workload::Register => "registers",
-        Workload::Set => "sets",
-        Workload::Counter => "counters",
-        Workload::Queue => "queues",
-        Workload::Lock => "locks",
-        Workload::ListAppend => "lists",
-    }
-}
-
-/// Returns the names of the features that a client needs for `request`, the most specific first.
-fn features(request: &Request) -> impl Iterator<Item = &'static str> {
-    let is_optional = matches!(request.op, Verb::Cas | Verb::Delete | Verb::Txn);
-    let is_other_key = request.key != request.workload.key(1);
-    let features = [
-        is_optional.then(|| request.op.name()),
-        is_other_key.then(|| several_keys(request.workload)),
-        Some(request.workload.name()),
-    ];
-    features.into_iter().flatten()
-}
-
 /// Returns the most specific feature that an operation of a scenario needs.
 fn feature(op: &Op) -> Option<&'static str> {
-    features(op.get().filter(|request| !is_placeholder(request))?).next()
+    let request: &Request = op.get()?;
+    request.features().find(|_| !is_placeholder(request))
 }
 
 fn unsupported_features(document: &Document) -> Vec<(&'static str, &'static str)> {
     let mut all = Vec::new();
-    for workload in Workload::ALL {
-        let optional: &[Verb] = match workload {
-            Workload::Register => &[Verb::Cas, Verb::Delete],
-            Workload::ListAppend => &[Verb::Txn],
-            _ => &[],
-        };
-        let mut listed = document
-            .client
-            .iter()
-            .flat_map(|client| &client.workloads.0);
-        let reason = match &document.http {
-            None if listed.any(|name| name.0 == workload) => continue,
-            None => "it is not listed in `client.workloads`",
-            Some(http) if !http.supports(workload) => "`http` has no requests for it",
-            Some(http) => {
-                let missing = optional
-                    .iter()
-                    .filter(|verb| http.template(workload, **verb).is_none());
-                all.extend(missing.map(|verb| (verb.name(), why_no_template(*verb))));
-                let reason = "its requests do not use `{key}`, so it must have `keys: 1`";
-                all.extend((!http.has_keys(workload)).then_some((several_keys(workload), reason)));
-                continue;
-            }
-        };
-        let names = optional.iter().map(|verb| verb.name());
-        let names = names.chain([workload.name(), several_keys(workload)]);
-        all.extend(names.map(|name| (name, reason)));
+    for workload in WorkloadSpec::all() {
+        let mut listed = document.client.iter().flat_map(|it| &it.workloads.0);
+        if let Some(http) = &document.http {
+            all.extend(http.unsupported(workload));
+        } else if !listed.any(|name| name.0 == workload) {
+            let reason = "it is not listed in `client.workloads`";
+            all.extend(workload.features().map(|name| (name, reason)));
+        }
     }
     all
-}
-
-fn why_no_template(verb: Verb) -> &'static str {
-    match verb {
-        Verb::Cas => "its `mix` has `cas`, but `http.register` has no such request",
-        Verb::Delete => "its `mix` has `delete`, but `http.register` has no such request",
-        _ => "transactions need a client program, so `max_steps` must be 1",
-    }
 }
 
 impl Protocol for GenericProtocol {
@@ -150,7 +100,8 @@ impl Protocol for GenericProtocol {
         let (topology, unsupported) = (Topology::current(&self.document), self.unsupported.clone());
         let why_unsupported = Box::new(move |request: &Request| {
             let reason = |name| unsupported.iter().find(|(known, _)| *known == name);
-            features(request)
+            request
+                .features()
                 .find_map(reason)
                 .map(|(_, reason)| *reason)
         });

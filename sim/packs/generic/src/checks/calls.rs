@@ -1,8 +1,9 @@
 //! The operations of a history in their typed form, grouped for the checkers.
 
 use crate::{
-    request::{Guarantee, Request, Verb, Workload},
+    request::Request,
     response::Response,
+    spec::{Guarantee, OpSpec, WorkloadSpec},
 };
 use squall_history::{CompletedOp, EntryKind, NodeId, OpEnd, SimTime, View};
 use squall_judge::{Verdict, Witness};
@@ -10,24 +11,24 @@ use std::{collections::BTreeMap, fmt};
 
 /// One operation.
 #[derive(Clone, Copy)]
-pub(super) struct Call<'v> {
-    pub(super) op: &'v CompletedOp,
-    pub(super) request: &'v Request,
+pub(crate) struct Call<'v> {
+    pub(crate) op: &'v CompletedOp,
+    pub(crate) request: &'v Request,
     /// The response, if the operation succeeded.
-    pub(super) response: Option<&'v Response>,
+    pub(crate) response: Option<&'v Response>,
     /// True if the operation was invoked after the load had stopped.
-    pub(super) is_final: bool,
+    pub(crate) is_final: bool,
     /// The node that served the operation, if it succeeded and its client reports nodes.
-    pub(super) served_by: Option<NodeId>,
+    pub(crate) served_by: Option<NodeId>,
 }
 
 impl<'v> Call<'v> {
-    pub(super) fn is_unknown(&self) -> bool {
+    pub(crate) fn is_unknown(&self) -> bool {
         self.op.end == OpEnd::Open
     }
 
     /// Returns whether the operation may have changed its object.
-    pub(super) fn may_have_applied(&self) -> bool {
+    pub(crate) fn may_have_applied(&self) -> bool {
         self.is_unknown()
             || self
                 .response
@@ -35,14 +36,14 @@ impl<'v> Call<'v> {
     }
 
     /// Returns whether the service confirmed that the operation changed its object.
-    pub(super) fn is_acknowledged(&self) -> bool {
+    pub(crate) fn is_acknowledged(&self) -> bool {
         self.response.is_some_and(|response| {
             !matches!(response, Response::Applied(false) | Response::Absent)
         })
     }
 
     /// Returns the time of the outcome, or of the invocation if the outcome is unknown.
-    pub(super) fn ended(&self) -> SimTime {
+    pub(crate) fn ended(&self) -> SimTime {
         match self.op.end {
             OpEnd::Ok(at, _) | OpEnd::Fail(at) => at,
             OpEnd::Open => self.op.invoked,
@@ -50,11 +51,11 @@ impl<'v> Call<'v> {
     }
 
     /// Returns the steps of a transaction, or else the operation itself.
-    pub(super) fn accesses(self) -> impl Iterator<Item = Access<'v>> {
+    pub(crate) fn accesses(self) -> impl Iterator<Item = Access<'v>> {
         let steps = self.request.accesses().enumerate();
-        steps.map(move |(step, (verb, key, value))| Access {
+        steps.map(move |(step, (op, key, value))| Access {
             call: self,
-            verb,
+            op,
             key,
             value,
             observed: self.response.map_or(&[], |response| response.values(step)),
@@ -70,45 +71,48 @@ impl fmt::Display for Call<'_> {
 
 /// The part of an operation that concerns one key.
 #[derive(Clone, Copy)]
-pub(super) struct Access<'v> {
-    pub(super) call: Call<'v>,
-    pub(super) verb: Verb,
-    pub(super) key: &'v str,
+pub(crate) struct Access<'v> {
+    pub(crate) call: Call<'v>,
+    pub(crate) op: &'static OpSpec,
+    pub(crate) key: &'v str,
     /// The value that is stored. It is empty if there is none.
-    pub(super) value: &'v str,
+    pub(crate) value: &'v str,
     /// The values that a read or a dequeue returned.
-    pub(super) observed: &'v [String],
-}
-
-impl Access<'_> {
-    /// Returns whether this is a read or a dequeue.
-    pub(super) fn observes(&self) -> bool {
-        matches!(self.verb, Verb::Read | Verb::Dequeue)
-    }
+    pub(crate) observed: &'v [String],
 }
 
 /// One key, with its accesses in order of invocation.
-pub(super) struct Object<'v> {
-    pub(super) workload: Workload,
-    pub(super) key: &'v str,
+pub(crate) struct Object<'v> {
+    pub(crate) workload: &'static WorkloadSpec,
+    pub(crate) key: &'v str,
     /// The weakest guarantee among the key's requests.
-    pub(super) guarantee: Guarantee,
-    pub(super) accesses: Vec<Access<'v>>,
+    pub(crate) guarantee: Guarantee,
+    pub(crate) accesses: Vec<Access<'v>>,
 }
 
 impl<'v> Object<'v> {
-    pub(super) fn writes(&self) -> impl Iterator<Item = &Access<'v>> {
-        self.accesses.iter().filter(|access| !access.observes())
+    pub(crate) fn writes(&self) -> impl Iterator<Item = &Access<'v>> {
+        self.accesses.iter().filter(|access| !access.op.observes())
+    }
+
+    pub(crate) fn acknowledged(&self) -> Vec<&Access<'v>> {
+        self.writes()
+            .filter(|write| write.call.is_acknowledged())
+            .collect()
+    }
+
+    pub(crate) fn calls(&self) -> impl Iterator<Item = Call<'v>> {
+        self.accesses.iter().map(|access| access.call)
     }
 
     /// Returns the reads and dequeues that succeeded.
-    pub(super) fn reads(&self) -> impl Iterator<Item = &Access<'v>> {
+    pub(crate) fn reads(&self) -> impl Iterator<Item = &Access<'v>> {
         let accesses = self.accesses.iter();
-        accesses.filter(|access| access.observes() && access.call.response.is_some())
+        accesses.filter(|access| access.op.observes() && access.call.response.is_some())
     }
 
     /// Returns, for each node, the last successful read among those that compare replicas.
-    pub(super) fn replica_reads(&self) -> Vec<&Access<'v>> {
+    pub(crate) fn replica_reads(&self) -> Vec<&Access<'v>> {
         let by_node = self
             .reads()
             .filter_map(|read| Some((read.call.request.replica?, read)));
@@ -117,7 +121,7 @@ impl<'v> Object<'v> {
 }
 
 /// Returns the operations of a history, in order of invocation.
-pub(super) fn calls<'v>(view: &'v View<'_>) -> Vec<Call<'v>> {
+pub(crate) fn calls<'v>(view: &'v View<'_>) -> Vec<Call<'v>> {
     let mut entries = view.entries();
     let marker = entries.find(|(_, entry)| matches!(entry.what, EntryKind::FinalReads));
     let mut targets: BTreeMap<_, Vec<(usize, NodeId)>> = BTreeMap::new();
@@ -144,12 +148,13 @@ pub(super) fn calls<'v>(view: &'v View<'_>) -> Vec<Call<'v>> {
 }
 
 /// Groups operations by key.
-pub(super) fn objects<'v>(calls: &[Call<'v>]) -> Vec<Object<'v>> {
-    let mut objects: BTreeMap<(Workload, &str), Object<'v>> = BTreeMap::new();
+pub(crate) fn objects<'v>(calls: &[Call<'v>]) -> Vec<Object<'v>> {
+    let mut objects: BTreeMap<(usize, &str), Object<'v>> = BTreeMap::new();
     for access in calls.iter().flat_map(|call| call.accesses()) {
         let (request, key) = (access.call.request, access.key);
-        let object = objects.entry((request.workload, key)).or_insert(Object {
-            workload: request.workload,
+        let workload = request.spec();
+        let object = objects.entry((workload.index(), key)).or_insert(Object {
+            workload,
             key,
             guarantee: request.guarantee,
             accesses: Vec::new(),
@@ -161,12 +166,12 @@ pub(super) fn objects<'v>(calls: &[Call<'v>]) -> Vec<Object<'v>> {
 }
 
 /// Returns whether any request of a history satisfies `predicate`.
-pub(super) fn any_request(view: &View<'_>, predicate: impl Fn(&Request) -> bool) -> bool {
+pub(crate) fn any_request(view: &View<'_>, predicate: impl Fn(&Request) -> bool) -> bool {
     view.requests().any(|op| op.get().is_some_and(&predicate))
 }
 
 /// Returns the first violation among `verdicts`, or else the first unknown verdict.
-pub(super) fn worst(verdicts: impl IntoIterator<Item = Verdict>) -> Verdict {
+pub(crate) fn worst(verdicts: impl IntoIterator<Item = Verdict>) -> Verdict {
     let mut worst = Verdict::Valid;
     for verdict in verdicts {
         match verdict {
@@ -179,7 +184,7 @@ pub(super) fn worst(verdicts: impl IntoIterator<Item = Verdict>) -> Verdict {
 }
 
 /// Returns a violation that `calls` demonstrate. It becomes certain when the last of them ends.
-pub(super) fn violation(kind: &'static str, summary: String, calls: &[Call<'_>]) -> Verdict {
+pub(crate) fn violation(kind: &'static str, summary: String, calls: &[Call<'_>]) -> Verdict {
     Verdict::Invalid(Box::new(Witness {
         kind,
         summary,

@@ -6,8 +6,8 @@
 
 use super::calls::{Call, Object, any_request, calls, objects};
 use crate::{
-    request::{Verb, Workload},
     response::{Response, show},
+    spec::{Action, Returns, WorkloadSpec},
 };
 use squall_history::{ClientId, EntryKind, Observation, OpId, OpRequest, View};
 use squall_judge::{Checker, PRECONDITION, Verdict};
@@ -20,12 +20,12 @@ const FEW: usize = 3;
 const UNSEEN_MIN: usize = 5;
 
 /// The number of attempts that show that an optional operation never has its effect.
-const MANY: usize = 20;
+pub(crate) const MANY: usize = 20;
 
 /// The maximum number of different errors in a message.
 const ERRORS_SHOWN: usize = 3;
 
-const ADVICE: &str = "Check the client in the system file";
+pub(crate) const ADVICE: &str = "Check the client in the system file";
 
 pub(super) const CHECKER: Checker = Checker {
     name: PRECONDITION,
@@ -42,19 +42,19 @@ fn problem(view: &View<'_>) -> Option<String> {
         let errors = errors(view, &calls);
         return Some(format!("no operation succeeded. {ADVICE}. {errors}"));
     }
-    let problem = Workload::ALL.into_iter().find_map(|workload| {
+    let problem = WorkloadSpec::all().find_map(|workload| {
         let own = calls
             .iter()
-            .filter(|call| call.request.workload == workload);
+            .filter(|call| call.request.names().0 == workload.name);
         let own: Vec<Call<'_>> = own.copied().collect();
         let problem = never_succeeds(view, &calls, &own)
-            .or_else(|| never_applies(&own))
-            .or_else(|| never_frees(&own))
+            .or_else(|| never_applies(workload, &own))
+            .or_else(|| (workload.definition().client_setup)(&own))
             .or_else(|| mixes_guarantees(&own))
             .or_else(|| misreads(view, &objects(&own)))?;
         Some((workload, problem))
     });
-    problem.map(|(workload, problem)| format!("{}: {problem}", workload.name()))
+    problem.map(|(workload, problem)| format!("{}: {problem}", workload.name))
 }
 
 /// Describes the most frequent errors of `calls`.
@@ -107,57 +107,38 @@ fn never_succeeds(view: &View<'_>, all: &[Call<'_>], own: &[Call<'_>]) -> Option
         return Some(report(&format!("`{}`", writes[0].request.verb()), &writes));
     }
     let mut last_succeeded: BTreeMap<ClientId, bool> = BTreeMap::new();
-    let mut attempts_after_success: BTreeMap<Verb, usize> = BTreeMap::new();
+    let mut attempts_after_success: BTreeMap<&str, usize> = BTreeMap::new();
     for call in own {
         if last_succeeded.insert(call.op.client, call.response.is_some()) == Some(true) {
-            *attempts_after_success.entry(call.request.op).or_default() += 1;
+            *attempts_after_success
+                .entry(call.request.verb())
+                .or_default() += 1;
         }
     }
-    attempts_after_success
-        .into_iter()
-        .find_map(|(verb, attempts)| {
-            let needed = match verb {
-                Verb::Read | Verb::Dequeue => FEW,
-                // A client repeats its first release until it succeeds.
-                Verb::Release => 1,
-                _ => MANY / 2,
-            };
-            let calls = unsuccessful(&|call| call.request.op == verb)?;
-            (attempts >= needed).then(|| report(&format!("`{}`", verb.name()), &calls))
-        })
-}
-
-/// Finds a conditional operation whose condition never held.
-fn never_applies(calls: &[Call<'_>]) -> Option<String> {
-    let rules = [
-        (Verb::Acquire, 1, "the lock was taken"),
-        (Verb::Cas, MANY, "the key had another value"),
-        (Verb::Delete, MANY / 2, "the key did not exist"),
-    ];
-    rules.into_iter().find_map(|(verb, needed, reason)| {
-        let completed = calls.iter().filter(|call| {
-            call.request.op == verb && call.response.is_some() && call.request.expected != "0"
-        });
-        let count = completed.clone().count();
-        (count >= needed && !completed.clone().any(Call::is_acknowledged)).then(|| {
-            let verb = verb.name();
-            format!("every `{verb}` ({count}) reported that {reason}. {ADVICE}")
-        })
+    let mut ops = own.first()?.request.spec().operations.iter();
+    ops.find_map(|op| {
+        let attempts = *attempts_after_success.get(op.name)?;
+        let needed = match op.action {
+            Action::Read | Action::Take => FEW,
+            // A client repeats its first release until it succeeds.
+            Action::Free => 1,
+            Action::Store => MANY / 2,
+        };
+        let calls = unsuccessful(&|call| call.request.verb() == op.name)?;
+        (attempts >= needed).then(|| report(&format!("`{}`", op.name), &calls))
     })
 }
 
-/// Finds locks that were never acquired again, so that mutual exclusion was not tested.
-fn never_frees(calls: &[Call<'_>]) -> Option<String> {
-    let acquires = calls.iter().filter(|call| call.request.op == Verb::Acquire);
-    let (mut granted, mut denied) = (BTreeSet::new(), 0);
-    for call in acquires {
-        if call.is_acknowledged() && !granted.insert(&call.request.key) {
-            return None;
-        }
-        denied += usize::from(call.response == Some(&Response::Applied(false)));
-    }
-    (denied >= MANY / 2).then(|| {
-        format!("no lock was acquired a second time in {denied} attempts, so `release` may have no effect. {ADVICE}")
+/// Finds a conditional operation whose condition never held.
+fn never_applies(workload: &WorkloadSpec, calls: &[Call<'_>]) -> Option<String> {
+    workload.operations.iter().find_map(|op| {
+        let (verb, (needed, reason)) = (op.name, op.rejections?);
+        let completed = calls.iter().filter(|call| {
+            call.request.verb() == verb && call.response.is_some() && call.request.expected != "0"
+        });
+        let count = completed.clone().count();
+        (count >= needed && !completed.clone().any(Call::is_acknowledged))
+            .then(|| format!("every `{verb}` ({count}) reported that {reason}. {ADVICE}"))
     })
 }
 
@@ -234,7 +215,9 @@ fn unseen_writes<'v>(view: &View<'_>, objects: &[Object<'v>]) -> Vec<(Call<'v>, 
     let mut pairs = Vec::new();
     for object in objects {
         let reads: Vec<Call<'v>> = object.reads().map(|read| read.call).collect();
-        let stores = object.writes().filter(|write| write.verb != Verb::Delete);
+        let stores = object
+            .writes()
+            .filter(|write| write.op.returns != Returns::Removal);
         for write in stores.map(|write| write.call).filter(Call::is_acknowledged) {
             let next = reads.partition_point(|read| read.op.invoked_at < write.op.ended_at);
             pairs.extend(

@@ -5,8 +5,8 @@
 
 use super::calls::{Call, Object, any_request, calls, objects, violation, worst};
 use crate::{
-    request::{Guarantee, Workload},
-    response::{Response, show},
+    response::show,
+    spec::{Action, Guarantee},
 };
 use squall_judge::{Checker, Verdict};
 use std::collections::BTreeMap;
@@ -17,44 +17,15 @@ pub(super) const CHECKER: Checker = Checker {
             takes effect twice",
     client_side: true,
     prefix: true,
-    applies: &|view| {
-        any_request(view, |op| {
-            !matches!(op.workload, Workload::Lock | Workload::ListAppend)
-        })
-    },
+    applies: &|view| any_request(view, |op| op.spec().definition().known_values.is_some()),
     check: &|view| {
-        let objects = objects(&calls(view));
-        worst(objects.iter().map(|object| match object.workload {
-            Workload::Lock | Workload::ListAppend => Verdict::Valid,
-            Workload::Counter => check_counter(object),
-            _ => check_values(object),
-        }))
+        let check = |object: &Object<'_>| Some(object.workload.definition().known_values?(object));
+        worst(objects(&calls(view)).iter().filter_map(check))
     },
 };
 
-fn check_counter(counter: &Object<'_>) -> Verdict {
-    let applied = counter.writes().filter(|add| add.call.may_have_applied());
-    let invocations: Vec<usize> = applied.map(|add| add.call.op.invoked_at).collect();
-    for read in counter.reads().map(|read| read.call) {
-        let most = invocations.partition_point(|invoked| *invoked < read.op.ended_at) as i64;
-        if let Some(Response::Count(count)) = read.response
-            && !(0..=most).contains(count)
-        {
-            let kind = if *count < 0 {
-                "unknown-value"
-            } else {
-                "duplicate"
-            };
-            let summary = format!(
-                "{read} returned {count}, but at most {most} increments can have taken effect"
-            );
-            return violation(kind, summary, &[read]);
-        }
-    }
-    Verdict::Valid
-}
-
-fn check_values(object: &Object<'_>) -> Verdict {
+/// Checks an object whose reads return the values that its writes stored.
+pub(crate) fn check_values(object: &Object<'_>) -> Verdict {
     let mut writes: BTreeMap<&str, Vec<Call<'_>>> = BTreeMap::new();
     for write in object.writes().filter(|write| !write.value.is_empty()) {
         writes.entry(write.value).or_default().push(write.call);
@@ -81,13 +52,13 @@ fn check_values(object: &Object<'_>) -> Verdict {
                 return violation("failed-write", summary, &[*write, read]);
             }
             let readers = readers.entry(value).or_default();
-            if object.workload != Workload::Queue {
+            if access.op.action != Action::Take {
                 readers.retain(|other| other.op.id == read.op.id);
             }
             readers.push(read);
-            let allowed = match (object.workload, object.guarantee) {
-                (Workload::Queue, Guarantee::AtLeastOnce) => continue,
-                (Workload::Queue, _) => writers.iter().filter(|w| w.may_have_applied()).count(),
+            let allowed = match (access.op.action, object.guarantee) {
+                (Action::Take, Guarantee::AtLeastOnce) => continue,
+                (Action::Take, _) => writers.iter().filter(|w| w.may_have_applied()).count(),
                 _ => 1,
             };
             if readers.len() > allowed {

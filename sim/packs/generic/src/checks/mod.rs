@@ -1,32 +1,36 @@
 //! The checkers.
 
-mod calls;
-mod client;
+pub(crate) mod calls;
+pub(crate) mod client;
 mod convergence;
-mod durable;
-mod known_values;
-mod models;
-mod mutual_exclusion;
-mod raw;
-mod set_order;
+pub(crate) mod durable;
+pub(crate) mod known_values;
+mod linearizable;
+pub(crate) mod mutual_exclusion;
+pub(crate) mod raw;
+pub(crate) mod set_order;
 #[cfg(test)]
 mod tests;
-mod unknown_writes;
+pub(crate) mod unknown_writes;
 
 use squall_judge::Checker;
+use std::sync::LazyLock;
 
 pub(crate) use mutual_exclusion::lock_owners;
 pub(crate) use raw::raw_history;
 
-pub(crate) static ALL: &[Checker] = &[
-    client::CHECKER,
-    known_values::CHECKER,
-    durable::CHECKER,
-    convergence::CHECKER,
-    models::LINEARIZABLE,
-    mutual_exclusion::CHECKER,
-    models::ISOLATION,
-];
+pub(crate) static ALL: LazyLock<Vec<Checker>> = LazyLock::new(|| {
+    let mut all = vec![
+        client::CHECKER,
+        known_values::CHECKER,
+        durable::CHECKER,
+        convergence::CHECKER,
+        linearizable::CHECKER,
+    ];
+    let own = crate::WORKLOADS.iter().flat_map(|it| &it.checker);
+    all.extend(own.map(|(checker, _)| Checker { ..*checker }));
+    all
+});
 
 /// Returns the rule that a violation of type `kind` from `checker` breaks.
 pub(crate) fn rule(checker: &str, kind: &str) -> Option<&'static str> {
@@ -40,11 +44,10 @@ pub(crate) fn rule(checker: &str, kind: &str) -> Option<&'static str> {
             "Operations must appear to take effect one at a time, each between its request and \
              its response (linearizability)."
         }
-        ("mutual-exclusion", "two-holders") => "A lock must have at most one holder at a time.",
-        ("mutual-exclusion", "token-order") => {
-            "Each holder of a lock must get a higher fencing token than all earlier holders."
+        _ => {
+            let mut own = crate::WORKLOADS.iter().flat_map(|it| &it.checker);
+            let (_, rule_of) = own.find(|(own, _)| own.name == checker)?;
+            rule_of(kind)?
         }
-        ("isolation", _) => "Transactions must show no anomaly that their isolation level forbids.",
-        _ => return None,
     })
 }

@@ -9,22 +9,32 @@ use super::{
     raw::{check_model, from_calls, raw_call},
 };
 use crate::{
-    request::{Verb, Workload},
     response::{ClientEvent, Response, show},
+    spec::{Action, Returns},
 };
 use squall_history::{ClientId, OpId, Ownership, View};
 use squall_judge::{Checker, Verdict};
 use squall_linear::{CallId, RawCall, RawOutcome, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) const CHECKER: Checker = Checker {
+pub(crate) const CHECKER: Checker = Checker {
     name: "mutual-exclusion",
     about: "no two clients hold a lock at the same time, and fencing tokens increase",
     client_side: true,
     prefix: false,
-    applies: &|view| any_request(view, |op| op.workload == Workload::Lock),
+    applies: &|view| any_request(view, |op| op.operation().is_locking()),
     check: &check,
 };
+
+pub(crate) fn rule(kind: &str) -> Option<&'static str> {
+    match kind {
+        "two-holders" => Some("A lock must have at most one holder at a time."),
+        "token-order" => {
+            Some("Each holder of a lock must get a higher fencing token than all earlier holders.")
+        }
+        _ => None,
+    }
+}
 
 /// A period in which a client held a lock.
 struct Hold<'v> {
@@ -46,13 +56,14 @@ fn holds<'v>(view: &'v View<'_>) -> Vec<Hold<'v>> {
         if starts.contains(&call.op.id) {
             held.clear();
         }
-        if request.op == Verb::Acquire && call.response.is_some_and(Response::is_granted) {
+        let op = request.operation();
+        if op.returns == Returns::Grant && call.response.is_some_and(Response::is_granted) {
             held.push(holds.len());
             holds.push(Hold {
                 acquire: call,
                 release: None,
             });
-        } else if request.op == Verb::Release {
+        } else if op.action == Action::Free {
             held.retain(|index| {
                 let hold = &mut holds[*index];
                 let acquire = hold.acquire.request;

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns true if `calls` are linearizable. Returns false if they are not, or if a value is added
 /// more than once.
-pub(super) fn is_linearizable(calls: &[RawCall]) -> bool {
+pub(crate) fn is_linearizable(calls: &[RawCall]) -> bool {
     stages(calls).is_some_and(|stages| {
         let mut last_invoked = 0;
         stages.iter().all(|stage| {

@@ -3,12 +3,9 @@
 //! linearizable.
 
 use super::calls::{Call, Object};
-use crate::{
-    request::{Guarantee, Verb, Workload},
-    response::Response,
-};
+use crate::response::Response;
 use squall_linear::{RawCall, RawHistory, RawOutcome, Value};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The name that replaces all values that no operation ever observed or expected.
 const UNOBSERVED: &str = "(unobserved)";
@@ -28,11 +25,7 @@ struct Evidence {
 /// A write whose unique value was observed took effect before that observation returned. A write
 /// whose value was never observed matters only if it may explain a failed comparison, and such
 /// writes are interchangeable.
-pub(super) fn resolve(object: &Object<'_>, history: &mut RawHistory) {
-    let is_unordered = object.guarantee == Guarantee::Unordered;
-    if !is_unordered && !matches!(object.workload, Workload::Register | Workload::Set) {
-        return;
-    }
+pub(crate) fn resolve(object: &Object<'_>, history: &mut RawHistory) {
     let (mut evidence, mut last_mismatch) = (BTreeMap::<&str, Evidence>::new(), 0);
     for access in &object.accesses {
         let Call {
@@ -43,7 +36,7 @@ pub(super) fn resolve(object: &Object<'_>, history: &mut RawHistory) {
         } = access.call;
         let mut found: Vec<&str> = access.observed.iter().map(String::as_str).collect();
         evidence.entry(access.value).or_default().writers += 1;
-        if access.verb == Verb::Cas {
+        if !request.expected.is_empty() {
             evidence.entry(&request.expected).or_default().is_expected = true;
             match response {
                 Some(Response::Applied(true)) => found.push(&request.expected),
@@ -78,40 +71,6 @@ pub(super) fn resolve(object: &Object<'_>, history: &mut RawHistory) {
         }
         history.calls.push(call);
     }
-    let is_unique = |(value, known): (&&str, &Evidence)| value.is_empty() || known.writers <= 1;
-    if is_unordered && evidence.iter().all(is_unique) {
-        assign_dequeues(&mut history.calls);
-    }
-}
-
-/// Resolves the unknown dequeues of an unordered queue. They matter only by removing values that were
-/// never delivered, and the earlier they do so, the more empty responses they explain. So the first
-/// of them removes the first such value, and so on.
-fn assign_dequeues(calls: &mut Vec<RawCall>) {
-    let delivered = calls.iter().filter_map(|call| match &call.end {
-        RawOutcome::Ok(value) => value.as_ref(),
-        _ => None,
-    });
-    let delivered: BTreeSet<&Value> = delivered.collect();
-    let missing = calls
-        .iter()
-        .filter(|call| call.end == RawOutcome::Ok(None) && !delivered.contains(&call.input));
-    let mut missing: Vec<RawCall> = missing.cloned().collect();
-    missing.sort_by_key(|enqueue| enqueue.returned);
-    let mut missing = missing.into_iter();
-    calls.retain_mut(|call| {
-        if &*call.kind != "dequeue" || call.end != RawOutcome::Unknown {
-            return true;
-        }
-        let Some(enqueue) = missing.next() else {
-            return false;
-        };
-        call.returned = call.invoked.max(enqueue.returned) + 1;
-        call.invoked = call.invoked.max(enqueue.invoked + 1);
-        call.end = RawOutcome::Ok(Some(enqueue.input));
-        true
-    });
-    calls.sort_by_key(|call| call.invoked);
 }
 
 fn anonymize(write: &mut RawCall) {

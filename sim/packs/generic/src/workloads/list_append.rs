@@ -1,24 +1,69 @@
 //! The `list-append` workload.
 
-use super::{
-    Draw, Generator, Load,
-    options::{Isolation, Settle, template},
+use crate::{
+    checks::{
+        calls::{Call, any_request, calls},
+        durable,
+        raw::{history_of, list},
+    },
+    definition::Definition,
+    generator::{Draw, Generator, kind, samples},
+    options::{Settle, template},
+    request::Request,
+    spec::{Guarantee, OpSpec, Returns, WorkloadSpec},
 };
-use crate::request::{Request, Step, Verb, Workload};
-use squall_history::Op;
+use squall_history::View;
+use squall_judge::{Checker, Verdict, check_with_model};
+use squall_linear::{
+    RawCall, RawOutcome, Value as Raw,
+    txn::{self, Level},
+};
 use squall_scenario::{
     Decoder, Vocabulary,
-    language::{Value, arguments, as_written, serde_yaml::Value as Yaml},
+    language::{Value, arguments, as_written, serde_yaml::Value as Yaml, word_value},
     values::{Number, Seed},
-    workloads::{
-        Clients, Keys, Kind, Mix, MixOperations, OpSource, OpTiming, Pacing, PlannedKind, asks,
-    },
+    workloads::{Clients, Keys, Mix, OpTiming, Pacing},
     yaml::Node,
+};
+
+const APPEND: &OpSpec = &OpSpec::write("append", "appends `{value}` to the list `{key}`");
+const READ: &OpSpec = &OpSpec::read(Returns::List, "returns the list `{key}`");
+const TXN: &OpSpec = &OpSpec {
+    fields: &["steps"],
+    returns: Returns::Steps,
+    optional: Some("transactions need a client program, so `max_steps` must be 1"),
+    ..OpSpec::write("txn", "performs `{steps}` as one transaction")
+};
+
+const SPEC: &WorkloadSpec = &WorkloadSpec {
+    name: "list-append",
+    objects: "lists",
+    operations: &[APPEND, READ, TXN],
+    inspection: READ,
+    key_prefix: "list",
+    guarantees: &[
+        Guarantee::ReadUncommitted,
+        Guarantee::ReadCommitted,
+        Guarantee::RepeatableRead,
+        Guarantee::SnapshotIsolation,
+        Guarantee::StrongSessionSnapshotIsolation,
+        Guarantee::Serializable,
+        Guarantee::StrongSessionSerializable,
+    ],
+};
+
+pub(crate) const WORKLOAD: Definition = Definition {
+    to_model,
+    durable: Some(durable::check_collection),
+    checker: Some((ISOLATION, |_| {
+        Some("Transactions must show no anomaly that their isolation level forbids.")
+    })),
+    ..Definition::new::<ListAppend>(SPEC)
 };
 
 arguments! {
     /// Appends unique values to lists and reads whole lists, singly or in transactions.
-    pub(crate) struct ListAppend => PlannedListAppend, "the list-append workload" {
+    struct ListAppend => PlannedListAppend, "the list-append workload" {
         /// number of clients
         clients: Clients = Number(5),
         /// number of lists
@@ -43,7 +88,7 @@ arguments! {
 /// The most steps in a transaction. It is never shrunk, because a client that implements `txn` need
 /// not implement single reads and appends.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct MaxSteps(Number<1, 16>);
+struct MaxSteps(Number<1, 16>);
 
 impl Value for MaxSteps {
     as_written!();
@@ -65,86 +110,106 @@ impl Value for MaxSteps {
     }
 }
 
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Ops;
-
-impl MixOperations for Ops {
-    const OPS: &'static [&'static str] = &["append", "read"];
-}
-
-const STEP_VERBS: [Verb; 2] = [Verb::Append, Verb::Read];
-
-impl Kind for ListAppend {
-    const NAME: &'static str = Workload::ListAppend.name();
-    const EXAMPLE: &'static str = "list-append: { max_steps: 4, isolation: snapshot-isolation }";
-
-    fn clients(&self) -> u32 {
-        self.clients.to_u32()
-    }
-
-    fn asks(&self) -> Vec<Op> {
-        let key = Workload::ListAppend.key(self.keys.0);
-        let read = Request::new(Workload::ListAppend, Verb::Read, key);
-        let verbs = self.mix.used(STEP_VERBS).into_iter();
-        asks(verbs.map(|verb| match self.max_steps.0.0 {
-            1 => read.sibling(verb, &read.key),
-            _ => read.transaction(verb, &read.key, String::new()),
-        }))
+impl MaxSteps {
+    /// Returns `request` in the form that the client implements: as it is, or as a transaction.
+    fn wrap(self, request: Request) -> Request {
+        match self.0.0 {
+            1 => request,
+            _ => request.sibling(TXN, "").with_steps([request]),
+        }
     }
 }
 
-impl PlannedKind for PlannedListAppend {
-    fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        let template = template(Workload::ListAppend, self.isolation.0, self.settle);
-        let load = Load {
-            seed: self.seed,
-            pace: self.pace,
-            clients: self.clients.0,
-            probe: match self.max_steps.0.0 {
-                1 => template.clone(),
-                _ => template.transaction(Verb::Read, &template.key, String::new()),
-            },
-        };
-        let options = self.clone();
-        load.source(client, name, ListGenerator { options, template })
-    }
+/// The guarantee of transactions.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+struct Isolation(Guarantee);
+
+word_value!(
+    Isolation,
+    "an isolation level",
+    [
+        ("read-uncommitted", Guarantee::ReadUncommitted),
+        ("read-committed", Guarantee::ReadCommitted),
+        ("repeatable-read", Guarantee::RepeatableRead),
+        ("snapshot-isolation", Guarantee::SnapshotIsolation),
+        (
+            "strong-session-snapshot-isolation",
+            Guarantee::StrongSessionSnapshotIsolation
+        ),
+        ("serializable", Guarantee::Serializable),
+        (
+            "strong-session-serializable",
+            Guarantee::StrongSessionSerializable
+        ),
+        ("strict-serializable", Guarantee::Linearizable),
+    ]
+    .map(|(name, guarantee)| (name, Isolation(guarantee)))
+);
+
+kind! {
+    ListAppend => PlannedListAppend, |lists|
+    example: "list-append: { max_steps: 4, isolation: snapshot-isolation }",
+    mix: [APPEND, READ],
+    samples: samples(SPEC, &lists.mix, lists.keys.0).into_iter().map(|it| lists.max_steps.wrap(it)),
+    probe: lists.max_steps.wrap(template(SPEC, lists.isolation.0, lists.settle)),
+    generator: lists.clone(),
 }
 
-struct ListGenerator {
-    options: PlannedListAppend,
-    template: Request,
-}
-
-impl ListGenerator {
-    fn step(&self, draw: &mut Draw<'_>) -> Step {
-        let key = draw.key(&self.template, self.options.keys.0);
-        let op = STEP_VERBS[self.options.mix.choose(&mut draw.rng)];
-        let value = match op {
-            Verb::Append => draw.value(),
-            _ => String::new(),
-        };
-        Step { op, key, value }
-    }
-}
-
-impl Generator for ListGenerator {
+impl Generator for PlannedListAppend {
     fn generate(&mut self, draw: &mut Draw<'_>) -> (Request, Option<OpTiming>) {
-        let request = match self.options.max_steps.0.0 {
-            1 => {
-                let Step { op, key, value } = self.step(draw);
-                Request {
-                    value,
-                    ..self.template.sibling(op, key)
-                }
-            }
-            most => {
-                let count = draw.rng.in_range(1..=most);
-                Request {
-                    steps: (0..count).map(|_| self.step(draw)).collect(),
-                    ..self.template.sibling(Verb::Txn, "")
-                }
-            }
-        };
-        (request, None)
+        if self.max_steps.0.0 == 1 {
+            return self.mix.generate(draw);
+        }
+        let count = draw.rng.in_range(1..=self.max_steps.0.0);
+        let steps: Vec<Request> = (0..count).map(|_| draw.request(&self.mix)).collect();
+        (steps[0].sibling(TXN, "").with_steps(steps), None)
     }
+}
+
+fn to_model(call: Call<'_>, raw: &mut RawCall) {
+    let steps = |has_results: bool| {
+        let steps = call.accesses().map(|step| {
+            let (verb, value) = match step.op.observes() {
+                true if has_results => ("r", list(step.observed)),
+                true => ("r", Raw::Nil),
+                false => ("append", Raw::text(step.value)),
+            };
+            Raw::list([Raw::text(verb), Raw::text(step.key), value])
+        });
+        Raw::List(steps.collect())
+    };
+    if call.request.operation() == TXN {
+        raw.input = steps(false);
+        if call.response.is_some() {
+            raw.end = RawOutcome::Ok(Some(steps(true)));
+        }
+    }
+}
+
+const ISOLATION: Checker = Checker {
+    name: "isolation",
+    about: "the transactions of `list-append` show no anomaly that their isolation level forbids",
+    client_side: true,
+    prefix: true,
+    applies: &|view| any_request(view, |op| op.names().0 == SPEC.name),
+    check: &check_isolation,
+};
+
+fn check_isolation(view: &View<'_>) -> Verdict {
+    let mut calls = calls(view);
+    calls.retain(|call| call.request.names().0 == SPEC.name);
+    let weakest = calls.iter().map(|call| call.request.guarantee).min();
+    let level = match weakest.unwrap_or_default() {
+        Guarantee::ReadUncommitted => Level::ReadUncommitted,
+        Guarantee::ReadCommitted => Level::ReadCommitted,
+        Guarantee::RepeatableRead => Level::RepeatableRead,
+        Guarantee::SnapshotIsolation => Level::SnapshotIsolation,
+        Guarantee::StrongSessionSnapshotIsolation => Level::StrongSessionSnapshotIsolation,
+        Guarantee::Serializable => Level::Serializable,
+        Guarantee::StrongSessionSerializable => Level::StrongSessionSerializable,
+        _ => Level::StrictSerializable,
+    };
+    check_with_model(view, &history_of(calls), |history, options| {
+        txn::check(history, txn::Workload::ListAppend, level, options)
+    })
 }

@@ -1,28 +1,72 @@
 //! The `register` workload.
 
-use super::{
-    Draw, Generator, Load,
-    options::{Consistency, Settle, template},
-};
 use crate::{
-    request::{Guarantee, Request, Verb, Workload},
-    response::Response,
+    checks::{
+        calls::{Access, Call, Object, violation},
+        client::MANY,
+        known_values, raw, unknown_writes,
+    },
+    definition::{Definition, Writes},
+    generator::{Draw, Generator, kind, samples},
+    options::{Consistency, Settle, template},
+    request::Request,
+    response::{Response, show},
+    spec::{Guarantee, OpSpec, Returns, WorkloadSpec},
 };
-use squall_history::Op;
+use squall_history::View;
+use squall_judge::Verdict;
+use squall_linear::{RawCall, RawOutcome, Value};
 use squall_scenario::{
     language::{Check, arguments},
     values::{ByteRange, Number, Seed},
-    workloads::{
-        Clients, Keys, Kind, Mix, MixOperations, OpSource, OpTiming, Pacing, PlannedKind, asks,
-    },
+    workloads::{Clients, Keys, Mix, OpTiming, Pacing},
 };
 use std::collections::BTreeMap;
+
+const READ: &OpSpec = &OpSpec::read(Returns::Value, "returns the value of `{key}`");
+const WRITE: &OpSpec = &OpSpec::write("write", "sets `{key}` to `{value}`");
+const CAS: &OpSpec = &OpSpec {
+    fields: &["key", "expected", "value"],
+    returns: Returns::Applied,
+    optional: Some("its `mix` has `cas`, but `http.register` has no such request"),
+    rejections: Some((MANY, "the key had another value")),
+    ..OpSpec::write("cas", "sets `{key}` to `{value}` if it holds `{expected}`")
+};
+const DELETE: &OpSpec = &OpSpec {
+    fields: &["key"],
+    returns: Returns::Removal,
+    optional: Some("its `mix` has `delete`, but `http.register` has no such request"),
+    rejections: Some((MANY / 2, "the key did not exist")),
+    ..OpSpec::write("delete", "removes `{key}`")
+};
+
+const SPEC: &WorkloadSpec = &WorkloadSpec {
+    name: "register",
+    objects: "registers",
+    operations: &[READ, WRITE, CAS, DELETE],
+    inspection: READ,
+    key_prefix: "k",
+    guarantees: &[Guarantee::Eventual],
+};
+
+pub(crate) const WORKLOAD: Definition = Definition {
+    to_model,
+    known_values: Some(known_values::check_values),
+    durable: Some(durable),
+    linearizable: Some(|view, register| {
+        let mut history = raw::history_of(register.calls());
+        unknown_writes::resolve(register, &mut history);
+        raw::check_model(view, "register", &history)
+    }),
+    is_complete,
+    ..Definition::new::<Register>(SPEC)
+};
 
 type ValueSize = ByteRange<{ 64 << 10 }>;
 
 arguments! {
     /// Reads and writes of a few keys, optionally with compare-and-swaps and deletes.
-    pub(crate) struct Register => PlannedRegister, "the register workload" {
+    struct Register => PlannedRegister, "the register workload" {
         /// number of clients
         clients: Clients = Number(5),
         /// number of keys
@@ -45,79 +89,37 @@ arguments! {
 
 fn check(register: &Register, check: &mut Check<'_>) {
     Settle::check(register.consistency.0, check);
-    if register.consistency.0 == Guarantee::Eventual && register.verbs().contains(&Verb::Cas) {
+    let has_cas = register.mix.used(SPEC.operations).contains(&&CAS);
+    if register.consistency.0 == Guarantee::Eventual && has_cas {
         let message = "`cas` cannot be checked with `consistency: eventual`";
         check.error("mix", message).help = Some("remove `cas` from `mix`".to_string());
     }
 }
 
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Ops;
-
-impl MixOperations for Ops {
-    const OPS: &'static [&'static str] = &["read", "write", "cas", "delete"];
-}
-
-impl Register {
-    fn verbs(&self) -> Vec<Verb> {
-        self.mix.used(Workload::Register.verbs().iter().copied())
-    }
-}
-
-impl Kind for Register {
-    const NAME: &'static str = Workload::Register.name();
-    const EXAMPLE: &'static str = "register: { clients: 3, mix: { read: 2, write: 1, cas: 1 } }";
-
-    fn clients(&self) -> u32 {
-        self.clients.to_u32()
-    }
-
-    fn asks(&self) -> Vec<Op> {
-        let (verbs, key) = (
-            self.verbs().into_iter(),
-            Workload::Register.key(self.keys.0),
-        );
-        asks(verbs.map(|verb| Request::new(Workload::Register, verb, &key)))
-    }
-}
-
-impl PlannedKind for PlannedRegister {
-    fn source(&self, client: u32, name: &str) -> Box<dyn OpSource> {
-        let template = template(Workload::Register, self.consistency.0, self.settle);
-        let load = Load {
-            seed: self.seed,
-            pace: self.pace,
-            clients: self.clients.0,
-            probe: template.clone(),
-        };
-        let generator = RegisterGenerator {
-            options: self.clone(),
-            template,
-            last_values: BTreeMap::new(),
-        };
-        load.source(client, name, generator)
-    }
+kind! {
+    Register => PlannedRegister, |register|
+    example: "register: { clients: 3, mix: { read: 2, write: 1, cas: 1 } }",
+    mix: [READ, WRITE, CAS, DELETE],
+    samples: samples(SPEC, &register.mix, register.keys.0),
+    probe: template(SPEC, register.consistency.0, register.settle),
+    generator: RegisterGenerator { options: register.clone(), last_values: BTreeMap::new() },
 }
 
 struct RegisterGenerator {
     options: PlannedRegister,
-    template: Request,
     /// The last value that this client observed in each key, which a compare-and-swap expects.
     last_values: BTreeMap<String, String>,
 }
 
 impl Generator for RegisterGenerator {
     fn generate(&mut self, draw: &mut Draw<'_>) -> (Request, Option<OpTiming>) {
-        let key = draw.key(&self.template, self.options.keys.0);
-        let verb = Workload::Register.verbs()[self.options.mix.choose(&mut draw.rng)];
-        let mut request = self.template.sibling(verb, key);
-        if matches!(verb, Verb::Write | Verb::Cas) {
-            request.value = draw.value();
+        let mut request = draw.request(&self.options.mix);
+        if !request.value.is_empty() {
             let size = self.options.value_size.draw(&mut draw.rng) as usize;
             let padding = size.saturating_sub(request.value.len());
             request.value.push_str(&"x".repeat(padding));
         }
-        if verb == Verb::Cas {
+        if request.operation() == CAS {
             // No operation writes 0, so clients need no way to compare with an absent value.
             let last = self.last_values.get(&request.key);
             request.expected = last.map_or("0", String::as_str).to_string();
@@ -135,4 +137,66 @@ impl Generator for RegisterGenerator {
             self.last_values.insert(request.key.clone(), value.clone());
         }
     }
+}
+
+fn to_model(call: Call<'_>, raw: &mut RawCall) {
+    let request = call.request;
+    if request.operation() == DELETE {
+        raw.kind = "write".into();
+    } else if request.operation() == CAS {
+        raw.input = Value::list([Value::text(&request.expected), Value::text(&request.value)]);
+        if let Some(Response::Applied(applied)) = call.response {
+            raw.end = RawOutcome::Ok(Some(Value::Bool(*applied)));
+        }
+    }
+}
+
+fn is_complete(writes: &Writes, _: &Response, values: &[String]) -> bool {
+    let latest = writes.acknowledged().max_by_key(|(_, invoked)| *invoked);
+    latest.is_none_or(|(last, invoked)| match values.first() {
+        None => last.is_empty(),
+        Some(value) => {
+            let write = writes.times.get(value);
+            write.is_some_and(|(_, done)| done.is_none_or(|done| done > invoked))
+        }
+    })
+}
+
+/// The final value must come from a write that no acknowledged write has superseded.
+///
+/// Under eventual consistency, the service may order the writes of different nodes in any way. A write
+/// then supersedes only those that its own node had acknowledged.
+fn durable(_: &View<'_>, object: &Object<'_>, last: &Access<'_>) -> Verdict {
+    let acknowledged = object.acknowledged();
+    let value = last.observed.first();
+    let sources = object.writes().filter(|write| {
+        let matches = value.map_or(write.op == DELETE, |value| {
+            write.op != DELETE && write.value == value
+        });
+        matches && write.call.may_have_applied()
+    });
+    let is_eventual = object.guarantee == Guarantee::Eventual;
+    let superseding = |source: Call<'_>| {
+        let newest_first = acknowledged.iter().rev().map(|write| write.call);
+        let mut later = newest_first.take_while(|write| write.op.invoked_at > source.op.ended_at);
+        later.find(|write| !is_eventual || write.served_by == source.served_by)
+    };
+    let sources: Vec<Call<'_>> = sources.map(|write| write.call).collect();
+    if sources.iter().any(|source| superseding(*source).is_none()) {
+        return Verdict::Valid;
+    }
+    let source = sources.into_iter().max_by_key(|write| write.op.ended_at);
+    let newest = acknowledged[acknowledged.len() - 1].call;
+    let latest = source.and_then(superseding).unwrap_or(newest);
+    let found = match (value, source) {
+        (None, _) => "no value".to_string(),
+        (Some(value), None) => show(value),
+        (Some(value), Some(_)) => format!("the older value {}", show(value)),
+    };
+    let summary = format!(
+        "{latest} was acknowledged at {}, but the final read returned {found}",
+        latest.ended()
+    );
+    let calls: Vec<Call<'_>> = source.into_iter().chain([latest, last.call]).collect();
+    violation("lost-write", summary, &calls)
 }

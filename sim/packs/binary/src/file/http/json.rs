@@ -1,6 +1,6 @@
 //! A request body that is written as YAML and sent as JSON.
 
-use super::text::{Escape, FIELDS, Fields, RequestText};
+use super::text::{Escape, Fields, RequestText, placeholders};
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_scenario::{
@@ -33,7 +33,7 @@ impl JsonTemplate {
     }
 
     /// Returns the JSON text. Keys keep their order.
-    pub(crate) fn expand(&self, fields: &Fields<'_>) -> String {
+    pub(crate) fn expand(&self, fields: &Fields) -> String {
         let string = |text: &RequestText| Json::from(text.expand(fields, Escape::None)).to_string();
         match self {
             JsonTemplate::Literal(value) => value.to_string(),
@@ -75,7 +75,7 @@ fn unquoted_placeholder(entries: &[(Node, Node)]) -> Option<&str> {
     let (Kind::Scalar(key), Kind::Scalar(value)) = (&key.kind, &value.kind) else {
         return None;
     };
-    let is_field = FIELDS.contains(&key.split(':').next()?);
+    let is_field = placeholders().contains(&key.split(':').next()?);
     (is_field && ["", "~"].contains(&value.as_str())).then_some(key)
 }
 

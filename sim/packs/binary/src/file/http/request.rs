@@ -8,7 +8,7 @@ use super::{
 use crate::file::values::{KeyRule, Map, Pattern, Text};
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
-use squall_generic::Verb;
+use squall_generic::{Action, OpSpec, Returns};
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Check, Value, arguments, as_written},
@@ -99,11 +99,15 @@ impl Deref for RequestTemplate {
 impl Meaning {
     /// Returns whether a response to this operation can have this meaning. `None` denotes a
     /// setup request.
-    pub(crate) fn applies_to(self, verb: Option<Verb>) -> bool {
-        use Verb::{Acquire, Cas, Delete, Dequeue, Read, Release};
+    pub(crate) fn applies_to(self, op: Option<&OpSpec>) -> bool {
         match self {
-            Meaning::NotFound => matches!(verb, Some(Read | Dequeue | Cas | Delete | Release)),
-            Meaning::Conflict => matches!(verb, None | Some(Cas | Acquire | Release)),
+            Meaning::NotFound => op.is_some_and(|op| {
+                op.action != Action::Store
+                    || matches!(op.returns, Returns::Applied | Returns::Removal)
+            }),
+            Meaning::Conflict => {
+                op.is_none_or(|op| op.is_conditional() || op.action == Action::Free)
+            }
             _ => true,
         }
     }
@@ -132,13 +136,13 @@ impl RequestKeys {
         self.fields().any(|name| name == field)
     }
 
-    /// Checks that the request fits an operation, or a setup request if `verb` is `None`. Errors are
+    /// Checks that the request fits an operation, or a setup request if `op` is `None`. Errors are
     /// reported at `key`.
-    pub(super) fn check_for(&self, verb: Option<Verb>, key: &str, check: &mut Check<'_>) {
+    pub(super) fn check_for(&self, op: Option<&OpSpec>, key: &str, check: &mut Check<'_>) {
         let mut error = |message: String, help: &str| {
             check.error(key, message).help = Some(help.to_string());
         };
-        let own = verb.map_or(&[][..], Verb::fields);
+        let own = op.map_or(&[][..], |op| op.fields);
         let is_known = |name: &&str| own.contains(name) || GENERAL_FIELDS.contains(name);
         if let Some(name) = self.fields().find(|name| !is_known(name)) {
             error(format!("`{{{name}}}` has no value in `{key}`"), "remove it");
@@ -150,23 +154,21 @@ impl RequestKeys {
                 error(format!("`{key}` must use `{{{name}}}`"), help);
             }
         }
-        let has_result = matches!(
-            verb,
-            Some(Verb::Read | Verb::Dequeue | Verb::Cas | Verb::Acquire)
-        );
+        let has_result = op.is_some_and(|op| op.observes() || op.is_conditional());
+        let has_token = op.is_some_and(|op| op.returns == Returns::Grant);
         let (not_found, conflict) = (&self.responses.not_found, &self.responses.conflict);
         for (name, is_given, applies) in [
             ("value", self.value.is_some(), has_result),
-            ("token", self.token.is_some(), verb == Some(Verb::Acquire)),
+            ("token", self.token.is_some(), has_token),
             (
                 "not_found",
                 not_found.is_some(),
-                Meaning::NotFound.applies_to(verb),
+                Meaning::NotFound.applies_to(op),
             ),
             (
                 "conflict",
                 conflict.is_some(),
-                Meaning::Conflict.applies_to(verb),
+                Meaning::Conflict.applies_to(op),
             ),
         ] {
             if is_given && !applies {

@@ -7,6 +7,7 @@ use base64::{Engine, engine::general_purpose::STANDARD};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
+use squall_generic::{OpSpec, Returns};
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, as_written},
@@ -16,16 +17,17 @@ use squall_scenario::{
 /// The placeholders that every request has.
 pub(super) const GENERAL_FIELDS: [&str; 4] = ["key", "node", "client", "request_id"];
 
-/// All placeholders.
-pub(super) const FIELDS: [&str; 7] = [
-    "key",
-    "value",
-    "expected",
-    "owner",
-    "node",
-    "client",
-    "request_id",
-];
+/// Returns whether placeholders can express an operation. The steps of a transaction are not text.
+pub(super) fn has_template(op: &OpSpec) -> bool {
+    op.returns != Returns::Steps
+}
+
+/// Returns the names of all placeholders.
+pub(super) fn placeholders() -> Vec<&'static str> {
+    let ops = OpSpec::all().filter(|op| has_template(op));
+    let names = ops.flat_map(|op| op.fields).copied().chain(GENERAL_FIELDS);
+    Vec::from_iter(std::collections::BTreeSet::from_iter(names))
+}
 
 /// The characters that are percent-encoded: all but the unreserved ones of RFC 3986.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
@@ -34,12 +36,15 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'_')
     .remove(b'~');
 
-/// The values of the placeholders, in the order of [`FIELDS`].
-pub(crate) struct Fields<'a>(pub(crate) [&'a str; 7]);
+/// The values of the placeholders, as a JSON object.
+pub(crate) struct Fields(pub(crate) Json);
 
-impl Fields<'_> {
-    pub(crate) fn value(&self) -> &str {
-        self.0[1]
+impl Fields {
+    pub(crate) fn get(&self, name: &str) -> String {
+        match &self.0[name] {
+            Json::String(text) => text.clone(),
+            number => number.to_string(),
+        }
     }
 }
 
@@ -75,8 +80,7 @@ enum Modifier {
 #[derive(Clone, Debug, PartialEq)]
 enum Piece {
     Text(String),
-    /// An index into [`FIELDS`].
-    Field(usize, Modifier),
+    Field(&'static str, Modifier),
 }
 
 /// Text with placeholders such as `{key}` and `{value:base64}`.
@@ -97,15 +101,16 @@ fn placeholder(text: &str) -> Option<(&str, &str)> {
 
 fn field(written: &str) -> Result<Piece, (String, String)> {
     let (name, modifier) = written.split_once(':').unwrap_or((written, ""));
-    let Some(index) = FIELDS.iter().position(|known| *known == name) else {
-        let hint = suggest(name, &FIELDS);
+    let known = placeholders();
+    let Some(name) = known.iter().find(|known| **known == name) else {
+        let hint = suggest(name, &known);
         let help = format!("write `{{{{{written}}}}}` for literal text, or else: {hint}");
         return Err((format!("there is no placeholder `{{{name}}}` here"), help));
     };
     match modifier {
-        "" => Ok(Piece::Field(index, Modifier::None)),
-        "base64" => Ok(Piece::Field(index, Modifier::Base64)),
-        "number" => Ok(Piece::Field(index, Modifier::Number)),
+        "" => Ok(Piece::Field(name, Modifier::None)),
+        "base64" => Ok(Piece::Field(name, Modifier::Base64)),
+        "number" => Ok(Piece::Field(name, Modifier::Number)),
         _ => Err((
             format!("there is no modifier `{modifier}`"),
             "use `base64` or `number`".to_string(),
@@ -144,7 +149,7 @@ impl RequestText {
     /// Returns the names of the placeholders.
     pub(super) fn fields(&self) -> impl Iterator<Item = &'static str> {
         self.pieces.iter().filter_map(|piece| match piece {
-            Piece::Field(index, _) => Some(FIELDS[*index]),
+            Piece::Field(name, _) => Some(*name),
             Piece::Text(_) => None,
         })
     }
@@ -154,13 +159,13 @@ impl RequestText {
         matches!(self.pieces[..], [Piece::Field(_, Modifier::Number)])
     }
 
-    pub(crate) fn expand(&self, fields: &Fields<'_>, escape: Escape) -> String {
+    pub(crate) fn expand(&self, fields: &Fields, escape: Escape) -> String {
         let expand = |piece: &Piece| match piece {
             Piece::Text(text) => text.clone(),
-            Piece::Field(index, Modifier::Base64) => {
-                escape.apply(&STANDARD.encode(fields.0[*index]))
+            Piece::Field(name, Modifier::Base64) => {
+                escape.apply(&STANDARD.encode(fields.get(name)))
             }
-            Piece::Field(index, _) => escape.apply(fields.0[*index]),
+            Piece::Field(name, _) => escape.apply(&fields.get(name)),
         };
         self.pieces.iter().map(expand).collect()
     }

@@ -12,7 +12,7 @@ use connection::{Connection, HttpResponse};
 use render::HttpRequest;
 use serde_json::Value as Json;
 use squall_env::{Env, LocalInstant, Net, timeout_at};
-use squall_generic::{Request, Response, Verb, Workload};
+use squall_generic::{Action, OpSpec, Request, Response, Returns};
 use squall_history::ClientId;
 use squall_run::{
     ClientContext, SimEnv, SimNet,
@@ -110,23 +110,23 @@ impl HttpTransport {
         Ok(response)
     }
 
-    /// Sends the request of `template`, and follows redirects. `verb` is `None` for a setup request.
+    /// Sends the request of `template`, and follows redirects. `op` is `None` for a setup request.
     async fn perform(
         &mut self,
-        (template, verb): (&RequestTemplate, Option<Verb>),
-        fields: &Fields<'_>,
+        (template, op): (&RequestTemplate, Option<&OpSpec>),
+        fields: &Fields,
         mut address: SocketAddr,
         deadline: LocalInstant,
     ) -> Result<Reply, AttemptError<String>> {
         let http = self.http.clone();
-        let mut request = HttpRequest::new(&http, template, verb, fields);
+        let mut request = HttpRequest::new(&http, template, op, fields);
         for _ in 0..=REDIRECTS_MAX {
             let response = self.exchange(&request, address, deadline).await?;
             let (status, body) = (response.status, &response.body);
-            let meanings = || Meaning::ALL.into_iter().filter(|it| it.applies_to(verb));
+            let meanings = || Meaning::ALL.into_iter().filter(|it| it.applies_to(op));
             let rule = |meaning| {
                 let own = template.responses.matches(meaning, status, body);
-                own.or_else(|| http.responses.matches(meaning, status, body))
+                own.or_else(|| http.general.responses.matches(meaning, status, body))
             };
             let listed = meanings().find(|meaning| rule(*meaning) == Some(true));
             let default = meanings().find(|it| rule(*it).is_none() && it.is_default_for(status));
@@ -136,7 +136,7 @@ impl HttpTransport {
                 let location = response.header("location").unwrap_or_default();
                 let target = self.resolve(location, address, &request.path);
                 // After a write, any other redirect may point to the result of its success.
-                let had_no_effect = verb == Some(Verb::Read)
+                let had_no_effect = op.is_some_and(|op| op.action == Action::Read)
                     || matches!(status, 307 | 308)
                     || (status != 303
                         && target.as_ref().is_some_and(|(to, path)| {
@@ -213,23 +213,14 @@ impl Transport for HttpTransport {
     async fn attempt(&mut self, request: &Request, node: &NodeInfo, limit: Duration) -> Attempted {
         let (http, deadline) = (self.http.clone(), SimEnv::now() + limit);
         let address = SocketAddr::new(node.ip, node.ports.client());
-        let (name, client, id) = (
-            node.id.to_string(),
-            self.client.clone(),
-            self.request_id.clone(),
-        );
-        let Request {
-            key,
-            value,
-            expected,
-            owner,
-            ..
-        } = request;
-        for (index, template) in http.setup.0.iter().enumerate() {
+        let mut fields = Fields(request.to_json());
+        fields.0["node"] = node.id.to_string().into();
+        fields.0["client"] = self.client.as_str().into();
+        for (index, template) in http.general.setup.0.iter().enumerate() {
             let step = (
                 index,
                 if template.uses("key") {
-                    key.clone()
+                    request.key.clone()
                 } else {
                     String::new()
                 },
@@ -237,8 +228,7 @@ impl Transport for HttpTransport {
             if self.prepared.contains(&step) {
                 continue;
             }
-            let id = format!("{id}-{index}");
-            let fields = Fields([key, "", "", "", &name, &client, &id]);
+            fields.0["request_id"] = format!("{}-{index}", self.request_id).into();
             let error = match self
                 .perform((template, None), &fields, address, deadline)
                 .await
@@ -255,18 +245,18 @@ impl Transport for HttpTransport {
             };
             return Err(Retryable(format!("setup: {error}")));
         }
-        let template = http.template(request.workload, request.op);
+        let template = http.template(request);
         let template = template.expect("operations without a template are rejected earlier");
-        let fields = Fields([key, value, expected, owner, &name, &client, &id]);
-        let operation = (template, Some(request.op));
+        fields.0["request_id"] = self.request_id.as_str().into();
+        let operation = (template, Some(request.operation()));
         let reply = self.perform(operation, &fields, address, deadline).await?;
-        match (reply.meaning, request.op) {
+        match (reply.meaning, request.operation().returns) {
             (Meaning::Fail, _) => Err(Retryable(reply.describe())),
             (Meaning::Unknown, _) => Err(Unknown(reply.describe())),
             (Meaning::Ok, _) => result(request, template, &reply.response)
                 .map_err(|problem| Unknown(format!("{}: {problem}", reply.context))),
-            (_, Verb::Cas | Verb::Acquire) => Ok(Response::Applied(false)),
-            (_, Verb::Delete) => Ok(Response::Absent),
+            (_, Returns::Applied | Returns::Grant) => Ok(Response::Applied(false)),
+            (_, Returns::Removal) => Ok(Response::Absent),
             _ => Ok(Response::from_json(request, Some(&Json::Null))
                 .expect("null is a valid result of a read, a dequeue and a release")),
         }
@@ -284,10 +274,10 @@ fn result(
     response: &HttpResponse,
 ) -> Result<Response, String> {
     let extractor = template.value.as_ref();
-    let value = match (request.op, request.workload) {
-        (Verb::Read, Workload::Set | Workload::ListAppend) => extract::list(extractor, response)?,
-        (Verb::Read | Verb::Dequeue, _) => extract::single(extractor, response)?,
-        (Verb::Cas | Verb::Acquire, _) if extractor.is_some() => {
+    let value = match request.operation().returns {
+        Returns::Set | Returns::List => extract::list(extractor, response)?,
+        Returns::Value | Returns::Count => extract::single(extractor, response)?,
+        Returns::Applied | Returns::Grant if extractor.is_some() => {
             extract::flag(extractor, response)?
         }
         _ => Json::Bool(true),

@@ -2,7 +2,7 @@
 
 use crate::file::{Escape, Fields, Http, RequestTemplate};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
-use squall_generic::Verb;
+use squall_generic::OpSpec;
 use std::{fmt, net::SocketAddr};
 
 /// The characters that are encoded if they appear literally in a path.
@@ -39,8 +39,8 @@ impl HttpRequest {
     pub(super) fn new(
         http: &Http,
         template: &RequestTemplate,
-        verb: Option<Verb>,
-        fields: &Fields<'_>,
+        op: Option<&OpSpec>,
+        fields: &Fields,
     ) -> HttpRequest {
         let mut request = HttpRequest {
             method: template.method.0.to_ascii_uppercase(),
@@ -49,11 +49,11 @@ impl HttpRequest {
             body: None,
         };
         // The request's own headers replace the general ones.
-        for (name, value) in template.headers.0.iter().chain(&http.headers.0) {
+        for (name, value) in template.headers.0.iter().chain(&http.general.headers.0) {
             let value = value.expand(fields, Escape::None);
             request.add_default(name, utf8_percent_encode(&value, CONTROLS).to_string());
         }
-        let has_value = verb.is_some_and(|verb| verb.fields().contains(&"value"));
+        let has_value = op.is_some_and(|op| op.fields.contains(&"value"));
         let (body, content_type) = if let Some(json) = &template.json {
             (json.expand(fields), JSON)
         } else if let Some(form) = &template.form {
@@ -75,7 +75,7 @@ impl HttpRequest {
             };
             (body.expand(fields, escape), default)
         } else if has_value && !template.uses("value") {
-            (fields.value().to_string(), TEXT)
+            (fields.get("value"), TEXT)
         } else {
             return request;
         };

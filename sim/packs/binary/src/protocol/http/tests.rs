@@ -3,7 +3,7 @@
 use super::{connection::HttpResponse, extract, render::HttpRequest};
 use crate::file::{Extractor, Fields, Http};
 use serde_json::json;
-use squall_generic::{Verb, Workload};
+use squall_generic::Request;
 use squall_scenario::parse_value;
 
 /// Returns the text of a write whose key and value need escaping.
@@ -13,9 +13,12 @@ fn render(keys: &str) -> String {
          register: {{ read: 'GET /{{key}}', write: {{ method: put, {keys} }} }}"
     );
     let http: Http = parse_value("x", &source).unwrap_or_else(|errors| panic!("{errors}"));
-    let template = http.template(Workload::Register, Verb::Write).unwrap();
-    let fields = Fields(["a/b", "\"1\" &", "", "", "n1", "c1", "id"]);
-    let request = HttpRequest::new(&http, template, Some(Verb::Write), &fields);
+    let write: Request =
+        serde_json::from_value(json!({ "workload": "register", "op": "write" })).unwrap();
+    let template = http.template(&write).unwrap();
+    let fields =
+        Fields(json!({ "key": "a/b", "value": "\"1\" &", "node": "n1", "request_id": "id" }));
+    let request = HttpRequest::new(&http, template, Some(write.operation()), &fields);
     String::from_utf8(request.encode("10.0.0.1:80".parse().unwrap())).unwrap()
 }
 

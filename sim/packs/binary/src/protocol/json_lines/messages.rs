@@ -2,7 +2,7 @@
 
 use crate::{file::NodeInfo, protocol::node_choice::Attempted};
 use serde_json::{Map, Value as Json, json};
-use squall_generic::{Request, Response, Verb};
+use squall_generic::{Request, Response, Returns};
 use squall_history::NodeId;
 use squall_run::retry::AttemptError;
 use std::time::Duration;
@@ -30,15 +30,10 @@ pub(super) fn operation(
     target: &NodeInfo,
     timeout: Duration,
 ) -> String {
-    let mut fields = json!(request);
-    let mut line = json!({
-        "id": id,
-        "node": node(target),
-        "timeout_ms": timeout.as_micros().div_ceil(1000) as u64,
-    });
-    for key in ["workload", "op"].iter().chain(request.op.fields()) {
-        line[key] = fields[key].take();
-    }
+    let mut line = request.to_json();
+    line["id"] = id.into();
+    line["node"] = node(target);
+    line["timeout_ms"] = (timeout.as_micros().div_ceil(1000) as u64).into();
     line.to_string()
 }
 
@@ -95,10 +90,11 @@ fn result(request: &Request, fields: &Map<String, Json>) -> Result<Attempted, St
     let response = Response::from_json(request, fields.get("value"));
     let response =
         response.map_err(|expected| format!("the outcome needs a `value` that is {expected}"))?;
+    let is_grant = request.operation().returns == Returns::Grant;
     match given("token") {
-        Some(token) if request.op == Verb::Acquire && response == Response::Applied(true) => Ok(
-            Ok(Response::from_token(token).ok_or("`token` must be an integer")?),
-        ),
+        Some(token) if is_grant && response == Response::Applied(true) => Ok(Ok(
+            Response::from_token(token).ok_or("`token` must be an integer")?,
+        )),
         _ => Ok(Ok(response)),
     }
 }

@@ -1,11 +1,13 @@
 //! The syntax of requests in a `script` workload.
 
-use crate::request::{Request, Verb, Workload};
+use crate::{request::Request, spec::WorkloadSpec};
 use serde_json::json;
 use squall_history::Op;
-use squall_scenario::{as_written, workloads::ScriptSyntax, yaml::Diagnostic};
+use squall_scenario::{
+    as_written, language::schema::words, workloads::ScriptSyntax, yaml::Diagnostic,
+};
 
-pub(super) static SYNTAX: ScriptSyntax = ScriptSyntax {
+pub(crate) static SYNTAX: ScriptSyntax = ScriptSyntax {
     example: "script: { ops: [ { at: 1s, op: { workload: set, op: add, key: set1, value: 7 } } ] }",
     about: "op: an operation with the fields of the client protocol, and optionally `guarantee` \
             and `settle_ms`",
@@ -19,7 +21,7 @@ pub(super) static SYNTAX: ScriptSyntax = ScriptSyntax {
     },
     write: |op| as_written(op.get::<Request>()?).map(|yaml| ("op", yaml)),
     schemas: |_| {
-        let workload = json!({ "enum": Workload::ALL.map(Workload::name) });
+        let workload = words(WorkloadSpec::all().map(|workload| workload.name));
         let schema = json!({
             "type": "object",
             "required": ["workload", "op"],
@@ -37,7 +39,8 @@ pub(super) static SYNTAX: ScriptSyntax = ScriptSyntax {
 };
 
 fn placeholder() -> Request {
-    Request::new(Workload::Register, Verb::Read, "placeholder")
+    let first = crate::WORKLOADS[0].spec;
+    Request::of(first, first.inspection, "placeholder")
 }
 
 /// Returns whether `request` is the read that represents a script's liveness probe when the

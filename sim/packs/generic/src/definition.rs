@@ -1,0 +1,82 @@
+//! The definition of a workload, from which the checkers and the final reads take all that is
+//! specific to it.
+
+use crate::{
+    checks::calls::{Access, Call, Object},
+    response::Response,
+    spec::WorkloadSpec,
+};
+use squall_history::View;
+use squall_judge::{Checker, Verdict};
+use squall_linear::RawCall;
+use squall_scenario::workloads::{Kind, WorkloadKind};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A workload. A shared checker skips it if the field of that name is `None`.
+pub(crate) struct Definition {
+    pub(crate) spec: &'static WorkloadSpec,
+    pub(crate) kind: WorkloadKind,
+    /// Adjusts a call for the workload's model. It starts with the request's name and `value`.
+    pub(crate) to_model: fn(Call<'_>, &mut RawCall),
+    /// Describes a sign in the workload's calls that the client is misconfigured.
+    pub(crate) client_setup: fn(&[Call<'_>]) -> Option<String>,
+    pub(crate) known_values: Option<fn(&Object<'_>) -> Verdict>,
+    /// Checks a final read of an object with acknowledged writes. Without it, no such read is made.
+    pub(crate) durable: Option<fn(&View<'_>, &Object<'_>, &Access<'_>) -> Verdict>,
+    /// Checks an object whose guarantee allows no stale reads.
+    pub(crate) linearizable: Option<fn(&View<'_>, &Object<'_>) -> Verdict>,
+    /// Returns whether a read's response, which has these values, reflects every acknowledged
+    /// write. If reads may be stale, the final read is repeated until it does.
+    pub(crate) is_complete: fn(&Writes, &Response, &[String]) -> bool,
+    /// The workload's own checker, and the rule that each kind of its violations breaks.
+    pub(crate) checker: Option<(Checker, RuleOf)>,
+}
+
+type RuleOf = fn(&str) -> Option<&'static str>;
+
+impl Definition {
+    /// Defines a workload with the arguments `K` and no checks.
+    pub(crate) const fn new<K: Kind>(spec: &'static WorkloadSpec) -> Definition {
+        Definition {
+            spec,
+            kind: WorkloadKind::of::<K>(),
+            to_model: |_, _| {},
+            client_setup: |_| None,
+            known_values: None,
+            durable: None,
+            linearizable: None,
+            is_complete: |writes, _, values| {
+                let present: BTreeSet<&String> = values.iter().collect();
+                writes
+                    .acknowledged()
+                    .all(|(value, _)| present.contains(value))
+            },
+            checker: None,
+        }
+    }
+}
+
+impl WorkloadSpec {
+    pub(crate) fn definition(&self) -> &'static Definition {
+        &crate::WORKLOADS[self.index()]
+    }
+}
+
+/// The writes to one key so far.
+#[derive(Default)]
+pub(crate) struct Writes {
+    /// The logical times at which the write of each value was invoked and acknowledged.
+    pub(crate) times: BTreeMap<String, (u64, Option<u64>)>,
+    /// The values that operations have removed and returned.
+    pub(crate) taken: BTreeSet<String>,
+    pub(crate) attempts: u64,
+    pub(crate) acknowledgements: u64,
+}
+
+impl Writes {
+    /// Returns the value of each acknowledged write, with the time of its invocation.
+    pub(crate) fn acknowledged(&self) -> impl Iterator<Item = (&String, u64)> {
+        let writes = self.times.iter();
+        writes.filter_map(|(value, (invoked, done))| done.map(|_| (value, *invoked)))
+    }
+}

@@ -1,0 +1,177 @@
+//! The `queue` workload.
+
+use crate::{
+    checks::{
+        calls::{Access, Call, Object, violation},
+        known_values, raw, unknown_writes,
+    },
+    definition::Definition,
+    generator::{kind, samples},
+    options::{Settle, template},
+    response::show,
+    spec::{Action, Guarantee, OpSpec, Returns, WorkloadSpec},
+};
+use squall_history::View;
+use squall_judge::Verdict;
+use squall_linear::{RawCall, RawOutcome, Value};
+use squall_scenario::{
+    language::{arguments, word_value},
+    values::{Number, Seed},
+    workloads::{Clients, Keys, Mix, Pacing},
+};
+use std::collections::BTreeSet;
+
+const ENQUEUE: &OpSpec = &OpSpec::write("enqueue", "adds `{value}` to the queue `{key}`");
+const DEQUEUE: &OpSpec = &OpSpec {
+    fields: &["key"],
+    action: Action::Take,
+    returns: Returns::Value,
+    ..OpSpec::write(
+        "dequeue",
+        "removes and returns a value of the queue `{key}`",
+    )
+};
+
+const SPEC: &WorkloadSpec = &WorkloadSpec {
+    name: "queue",
+    objects: "queues",
+    operations: &[ENQUEUE, DEQUEUE],
+    inspection: DEQUEUE,
+    key_prefix: "queue",
+    guarantees: &[Guarantee::AtLeastOnce, Guarantee::Unordered],
+};
+
+pub(crate) const WORKLOAD: Definition = Definition {
+    known_values: Some(known_values::check_values),
+    durable: Some(durable),
+    linearizable: Some(linearizable),
+    is_complete: |writes, _, _| {
+        writes
+            .acknowledged()
+            .all(|(value, _)| writes.taken.contains(value))
+    },
+    ..Definition::new::<Queue>(SPEC)
+};
+
+arguments! {
+    /// Enqueues unique values and dequeues them. The queues are drained at the end.
+    struct Queue => PlannedQueue, "the queue workload" {
+        /// number of clients
+        clients: Clients = Number(5),
+        /// number of queues
+        keys: Keys = Number(1),
+        /// request rate or think time
+        @flat pace: Pacing,
+        /// relative weight of each operation
+        mix: Mix<Ops> = Mix::of(&[1, 1]),
+        /// the guarantee to check; `at-least-once` allows any order, duplicates and delays
+        delivery: Delivery = Delivery::default(),
+        /// with `at-least-once`, the time that the final drain waits for missing values
+        settle: Settle = Settle::DEFAULT,
+        /// seed for generating operations; if omitted, one is drawn at random
+        seed: Seed,
+    }
+    check |queue, check| Settle::check(queue.delivery.0, check)
+}
+
+kind! {
+    Queue => PlannedQueue, |queue|
+    example: "queue: { clients: 3, delivery: at-least-once }",
+    mix: [ENQUEUE, DEQUEUE],
+    samples: samples(SPEC, &queue.mix, queue.keys.0),
+    probe: template(SPEC, queue.delivery.0, queue.settle),
+    generator: queue.mix.clone(),
+}
+
+/// The guarantee of a queue.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+struct Delivery(Guarantee);
+
+word_value!(
+    Delivery,
+    "a delivery guarantee",
+    [
+        ("fifo", Delivery(Guarantee::Linearizable)),
+        ("unordered", Delivery(Guarantee::Unordered)),
+        ("at-least-once", Delivery(Guarantee::AtLeastOnce)),
+    ]
+);
+
+/// The maximum number of lost writes in a witness.
+const LOST_SHOWN: usize = 5;
+
+/// Each dequeue with an unknown outcome may have removed one value.
+fn durable(_: &View<'_>, queue: &Object<'_>, last: &Access<'_>) -> Verdict {
+    let acknowledged = queue.acknowledged();
+    let delivered = queue.reads().flat_map(|read| read.observed);
+    let delivered: BTreeSet<&str> = delivered.map(String::as_str).collect();
+    let missing = acknowledged
+        .iter()
+        .filter(|add| !delivered.contains(add.value));
+    let missing: Vec<Call<'_>> = missing.map(|add| add.call).collect();
+    let dequeues = queue.accesses.iter().filter(|access| access.op.observes());
+    let unknown = dequeues.filter(|dequeue| dequeue.call.is_unknown()).count();
+    if missing.len() <= unknown {
+        return Verdict::Valid;
+    }
+    let key = show(queue.key);
+    if !last.observed.is_empty() {
+        return Verdict::Unknown(format!("the final dequeues did not empty {key}"));
+    }
+    let mut summary = format!(
+        "{} was acknowledged but never delivered, and {key} is empty at the end",
+        missing[0]
+    );
+    if missing.len() > 1 {
+        summary += &format!("; {} values are missing in total", missing.len());
+    }
+    if unknown > 0 {
+        summary += &format!(", of which dequeues with an unknown outcome explain {unknown}");
+    }
+    let shown = missing.into_iter().take(LOST_SHOWN);
+    let calls: Vec<Call<'_>> = shown.chain([last.call]).collect();
+    violation("lost-write", summary, &calls)
+}
+
+fn linearizable(view: &View<'_>, queue: &Object<'_>) -> Verdict {
+    let mut history = raw::history_of(queue.calls());
+    if queue.guarantee != Guarantee::Unordered {
+        return raw::check_model(view, "queue", &history);
+    }
+    unknown_writes::resolve(queue, &mut history);
+    let mut values = BTreeSet::new();
+    if queue.writes().all(|write| values.insert(write.value)) {
+        assign_dequeues(&mut history.calls);
+    }
+    raw::check_model(view, "unordered-queue", &history)
+}
+
+/// Resolves the unknown dequeues of an unordered queue. They matter only by removing values that were
+/// never delivered, and the earlier they do so, the more empty responses they explain. So the first
+/// of them removes the first such value, and so on.
+fn assign_dequeues(calls: &mut Vec<RawCall>) {
+    let delivered = calls.iter().filter_map(|call| match &call.end {
+        RawOutcome::Ok(value) => value.as_ref(),
+        _ => None,
+    });
+    let delivered: BTreeSet<&Value> = delivered.collect();
+    let missing = calls
+        .iter()
+        .filter(|call| call.end == RawOutcome::Ok(None) && !delivered.contains(&call.input));
+    let mut missing: Vec<RawCall> = missing.cloned().collect();
+    missing.sort_by_key(|enqueue| enqueue.returned);
+    let mut missing = missing.into_iter();
+    calls.retain_mut(|call| {
+        if &*call.kind != "dequeue" || call.end != RawOutcome::Unknown {
+            return true;
+        }
+        let Some(enqueue) = missing.next() else {
+            return false;
+        };
+        call.returned = call.invoked.max(enqueue.returned) + 1;
+        call.invoked = call.invoked.max(enqueue.invoked + 1);
+        call.end = RawOutcome::Ok(Some(enqueue.input));
+        true
+    });
+    calls.sort_by_key(|call| call.invoked);
+}

@@ -1,0 +1,71 @@
+//! The `set` workload.
+
+use crate::{
+    checks::{durable, known_values, raw, set_order, unknown_writes},
+    definition::Definition,
+    generator::{kind, samples},
+    options::{Consistency, Settle, template},
+    spec::{Guarantee, OpSpec, Returns, WorkloadSpec},
+};
+use squall_judge::Verdict;
+use squall_scenario::{
+    language::arguments,
+    values::{Number, Seed},
+    workloads::{Clients, Keys, Mix, Pacing},
+};
+
+const ADD: &OpSpec = &OpSpec::write("add", "adds `{value}` to the set `{key}`");
+const READ: &OpSpec = &OpSpec::read(Returns::Set, "returns all members of the set `{key}`");
+
+const SPEC: &WorkloadSpec = &WorkloadSpec {
+    name: "set",
+    objects: "sets",
+    operations: &[ADD, READ],
+    inspection: READ,
+    key_prefix: "set",
+    guarantees: &[Guarantee::Eventual],
+};
+
+pub(crate) const WORKLOAD: Definition = Definition {
+    known_values: Some(known_values::check_values),
+    durable: Some(durable::check_collection),
+    linearizable: Some(|view, set| {
+        let mut history = raw::history_of(set.calls());
+        if set_order::is_linearizable(&history.calls) {
+            return Verdict::Valid;
+        }
+        unknown_writes::resolve(set, &mut history);
+        raw::check_model(view, "set", &history)
+    }),
+    ..Definition::new::<Set>(SPEC)
+};
+
+arguments! {
+    /// Adds unique values to sets, and reads whole sets.
+    struct Set => PlannedSet, "the set workload" {
+        /// number of clients
+        clients: Clients = Number(5),
+        /// number of sets
+        keys: Keys = Number(1),
+        /// request rate or think time
+        @flat pace: Pacing,
+        /// relative weight of each operation
+        mix: Mix<Ops> = Mix::of(&[4, 1]),
+        /// the guarantee to check; `eventual` allows stale reads, but no lost writes
+        consistency: Consistency = Consistency::default(),
+        /// with `eventual`, the time that the nodes have to agree and to reflect every write
+        settle: Settle = Settle::DEFAULT,
+        /// seed for generating operations; if omitted, one is drawn at random
+        seed: Seed,
+    }
+    check |set, check| Settle::check(set.consistency.0, check)
+}
+
+kind! {
+    Set => PlannedSet, |set|
+    example: "set: { clients: 3, consistency: eventual }",
+    mix: [ADD, READ],
+    samples: samples(SPEC, &set.mix, set.keys.0),
+    probe: template(SPEC, set.consistency.0, set.settle),
+    generator: set.mix.clone(),
+}
