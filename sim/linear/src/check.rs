@@ -7,12 +7,12 @@ use crate::{
     brute_force::replay,
     call::{Call, CallId, NEVER, SimplifiedHistory},
     conversion::{InitialState, NilReads, Parsed},
-    decision::{Decision, Progress, unlimited},
+    decision::{Decision, NotLinearizable, Progress, unlimited},
     erased::{Erased, Opaque, OpaqueCall, OpaqueOutput, erase_output, typed},
     explain::{Counterexample, Effort, explain, explain_from},
     frontier::{Strategy, decide_with},
     isolation::Isolation,
-    model::{CallOf, Model},
+    model::{CallOf, Model, Refutation},
     raw::{RawCall, RawHistory, Remark, Value},
     refute::{Refuted, refute_by_pairs, refute_long_history},
     simplify::with_pairs,
@@ -181,7 +181,8 @@ pub(crate) fn check_erased(
     history: &RawHistory,
     options: &mut Options<'_>,
 ) -> Result<CheckResult, crate::UnsupportedCall> {
-    let mut result = require_success(history, check_keys(models, parse, keyed, history, options)?);
+    let (keys, remarks) = split_by_key(parse, keyed, history, options.reads)?;
+    let mut result = require_success(history, check_keys(models, keys, &remarks, options));
     let mut successes = history
         .calls
         .iter()
@@ -197,380 +198,306 @@ pub(crate) fn check_erased(
     Ok(result)
 }
 
-fn check_keys<'m>(
-    models: ModelsOf<'_, 'm>,
+/// The calls of each key.
+type Keys<'h> = Vec<(Option<&'h Value>, Vec<OpaqueCall>)>;
+
+/// Parses a history. Returns its calls in order of their keys, and remarks on what is not checked.
+fn split_by_key<'h>(
     parse: &mut dyn FnMut(&RawCall, NilReads) -> Parsed<Opaque, OpaqueOutput>,
     keyed: bool,
-    history: &RawHistory,
-    options: &mut Options<'_>,
-) -> Result<CheckResult, crate::UnsupportedCall> {
-    // The calls of each key in order of the keys' first calls, and each key's index in that list.
-    let mut keys: Vec<(Option<&Value>, Vec<OpaqueCall>)> = Vec::new();
-    let mut index_of_key: FxHashMap<&Value, usize> = FxHashMap::default();
-    let (mut calls, mut nil_reads) = (0, 0);
+    history: &'h RawHistory,
+    reads: NilReads,
+) -> Result<(Keys<'h>, Vec<Remark>), crate::UnsupportedCall> {
+    let (mut keys, mut nil_reads): (Keys<'h>, u64) = (Vec::new(), 0);
+    let mut index_of_key = FxHashMap::default();
     for raw in &history.calls {
-        let Some((input, output)) = parse(raw, options.reads)? else {
+        let Some((input, output)) = parse(raw, reads)? else {
             continue;
         };
-        nil_reads += u64::from(options.reads == NilReads::NilIsUnknown && raw.is_read_of_nil());
-        let returned = raw.returned;
-        let output = if returned == NEVER { None } else { output };
-        let call = Call {
-            id: raw.id,
-            input,
-            output,
-            invoked: raw.invoked,
-            returned,
-        };
-        calls += 1;
+        nil_reads += u64::from(reads == NilReads::NilIsUnknown && raw.is_read_of_nil());
         let key = raw.key.as_ref().filter(|_| keyed);
-        let index = match key {
-            Some(key) => *index_of_key.entry(key).or_insert(keys.len()),
-            None => keys
-                .iter()
-                .position(|(key, _)| key.is_none())
-                .unwrap_or(keys.len()),
-        };
+        let index = *index_of_key.entry(key).or_insert(keys.len());
         if index == keys.len() {
             keys.push((key, vec![]));
         }
-        keys[index].1.push(call);
+        keys[index].1.push(Call {
+            id: raw.id,
+            input,
+            output: output.filter(|_| raw.returned != NEVER),
+            invoked: raw.invoked,
+            returned: raw.returned,
+        });
     }
     keys.sort_by_key(|(key, _)| *key);
-    let what =
-        "reads of nil were not checked, as in Knossos; pass --nil-means-absent to check them as \
-         reads of an empty value"
-            .to_string();
-    let remarks = if nil_reads > 0 {
-        vec![Remark {
-            what,
-            count: nil_reads,
-            line: None,
-        }]
-    } else {
-        vec![]
-    };
+    let what = "reads of nil were not checked, as in Knossos; pass --nil-means-absent to check \
+                them as reads of an empty value";
+    let remark = (nil_reads > 0).then(|| Remark {
+        what: what.to_string(),
+        count: nil_reads,
+        line: None,
+    });
+    Ok((keys, Vec::from_iter(remark)))
+}
+
+fn check_keys(
+    models: ModelsOf<'_, '_>,
+    keys: Keys<'_>,
+    remarks: &[Remark],
+    options: &mut Options<'_>,
+) -> CheckResult {
+    let calls = keys.iter().map(|(_, calls)| calls.len()).sum();
     let key_count = keys.len().max(1);
     let result = |verdict| CheckResult {
         calls,
         keys: key_count,
         verdict,
-        remarks: remarks.clone(),
+        remarks: remarks.to_vec(),
     };
-    let of = |(key, calls): (Option<&Value>, Vec<OpaqueCall>)| {
+    let searches = keys.into_iter().map(|(key, calls)| {
         let models = models(key, &calls);
-        let simplified = models.first().and_then(|model| model.simplify(&calls));
         KeySearch {
             key: key.cloned(),
+            simplified: models.first().and_then(|model| model.simplify(&calls)),
             calls,
-            simplified,
             models,
             beam_first: false,
         }
-    };
-    let mut undecided: Vec<KeySearch<'m>> = keys.into_iter().map(of).collect();
-    undecided.sort_by_key(|key| key.calls.len());
-    let (mut orders, mut decided, mut budget) = (
-        Vec::new(),
-        0,
-        if undecided.len() > 1 {
-            FIRST_BUDGET
-        } else {
-            SINGLE_KEY_BUDGET
+    });
+    let mut scheduler = Scheduler {
+        options,
+        result: &result,
+        budget: match key_count {
+            1 => SINGLE_KEY_BUDGET,
+            _ => FIRST_BUDGET,
         },
-    );
-    let (mut width, mut pairs_were_tried) = (FIRST_WIDTH, false);
-    let mut unknown = None;
-    // Try the cheap checks on every key before any full search: the model's own refutation, then
-    // searches restricted to a few parts of the state.
-    let mut stopped = false;
-    for KeySearch {
-        key, calls, models, ..
-    } in &undecided
-    {
-        let refutations = || {
-            models
-                .iter()
-                .map(|model| model.refute(calls))
-                .collect::<Option<Vec<_>>>()
-        };
-        if let Some([found, ..]) = refutations().as_deref() {
-            return Ok(result(HistoryVerdict::Not(Box::new(
-                Counterexample::from_refutation(key.clone(), calls, found),
-            ))));
+        width: FIRST_WIDTH,
+        stopped: false,
+    };
+    let verdict = scheduler.run(searches.collect());
+    result(verdict.unwrap_or_else(HistoryVerdict::Not))
+}
+
+/// A violation in one key, which ends the whole check.
+type Violation = Box<Counterexample>;
+
+impl KeySearch<'_> {
+    /// Returns the calls that the full searches use.
+    fn searched(&self) -> &[OpaqueCall] {
+        self.simplified.as_ref().map_or(&self.calls, |it| &it.calls)
+    }
+
+    /// Returns a linearization if a model can construct one without a search.
+    fn constructed_order(&self) -> Option<Vec<CallId>> {
+        self.models.iter().find_map(|model| {
+            let order = model.construct_order(&self.calls)?;
+            replay(model, &self.calls, &order).is_ok().then_some(order)
+        })
+    }
+
+    fn violation(&self, found: &Refutation) -> Violation {
+        Counterexample::from_refutation(self.key.clone(), &self.calls, found).into()
+    }
+
+    /// Describes how far a search got before it was stopped.
+    fn progress(&self, at: CallId, events: usize) -> String {
+        let of = self.key.as_ref().map(|key| format!(" of key {key}"));
+        let (of, total) = (of.unwrap_or_default(), 2 * self.searched().len());
+        format!(
+            "the history{of} is linearizable up to the response of call {at} ({events} of {total} \
+             events); the search was stopped before it could check the remaining events"
+        )
+    }
+}
+
+/// Runs the searches of all keys, in rounds with growing limits.
+struct Scheduler<'s, 'w> {
+    options: &'s mut Options<'w>,
+    result: &'s dyn Fn(HistoryVerdict) -> CheckResult,
+    /// The number of configurations that a search may visit in this round.
+    budget: u64,
+    /// The width of the beam search in this round.
+    width: usize,
+    /// Whether the watchdog has returned `false`.
+    stopped: bool,
+}
+
+impl Scheduler<'_, '_> {
+    fn run(&mut self, mut undecided: Vec<KeySearch<'_>>) -> Result<HistoryVerdict, Violation> {
+        let (mut orders, total) = (Vec::new(), undecided.len());
+        undecided.sort_by_key(|search| search.calls.len());
+        for search in &undecided {
+            self.refute_cheaply(search)?;
         }
-        let [model] = &models[..] else { continue };
-        let watchdog = &mut options.watchdog;
-        let found = refute_long_history(model, calls, &mut |progress| {
-            stopped |= !watchdog(progress);
-            !stopped
+        undecided.retain(|search| {
+            let Some(order) = search.constructed_order() else {
+                return true;
+            };
+            orders.push((search.key.clone(), order));
+            false
         });
-        if let Some(refuted) = found {
-            return Ok(report_refuted(
-                model,
-                key.clone(),
-                calls,
-                refuted,
-                options,
-                &result,
-            ));
+        self.stopped = false;
+        while !undecided.is_empty() {
+            for mut search in std::mem::take(&mut undecided) {
+                match self.decide(&mut search)? {
+                    Decision::Linearizable(mut order) => {
+                        if let Some(simplified) = search.simplified.filter(|_| self.options.order) {
+                            order = with_pairs(order, &simplified.calls, &simplified.pairs);
+                        }
+                        orders.push((search.key, order));
+                    }
+                    Decision::Stuck(stuck) => return Err(self.explain_stuck(search, stuck)),
+                    Decision::Unknown { at, events } if self.stopped => {
+                        let (decided, progress) = (orders.len(), search.progress(at, events));
+                        let why = format!("{decided} of {total} keys were checked; {progress}");
+                        return Ok(HistoryVerdict::Unknown(why));
+                    }
+                    Decision::Unknown { .. } => undecided.push(search),
+                }
+            }
+            self.budget = self.budget.saturating_mul(8);
+            self.width = self.width.saturating_mul(4);
         }
+        orders.sort_by(|(a, _), (b, _)| a.cmp(b));
+        Ok(HistoryVerdict::Linearizable(orders))
     }
-    undecided.retain(
-        |KeySearch {
-             key, calls, models, ..
-         }| {
-            let constructed = models.iter().find_map(|model| {
-                model
-                    .construct_order(calls)
-                    .filter(|order| replay(model, calls, order).is_ok())
-            });
-            let found = constructed.is_some();
-            decided += usize::from(found);
-            orders.extend(constructed.map(|order| (key.clone(), order)));
-            !found
-        },
-    );
-    while !undecided.is_empty() {
-        let (mut again, mut stopped) = (Vec::new(), false);
-        for KeySearch {
-            key,
-            calls,
-            simplified,
-            models,
-            mut beam_first,
-        } in undecided
+
+    fn may_continue(&mut self, progress: Progress) -> bool {
+        self.stopped |= !(self.options.watchdog)(progress);
+        !self.stopped
+    }
+
+    /// Tries the models' own refutation, then searches restricted to a few parts of the state.
+    fn refute_cheaply(&mut self, search: &KeySearch<'_>) -> Result<(), Violation> {
+        let KeySearch { calls, models, .. } = search;
+        let refutations: Option<Vec<_>> = models.iter().map(|model| model.refute(calls)).collect();
+        if let Some([found, ..]) = refutations.as_deref() {
+            return Err(search.violation(found));
+        }
+        if let [model] = &models[..]
+            && let Some(found) = refute_long_history(model, calls, &mut |p| self.may_continue(p))
         {
-            if stopped {
-                continue;
+            return Err(self.explain_refuted(search, found));
+        }
+        Ok(())
+    }
+
+    /// Returns this round's strategies for a key. With many indeterminate calls the exact search is
+    /// exponential, but one of the two approximate searches may still reach a verdict.
+    fn strategies(&self, search: &KeySearch<'_>) -> Vec<Strategy> {
+        let has_indeterminate = search.searched().iter().any(|call| call.returned == NEVER);
+        let mut all = vec![Strategy::Exact];
+        if has_indeterminate || self.budget > SINGLE_KEY_BUDGET {
+            all.insert(usize::from(!search.beam_first), Strategy::Beam(self.width));
+        }
+        all.extend(has_indeterminate.then_some(Strategy::Relaxed));
+        all
+    }
+
+    /// Searches one key with each strategy of this round, until one decides it.
+    fn decide(&mut self, search: &mut KeySearch<'_>) -> Result<Decision<Opaque>, Violation> {
+        let (mut reached, budget) = ((CallId(0), 0), self.budget);
+        for strategy in self.strategies(search) {
+            let (at, events) = match self.search(search, strategy) {
+                Decision::Unknown { at, events } => (at, events),
+                decided => return Ok(decided),
+            };
+            let is_beam = matches!(strategy, Strategy::Beam(_));
+            if is_beam {
+                search.beam_first = events > reached.1;
             }
-            let watchdog = &mut options.watchdog;
-            let searched = simplified
-                .as_ref()
-                .map_or(&calls, |simplified| &simplified.calls);
-            let has_indeterminate = searched.iter().any(|call| call.returned == NEVER);
-            let (mut model_index, mut decision) = (
-                0,
-                Decision::Unknown {
-                    at: CallId(0),
-                    events: 0,
-                },
-            );
-            // With many indeterminate calls the exact search is exponential, but one of the two
-            // approximate searches may still reach a verdict.
-            let mut strategies = [
-                (Strategy::Exact, budget),
-                (Strategy::Beam(width), budget.saturating_mul(8)),
-                (Strategy::Relaxed, budget),
-            ];
-            if beam_first {
-                strategies.swap(0, 1);
+            if strategy == Strategy::Exact || (is_beam && search.beam_first) {
+                reached = (at, events);
             }
-            let strategies = strategies.iter().filter(|(strategy, _)| {
-                has_indeterminate
-                    || (*strategy != Strategy::Relaxed
-                        && (budget > SINGLE_KEY_BUDGET || *strategy == Strategy::Exact))
-            });
-            for (strategy, visits) in strategies {
-                let (of, found) = decide_any(
-                    &models,
-                    searched,
-                    options.order,
-                    *strategy,
-                    &mut |progress| {
-                        stopped |= !watchdog(progress);
-                        // A search that keeps advancing through the history may continue.
-                        let allowance = progress.events.saturating_mul(match strategy {
-                            Strategy::Beam(width) => *width,
-                            Strategy::Exact => width / WIDTH_PER_VISIT,
-                            Strategy::Relaxed => 0,
-                        });
-                        !stopped && progress.visits < visits.saturating_add(allowance as u64)
-                    },
-                );
-                match (&decision, found) {
-                    (
-                        Decision::Unknown { events: before, .. },
-                        Decision::Unknown { at, events },
-                    ) => {
-                        if matches!(strategy, Strategy::Beam(_)) {
-                            beam_first = events > *before;
-                        }
-                        if *strategy == Strategy::Exact
-                            || (matches!(strategy, Strategy::Beam(_)) && events > *before)
-                        {
-                            decision = Decision::Unknown { at, events };
-                        }
-                        if let (Strategy::Beam(_), [model]) = (strategy, &models[..])
-                            && let Some(found) = model.refute_prefix(&calls, at, &mut |progress| {
-                                stopped |= !watchdog(progress);
-                                !stopped && progress.visits < budget
-                            })
-                        {
-                            return Ok(result(HistoryVerdict::Not(Box::new(
-                                Counterexample::from_refutation(key, &calls, &found),
-                            ))));
-                        }
-                    }
-                    (_, found) => (model_index, decision) = (of, found),
-                }
-                if stopped || !matches!(decision, Decision::Unknown { .. }) {
-                    break;
-                }
-            }
-            // Still undecided. Restricting the history to two parts of the state may expose a
-            // violation that the full searches did not reach.
-            if let (Decision::Unknown { .. }, [model], false) =
-                (&decision, &models[..], stopped || pairs_were_tried)
+            let watchdog = &mut |p: Progress| self.may_continue(p) && p.visits < budget;
+            if let (true, [model]) = (is_beam, &search.models[..])
+                && let Some(found) = model.refute_prefix(&search.calls, at, watchdog)
             {
-                let watchdog = &mut options.watchdog;
-                let found = refute_by_pairs(model, &calls, budget / 2, &mut |progress| {
-                    stopped |= !watchdog(progress);
-                    !stopped
-                });
-                if let Some(refuted) = found {
-                    return Ok(report_refuted(
-                        model, key, &calls, refuted, options, &result,
-                    ));
-                }
+                return Err(search.violation(&found));
             }
-            match decision {
-                Decision::Linearizable(order) => {
-                    decided += 1;
-                    let pairs = simplified.as_ref().filter(|_| options.order);
-                    orders.push((
-                        key,
-                        pairs.map_or(order.clone(), |simplified| {
-                            with_pairs(order, &simplified.calls, &simplified.pairs)
-                        }),
-                    ));
-                }
-                Decision::Stuck(stuck) => {
-                    let model = &models[model_index];
-                    let stuck = simplified.as_ref().map_or(stuck.clone(), |simplified| {
-                        simplified.map_to_original(stuck, &calls)
-                    });
-                    let unminimized = HistoryVerdict::Not(Box::new(Counterexample::new(
-                        model,
-                        key.clone(),
-                        &calls,
-                        &stuck,
-                    )));
-                    (options.found)(&result(unminimized));
-                    // The models differ only in their initial states.
-                    let initial_states: Vec<Opaque> = models.iter().map(Model::init).collect();
-                    let counterexample = explain_from(
-                        model,
-                        &initial_states,
-                        key,
-                        &calls,
-                        &stuck,
-                        options.explain,
-                        &mut *options.may_explain,
-                    );
-                    return Ok(result(HistoryVerdict::Not(Box::new(counterexample))));
-                }
-                Decision::Unknown { at, events } => {
-                    if stopped {
-                        let of = key
-                            .as_ref()
-                            .map_or(String::new(), |key| format!(" of key {key}"));
-                        unknown = Some(format!(
-                            "the history{of} is linearizable up to the response of call {at} \
-                             ({events} of {} events); the search was stopped before it could \
-                             check the remaining events",
-                            2 * searched.len()
-                        ));
-                    }
-                    again.push(KeySearch {
-                        key,
-                        calls,
-                        simplified,
-                        models,
-                        beam_first,
-                    });
-                }
+            if self.stopped {
+                break;
             }
         }
-        undecided = if stopped { vec![] } else { again };
-        pairs_were_tried = true;
-        budget = budget.saturating_mul(8);
-        width = width.saturating_mul(4);
-    }
-    orders.sort_by(|(a, _), (b, _)| a.cmp(b));
-    Ok(result(match unknown {
-        None => HistoryVerdict::Linearizable(orders),
-        Some(so_far) => HistoryVerdict::Unknown(format!(
-            "{decided} of {key_count} keys were checked; {so_far}"
-        )),
-    }))
-}
-
-/// Handles a violation that was found by checking only a few parts of the state, such as some
-/// members of a set. Passes the violation to `options.found`, then returns the result with a
-/// minimized counterexample.
-fn report_refuted<'m>(
-    model: &Erased<'m>,
-    key: Option<Value>,
-    calls: &[OpaqueCall],
-    refuted: Refuted<Erased<'m>>,
-    options: &mut Options<'_>,
-    result: &dyn Fn(HistoryVerdict) -> CheckResult,
-) -> CheckResult {
-    let Refuted {
-        parts,
-        model: restricted_model,
-        calls: restricted_calls,
-        stuck,
-    } = refuted;
-    let specific = restricted_model.as_ref().unwrap_or(model);
-    let with_parts = |found: Counterexample| Counterexample {
-        looked_at: parts.clone(),
-        ..found
-    };
-    let unminimized = with_parts(Counterexample::new(
-        specific,
-        key.clone(),
-        &restricted_calls,
-        &stuck,
-    ));
-    (options.found)(&result(HistoryVerdict::Not(Box::new(unminimized))));
-    if let Some(found) = model.refute_prefix(calls, stuck.call, &mut *options.may_explain) {
-        return result(HistoryVerdict::Not(Box::new(
-            Counterexample::from_refutation(key, calls, &found),
-        )));
-    }
-    let mut counterexample = with_parts(explain(
-        specific,
-        key,
-        &restricted_calls,
-        &stuck,
-        options.explain,
-        &mut *options.may_explain,
-    ));
-    if counterexample.about.is_empty() && !counterexample.minimal.is_empty() {
-        counterexample.about = parts;
-    }
-    result(HistoryVerdict::Not(Box::new(counterexample)))
-}
-
-/// Searches the history under each of `models`, stopping at the first model whose decision is
-/// linearizable or unknown. Returns that model's index and decision. If the history is invalid
-/// under every model, returns index 0 and the decision for model 0.
-fn decide_any(
-    models: &[Erased<'_>],
-    calls: &[OpaqueCall],
-    order: bool,
-    strategy: Strategy,
-    watchdog: &mut dyn FnMut(Progress) -> bool,
-) -> (usize, Decision<Opaque>) {
-    let mut first = None;
-    for (model_index, model) in models.iter().enumerate() {
-        let decision = decide_with(model, calls, order, strategy, watchdog);
-        if !matches!(decision, Decision::Stuck(_)) {
-            return (model_index, decision);
+        // Restricting the history to two parts of the state may expose a violation that the full
+        // searches did not reach. Only the first round tries that.
+        let tries_pairs = self.width == FIRST_WIDTH && !self.stopped;
+        let watchdog = &mut |progress| self.may_continue(progress);
+        if let (true, [model]) = (tries_pairs, &search.models[..])
+            && let Some(found) = refute_by_pairs(model, &search.calls, budget / 2, watchdog)
+        {
+            return Err(self.explain_refuted(search, found));
         }
-        first.get_or_insert((model_index, decision));
+        let (at, events) = reached;
+        Ok(Decision::Unknown { at, events })
     }
-    first.unwrap_or((0, Decision::Linearizable(vec![])))
+
+    /// Searches under each model, and returns the first decision that is not a violation. If there
+    /// is none, returns that of the first model.
+    fn search(&mut self, search: &KeySearch<'_>, strategy: Strategy) -> Decision<Opaque> {
+        let (visits, per_event) = match strategy {
+            Strategy::Exact => (self.budget, self.width / WIDTH_PER_VISIT),
+            Strategy::Beam(width) => (self.budget.saturating_mul(8), width),
+            Strategy::Relaxed => (self.budget, 0),
+        };
+        let (order, mut first) = (self.options.order, None);
+        let watchdog = &mut |progress: Progress| {
+            // A search that keeps advancing through the history may continue.
+            let allowance = progress.events.saturating_mul(per_event) as u64;
+            self.may_continue(progress) && progress.visits < visits.saturating_add(allowance)
+        };
+        for model in &search.models {
+            match decide_with(model, search.searched(), order, strategy, watchdog) {
+                stuck @ Decision::Stuck(_) => _ = first.get_or_insert(stuck),
+                other => return other,
+            }
+        }
+        first.unwrap_or(Decision::Linearizable(vec![]))
+    }
+
+    /// Passes a counterexample that is not yet minimized to [`Options::found`].
+    fn announce(&mut self, found: Counterexample) {
+        (self.options.found)(&(self.result)(HistoryVerdict::Not(Box::new(found))));
+    }
+
+    /// Announces and minimizes a violation that a full search found.
+    fn explain_stuck(
+        &mut self,
+        search: KeySearch<'_>,
+        mut stuck: NotLinearizable<Opaque>,
+    ) -> Violation {
+        let (model, key, calls) = (&search.models[0], search.key, &search.calls);
+        if let Some(simplified) = &search.simplified {
+            stuck = simplified.map_to_original(stuck, calls);
+        }
+        self.announce(Counterexample::new(model, key.clone(), calls, &stuck));
+        // The models differ only in their initial states.
+        let states: Vec<Opaque> = search.models.iter().map(Model::init).collect();
+        let (effort, watchdog) = (self.options.explain, &mut *self.options.may_explain);
+        explain_from(model, &states, key, calls, &stuck, effort, watchdog).into()
+    }
+
+    /// Announces and minimizes a violation that was found by checking only a few parts of the
+    /// state, such as some members of a set.
+    fn explain_refuted<'m>(
+        &mut self,
+        search: &KeySearch<'m>,
+        refuted: Refuted<Erased<'m>>,
+    ) -> Violation {
+        let (whole, calls, stuck) = (&search.models[0], &refuted.calls, &refuted.stuck);
+        let model = refuted.model.as_ref().unwrap_or(whole);
+        self.announce(Counterexample {
+            looked_at: refuted.parts.clone(),
+            ..Counterexample::new(model, search.key.clone(), calls, stuck)
+        });
+        let (effort, watchdog) = (self.options.explain, &mut *self.options.may_explain);
+        if let Some(found) = whole.refute_prefix(&search.calls, stuck.call, watchdog) {
+            return search.violation(&found);
+        }
+        let mut found = explain(model, search.key.clone(), calls, stuck, effort, watchdog);
+        if found.about.is_empty() && !found.minimal.is_empty() {
+            found.about.clone_from(&refuted.parts);
+        }
+        found.looked_at = refuted.parts;
+        found.into()
+    }
 }

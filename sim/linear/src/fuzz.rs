@@ -6,8 +6,8 @@
 
 use crate::{
     AppendKv, Bank, Call, CallId, CallOf, Counter, Decision, IncrementalChecker, Model,
-    MultiRegister, Mutex, NEVER, Progress, Queue, Register, RegisterOp, RegisterResponse, Set,
-    Stack, UnorderedQueue, Value, decide, decide_from,
+    MultiRegister, Mutex, NEVER, NotLinearizable, Progress, Queue, Register, RegisterOp,
+    RegisterResponse, Set, Stack, UnorderedQueue, Value, decide, decide_from,
     erased::{Erased, OpaqueCall, erased},
     explain::{stays_linearizable, suffix},
     frontier::{Strategy, decide_with, visit_returns},
@@ -315,120 +315,96 @@ where
 
 fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, String> {
     let legal = some_order_exists(model, calls);
-    let show = || {
-        let line = |c: &OpaqueCall| {
-            let returned = if c.returned == NEVER {
-                "never".to_string()
-            } else {
-                c.returned.to_string()
-            };
-            format!(
-                "{}: {} [{}..{returned}]\n",
-                c.id,
-                model.show_call(&c.input, c.output.as_ref()),
-                c.invoked
-            )
-        };
-        calls.iter().map(line).collect::<String>()
+    let compare_all = || {
+        compare_searches(model, calls, legal)?;
+        compare_shortcuts(model, calls, legal)?;
+        compare_incremental(model, calls, legal)?;
+        match legal {
+            true => check_reductions(model, calls).map(|()| 0),
+            false => check_counterexample(model, calls),
+        }
     };
-    let mismatch = |what: String| {
-        Err(format!(
-            "{what}; according to brute force, the history is {}:\n{}",
-            if legal {
-                "linearizable"
-            } else {
-                "not linearizable"
-            },
-            show()
-        ))
+    let minimal = compare_all().map_err(|what| {
+        let not = if legal { "" } else { "not " };
+        let lines: String = calls.iter().map(|call| show_call(model, call)).collect();
+        format!("{what}; according to brute force, the history is {not}linearizable:\n{lines}")
+    })?;
+    Ok(Round {
+        legal,
+        calls: calls.len(),
+        minimal,
+    })
+}
+
+fn show_call(model: &Erased<'_>, call: &OpaqueCall) -> String {
+    let returned = match call.returned {
+        NEVER => "never".to_string(),
+        position => position.to_string(),
     };
-    let mut counterexample = 0;
-    match decide(model, calls, true, &mut unlimited) {
-        Decision::Unknown { .. } => return mismatch("the exact search returned no verdict".into()),
+    let shown = model.show_call(&call.input, call.output.as_ref());
+    format!("{}: {shown} [{}..{returned}]\n", call.id, call.invoked)
+}
+
+/// Compares the exact search, the approximate ones and the search of the simplified history.
+fn compare_searches(model: &Erased<'_>, calls: &[OpaqueCall], legal: bool) -> Result<(), String> {
+    let verify = |search: &str, decision| match decision {
+        Decision::Stuck(NotLinearizable { call, .. }) if legal => Err(format!(
+            "the {search} search reported a violation at call {call}"
+        )),
         Decision::Linearizable(_) if !legal => {
-            return mismatch("the exact search found a linearization".into());
+            Err(format!("the {search} search found a linearization"))
         }
-        Decision::Stuck(stuck) if legal => {
-            return mismatch(format!(
-                "the exact search reported a violation at call {}",
-                stuck.call
-            ));
-        }
-        Decision::Linearizable(order) => {
-            if let Err(why) = replay(model, calls, &order) {
-                return mismatch(format!(
-                    "the exact search returned the invalid order {order:?} ({why})"
-                ));
-            }
-        }
-        Decision::Stuck(_) => {
-            let (kept, relaxed, whole) = minimal_counterexample(model, calls);
-            counterexample = kept.len();
-            // The counterexample is invalid on its own only if no call was relaxed and it covers
-            // the whole state from the start of the history.
-            let part: Vec<OpaqueCall> = calls
-                .iter()
-                .filter(|c| kept.contains(&c.id))
-                .cloned()
-                .collect();
-            if kept.is_empty()
-                || (whole
-                    && relaxed == 0
-                    && (!has_no_order(model, &part) || some_order_exists(model, &part)))
-            {
-                return mismatch(format!("the counterexample {kept:?} is linearizable"));
-            }
-        }
+        Decision::Linearizable(order) => replay(model, calls, &order).map_err(|why| {
+            format!("the {search} search returned the invalid order {order:?} ({why})")
+        }),
+        Decision::Stuck(_) | Decision::Unknown { .. } => Ok(()),
+    };
+    match decide(model, calls, true, &mut unlimited) {
+        Decision::Unknown { .. } => return Err("the exact search returned no verdict".into()),
+        decision => verify("exact", decision)?,
     }
     for strategy in [Strategy::Relaxed, Strategy::Beam(1), Strategy::Beam(3)] {
         let watchdog = &mut |progress: Progress| progress.visits < APPROXIMATE_VISITS_MAX;
-        match decide_with(model, calls, true, strategy, watchdog) {
-            Decision::Stuck(stuck) if legal => {
-                return mismatch(format!(
-                    "the {strategy:?} search reported a violation at call {}",
-                    stuck.call
-                ));
-            }
-            Decision::Linearizable(order) => {
-                if let Err(why) = replay(model, calls, &order) {
-                    return mismatch(format!(
-                        "the {strategy:?} search returned the invalid order {order:?} ({why})"
-                    ));
-                }
-            }
-            Decision::Stuck(_) | Decision::Unknown { .. } => {}
-        }
+        let decision = decide_with(model, calls, true, strategy, watchdog);
+        verify(&format!("{strategy:?}"), decision)?;
     }
     if let Some(simplified) = model.simplify(calls) {
-        match decide(model, &simplified.calls, true, &mut unlimited) {
-            Decision::Linearizable(order) => {
-                let order = with_pairs(order, &simplified.calls, &simplified.pairs);
-                if let Err(why) = replay(model, calls, &order) {
-                    return mismatch(format!(
-                        "the simplified history gave the invalid order {order:?} ({why})"
-                    ));
-                }
-            }
-            Decision::Stuck(stuck) if legal => {
-                return mismatch(format!(
-                    "the simplified history has a violation at call {}",
-                    stuck.call
-                ));
-            }
-            Decision::Stuck(_) | Decision::Unknown { .. } => {}
+        let mut decision = decide(model, &simplified.calls, true, &mut unlimited);
+        if let Decision::Linearizable(order) = &mut decision {
+            *order = with_pairs(order.clone(), &simplified.calls, &simplified.pairs);
         }
+        verify("simplified", decision)?;
     }
+    Ok(())
+}
+
+/// Rechecks the minimal counterexample of an invalid history, and returns its size.
+fn check_counterexample(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<usize, String> {
+    let (kept, relaxed, whole) = minimal_counterexample(model, calls);
+    let mut part = calls.to_vec();
+    part.retain(|call| kept.contains(&call.id));
+    let has_order = || !has_no_order(model, &part) || some_order_exists(model, &part);
+    // The counterexample is invalid on its own only if no call was relaxed and it covers the whole
+    // state from the start of the history.
+    if kept.is_empty() || (whole && relaxed == 0 && has_order()) {
+        return Err(format!("the counterexample {kept:?} is linearizable"));
+    }
+    Ok(kept.len())
+}
+
+/// Compares the orders and refutations that the model finds without a search.
+fn compare_shortcuts(model: &Erased<'_>, calls: &[OpaqueCall], legal: bool) -> Result<(), String> {
     if let Some(order) = model.construct_order(calls) {
         // The checker would discard a wrong order after replaying it, but a model should not
         // construct one for a valid history.
         match replay(model, calls, &order) {
             Err(why) if legal => {
-                return mismatch(format!(
+                return Err(format!(
                     "`construct_order` returned the invalid order {order:?} ({why})"
                 ));
             }
             Ok(()) if !legal => {
-                return mismatch(format!(
+                return Err(format!(
                     "`construct_order` returned the valid order {order:?}"
                 ));
             }
@@ -443,75 +419,64 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
         at_returns.filter_map(|last| model.refute_prefix(calls, last, &mut unlimited));
     for found in model.refute(calls).into_iter().chain(prefix_refutations) {
         // The refuted calls must be invalid even if all other calls become indeterminate.
-        let relaxed = |c: &OpaqueCall| {
-            if found.calls.contains(&c.id) {
-                c.clone()
-            } else {
-                Call {
-                    output: None,
-                    returned: NEVER,
-                    ..c.clone()
-                }
-            }
-        };
-        let alone: Vec<OpaqueCall> = calls.iter().map(relaxed).collect();
+        let mut alone = calls.to_vec();
+        for call in alone.iter_mut().filter(|c| !found.calls.contains(&c.id)) {
+            (call.output, call.returned) = (None, NEVER);
+        }
         if legal || some_order_exists(model, &alone) {
-            return mismatch(format!(
+            return Err(format!(
                 "the model wrongly reported a violation among the calls {:?} ({})",
                 found.calls, found.why
             ));
         }
     }
-    if legal
-        && let Some(refuted) = refute_by_parts(model, calls, &mut unlimited)
-            .or_else(|| refute_by_pairs(model, calls, u64::MAX, &mut unlimited))
+    Ok(())
+}
+
+/// Checks that the reductions which minimize counterexamples keep a valid history valid.
+fn check_reductions(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<(), String> {
+    if let Some(refuted) = refute_by_parts(model, calls, &mut unlimited)
+        .or_else(|| refute_by_pairs(model, calls, u64::MAX, &mut unlimited))
     {
-        return mismatch(format!(
+        return Err(format!(
             "the history restricted to the parts {:?} is not linearizable",
             refuted.parts
         ));
     }
-    for every in [1, 2, 3].into_iter().filter(|_| legal) {
+    for every in [1, 2, 3] {
         // Vary the dropped call from one history to the next.
         let dropped =
             calls.iter().map(|call| call.invoked * every).sum::<usize>() % calls.len().max(1);
         if !calls.is_empty()
             && !stays_linearizable(model, calls, |i| every > 1 && i % every == 0, dropped)
         {
-            return mismatch(format!(
+            return Err(format!(
                 "the history is not linearizable after removing call {dropped} and making one call \
                  in {every} indeterminate"
             ));
         }
     }
-    if legal {
-        let mut all = vec![];
-        visit_returns(
-            model,
-            &[model.init()],
-            calls,
-            &mut |position, states| all.push((position, states)),
-            &mut unlimited,
-        );
-        for (position, states) in all {
-            if matches!(
-                decide_from(
-                    model,
-                    &states,
-                    &suffix::<Erased<'_>>(calls, position),
-                    &mut unlimited
-                ),
-                Decision::Stuck(_)
-            ) {
-                let states: Vec<String> =
-                    states.iter().map(|state| model.show_state(state)).collect();
-                return mismatch(format!(
-                    "the suffix after position {position} is not linearizable from the state {}",
-                    states.join(" or ")
-                ));
-            }
+    let mut all = vec![];
+    let visit = &mut |position, states| all.push((position, states));
+    visit_returns(model, &[model.init()], calls, visit, &mut unlimited);
+    for (position, states) in all {
+        let rest = suffix::<Erased<'_>>(calls, position);
+        if let Decision::Stuck(_) = decide_from(model, &states, &rest, &mut unlimited) {
+            let states: Vec<String> = states.iter().map(|state| model.show_state(state)).collect();
+            return Err(format!(
+                "the suffix after position {position} is not linearizable from the state {}",
+                states.join(" or ")
+            ));
         }
     }
+    Ok(())
+}
+
+fn compare_incremental(
+    model: &Erased<'_>,
+    calls: &[OpaqueCall],
+    legal: bool,
+) -> Result<(), String> {
     let mut stream = IncrementalChecker::new(model.clone());
     let mut events: Vec<(usize, bool, &OpaqueCall)> =
         calls.iter().map(|c| (c.invoked, false, c)).collect();
@@ -531,14 +496,10 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
     }
     stuck |= stream.finish().is_err();
     if stuck == legal {
-        return mismatch(format!(
+        return Err(format!(
             "the incremental checker found {}",
             if stuck { "a violation" } else { "no violation" }
         ));
     }
-    Ok(Round {
-        legal,
-        calls: calls.len(),
-        minimal: counterexample,
-    })
+    Ok(())
 }
