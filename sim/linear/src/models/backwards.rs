@@ -9,12 +9,11 @@
 //! number of times. That adds no branching. It also allows more than the real history does, so only
 //! a failure of this search is conclusive.
 
-use super::multi_register::{MultiRegister, Step};
 use crate::{
     call::{Call, CallId},
     decision::{Decision, Progress, Watchdog},
     frontier::decide,
-    model::{CallOf, Model, Refutation},
+    model::{Model, Refutation},
     raw::Value,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +23,25 @@ use std::collections::{BTreeMap, BTreeSet};
 const CALLS_MAX: usize = 512;
 
 type Registers = BTreeMap<Value, Value>;
+
+/// A step of a transaction.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Step {
+    /// Reads a register. Holds the key and the observed value, or `None` if that is unknown.
+    Read(Value, Option<Value>),
+    /// Writes a register. Holds the key and the value.
+    Write(Value, Value),
+}
+
+/// What the backward search needs from the forward model.
+pub(super) trait Forward:
+    Model<State = Registers, Input = Vec<Step>, Output = ()> + Clone + 'static
+{
+    /// Returns the initial value of a register.
+    fn initial_value(&self, key: &Value) -> &Value;
+}
+
+type Transaction = Call<Vec<Step>, ()>;
 
 /// An operation of the reversed history.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -39,10 +57,10 @@ enum ReversedOp {
 }
 
 /// The multi-register model, reversed in time.
-struct Backwards {
+struct Backwards<F> {
     /// The values written by each indeterminate call, in order of invocation.
     indeterminate: Vec<Registers>,
-    forward: MultiRegister,
+    forward: F,
 }
 
 /// The state of the backward search: the values that the registers must hold for the later reads to
@@ -53,7 +71,7 @@ struct Requirements {
     invoked: usize,
 }
 
-impl Model for Backwards {
+impl<F: Forward> Model for Backwards<F> {
     type State = Requirements;
     type Input = ReversedOp;
     type Output = ();
@@ -130,16 +148,15 @@ impl Model for Backwards {
 /// Looks for a small set of calls, up to the return of `last`, that is not linearizable whether or
 /// not the other calls took effect.
 pub(super) fn refute_prefix(
-    model: &MultiRegister,
-    calls: &[CallOf<MultiRegister>],
+    model: &impl Forward,
+    calls: &[Transaction],
     last: CallId,
     watchdog: Watchdog<'_>,
 ) -> Option<Refutation> {
     let end = calls.iter().find(|call| call.id == last)?.returned;
-    let mut before: Vec<&CallOf<MultiRegister>> =
-        calls.iter().filter(|call| call.invoked < end).collect();
+    let mut before: Vec<&Transaction> = calls.iter().filter(|call| call.invoked < end).collect();
     before.sort_by_key(|call| call.invoked);
-    let returned: Vec<&CallOf<MultiRegister>> = before
+    let returned: Vec<&Transaction> = before
         .iter()
         .copied()
         .filter(|call| call.returned <= end)
@@ -183,9 +200,9 @@ pub(super) fn refute_prefix(
 /// as indeterminate. If `from_start` is true, the required values must also match the initial
 /// state.
 fn refute_subset(
-    model: &MultiRegister,
-    all: &[&CallOf<MultiRegister>],
-    kept: &[&CallOf<MultiRegister>],
+    model: &impl Forward,
+    all: &[&Transaction],
+    kept: &[&Transaction],
     from_start: bool,
     watchdog: Watchdog<'_>,
 ) -> Option<String> {
@@ -225,7 +242,7 @@ fn refute_subset(
         invoked,
         returned,
     };
-    let of = |call: &&CallOf<MultiRegister>| {
+    let of = |call: &&Transaction| {
         let steps = call.input.iter().rev().cloned().collect();
         reversed_call(
             call.id,

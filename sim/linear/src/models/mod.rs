@@ -156,7 +156,7 @@ pub static MODELS: &[NamedModel] = &[
             queue::expand_drains(history, |history| {
                 check_history(
                     |_, _| vec![UnorderedQueue],
-                    unordered_queue::parse,
+                    queue::parse,
                     true,
                     history,
                     options,
@@ -172,7 +172,7 @@ pub static MODELS: &[NamedModel] = &[
             queue::expand_drains(history, |history| {
                 check_history(
                     |_, _| vec![PriorityQueue],
-                    priority_queue::parse,
+                    queue::parse,
                     true,
                     history,
                     options,

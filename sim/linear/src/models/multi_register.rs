@@ -1,5 +1,7 @@
 //! The model `multi-register`: several registers that are read and written in atomic transactions.
 
+pub use super::backwards::Step;
+use super::backwards::{self, Forward};
 use crate::{
     call::CallId,
     conversion::{InitialState, NilReads, Parsed, bad_input, bad_output},
@@ -9,15 +11,6 @@ use crate::{
     raw::{RawCall, RawOutcome, Value},
 };
 use std::collections::{BTreeMap, BTreeSet};
-
-/// A step of a transaction.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Step {
-    /// Reads a register. Holds the key and the observed value, or `None` if that is unknown.
-    Read(Value, Option<Value>),
-    /// Writes a register. Holds the key and the value.
-    Write(Value, Value),
-}
 
 /// Several registers that are read and written in atomic transactions. They start as nil by
 /// default.
@@ -59,9 +52,10 @@ impl MultiRegister {
     fn value<'s>(&'s self, state: &'s BTreeMap<Value, Value>, key: &Value) -> &'s Value {
         state.get(key).unwrap_or_else(|| self.initial_value(key))
     }
+}
 
-    /// Returns the initial value of a register.
-    pub(super) fn initial_value(&self, key: &Value) -> &Value {
+impl Forward for MultiRegister {
+    fn initial_value(&self, key: &Value) -> &Value {
         self.initial.value_of(Some(key)).unwrap_or(&Value::Nil)
     }
 }
@@ -173,7 +167,7 @@ impl Model for MultiRegister {
         last: CallId,
         watchdog: Watchdog<'_>,
     ) -> Option<Refutation> {
-        super::backwards::refute_prefix(self, calls, last, watchdog)
+        backwards::refute_prefix(self, calls, last, watchdog)
     }
 
     fn show_state(&self, state: &BTreeMap<Value, Value>) -> String {

@@ -1,11 +1,10 @@
 //! The model `priority-queue`: a queue whose dequeue returns the smallest value.
 
-use super::queue::{self, QueueOp};
+use super::queue::{Queue, QueueOp};
 use crate::{
-    conversion::{NilReads, Parsed},
     model::{Model, OpKind},
     old_hints::forward_old_hints,
-    raw::{RawCall, Value},
+    raw::Value,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -62,7 +61,7 @@ impl Model for PriorityQueue {
     }
 
     fn op_kind(&self, input: &QueueOp, output: Option<&Value>) -> OpKind {
-        super::Queue.op_kind(input, output)
+        Queue.op_kind(input, output)
     }
 
     fn depends_on(
@@ -70,11 +69,11 @@ impl Model for PriorityQueue {
         call: (&QueueOp, Option<&Value>),
         dependency: (&QueueOp, Option<&Value>),
     ) -> bool {
-        super::Queue.depends_on(call, dependency)
+        Queue.depends_on(call, dependency)
     }
 
     fn parts(&self, input: &QueueOp, output: Option<&Value>) -> Option<Vec<Value>> {
-        super::Queue.parts(input, output)
+        Queue.parts(input, output)
     }
 
     /// Drops the calls on values outside `kept`. This is sound because any subset of the values
@@ -85,7 +84,7 @@ impl Model for PriorityQueue {
         output: Option<&Value>,
         kept: &BTreeSet<Value>,
     ) -> Option<(QueueOp, Option<Value>)> {
-        super::Queue.restrict(input, output, kept)
+        Queue.restrict(input, output, kept)
     }
 
     fn show_state(&self, state: &Self::State) -> String {
@@ -97,12 +96,8 @@ impl Model for PriorityQueue {
     }
 
     fn show_call(&self, input: &QueueOp, output: Option<&Value>) -> String {
-        super::Queue.show_call(input, output)
+        Queue.show_call(input, output)
     }
 
     forward_old_hints!(may_lose_hope, nature, goes_with);
-}
-
-pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<QueueOp, Value> {
-    queue::parse(call, reads)
 }

@@ -294,19 +294,34 @@ pub(super) fn expand_drains(
 }
 
 pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<QueueOp, Value> {
-    let failed = matches!(call.end, RawOutcome::Failed(_));
-    Ok(Some(match &*call.kind {
-        "enqueue" if failed => return Ok(None),
-        "enqueue" => (QueueOp::Enqueue(call.input.clone()), Some(Value::Nil)),
-        "dequeue" => match &call.end {
-            RawOutcome::Ok(Some(value)) => (QueueOp::Dequeue, Some(value.clone())),
-            RawOutcome::Ok(None) | RawOutcome::Unknown => (QueueOp::Dequeue, None),
-            // A failure with the reason `empty` observed an empty queue.
-            RawOutcome::Failed(Some(Value::Text(why))) if &**why == "empty" => {
-                (QueueOp::Dequeue, Some(Value::Nil))
-            }
-            RawOutcome::Failed(_) => return Ok(None),
-        },
-        _ => return bad_input(call, "enqueue or dequeue"),
-    }))
+    match (&*call.kind, &call.end) {
+        // A failure with the reason `empty` observed an empty queue.
+        ("dequeue", RawOutcome::Failed(Some(Value::Text(why)))) if &**why == "empty" => {
+            Ok(Some((QueueOp::Dequeue, Some(Value::Nil))))
+        }
+        _ => parse_collection(
+            call,
+            ["enqueue", "dequeue"],
+            QueueOp::Enqueue,
+            QueueOp::Dequeue,
+        ),
+    }
+}
+
+/// Parses a call that inserts or removes a value. `names` has the names of these two operations.
+pub(super) fn parse_collection<I>(
+    call: &RawCall,
+    names: [&str; 2],
+    insert: fn(Value) -> I,
+    remove: I,
+) -> Parsed<I, Value> {
+    if !names.contains(&&*call.kind) {
+        return bad_input(call, &names.join(" or "));
+    }
+    Ok(match &call.end {
+        RawOutcome::Failed(_) => None,
+        _ if &*call.kind == names[0] => Some((insert(call.input.clone()), Some(Value::Nil))),
+        RawOutcome::Ok(value) => Some((remove, value.clone())),
+        RawOutcome::Unknown => Some((remove, None)),
+    })
 }

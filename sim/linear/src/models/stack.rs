@@ -1,12 +1,13 @@
 //! The model `stack`.
 
+use super::queue::parse_collection;
 use crate::{
     call::{Call, NEVER},
-    conversion::{NilReads, Parsed, bad_input},
+    conversion::{NilReads, Parsed},
     model::{CallOf, Model, OpKind, SimplifiedOf, Suspects},
     old_hints::forward_old_hints,
     persistent::Lifo,
-    raw::{RawCall, RawOutcome, Value},
+    raw::{RawCall, Value},
     refute::{Lifetime, SUSPECTS_MAX, lifetimes},
     simplify::{CollectionEffect, RemovalOrder, RemovalTimes, simplify},
 };
@@ -219,16 +220,5 @@ fn effect(call: &Call<StackOp, Value>) -> CollectionEffect<'_> {
 }
 
 pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<StackOp, Value> {
-    let failed = matches!(call.end, RawOutcome::Failed(_));
-    Ok(Some(match &*call.kind {
-        "push" | "pop" if failed => return Ok(None),
-        "push" => (StackOp::Push(call.input.clone()), Some(Value::Nil)),
-        "pop" => match &call.end {
-            RawOutcome::Ok(Some(value)) => (StackOp::Pop, Some(value.clone())),
-            RawOutcome::Ok(None) | RawOutcome::Unknown | RawOutcome::Failed(_) => {
-                (StackOp::Pop, None)
-            }
-        },
-        _ => return bad_input(call, "push or pop"),
-    }))
+    parse_collection(call, ["push", "pop"], StackOp::Push, StackOp::Pop)
 }

@@ -1,11 +1,10 @@
 //! The model `unordered-queue`.
 
-use super::queue::{self, QueueOp};
+use super::queue::{self, Queue, QueueOp};
 use crate::{
-    conversion::{NilReads, Parsed},
     model::{CallOf, Model, OpKind, SimplifiedOf},
     old_hints::forward_old_hints,
-    raw::{RawCall, Value},
+    raw::Value,
     simplify::{RemovalOrder, simplify},
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -78,7 +77,7 @@ impl Model for UnorderedQueue {
     }
 
     fn parts(&self, input: &QueueOp, output: Option<&Value>) -> Option<Vec<Value>> {
-        super::Queue.parts(input, output)
+        Queue.parts(input, output)
     }
 
     fn restrict(
@@ -87,7 +86,7 @@ impl Model for UnorderedQueue {
         output: Option<&Value>,
         kept: &BTreeSet<Value>,
     ) -> Option<(QueueOp, Option<Value>)> {
-        super::Queue.restrict(input, output, kept)
+        Queue.restrict(input, output, kept)
     }
 
     fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>> {
@@ -110,12 +109,8 @@ impl Model for UnorderedQueue {
     }
 
     fn show_call(&self, input: &QueueOp, output: Option<&Value>) -> String {
-        super::Queue.show_call(input, output)
+        Queue.show_call(input, output)
     }
 
     forward_old_hints!(may_lose_hope, nature, settled);
-}
-
-pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<QueueOp, Value> {
-    queue::parse(call, reads)
 }
