@@ -367,3 +367,21 @@ fn check_format_edn_still_exports() {
         ""
     );
 }
+
+#[test]
+fn primary_backup_scripts_accept_both_spellings_but_only_supported_operations() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = |system: &str, op: &str, code| {
+        let source = format!(
+            "format: 1\nname: x\nsystem: {system}\nduration: 2s\n\
+             workloads: [script: {{ ops: [{{ at: 1s, {op} }}] }}]\n"
+        );
+        fs::write(dir.path().join("x.yaml"), source).unwrap();
+        stdout(&dir, "plan x.yaml --seed 1", code)
+    };
+    for op in ["op: take", "ask: take"] {
+        assert!(plan("primary-backup", op, 0).contains("op: take"));
+    }
+    plan("primary-backup-kv", "get: k", 0);
+    plan("primary-backup-kv", "compact: 1", 2);
+}

@@ -13,6 +13,7 @@ use squall_env::{Env, LocalInstant, Net};
 use squall_etcd_model::{
     self as model,
     ops::{Op, Output},
+    workloads::SCRIPT_SYNTAX,
 };
 use squall_history::{Codec, NodeId, Observation, OpResponse, View};
 use squall_linear::RawHistory;
@@ -23,7 +24,7 @@ use squall_rpc::{
 use squall_run::{
     BoxFuture, Capabilities, Checker, Client, ClientContext, FinalReads, NodeContext, Pack, SimEnv,
 };
-use squall_scenario::workloads::WorkloadKind;
+use squall_scenario::workloads::{ScriptSyntax, WorkloadKind};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, LazyLock, Mutex, MutexGuard},
@@ -34,6 +35,19 @@ use tonic::{Request, Response, Status, client::Grpc};
 const SERVICE: &str = "squall.primary_backup.Store";
 const EXECUTE: &str = "/squall.primary_backup.Store/Execute";
 const REPLICATE: &str = "/squall.primary_backup.Store/Replicate";
+
+/// The part of etcd's script syntax that this store supports.
+static SCRIPT: ScriptSyntax = ScriptSyntax {
+    about: "get: KEY; put: { key, value }; \
+            cas: { key, expect, value } (omit expect to require an absent key)",
+    keys: &["get", "put", "cas"],
+    schemas: |vocabulary| {
+        let mut all = (SCRIPT_SYNTAX.schemas)(vocabulary);
+        all.retain(|key, _| SCRIPT.keys.contains(&key.as_str()));
+        all
+    },
+    ..SCRIPT_SYNTAX
+};
 
 /// A client request: a get if `value` is `None`, a compare-and-swap if `compare` is true, and
 /// otherwise a put.
@@ -179,11 +193,10 @@ impl Pack for PrimaryBackupKv {
 
     fn workloads(&self) -> &'static [WorkloadKind] {
         static SUPPORTED: LazyLock<Vec<WorkloadKind>> = LazyLock::new(|| {
-            model::workloads::ALL
-                .iter()
-                .filter(|kind| ["register", "script"].contains(&kind.name))
-                .copied()
-                .collect()
+            let mut kinds = model::workloads::ALL.to_vec();
+            kinds.retain(|kind| kind.name == "register");
+            kinds.push(WorkloadKind::script(&SCRIPT));
+            kinds
         });
         &SUPPORTED
     }

@@ -23,19 +23,19 @@ const OPS: &[(&str, TicketOp)] = &[("take", TicketOp::Take), ("last", TicketOp::
 
 /// The YAML syntax of an operation in a `script` workload.
 static SCRIPT_SYNTAX: ScriptSyntax = ScriptSyntax {
-    example: "script: { ops: [ { at: 1s, ask: take }, { client: 2, at: 1200ms, ask: last } ] }",
-    about: "ask: take or last",
-    keys: &["ask"],
+    example: "script: { ops: [ { at: 1s, op: take }, { client: 2, at: 1200ms, op: last } ] }",
+    about: "op: take or last; formerly `ask`",
+    keys: &["op", "ask"],
     read: |decoder, _, node| decoder.word(node, "take or last", OPS).map(Op::new),
     write: |op| {
         op.get::<TicketOp>()
-            .map(|op| ("ask", squall_history::OpRequest::verb(op).into()))
+            .map(|op| ("op", squall_history::OpRequest::verb(op).into()))
     },
     schemas: |_| {
         let names: Vec<_> = OPS.iter().map(|(name, _)| name).collect();
-        [("ask".to_string(), json!({ "enum": names }))]
-            .into_iter()
-            .collect()
+        let op = ("op".into(), json!({ "enum": names }));
+        let ask = ("ask".into(), json!({ "enum": names, "deprecated": true }));
+        [op, ask].into_iter().collect()
     },
     probe: &|_| Op::new(TicketOp::Last),
     renamed: |op, _| op.clone(),

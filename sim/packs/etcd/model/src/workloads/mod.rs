@@ -17,6 +17,7 @@ mod wait_queue;
 mod watch;
 
 pub use requests::Requests;
+pub use script::SYNTAX as SCRIPT_SYNTAX;
 use squall_scenario::workloads::WorkloadKind;
 
 /// All workloads, in the order in which the documentation lists them.

@@ -31,7 +31,7 @@ pub(crate) const KEYS: [&str; 11] = [
 ];
 
 /// The functions that parse, write and document script operations.
-pub(super) static SYNTAX: ScriptSyntax = ScriptSyntax {
+pub static SYNTAX: ScriptSyntax = ScriptSyntax {
     example: "script: { ops: [ { at: 1s, put: { key: k1, value: a } }, { client: 2, at: 1200ms, \
         get: k1 } ] }",
     about: "get: KEY; put: { key, value }; \
