@@ -4,7 +4,7 @@ use crate::{request::Request, spec::Returns};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use squall_history::abbreviate;
-use std::fmt;
+use std::{collections::BTreeMap, fmt};
 
 /// The number of items that are displayed from the end of a list.
 const ITEMS_SHOWN: usize = 8;
@@ -30,6 +30,8 @@ pub enum Response {
     Token(i64),
     /// The list that each step of a transaction read. It is empty for an append.
     Steps(Vec<Vec<String>>),
+    /// An integer for each name, such as the balance of each account.
+    Counts(BTreeMap<String, i64>),
 }
 
 impl Response {
@@ -54,6 +56,10 @@ impl Response {
                     _ => text(value)?.parse().ok().map(Response::Count),
                 }),
                 "an integer or null",
+            ),
+            Returns::Counts => (
+                value.and_then(counts).map(Response::Counts),
+                "an object of integers, or a list of [name, integer] pairs",
             ),
             Returns::List | Returns::Set => (
                 value.and_then(list).map(|mut values| {
@@ -89,6 +95,14 @@ impl Response {
         matches!(self, Response::Applied(true) | Response::Token(_))
     }
 
+    /// Returns whether this has a number that an empty object would not have.
+    pub(crate) fn has_count(&self) -> bool {
+        match self {
+            Response::Counts(counts) => !counts.is_empty(),
+            other => matches!(other, Response::Count(1..)),
+        }
+    }
+
     /// Returns the values that step number `step` of the request observed.
     pub(crate) fn values(&self, step: usize) -> &[String] {
         match self {
@@ -117,6 +131,31 @@ fn list(value: &Json) -> Option<Vec<String>> {
         Json::Null => Some(Vec::new()),
         _ => value.as_array()?.iter().map(text).collect(),
     }
+}
+
+/// Returns the keys and values of all nested objects and lists, in order.
+fn flatten(value: &Json) -> Vec<Option<String>> {
+    match value {
+        Json::Array(items) => items.iter().flat_map(flatten).collect(),
+        Json::Object(entries) => entries
+            .iter()
+            .flat_map(|(key, value)| [Some(key.clone()), text(value)])
+            .collect(),
+        _ => vec![text(value)],
+    }
+}
+
+fn counts(value: &Json) -> Option<BTreeMap<String, i64>> {
+    let mut counts = BTreeMap::new();
+    for pair in flatten(value).chunks(2).filter(|_| !value.is_null()) {
+        let [Some(name), Some(count)] = pair else {
+            return None;
+        };
+        if counts.insert(name.clone(), count.parse().ok()?).is_some() {
+            return None;
+        }
+    }
+    Some(counts)
 }
 
 fn steps(request: &Request, value: &Json) -> Option<Response> {
@@ -156,6 +195,10 @@ impl fmt::Display for Response {
             Response::Value(Some(value)) => write!(f, "{}", show(value)),
             Response::List(values) => write!(f, "{}", show_list(values)),
             Response::Count(count) => write!(f, "{count}"),
+            Response::Counts(counts) => {
+                let entries = counts.iter().map(|(key, n)| format!("{}: {n}", show(key)));
+                write!(f, "{{{}}}", Vec::from_iter(entries).join(", "))
+            }
             Response::Applied(applied) => write!(f, "{applied}"),
             Response::Token(token) => write!(f, "token {token}"),
             Response::Steps(steps) => {

@@ -155,6 +155,8 @@ pub enum Returns {
     Value,
     /// An integer.
     Count,
+    /// An integer for each of several names.
+    Counts,
     /// Values in order.
     List,
     /// Values in any order.

@@ -175,7 +175,7 @@ fn misreads(view: &View<'_>, objects: &[Object<'_>]) -> Option<String> {
     let reads = || objects.iter().flat_map(Object::reads);
     let values = || reads().flat_map(|read| read.observed.iter().map(move |value| (read, value)));
     if values().any(|(_, value)| written.contains(value.as_str()))
-        || reads().any(|read| matches!(read.call.response, Some(Response::Count(1..))))
+        || reads().any(|read| read.call.response.is_some_and(Response::has_count))
     {
         return None;
     }

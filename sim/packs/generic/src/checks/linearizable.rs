@@ -5,8 +5,8 @@ use squall_judge::Checker;
 
 pub(super) const CHECKER: Checker = Checker {
     name: "linearizable",
-    about: "registers, sets, counters and queues behave as if each operation took effect at one \
-            instant between its request and its response",
+    about: "objects behave as if each operation took effect at one instant between its request \
+            and its response",
     client_side: true,
     prefix: true,
     applies: &|view| {

@@ -47,6 +47,10 @@ pub(crate) fn list(values: &[String]) -> Value {
     Value::List(values.iter().map(|value| Value::text(value)).collect())
 }
 
+pub(crate) fn map(counts: &BTreeMap<String, i64>) -> Value {
+    Value::map(counts.iter().map(|(k, n)| (Value::text(k), Value::Int(*n))))
+}
+
 pub(crate) fn raw_call(call: Call<'_>, process: Value) -> RawCall {
     let request = call.request;
     let value = Some(&*request.value).filter(|value| !value.is_empty());
@@ -56,6 +60,7 @@ pub(crate) fn raw_call(call: Call<'_>, process: Value) -> RawCall {
         Some(response) => RawOutcome::Ok(match response {
             Response::Done | Response::Absent | Response::Applied(_) | Response::Steps(_) => None,
             Response::Value(value) => Some(value.as_deref().map_or(Value::Nil, Value::text)),
+            Response::Counts(counts) => Some(map(counts)),
             Response::List(values) => Some(list(values)),
             Response::Count(number) | Response::Token(number) => Some(Value::Int(*number)),
         }),

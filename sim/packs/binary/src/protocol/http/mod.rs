@@ -275,7 +275,7 @@ fn result(
 ) -> Result<Response, String> {
     let extractor = template.value.as_ref();
     let value = match request.operation().returns {
-        Returns::Set | Returns::List => extract::list(extractor, response)?,
+        Returns::Set | Returns::List | Returns::Counts => extract::list(extractor, response)?,
         Returns::Value | Returns::Count => extract::single(extractor, response)?,
         Returns::Applied | Returns::Grant if extractor.is_some() => {
             extract::flag(extractor, response)?
