@@ -28,6 +28,7 @@ mod response;
 mod script;
 mod spec;
 mod workloads {
+    pub(crate) mod bank;
     pub(crate) mod counter;
     pub(crate) mod list_append;
     pub(crate) mod lock;
@@ -51,4 +52,5 @@ static WORKLOADS: &[definition::Definition] = &[
     workloads::queue::WORKLOAD,
     workloads::lock::WORKLOAD,
     workloads::list_append::WORKLOAD,
+    workloads::bank::WORKLOAD,
 ];

@@ -42,6 +42,10 @@ enum Fault {
     TokenReset,
     /// Transactions read from the state of 3 operations ago.
     OldSnapshots,
+    /// Some transfers do not credit their destination.
+    HalfTransfers,
+    /// Transfers do not check the balance.
+    Overdrafts,
     /// Releases are acknowledged but have no effect.
     StuckLocks,
     /// This operation always fails.
@@ -102,7 +106,38 @@ impl Store {
         old.get(key).cloned().unwrap_or_default()
     }
 
+    /// Stores a bank as a list of changes, such as `2 -30`.
+    fn apply_to_bank(&mut self, request: &Request) -> Response {
+        let balances = |changes: &[String]| {
+            let mut all = BTreeMap::new();
+            for (account, change) in changes.iter().filter_map(|it| it.split_once(' ')) {
+                *all.entry(account.to_string()).or_insert(100) += change.parse::<i64>().unwrap();
+            }
+            all
+        };
+        let fields = ["from", "to", "amount"].map(|name| request.number(name));
+        let [Some(from), Some(to), Some(amount)] = fields else {
+            return Response::Counts(match self.fault {
+                Fault::WrappedReads => [("rows".to_string(), 5)].into(),
+                _ => balances(&self.read(&request.key)),
+            });
+        };
+        let changes = self.data.entry(request.key.clone()).or_default();
+        let balance = balances(changes).remove(&from.to_string()).unwrap_or(100);
+        if balance < amount && self.fault != Fault::Overdrafts {
+            return Response::Applied(false);
+        }
+        changes.push(format!("{from} -{amount}"));
+        if self.fault != Fault::HalfTransfers || self.rng.ratio(7, 8) {
+            changes.push(format!("{to} {amount}"));
+        }
+        Response::Applied(true)
+    }
+
     fn apply(&mut self, request: &Request) -> Response {
+        if request.names().0 == "bank" {
+            return self.apply_to_bank(request);
+        }
         if request.op == Verb::Read {
             let is_behind = match self.fault {
                 Fault::EmptyReplica | Fault::EmptyThenSilentReplica => true,
@@ -387,6 +422,8 @@ fn a_correct_service_passes_every_workload_despite_unknown_outcomes() {
         "lock: { keys: 2 }",
         "list-append: {}",
         "list-append: { max_steps: 4 }",
+        "bank: {}",
+        "bank: { keys: 2, accounts: 2, isolation: serializable }",
     ] {
         assert_valid(workload, Fault::None);
         assert_valid(workload, Fault::Timeouts);
@@ -414,6 +451,7 @@ fn lost_writes_are_found_under_every_guarantee() {
         "counter: { consistency: eventual }",
         "queue: { delivery: at-least-once }",
         "list-append: { isolation: read-committed }",
+        "bank: { isolation: snapshot-isolation }",
     ] {
         assert_violates(workload, Fault::DataLoss, "durable", "lost-write");
     }
@@ -548,6 +586,33 @@ fn transactions_are_checked_at_their_isolation_level() {
 }
 
 #[test]
+fn a_bank_keeps_its_total_and_has_no_overdrafts() {
+    let (strict, weak) = ("bank: {}", "bank: { isolation: serializable, settle: 40s }");
+    assert_violates(weak, Fault::HalfTransfers, "balances", "wrong-total");
+    assert_violates(weak, Fault::Overdrafts, "balances", "negative-balance");
+    assert_violates(strict, Fault::StaleReads, "linearizable", "no-order");
+    assert_valid(weak, Fault::StaleReads);
+    assert_misconfigured(weak, Fault::BlindReads, "no read ever returned");
+    assert_misconfigured(weak, Fault::WrappedReads, "instead of account numbers");
+}
+
+#[test]
+fn balances_can_be_an_object_or_rows() {
+    let read = serde_json::from_str(r#"{"workload":"bank","op":"read"}"#).unwrap();
+    let shown = |text: &str| {
+        let response = Response::from_json(&read, Some(&text.parse().unwrap()));
+        response.ok().map(|response| response.to_string())
+    };
+    for text in [r#"{"1":90,"2":"110"}"#, "[[2,110],[1,90.0]]"] {
+        assert_eq!(shown(text).unwrap(), "{1: 90, 2: 110}");
+    }
+    assert_eq!(shown("null").unwrap(), "{}");
+    for text in ["7", r#"{"1":null}"#, "[[1,90],[1,110]]", "[[1,0.5]]"] {
+        assert_eq!(shown(text), None, "{text}");
+    }
+}
+
+#[test]
 fn a_misconfigured_client_gets_an_explanation_instead_of_a_verdict() {
     let rejected = "405 Method Not Allowed";
     for fault in [
@@ -574,7 +639,13 @@ fn scripts_run_and_are_validated() {
     let script = |op: &str| format!("script: {{ ops: [{{ at: 0s, op: {{ {op} }} }}] }}");
     let add = script("workload: set, op: add, key: s, value: 7");
     assert_valid(&add, Fault::None);
+    let transfer = "workload: bank, op: transfer, key: b, from: 1, to: 2, amount: 5";
+    assert_valid(&script(transfer), Fault::None);
     for (op, expected) in [
+        ("workload: bank, op: transfer, key: b", "needs `from`"),
+        ("workload: set, op: read, key: s, to: 1", "takes no `to`"),
+        ("workload: bank, op: transfer, amont: 1", "mean `amount`"),
+        ("workload: bnk, op: read", "mean `bank`"),
         ("workload: set, op: cas, key: s", "`set` has no `cas`"),
         ("workload: set, op: add, key: s", "`add` needs `value`"),
         (

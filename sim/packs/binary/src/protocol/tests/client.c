@@ -1,4 +1,4 @@
-// A client program for the registers of server.c. The argument selects a behavior.
+// A client program for the registers and accounts of server.c. The argument selects a behavior.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -12,10 +12,16 @@ static void field(const char *line, const char *key, char *value) {
     if (found) sscanf(found + strlen(key), ":\"%31[^\"]", value);
 }
 
+static int number(const char *line, const char *key) { return atoi(strstr(line, key) + strlen(key) + 1); }
+
 static void perform(const char *line) {
     char op[32] = "", key[32] = "", value[32] = "", host[32] = "", response[256] = "";
     field(line, "\"op\"", op), field(line, "\"key\"", key);
     field(line, "\"value\"", value), field(line, "\"host\"", host);
+    int is_bank = !strncmp(key, "bank", 4), is_transfer = !strcmp(op, "transfer");
+    if (is_transfer)
+        snprintf(value, sizeof value, "[%d,%d,%d]", number(line, "\"from\""), number(line, "\"to\""),
+                 number(line, "\"amount\""));
     struct sockaddr_in address = {AF_INET, htons(80), {inet_addr(host)}, {0}};
     int fd = socket(AF_INET, SOCK_STREAM, 0), status = 0;
     if (connect(fd, (void *)&address, sizeof address)) {
@@ -23,10 +29,12 @@ static void perform(const char *line) {
         close(fd);
         return;
     }
-    dprintf(fd, "%s /kv/%s HTTP/1.0\r\nContent-Length: %zu\r\n\r\n%s", strcmp(op, "read") ? "PUT" : "GET", key,
-            strlen(value), value);
+    dprintf(fd, "%s /%s%s HTTP/1.0\r\nContent-Length: %zu\r\n\r\n%s", strcmp(op, "read") ? "PUT" : "GET",
+            is_bank ? "bank" : "kv/", is_bank ? "" : key, strlen(value), value);
     if (read(fd, response, sizeof response - 1) <= 0 || sscanf(response, "HTTP/1.%*d %d", &status) != 1)
         puts("{\"outcome\":\"unknown\"}");
+    else if (is_transfer)
+        printf("{\"outcome\":\"ok\",\"value\":%s}\n", status == 200 ? "true" : "false");
     else if (status == 200)
         printf("{\"outcome\":\"ok\",\"value\":%s}\n", strstr(response, "\r\n\r\n") + 4);
     else

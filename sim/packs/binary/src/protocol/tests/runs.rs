@@ -106,6 +106,24 @@ fn both_protocols_pass_a_correct_store_repeatably_and_detect_lost_data() {
 }
 
 #[test]
+fn both_protocols_detect_a_bank_that_shows_half_a_transfer() {
+    let programs = Programs::build();
+    let templates = "bank: { read: GET /bank, transfer: { method: PUT, path: /bank, \
+                     json: ['{from:number}', '{to:number}', '{amount:number}'] } }";
+    let load = "workloads: [bank: { clients: 2, accounts: 3, max_amount: 100, think: 30ms }]";
+    for client in [
+        http(templates),
+        program("plain").replace("register", "bank"),
+    ] {
+        let run = |server| programs.run(server, &client, &[ONE_NODE, load]).unwrap();
+        assert_eq!(run("plain").expect(VerdictKind::Valid).unknown(""), 0);
+        let verdicts = run("no-isolation").expect(VerdictKind::Invalid).verdicts;
+        let is_found = verdicts.iter().any(|(_, verdict)| matches!(verdict, Verdict::Invalid(witness) if witness.kind == "wrong-total"));
+        assert!(is_found, "{verdicts:#?}");
+    }
+}
+
+#[test]
 fn responses_can_have_any_framing() {
     let programs = Programs::build();
     for server in ["chunked", "http-1.0", "close-idle"] {

@@ -1,5 +1,5 @@
-// An HTTP store for the tests, with registers at /kv/kN and a counter at /count. It keeps its data
-// in memory. The first argument selects a behavior, and the second is the node's name.
+// An HTTP store for the tests, with registers at /kv/kN, a counter at /count and accounts at /bank. It
+// keeps its data in memory. The first argument selects a behavior, and the second is the node's name.
 #define _GNU_SOURCE
 #include <netinet/in.h>
 #include <pthread.h>
@@ -11,7 +11,7 @@
 
 static const char *mode, *name;
 static char values[10][64];
-static int count, has_table;
+static int count, has_table, balances[] = {0, 100, 100, 100};
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
 static int is(const char *wanted) { return !strcmp(mode, wanted); }
@@ -26,6 +26,17 @@ static int perform(const char *method, const char *path, const char *body, char 
         sprintf(result, "%d\n", count += !is_read);
         if (is_read) return 200;
         return is("hang-up") && count % 5 == 0 ? 0 : is("see-other") && count % 5 == 0 ? 302 : 200;
+    }
+    if (!strcmp(path, "/bank")) {
+        int from, to, amount;
+        sprintf(result, "{\"1\":%d,\"2\":%d,\"3\":%d}", balances[1], balances[2], balances[3]);
+        if (is_read) return 200;
+        if (sscanf(body, "[%d,%d,%d]", &from, &to, &amount) != 3) return 422;
+        if (balances[from] < amount) return 409;
+        balances[from] -= amount;
+        if (is("no-isolation")) pthread_mutex_unlock(&mutex), usleep(30000), pthread_mutex_lock(&mutex);
+        balances[to] += amount;
+        return 200;
     }
     if (sscanf(path, "/kv/k%1d", &key) != 1) return 404;
     if (is_read) {
