@@ -1,7 +1,7 @@
 //! Every command reads scenarios and plans in the same encodings, and every flag has the same
 //! grammar for durations and sizes.
 
-use crate::support::{binary, expect_exit, quick, squall, text};
+use crate::support::{binary, commands_in, expect_exit, quick, squall, text};
 use std::{
     fs,
     io::Write,
@@ -186,14 +186,7 @@ fn flags(command: &[String]) -> Vec<Flag> {
         .split("\n      --")
         .filter_map(entry)
         .collect();
-    let lines = section("Commands:\n")
-        .lines()
-        .take_while(|line| !line.is_empty())
-        .filter(|line| !line.starts_with("   "));
-    for name in lines
-        .filter_map(|line| line.split_whitespace().next())
-        .filter(|name| *name != "help")
-    {
+    for name in commands_in(&help) {
         all.extend(flags(&[command, &[name.to_string()]].concat()));
     }
     all

@@ -4,6 +4,7 @@
 
 mod commands;
 mod format;
+mod help;
 mod seed_range;
 mod sweep_report;
 mod system_file;
@@ -12,7 +13,7 @@ mod terminal;
 pub use squall_engine::Exit;
 use squall_engine::{Systems, process};
 
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use squall_run::Pack;
 use std::{process::ExitCode, sync::Arc};
 use system_file::{SystemOptions, WithSystem};
@@ -39,12 +40,11 @@ enum Command {
     Replay(WithSystem<commands::replay::Args>),
     /// Find the smallest plan that still fails in the same way
     Shrink(WithSystem<commands::shrink::Args>),
-    /// Find out which faults and fault targets a failure depends on, and when the failure became
-    /// inevitable
+    /// Find the faults and targets that a failure needs, and when it became inevitable
     Explain(WithSystem<commands::explain::Args>),
     /// Combine the results of a sweep that was split with --shard
     Merge(commands::merge::Args),
-    /// Generate jobs that run sweeps on a schedule, and track the failures that they find over time
+    /// Generate jobs for scheduled sweeps, and track their failures over time
     Night(commands::night::Args),
     /// Measure the runs and CPU time that scenarios need to detect each planted bug
     Score(commands::score::Args),
@@ -71,17 +71,16 @@ enum Command {
     /// Write the bundled scenarios: tutorial, smoke, nightly and more
     #[cfg(feature = "etcd")]
     Examples(commands::examples::Args),
-    /// Write the files for testing your own service: an unmodified program, or a Rust harness
+    /// Write the files for testing your service: an unmodified program, or a Rust harness
     Init(commands::init::Args),
     /// Print the JSON Schema for scenarios, for use in editors
     Schema(commands::schema::Args),
-    /// List systems, faults, workloads, checkers, models, bugs, targets, events, failpoints or
-    /// formats, or print the scenario reference
+    /// List faults, workloads, checkers, bugs and more, or print the scenario reference
     List(WithSystem<commands::list::Args>),
     /// Benchmark the simulator or the linearizability checker
     #[cfg(feature = "etcd")]
     Bench(commands::bench::Args),
-    /// Check that this computer can run unmodified binaries, and show how to fix what is missing
+    /// Check that this computer can run unmodified binaries, and suggest fixes
     #[cfg(feature = "etcd")]
     Doctor(WithSystem<commands::doctor::Args>),
     /// Print a shell completion script
@@ -126,7 +125,8 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
     if let Some(code) = squall_engine::serve_if_worker(&systems) {
         return code;
     }
-    let cli = match Cli::try_parse() {
+    let matches = help::grouped(Cli::command()).try_get_matches();
+    let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(e) => {
             // clap also returns `--help` and `--version` as errors.

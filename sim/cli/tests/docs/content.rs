@@ -4,7 +4,7 @@ use super::{
     markdown::Page,
     repository::{Problem, Repository, assert_none, assert_reported},
 };
-use crate::support::{expect_exit, scenarios, squall};
+use crate::support::{commands_in, expect_exit, scenarios, squall};
 
 const SIZE_LIMITS_KB: &[(&str, usize)] = &[
     ("README.md", 7),
@@ -93,14 +93,7 @@ fn rust_in_the_service_guide_comes_from_the_template() {
 #[test]
 fn every_subcommand_is_in_the_command_reference() {
     let help = expect_exit(&squall(&scenarios(), &["--help"]), 0);
-    let section = help
-        .lines()
-        .skip_while(|line| *line != "Commands:")
-        .skip(1)
-        .take_while(|line| !line.is_empty());
-    // Wrapped descriptions are indented further than names.
-    let names = section.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
-    let names: Vec<&str> = names.filter(|name| !matches!(*name, "" | "help")).collect();
+    let names = commands_in(&help);
     assert!(
         names.contains(&"run") && names.contains(&"completions"),
         "cannot find the subcommands in:\n{help}"

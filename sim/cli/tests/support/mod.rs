@@ -144,6 +144,15 @@ pub fn expect_exit(output: &Output, code: i32) -> String {
     out
 }
 
+/// Returns the commands that the output of `-h` lists, apart from `help`.
+pub fn commands_in(help: &str) -> Vec<&str> {
+    let lines = help.lines().take_while(|line| *line != "Options:");
+    lines
+        .filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
+        .filter(|name| name.starts_with(char::is_lowercase) && *name != "help")
+        .collect()
+}
+
 /// Returns a scenario that passes quickly. `extra` is appended to it.
 pub fn quick(name: &str, extra: &str) -> String {
     format!(
