@@ -67,6 +67,12 @@ install_debian() {
   dpkg -s "$@" >/dev/null 2>&1 || { "${install[@]}" || { apt-get update && "${install[@]}"; }; } >/dev/null || skip "cannot install $*"
 }
 
+# install_conda PACKAGE VERSION: installs a package from conda-forge into $tools/PACKAGE-VERSION, unless it is there.
+install_conda() {
+  compgen -G "$tools/$1-$2/conda-meta/$1-$2*.json" >/dev/null ||
+    micromamba create --yes --quiet --prefix "$tools/$1-$2" --channel conda-forge "$1=$2" || skip "cannot install $1 $2 with micromamba"
+}
+
 # Sets SQUALL_ETCD_34 and SQUALL_ETCD_35 to directories with the etcd of two Debian releases.
 fetch_etcd() {
   unpack_debian bookworm "$tools/etcd34" usr/bin/etcd etcd-server etcd-client

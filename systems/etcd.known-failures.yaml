@@ -86,7 +86,7 @@ known_failures:
     fingerprint: lease/early
     scenario: binaries-swarm
     event: node-restarted
-    link: docs/findings/etcd-swarm/restarted-leader-lease.yaml
+    link: docs/findings/etcd-swarm/README.md
     until: 2027-12-31
   - about: An ignored membership change extends every lease.
     fingerprint: lease/left-too-much

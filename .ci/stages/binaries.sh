@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Unmodified etcd runs under faults, repeats exactly and shows its known bugs, and the files of `squall init --binary` work.
-# shellcheck source=.ci/lib.sh
-source "$(dirname "$0")/../lib.sh"
+# Unmodified etcd runs under faults and repeats exactly, the findings for etcd and Redis reproduce, and the files of `squall init --binary` work.
+# shellcheck source=.ci/binary-examples.sh
+source "$(dirname "$0")/../binary-examples.sh"
 
 fetch_etcd
 build_release
@@ -39,6 +39,18 @@ watches=(squall sweep scenarios/binaries/watches.yaml "${etcd[@]}" --count 4 --r
 expect_exit 1 "${watches[@]}" --node-binary "$SQUALL_ETCD_34/etcd"
 expect_output 'FAIL  watch/'
 expect_exit 0 "${watches[@]}"
+
+echo "The plans of the findings still fail"
+etcd34=("${etcd[@]}" --node-binary "$SQUALL_ETCD_34/etcd")
+reproduce watch/overtaken etcd-watch-bugs/progress.yaml "${etcd34[@]}"
+reproduce watch/left-out etcd-watch-bugs/compaction.yaml "${etcd34[@]}"
+reproduce mutual-exclusion/held-without-place etcd-lock-after-expiry/plan.yaml "${etcd34[@]}"
+reproduce lease/left-too-much etcd-swarm/unbounded-ttl.yaml "${etcd34[@]}"
+reproduce lease/never-ends etcd-swarm/wall-clock-lease.yaml "${etcd34[@]}"
+reproduce lease/left-too-much etcd-swarm/ignored-conf-change.yaml "${etcd[@]}"
+reproduce replicas-equal/divergence-at-the-end etcd-txn-divergence/plan.yaml "${etcd[@]}"
+install_debian redis-server python3-redis
+reproduce durable/lost-write redis-sentinel-lost-writes/plan.yaml --system systems/redis/system.yaml
 
 echo "A generated job passes despite etcd's known failures"
 squall night init --scheduler cron "${etcd[@]}" --node-binary "$SQUALL_ETCD_34/etcd" --count 4 scenarios/binaries/{watches,transactions}.yaml

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Linters (shellcheck, ruff, mypy) on every script that is not listed in .ci/unlinted.
+# Linters (shellcheck, ruff, mypy, ESLint, tsc) on every script that is not listed in .ci/unlinted.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -9,12 +9,16 @@ linters=$tools/linters
 # The types of the libraries that the example clients import.
 "$linters/bin/pip" --quiet install --no-deps types-redis==4.6.0.20241004 --requirement systems/nats/requirements.txt ||
   skip "cannot install the libraries of the example clients"
+command -v npm >/dev/null || install_debian npm
+npm install --silent --no-audit --ignore-scripts --prefix "$work/js" eslint@9.39.1 @eslint/js@9.39.1 typescript@5.9.3 @types/node@18.19.130 ||
+  skip "cannot install the linters for JavaScript"
 
-shell=() python=() python_source=()
+shell=() python=() python_source=() javascript=()
 while IFS= read -r file; do
   [ -f "$file" ] || continue
   case "$file $(head -c 80 "$file" | tr -d '\0' | sed -n '1{/^#!/p}')" in
     *".sh "* | *" #!"*sh) shell+=("$file") ;;
+    *".js "* | *.[cm]"js "*) javascript+=("$file") ;;
     *".py "* | *" #!"*python*)
       python+=("$file")
       [[ $file == */tests/* || $file == */test_*.py ]] || python_source+=("$file")
@@ -27,4 +31,9 @@ done < <(git ls-files --cached --others --exclude-standard | grep -vxFf .ci/unli
 for file in "${python_source[@]}"; do
   "$linters/bin/mypy" --strict --cache-dir "$work/mypy" "$file"
 done
-echo "checked ${#shell[@]} shell scripts and ${#python[@]} Python files"
+# The files are copied, so that their imports resolve to the installed packages.
+cp --parents "${javascript[@]}" "$work/js"
+cd "$work/js"
+node_modules/.bin/eslint --config .ci/eslint.config.mjs --max-warnings 0 "${javascript[@]}"
+node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --module nodenext "${javascript[@]}"
+echo "checked ${#shell[@]} shell scripts, ${#python[@]} Python files and ${#javascript[@]} JavaScript files"

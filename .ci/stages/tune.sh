@@ -6,9 +6,8 @@ source "$(dirname "$0")/../lib.sh"
 if [ -z "${LLVM_PROFDATA:-}" ] && ! timeout 120 rustup component add llvm-tools 2>/dev/null; then
   # Profiles can only be read by the compiler's own major version of LLVM.
   llvm=$(rustc -vV | sed -n 's/^LLVM version: \([0-9]*\).*/\1/p')
-  export LLVM_PROFDATA=$tools/llvm-$llvm/bin/llvm-profdata
-  [ -x "$LLVM_PROFDATA" ] || micromamba create --yes --quiet --prefix "$tools/llvm-$llvm" --channel conda-forge "llvm-tools=$llvm" ||
-    skip "neither rustup nor micromamba can install llvm-profdata $llvm"
+  install_conda llvm-tools "$llvm"
+  export LLVM_PROFDATA=$tools/llvm-tools-$llvm/bin/llvm-profdata
 fi
 expect_exit 0 cargo test --workspace --locked --test commands -- --ignored tune_
 grep '^test result: ok. [1-9]' "$work/output" || fail "the test did not run"

@@ -8,14 +8,14 @@
 
 use libfuzzer_sys::fuzz_target;
 use squall_etcd_model::{EVENTS, HOLDER, checks, workloads};
-use squall_scenario::{Diagnostics, Gives, Scenario, Service, Vocabulary, plan};
+use squall_scenario::{Capabilities, Diagnostics, Scenario, Service, Vocabulary, plan};
 use std::sync::Arc;
 
 /// Parses a scenario for the etcd system, without its planted bugs and failpoints.
 fn parse(name: &str, source: &str) -> Result<Scenario, Diagnostics> {
     let etcd = Service {
         name: "etcd",
-        gives: Gives::EVERYTHING,
+        gives: Capabilities::EVERYTHING,
         workloads: workloads::ALL,
         events: EVENTS,
         holder: Some(&HOLDER),

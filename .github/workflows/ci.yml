@@ -1,0 +1,35 @@
+# Runs the default stages on every change, and all stages every night.
+name: ci
+on:
+  push: { branches: [main] }
+  pull_request:
+  schedule: [{ cron: "43 2 * * *" }]
+  workflow_dispatch:
+permissions:
+  contents: read
+concurrency:
+  group: ci-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+jobs:
+  stages:
+    runs-on: ubuntu-latest
+    timeout-minutes: 300
+    env:
+      STAGES: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        # Cargo cannot install from a shallow clone.
+        with: { persist-credentials: false, fetch-depth: 0 }
+      - name: Build a Debian image
+        run: |
+          docker build --tag ci - <<'IMAGE'
+          FROM rust:1.95.0-bookworm
+          COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+          ENV DEBIAN_FRONTEND=noninteractive
+          RUN rustup component add clippy rustfmt && apt-get update && apt-get install -y --no-install-recommends python3-venv npm
+          IMAGE
+      # Docker's default seccomp profile forbids the fixed addresses that supervised programs need.
+      - name: Run the stages
+        run: |
+          docker run --rm --init --security-opt seccomp=unconfined --volume "$PWD:/checkout:ro" ci \
+            sh -c "cp -r /checkout /squall && /squall/.ci/run $STAGES"
