@@ -40,7 +40,7 @@ reproduce() {
   shift 2
   cp "$root/docs/findings/$plan" "$work/failing.yaml"
   for ((timing = 1; timing <= 100; timing++)); do
-    squall replay "$work/failing.yaml" "$@" --json >"$work/output" || [[ $? = [14] ]] || fail "cannot replay $plan"
+    squall replay "$work/failing.yaml" "$@" --json &>"$work/output" || [[ $? = [14] ]] || fail "cannot replay $plan: $(cat "$work/output")"
     if grep -qF "\"fingerprint\":\"$violation" "$work/output"; then
       echo "$plan fails with $violation (attempt $timing)"
       return
