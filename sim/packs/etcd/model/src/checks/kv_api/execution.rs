@@ -2,7 +2,7 @@
 
 use super::{
     context::{Call, Context},
-    range::{self, Contents},
+    range::{self, Contents, Problem},
     sightings::Sightings,
     timeline::{State, Timeline},
 };
@@ -117,7 +117,7 @@ impl<'e> Execution<'e> {
         &self,
         keys: &KeyRange,
         revision: Option<i64>,
-        check: impl FnOnce(&Contents<'_>) -> Result<(), String>,
+        check: impl FnOnce(&Contents<'_>) -> Result<(), Problem>,
     ) -> Result<(), Mismatch> {
         let state = |key| {
             (
@@ -128,11 +128,11 @@ impl<'e> Execution<'e> {
         let contents: Vec<(&str, &State)> =
             self.timeline.keys_in(keys).into_iter().map(state).collect();
         check(&contents).map_err(|problem| {
-            // If the message names one of the keys, only its last write is relevant.
+            // If one of the keys is wrong, only its last write is relevant.
             let at = revision.unwrap_or(self.before);
             let named = contents
                 .iter()
-                .find(|(key, _)| problem.contains(&format!("has {key} ")));
+                .find(|(key, _)| problem.key.as_deref() == Some(*key));
             let relevant = named.map_or(&contents[..], std::slice::from_ref);
             let others = relevant
                 .iter()
@@ -140,7 +140,7 @@ impl<'e> Execution<'e> {
                 .collect();
             Mismatch {
                 others,
-                ..self.wrong(&problem)
+                ..self.wrong(&problem.text)
             }
         })
     }
@@ -175,10 +175,13 @@ impl<'e> Execution<'e> {
                         true if prev_kvs.len() as i64 != *deleted => Err(format!(
                             "`prev_kvs` has {} keys, but `deleted` is {deleted}",
                             prev_kvs.len()
-                        )),
+                        )
+                        .into()),
                         true => range::check_all_keys("prev_kvs", prev_kvs, contents),
                         false if prev_kvs.is_empty() => Ok(()),
-                        false => Err("`prev_kvs` is set, but was not requested".to_string()),
+                        false => Err("`prev_kvs` is set, but was not requested"
+                            .to_string()
+                            .into()),
                     }
                 })?;
                 self.changed |= *deleted > 0;
@@ -320,7 +323,9 @@ impl<'e> Execution<'e> {
                     prev_kv.map_or(&[], std::slice::from_ref),
                     contents,
                 ),
-                (false, Some(_)) => Err("`prev_kv` is set, but was not requested".to_string()),
+                (false, Some(_)) => {
+                    Err("`prev_kv` is set, but was not requested".to_string().into())
+                }
                 (false, None) => Ok(()),
             }
         })?;

@@ -7,6 +7,26 @@ use std::cmp::Ordering;
 /// The keys in a range, in order, with their states.
 pub(super) type Contents<'t> = [(&'t str, &'t State)];
 
+/// The reason why a result is wrong.
+pub(super) struct Problem {
+    pub(super) text: String,
+    /// The returned key that is wrong, if the other keys do not matter.
+    pub(super) key: Option<String>,
+}
+
+impl Problem {
+    fn of_key(kv: &StoredKey, text: String) -> Problem {
+        let key = Some(kv.key.clone());
+        Problem { text, key }
+    }
+}
+
+impl From<String> for Problem {
+    fn from(text: String) -> Problem {
+        Problem { text, key: None }
+    }
+}
+
 /// Formats keys for a message.
 fn names<'k>(kvs: impl IntoIterator<Item = &'k StoredKey>) -> String {
     let keys: Vec<&str> = kvs.into_iter().map(|kv| kv.key.as_str()).collect();
@@ -42,33 +62,29 @@ pub(super) fn check_key(
     kv: &StoredKey,
     contents: &Contents<'_>,
     keys_only: bool,
-) -> Result<(), String> {
+) -> Result<(), Problem> {
     let state = contents
         .iter()
         .find(|(key, _)| *key == kv.key)
         .map(|(_, state)| *state);
-    match state {
+    let reason = match state {
         Some(State::Present(stored)) => {
             let mut expected = stored.clone();
             if keys_only {
                 expected.value.clear();
             }
             if *kv == expected {
-                Ok(())
-            } else {
-                Err(format!("`{field}` has {kv}, expected {expected}"))
+                return Ok(());
             }
+            &format!("expected {expected}")
         }
-        Some(State::Unknown) if keys_only && kv.value.is_empty() => Ok(()),
+        Some(State::Unknown) if keys_only && kv.value.is_empty() => return Ok(()),
         // The replay has adopted every returned state that a write can explain.
-        Some(State::Unknown) => Err(format!(
-            "`{field}` has {kv}, which no write can have produced"
-        )),
-        Some(State::Absent) => Err(format!("`{field}` has {kv}, but that key does not exist")),
-        None => Err(format!(
-            "`{field}` has {kv}, but the requested range has no such key"
-        )),
-    }
+        Some(State::Unknown) => "which no write can have produced",
+        Some(State::Absent) => "but that key does not exist",
+        None => "but the requested range has no such key",
+    };
+    Err(Problem::of_key(kv, format!("`{field}` has {kv}, {reason}")))
 }
 
 /// Checks that `kvs` are all keys of `contents`, in order.
@@ -76,18 +92,15 @@ pub(super) fn check_all_keys(
     field: &str,
     kvs: &[StoredKey],
     contents: &Contents<'_>,
-) -> Result<(), String> {
+) -> Result<(), Problem> {
     kvs.iter()
         .try_for_each(|kv| check_key(field, kv, contents, false))?;
     let expected = present(contents);
     if kvs.iter().eq(expected.iter().copied()) {
         return Ok(());
     }
-    Err(format!(
-        "`{field}` has the keys {}, expected {}",
-        names(kvs),
-        names(expected)
-    ))
+    let (found, expected) = (names(kvs), names(expected));
+    Err(format!("`{field}` has the keys {found}, expected {expected}").into())
 }
 
 fn passes_filters(request: &RangeRequest, kv: &StoredKey) -> bool {
@@ -124,16 +137,15 @@ pub(super) fn check_result(
     request: &RangeRequest,
     (kvs, more, count): (&[StoredKey], bool, i64),
     contents: &Contents<'_>,
-) -> Result<(), String> {
+) -> Result<(), Problem> {
     for (i, kv) in kvs.iter().enumerate() {
         check_key("kvs", kv, contents, request.keys_only)?;
         if kvs[..i].iter().any(|earlier| earlier.key == kv.key) {
-            return Err(format!("`kvs` has {} twice", kv.key));
+            return Err(Problem::of_key(kv, format!("`kvs` has {} twice", kv.key)));
         }
         if !passes_filters(request, kv) {
-            return Err(format!(
-                "`kvs` has {kv}, which the revision filters exclude"
-            ));
+            let text = format!("`kvs` has {kv}, which the revision filters exclude");
+            return Err(Problem::of_key(kv, text));
         }
     }
     check_count("count", count, contents)?;
@@ -167,14 +179,11 @@ pub(super) fn check_result(
     let sorts_prefix =
         expected_more && request.sort_order == SortOrder::None && !request.has_filters();
     if !(agrees(&matching) || sorts_prefix && agrees(&matching[..=limit])) {
-        return Err(format!(
-            "`kvs` has the keys {}, expected {}",
-            names(kvs),
-            names(&first(&matching))
-        ));
+        let (found, expected) = (names(kvs), names(&first(&matching)));
+        return Err(format!("`kvs` has the keys {found}, expected {expected}").into());
     }
     if more != expected_more {
-        return Err(format!("`more` is {more}, expected {expected_more}"));
+        return Err(format!("`more` is {more}, expected {expected_more}").into());
     }
     Ok(())
 }
