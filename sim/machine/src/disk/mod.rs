@@ -27,13 +27,14 @@ mod volume;
 
 pub use dir::SimDir;
 pub use handle::{BlockingSync, SimDisk, SimFile};
-pub use posix::{DiskGuarantees, FileAttributes, FileStatus};
+pub use posix::FileStatus;
 pub use volume::Volume;
 
 use crate::queue::{Key, Queue, TimerEvent};
 use inode::{Inode, Undo};
 use names::{Names, Node, matches_pattern};
 use squall_effect::{Damage, DiskAccess, DiskChange, Errno, PowerLoss, Probability};
+use squall_env::WallTime;
 use squall_history::{SeededStream, SimTime, stream};
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -45,6 +46,26 @@ use std::{
 /// The size of a disk sector in bytes. A power loss keeps, loses or tears each unsynced sector
 /// independently.
 pub const SECTOR: usize = 512;
+
+/// Guarantees that a disk gives beyond those of POSIX. The default is none.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct DiskGuarantees {
+    /// If true, a power loss keeps or loses each sector as a whole. A write of several sectors can
+    /// still be torn between them.
+    pub atomic_sectors: bool,
+    /// If true, every sync also makes all earlier creations, renames and removals durable, as a
+    /// journal commit of ext4 does.
+    pub journaled_names: bool,
+}
+
+/// The permissions and modification time of a file or directory. They are durable at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FileAttributes {
+    /// The permission bits, and any file type bits that the process has set.
+    pub mode: u32,
+    /// The time of the last modification.
+    pub modified: WallTime,
+}
 
 /// The behaviour of a healthy disk.
 #[derive(Clone, Debug, PartialEq, Eq)]

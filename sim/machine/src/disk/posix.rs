@@ -2,35 +2,14 @@
 //! mappings and syncs of a whole disk.
 
 use super::{
-    DiskState, SyncTarget,
+    DiskGuarantees, DiskState, FileAttributes, SyncTarget,
     dir::SimDir,
     handle::{SimDisk, SimFile, check_fault, on_disk, sync},
     names::Node,
     volume::Volume,
 };
 use squall_effect::DiskAccess;
-use squall_env::WallTime;
 use std::io;
-
-/// Guarantees that a disk gives beyond those of POSIX. The default is none.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct DiskGuarantees {
-    /// If true, a power loss keeps or loses each sector as a whole. A write of several sectors can
-    /// still be torn between them.
-    pub atomic_sectors: bool,
-    /// If true, every sync also makes all earlier creations, renames and removals durable, as a
-    /// journal commit of ext4 does.
-    pub journaled_names: bool,
-}
-
-/// The permissions and modification time of a file or directory. They are durable at once.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FileAttributes {
-    /// The permission bits, and any file type bits that the process has set.
-    pub mode: u32,
-    /// The time of the last modification.
-    pub modified: WallTime,
-}
 
 /// The metadata of a file or directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

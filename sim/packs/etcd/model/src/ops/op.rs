@@ -1,5 +1,7 @@
 //! Requests, and their effects on keys.
 
+pub(super) mod call;
+
 use super::kv::KvRequest;
 use super::{CompletedOp, LeaseOp, MemberOp, OpEnd, StreamEvent, WaitQueueOp, output::Output};
 use serde::{Deserialize, Serialize};
@@ -112,7 +114,7 @@ pub enum Op {
     /// A cluster membership request.
     Member(MemberOp),
     /// A request with every field to a service other than KV, or an abandoned request.
-    Call(Box<super::call::Call>),
+    Call(Box<call::Call>),
     /// A request to the example greeting service.
     Hello {
         /// The name that the response must contain.
@@ -455,7 +457,7 @@ impl OpRequest for Op {
     }
 
     fn may_change_members(&self) -> bool {
-        matches!(self, Op::Member(_)) || self.call().is_some_and(super::call::Call::is_admin)
+        matches!(self, Op::Member(_)) || self.call().is_some_and(call::Call::is_admin)
     }
 }
 

@@ -217,7 +217,7 @@ impl<'h> View<'h> {
     fn operations(&self) -> &Operations {
         self.ops.get_or_init(|| {
             let mut all = self.base.to_ops();
-            all.iter_mut().for_each(super::call::unwrap_abandon);
+            all.iter_mut().for_each(super::op::call::unwrap_abandon);
             all.iter_mut().for_each(expansion::unwrap_session);
             let ranges =
                 |op: &CompletedOp| matches!(op.ask, Op::DeleteRange { .. } | Op::Reads { .. });

@@ -152,7 +152,7 @@ impl PlannedKind for PlannedShard {
                         seed,
                     };
                     if uses_all {
-                        return Box::new(super::calls::watch::Source::new(workload, client));
+                        return Box::new(watch::streams::Source::new(workload, client));
                     }
                     Box::new(watch::Source::new(workload, client))
                 }

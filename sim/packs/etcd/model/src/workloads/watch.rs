@@ -4,7 +4,9 @@
 //! older one. Some follow a single key, and some filter out puts or deletes. This workload does not
 //! write, so combine it with one that does, such as `kv`.
 
-use super::{Requests, calls};
+pub(super) mod streams;
+
+use super::Requests;
 use crate::ops::{Answer, ChangeKind as EventKind, Op, Output, stream};
 use squall_scenario::{
     language::arguments,
@@ -68,7 +70,7 @@ impl Kind for Watch {
 impl PlannedKind for PlannedWatch {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
         if self.requests == Requests::All || self.lasts.0.max > MAX_DURATION {
-            return source(calls::watch::Source::new(self.clone(), client));
+            return source(streams::Source::new(self.clone(), client));
         }
         source(Source::new(self.clone(), client))
     }

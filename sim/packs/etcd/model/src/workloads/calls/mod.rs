@@ -1,4 +1,4 @@
-//! The generators for `requests: all`, other than that of the KV service.
+//! The generators for `requests: all`, other than those of the KV and Watch services.
 //!
 //! Each workload uses a random subset and weighting of its generator's features, which its seed
 //! determines. A feature that is rare overall is therefore frequent in some runs (swarm testing).
@@ -7,7 +7,6 @@ pub(super) mod admin;
 pub(super) mod lease;
 pub(super) mod queue;
 mod round;
-pub(super) mod watch;
 
 use crate::ops::{
     Answer, LeaseOp, Op, Output, SeededStream, WaitQueueOp,
@@ -18,11 +17,11 @@ use squall_scenario::workloads::{OpTiming, Source};
 use std::time::Duration;
 
 /// The relative frequencies of a generator's features in one workload.
-struct Weights<F>(Vec<(F, u64)>);
+pub(super) struct Weights<F>(Vec<(F, u64)>);
 
 impl<F: Copy + PartialEq> Weights<F> {
     /// Disables one in five of the features, and multiplies the others' weights by 1 to 4.
-    fn draw(seed: u64, label: &str, features: &[(F, u64)]) -> Weights<F> {
+    pub(super) fn draw(seed: u64, label: &str, features: &[(F, u64)]) -> Weights<F> {
         let mut rng = stream(seed, label);
         let scaled = features
             .iter()
@@ -31,7 +30,11 @@ impl<F: Copy + PartialEq> Weights<F> {
     }
 
     /// Picks one of the enabled features for which `is_possible` holds, if there is one.
-    fn pick(&self, rng: &mut SeededStream, is_possible: impl Fn(F) -> bool) -> Option<F> {
+    pub(super) fn pick(
+        &self,
+        rng: &mut SeededStream,
+        is_possible: impl Fn(F) -> bool,
+    ) -> Option<F> {
         let possible = || self.0.iter().filter(|(feature, _)| is_possible(*feature));
         let mut rest = rng.below(possible().map(|(_, weight)| weight).sum::<u64>().max(1));
         possible().find_map(|(feature, weight)| match rest.checked_sub(*weight) {
@@ -44,7 +47,7 @@ impl<F: Copy + PartialEq> Weights<F> {
     }
 
     /// Returns true with a probability of the feature's weight in 100.
-    fn occurs(&self, rng: &mut SeededStream, feature: F) -> bool {
+    pub(super) fn occurs(&self, rng: &mut SeededStream, feature: F) -> bool {
         let weight = self.0.iter().find(|(it, _)| *it == feature);
         rng.ratio(weight.map_or(0, |(_, weight)| *weight), 100)
     }

@@ -2,14 +2,14 @@
 //!
 //! If a stream breaks, the client resumes its watches on a new one for the rest of the duration.
 
-use super::Weights;
+use super::PlannedWatch;
 use crate::{
     ops::{
         Answer, Op, Output, SeededStream,
         call::{Body, Call, WatchCreate, WatchProgress, WatchRequest, WatchStep, WatchStream},
         stream,
     },
-    workloads::{Requests, watch::PlannedWatch},
+    workloads::{Requests, calls::Weights},
 };
 use squall_scenario::workloads::OpTiming;
 use std::time::Duration;
