@@ -233,7 +233,7 @@ fn evidence_has_the_faults_that_took_effect_and_the_workload_of_the_witness() {
 #[test]
 fn first_shorter_candidate_ends_at_the_violation_without_the_faults_that_had_no_effect() {
     let plan = large(CHAIN);
-    let mut oracle = FlakyOracle::new(&plan, 3.0, 1, |_: &Plan| false);
+    let mut oracle = FlakyOracle::new(&plan, 12.0, 1, |_: &Plan| false);
     shrink_run(&plan, &chain_run(), &mut oracle);
     let mut generated = oracle.tried.iter().filter(|p| p.workloads.len() == 4);
     let trimmed = generated.find(|p| p.duration < plan.duration).unwrap();
