@@ -25,7 +25,7 @@ pub type Voters = BTreeSet<u64>;
 /// A Raft configuration. A decision needs a quorum in each of its voter sets.
 pub type Configuration = Vec<Voters>;
 
-/// How many nodes of a cluster, or of one of its roles, may fail without losing data or service.
+/// The number of nodes in a cluster or a role that may fail without losing data or service.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Tolerance {

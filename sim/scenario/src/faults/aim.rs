@@ -1,4 +1,4 @@
-//! What a kind of fault needs to take part in the chains of an aimed swarm.
+//! The types with which a kind of fault takes part in the chains of an aimed swarm.
 
 use super::fault::Fault;
 use crate::{Failpoint, Service, language::Part, target::Target, values::Span};
@@ -8,7 +8,7 @@ use squall_history::{
 };
 use std::time::Duration;
 
-/// How aimed swarms use a kind of fault. A list repeats its likelier or more interesting events.
+/// A fault kind's use in aimed swarms. Likelier or more interesting events are listed repeatedly.
 #[derive(Clone, Copy)]
 pub(crate) struct Aim {
     /// The kind's relative frequency at the start, in the middle and at the end of a chain. A chain

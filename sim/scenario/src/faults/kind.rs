@@ -24,9 +24,9 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
     const FAMILY: Family;
     /// An example of the fault, in YAML.
     const EXAMPLE: &'static str;
-    /// How aimed swarms use the fault.
+    /// The fault's weights in aimed swarms, and the events that it causes.
     const AIM: Aim;
-    /// What the fault needs from the system, in addition to what its family needs.
+    /// The fault's requirements, in addition to that of its family.
     const REQUIRES: &'static [Requirement] = &[];
     /// Whether the fault restarts nodes one after another.
     const IS_ROLLING: bool = false;

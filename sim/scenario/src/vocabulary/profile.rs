@@ -14,7 +14,7 @@ pub struct Profile {
     /// Random outages and default deadlines scale with it. It is clamped to
     /// [`FAILOVER_RANGE`](Self::FAILOVER_RANGE). If `None`, it follows `cluster.election_timeout`.
     pub failover: Option<Duration>,
-    /// How many nodes of the cluster, or of each role, may fail. At least one must survive.
+    /// The failures that the cluster, or each role, tolerates. At least one node must survive.
     pub tolerance: Tolerance,
     /// The roles with a tolerance of their own, by name. It may cover all of a role's nodes.
     pub role_tolerance: BTreeMap<String, Tolerance>,

@@ -1001,6 +1001,7 @@ const CASES: &[(&str, &str)] = &[
         "expect: valid",
         "quorum_writes: { within: 5s }\nclients: { sticky: n1 }\nexpect: valid",
     ),
+    ("expect: valid", "failover: 0s\nexpect: valid"),
     ("expect: valid", "prompt: []\nexpect: valid"),
     ("expect: valid", "prompt: { lasts: 5s }\nexpect: valid"),
     ("expect: valid", "prompt: { within: 0s }\nexpect: valid"),
@@ -1288,7 +1289,7 @@ fn corpus_covers_every_diagnostic_message() {
             let path = entry.unwrap().path();
             let name = path.file_name().unwrap().to_string_lossy().into_owned();
             if path.is_dir() {
-                if name != "shrink" {
+                if name != "shrink" && name != "tests" {
                     todo.push(path);
                 }
                 continue;

@@ -26,7 +26,7 @@ fn failover(seconds: u64) -> Profile {
 #[test]
 fn outages_outlast_the_failover_time() {
     for kind in ["partition", "pause", "kill"] {
-        // `fault_free` leaves no room for long outages outside of chains.
+        // `fault_free` rules out long outages outside of chains.
         for more in ["", ", aimed: { every: 20s..30s }, fault_free: 90%"] {
             let longest = |profile: &Profile| {
                 let swarm = format!("swarm: {{ kinds: [{kind}]{more} }}");
