@@ -90,7 +90,7 @@ impl Scheduler {
                 self.sleep_until(next_deadline, cx);
                 return Ok(());
             }
-            let pid = self.kernel.thread().pid;
+            let pid = self.kernel.threads[self.kernel.current].pid;
             self.kernel.enter(pid);
             match self.step() {
                 Err(End::Exited(exit)) => calls::end_process(&mut self.kernel, pid, exit)?,
@@ -191,7 +191,7 @@ impl Scheduler {
         }
         let (number, args) = kernel.thread().traced.call();
         // `execve` replaces the process's memory.
-        let recorded = self.call_line.is_some().then(|| kernel.tracee.clone());
+        let recorded = self.call_line.is_some().then(|| kernel.tracee().clone());
         if let Some(tracee) = &recorded {
             tracee.memory.start_recording();
         }
@@ -249,14 +249,7 @@ impl Scheduler {
             OnSignal::Defer => None,
             OnSignal::Fail | OnSignal::Restart => self.kernel.deliver_signal()?,
         };
-        let Kernel {
-            threads,
-            current,
-            tracee,
-            clock,
-            ..
-        } = &mut self.kernel;
-        let thread = &mut threads[*current];
+        let thread = self.kernel.thread();
         let call = thread
             .call
             .as_mut()
@@ -268,16 +261,17 @@ impl Scheduler {
         if let Some(mask) = call.signal_mask {
             thread.traced.set_mask_for_handler(mask)?;
         }
-        if let Some(deadline) = wait.deadline.filter(|_| call.remaining_address != 0) {
-            let left = clock.until(deadline);
-            let left = [left / NANOS_PER_SECOND, left % NANOS_PER_SECOND];
-            _ = tracee.memory.write_words(call.remaining_address, &left);
-        }
         let restarts = wait.on_signal == OnSignal::Restart && action.has_flag(libc::SA_RESTART);
         let result = match call.transferred {
             0 => (!restarts).then_some(-(Errno::EINTR as i64)),
             transferred => Some(transferred as i64),
         };
+        let address = call.remaining_address;
+        if let Some(deadline) = wait.deadline.filter(|_| address != 0) {
+            let left = self.kernel.clock.until(deadline);
+            let left = [left / NANOS_PER_SECOND, left % NANOS_PER_SECOND];
+            _ = self.kernel.memory().write_words(address, &left);
+        }
         Ok(Poll::Ready(result))
     }
 
@@ -289,13 +283,14 @@ impl Scheduler {
         let Kernel {
             threads,
             current,
-            tracee,
+            processes,
             clock,
             timing,
             cpu,
             ..
         } = &mut self.kernel;
         let thread = &mut threads[*current];
+        let (tracee, start) = (&processes[&thread.pid].tracee, clock.now());
         thread.blocked_by_handlers = 0;
         let readings = Readings {
             count: timing.reading_batch(),
@@ -345,6 +340,7 @@ impl Scheduler {
                 thread.wait = Some(Wait::delay(clock.after(timing.spin_pause(thread.yields))));
             }
         }
+        self.kernel.own_process().busy += self.kernel.clock.now() - start;
         Ok(())
     }
 }

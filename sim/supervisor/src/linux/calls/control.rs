@@ -31,7 +31,7 @@ pub(super) fn read_control(
     if len > CONTROL_MAX {
         return Err(Errno::ENOBUFS.into());
     }
-    let is_unix = socket_of(&mut k.files, fd)?.socket_type.domain == libc::AF_UNIX;
+    let is_unix = socket_of(k, fd)?.socket_type.domain == libc::AF_UNIX;
     let bytes = k.memory().read(address, len as usize)?;
     let (mut rest, mut files) = (&bytes[..], Vec::new());
     while let Some(header) = rest.first_chunk::<HEADER_LEN>() {
@@ -41,8 +41,9 @@ pub(super) fn read_control(
         match (level, kind) {
             (SOL_SOCKET, libc::SCM_RIGHTS) if is_unix => {
                 for passed in data.as_chunks().0 {
-                    let id = k.files.id(i32::from_le_bytes(*passed))?;
+                    let id = k.file_id(i32::from_le_bytes(*passed))?;
                     k.files.retain(id);
+                    k.files.passed += 1;
                     files.push(k.net.pass_file(id));
                 }
             }
@@ -158,7 +159,7 @@ pub(super) fn control_for(
         space,
         is_truncated: false,
     };
-    let options = socket_of(&mut k.files, fd)?.transport.options();
+    let options = socket_of(k, fd)?.transport.options();
     if let Some(ip) = message.destination {
         control.add_packet_details(ip, |level, name| options.is_on(level, name));
     }
@@ -170,10 +171,10 @@ pub(super) fn control_for(
     }
     let mut fds = Vec::new();
     for file in message.files.iter().take(control.data_space() / 4) {
-        let Ok(fd) = k.files.lowest_free(0) else {
+        let Ok(fd) = k.fds().lowest_free(0) else {
             break;
         };
-        k.files.assign(fd, file.id, closes_on_exec);
+        k.assign(fd, file.id, closes_on_exec);
         fds.push(fd.to_le_bytes());
     }
     control.is_truncated |= fds.len() < message.files.len();

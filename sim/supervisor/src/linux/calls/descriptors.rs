@@ -15,12 +15,13 @@ const F_OWNER_PID: u64 = 1;
 const F_OWNER_PGRP: u64 = 2;
 
 pub(super) fn close_descriptor(k: &mut Kernel, fd: i32) -> Result<(), Errno> {
-    let id = k.files.id(fd)?;
-    let status = k.files.get(fd)?.status(id)?;
-    if k.files.get(fd)?.is_writable() && k.files.is_last_reference(id) {
+    let id = k.file_id(fd)?;
+    let status = k.file(fd)?.status(id)?;
+    if k.file(fd)?.is_writable() && k.files.is_last_reference(id) {
         report_descriptor(k, fd, libc::IN_CLOSE_WRITE);
     }
-    let was_last = k.files.close(fd)?;
+    k.fds().remove(fd);
+    let was_last = k.files.release(id);
     k.locks.on_close(
         k.pid(),
         (status.volume.is_some(), status.inode),
@@ -34,6 +35,7 @@ pub(super) fn close_descriptor(k: &mut Kernel, fd: i32) -> Result<(), Errno> {
 /// passed.
 pub(super) fn release_passed_files(k: &mut Kernel) {
     while let Some(id) = k.net.take_dropped_file() {
+        k.files.passed -= 1;
         if k.files.release(id) {
             k.locks.release_open_file(id);
             k.wakeups.note_change();
@@ -52,19 +54,19 @@ pub(super) fn close_range(k: &mut Kernel, a: Args) -> Reply {
         return Err(Errno::EINVAL.into());
     }
     // A process with one thread shares its descriptors with no other.
-    let flags = match k.own_threads().count() {
+    let flags = match k.threads_in(k.pid()).count() {
         1 => a[2] as u32 & !libc::CLOSE_RANGE_UNSHARE,
         _ => a[2] as u32,
     };
     for fd in k
-        .files
+        .fds()
         .all()
         .into_iter()
         .filter(|fd| range.contains(&(*fd as u32)))
     {
         match flags {
             0 => close_descriptor(k, fd)?,
-            libc::CLOSE_RANGE_CLOEXEC => *k.files.closes_on_exec(fd)? = true,
+            libc::CLOSE_RANGE_CLOEXEC => *k.fds().closes_on_exec(fd)? = true,
             _ => return Err(unsupported("threads with their own descriptors")),
         }
     }
@@ -72,12 +74,12 @@ pub(super) fn close_range(k: &mut Kernel, a: Args) -> Reply {
 }
 
 fn duplicate(k: &mut Kernel, fd: i32, first: u64, closes_on_exec: bool) -> Reply {
-    let id = k.files.id(fd)?;
-    if first >= k.files.limit {
+    let id = k.file_id(fd)?;
+    if first >= k.fds().limit {
         return Err(Errno::EINVAL.into());
     }
-    let copy = k.files.lowest_free(first as usize)?;
-    k.files.assign(copy, id, closes_on_exec);
+    let copy = k.fds().lowest_free(first as usize)?;
+    k.assign(copy, id, closes_on_exec);
     Ok(copy.into())
 }
 
@@ -89,7 +91,7 @@ pub(super) fn dup2(k: &mut Kernel, a: Args) -> Reply {
     if a.int(0) != a.int(1) {
         return dup3(k, a.insert(2, 0));
     }
-    k.files.id(a.int(0))?;
+    k.file_id(a.int(0))?;
     Ok(a.int(0).into())
 }
 
@@ -98,12 +100,12 @@ pub(super) fn dup3(k: &mut Kernel, a: Args) -> Reply {
     if from == to || flags & !libc::O_CLOEXEC != 0 {
         return Err(Errno::EINVAL.into());
     }
-    let id = k.files.id(from)?;
-    if to as u64 >= k.files.limit {
+    let id = k.file_id(from)?;
+    if to as u64 >= k.fds().limit {
         return Err(Errno::EBADF.into());
     }
     _ = close_descriptor(k, to);
-    k.files.assign(to, id, flags != 0);
+    k.assign(to, id, flags != 0);
     Ok(to.into())
 }
 
@@ -111,12 +113,12 @@ pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
     const SETTABLE: i32 =
         libc::O_APPEND | libc::O_NONBLOCK | libc::O_DIRECT | libc::O_NOATIME | libc::O_ASYNC;
     let (fd, value) = (a.int(0), a.int(2));
-    let (id, open) = (k.files.id(fd)?, k.files.get(fd)?);
+    let (id, open) = (k.file_id(fd)?, k.file(fd)?);
     match a.int(1) {
         libc::F_DUPFD => return duplicate(k, fd, value as u64, false),
         libc::F_DUPFD_CLOEXEC => return duplicate(k, fd, value as u64, true),
-        libc::F_GETFD => return Ok((*k.files.closes_on_exec(fd)?).into()),
-        libc::F_SETFD => *k.files.closes_on_exec(fd)? = value & libc::FD_CLOEXEC != 0,
+        libc::F_GETFD => return Ok((*k.fds().closes_on_exec(fd)?).into()),
+        libc::F_SETFD => *k.fds().closes_on_exec(fd)? = value & libc::FD_CLOEXEC != 0,
         libc::F_GETFL => return Ok(open.flags.into()),
         // The C library implements `F_GETOWN` with this command.
         F_GETOWN_EX => {
@@ -145,15 +147,16 @@ pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn ioctl(k: &mut Kernel, a: Args) -> Reply {
-    let (fd, id) = (a.int(0), k.files.id(a.int(0))?);
-    let (open, memory) = (k.files.get(fd)?, &k.tracee.memory);
+    let (fd, id) = (a.int(0), k.file_id(a.int(0))?);
+    let tracee = k.tracee().clone();
+    let (open, memory) = (k.file(fd)?, &tracee.memory);
     match a[1] as u32 as _ {
         libc::FIONBIO if memory.read_u32(a[2])? == 0 => open.flags &= !libc::O_NONBLOCK,
         libc::FIONBIO => open.flags |= libc::O_NONBLOCK,
         libc::FIOASYNC if memory.read_u32(a[2])? == 0 => open.flags &= !libc::O_ASYNC,
         libc::FIOASYNC => open.flags |= libc::O_ASYNC,
-        libc::FIOCLEX => *k.files.closes_on_exec(fd)? = true,
-        libc::FIONCLEX => *k.files.closes_on_exec(fd)? = false,
+        libc::FIOCLEX => *k.fds().closes_on_exec(fd)? = true,
+        libc::FIONCLEX => *k.fds().closes_on_exec(fd)? = false,
         libc::FIONREAD => {
             let available = match &open.object {
                 Object::Socket(socket) if socket.transport.is_listening() => {
@@ -181,13 +184,13 @@ pub(super) fn pipe2(k: &mut Kernel, a: Args) -> Reply {
     if a.int(1) & !CREATION_FLAGS != 0 {
         return Err(Errno::EINVAL.into());
     }
-    let first = k.files.lowest_free(0)?;
-    let fds = [first, k.files.lowest_free(first as usize + 1)?];
+    let first = k.fds().lowest_free(0)?;
+    let fds = [first, k.fds().lowest_free(first as usize + 1)?];
     k.memory()
         .write(a[0], fds.map(i32::to_le_bytes).as_flattened())?;
     let ends = Pipe::pair(&k.new_edges());
     for (end, mode) in ends.into_iter().zip([libc::O_RDONLY, libc::O_WRONLY]) {
-        k.files.open(Object::Pipe(end), mode | a.int(1))?;
+        k.open(Object::Pipe(end), mode | a.int(1))?;
     }
     Ok(0)
 }
@@ -202,10 +205,9 @@ pub(super) fn eventfd2(k: &mut Kernel, a: Args) -> Reply {
         is_semaphore: flags & libc::EFD_SEMAPHORE != 0,
         edges: k.new_edges(),
     };
-    Ok(k.files
-        .open(
-            Object::EventFd(event),
-            libc::O_RDWR | flags & CREATION_FLAGS,
-        )?
-        .into())
+    Ok(k.open(
+        Object::EventFd(event),
+        libc::O_RDWR | flags & CREATION_FLAGS,
+    )?
+    .into())
 }

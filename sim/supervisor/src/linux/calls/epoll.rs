@@ -21,21 +21,22 @@ pub(super) fn epoll_create1(k: &mut Kernel, a: Args) -> Reply {
     if a.int(0) & !libc::EPOLL_CLOEXEC != 0 {
         return Err(Errno::EINVAL.into());
     }
-    Ok(k.files
-        .open(Object::Epoll(Epoll::default()), libc::O_RDWR | a.int(0))?
-        .into())
+    Ok(
+        k.open(Object::Epoll(Epoll::default()), libc::O_RDWR | a.int(0))?
+            .into(),
+    )
 }
 
 pub(super) fn epoll_ctl(k: &mut Kernel, a: Args) -> Reply {
     let (operation, fd) = (a.int(1), a.int(2));
-    let (instance, target) = (k.files.id(a.int(0))?, k.files.id(fd)?);
-    if k.files.get(fd)?.is_seekable() {
+    let (instance, target) = (k.file_id(a.int(0))?, k.file_id(fd)?);
+    if k.file(fd)?.is_seekable() {
         return Err(Errno::EPERM.into());
     }
     if instance == target {
         return Err(Errno::EINVAL.into());
     }
-    let is_cycle = k.files.contains(target, instance);
+    let (is_cycle, tracee) = (k.files.contains(target, instance), k.tracee().clone());
     let interests = &mut k.files.epoll(instance).ok_or(Errno::EINVAL)?.interests;
     match (operation, interests.contains_key(&(target, fd))) {
         (libc::EPOLL_CTL_ADD, true) => return Err(Errno::EEXIST.into()),
@@ -44,7 +45,7 @@ pub(super) fn epoll_ctl(k: &mut Kernel, a: Args) -> Reply {
         (libc::EPOLL_CTL_DEL, true) => _ = interests.remove(&(target, fd)),
         (libc::EPOLL_CTL_ADD | libc::EPOLL_CTL_MOD, _) => {
             // The structure is packed: 32 bits of events, and then 64 bits of data.
-            let memory = &k.tracee.memory;
+            let memory = &tracee.memory;
             let (events, [data]) = (memory.read_u32(a[3])?, memory.read_words(a[3] + 4)?);
             interests.insert((target, fd), Interest::new(events, data));
             k.wakeups.note_change();
@@ -59,7 +60,7 @@ fn wait(k: &mut Kernel, a: Args, deadline: Option<Deadline>) -> Reply {
         .ok()
         .filter(|limit| *limit > 0)
         .ok_or(Errno::EINVAL)?;
-    let instance = k.files.id(a.int(0))?;
+    let instance = k.file_id(a.int(0))?;
     k.files.epoll(instance).ok_or(Errno::EINVAL)?;
     k.wait_on(a.int(0));
     use_mask_while_waiting(k, a[4])?;

@@ -173,17 +173,15 @@ fn replace_program(k: &mut Kernel, image: Image, args: Vec<CString>, env: Vec<CS
     k.end_threads();
     k.current = k.threads.len();
     k.threads.push(main);
-    k.tracee = Arc::new(tracee);
-    k.own_process().tracee = k.tracee.clone();
-    k.fs.outside.layout.executable = image.path;
     let process = k.own_process();
+    (process.tracee, process.executable) = (Arc::new(tracee), image.path);
     process.has_executed = true;
     process.signals.reset_handlers();
     process
         .timers
         .retain(|timer| matches!(timer.id, TimerId::Interval(_)));
-    for fd in k.files.all() {
-        if *k.files.closes_on_exec(fd)? {
+    for fd in k.fds().all() {
+        if *k.fds().closes_on_exec(fd)? {
             close_descriptor(k, fd)?;
         }
     }

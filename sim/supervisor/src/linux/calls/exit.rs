@@ -18,16 +18,17 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
     let Some(is_main) = k.processes.get(&pid).map(|process| process.is_main) else {
         return Ok(());
     };
+    k.audit();
     if k.processes.len() == 1 || (is_main && exit != Exit::Code(0) && !k.is_stopping) {
         return Err(End::Exited(exit));
     }
     k.enter(pid);
     robust::release_all(k)?;
     k.end_threads();
-    for fd in k.files.all() {
+    for fd in k.fds().all() {
         _ = close_descriptor(k, fd);
     }
-    k.own_member().finished_busy += k.clock.busy();
+    k.own_member().finished_busy += k.own_process().busy;
     k.processes.remove(&pid);
     hand_over_children(k, pid)?;
     if is_main {

@@ -109,7 +109,7 @@ pub(super) fn await_sync(k: &mut Kernel) -> Reply {
 
 pub(super) fn fsync(k: &mut Kernel, a: Args) -> Reply {
     if !k.call().has_waited {
-        match &k.files.get(a.int(0))?.object {
+        match &k.file(a.int(0))?.object {
             Object::DataFile(file) => {
                 let files = vec![file.clone()];
                 start_sync(k, files)?;
@@ -134,7 +134,7 @@ pub(super) fn sync(k: &mut Kernel, _: Args) -> Reply {
 }
 
 pub(super) fn syncfs(k: &mut Kernel, a: Args) -> Reply {
-    match k.files.get(a.int(0))?.status(0)?.volume {
+    match k.file(a.int(0))?.status(0)?.volume {
         Some(Volume::Disk) => sync_disk(k),
         _ => Ok(0),
     }
@@ -150,15 +150,15 @@ fn sync_disk(k: &mut Kernel) -> Reply {
 }
 
 pub(super) fn advise(k: &mut Kernel, a: Args) -> Reply {
-    match k.files.get(a.int(0))?.is_seekable() {
+    match k.file(a.int(0))?.is_seekable() {
         true => Ok(0),
         false => Err(Errno::ESPIPE.into()),
     }
 }
 
 pub(super) fn lseek(k: &mut Kernel, a: Args) -> Reply {
-    let (id, distance) = (k.files.id(a.int(0))?, a[1] as i64);
-    let open = k.files.get(a.int(0))?;
+    let (id, distance) = (k.file_id(a.int(0))?, a[1] as i64);
+    let open = k.file(a.int(0))?;
     match open.object {
         Object::Device(_) => return Ok(0),
         _ if !open.is_seekable() => return Err(Errno::ESPIPE.into()),
@@ -189,7 +189,7 @@ fn length_argument(len: u64) -> Result<u64, Errno> {
 }
 
 pub(super) fn ftruncate(k: &mut Kernel, a: Args) -> Reply {
-    let (len, open) = (length_argument(a[1])?, k.files.get(a.int(0))?);
+    let (len, open) = (length_argument(a[1])?, k.file(a.int(0))?);
     let file = match &open.object {
         Object::DataFile(file) if open.is_writable() => file.clone(),
         _ => return Err(Errno::EINVAL.into()),
@@ -218,7 +218,7 @@ pub(super) fn truncate(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn fallocate(k: &mut Kernel, a: Args) -> Reply {
-    let open = k.files.get(a.int(0))?;
+    let open = k.file(a.int(0))?;
     let end = length_argument(a[2])? + length_argument(a[3])?;
     let file = match &open.object {
         _ if a[3] == 0 => return Err(Errno::EINVAL.into()),

@@ -2,8 +2,8 @@
 
 use crate::linux::{
     fs::{KERNEL_RELEASE, MEMORY_SIZE},
-    kernel::{Args, Kernel, NANOS_PER_SECOND, Reply, unsupported},
-    objects::FileTable,
+    kernel::{Args, Kernel, NANOS_PER_SECOND, Reply, UserProcess, unsupported},
+    objects::Descriptors,
     sys::spawn::STACK_LIMIT,
     tracee::USER_ID,
 };
@@ -116,27 +116,29 @@ pub(super) fn getrandom(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn prlimit(k: &mut Kernel, a: Args) -> Reply {
-    let (own, pid) = (k.pid(), if a.int(0) == 0 { k.pid() } else { a[0] as u32 });
+    let pid = if a.int(0) == 0 { k.pid() } else { a[0] as u32 };
     if !k.processes.contains_key(&pid) {
         return Err(Errno::ESRCH.into());
     }
     let new = (a[2] != 0)
         .then(|| k.memory().read_words(a[2]))
         .transpose()?;
-    k.enter(pid);
-    let old = change_limit(k, a[1] as u32, new);
-    k.enter(own);
-    let old = old?;
+    let process = k.processes.get_mut(&pid).ok_or(Errno::ESRCH)?;
+    let old = change_limit(process, a[1] as u32, new)?;
     if a[3] != 0 {
         k.memory().write_words(a[3], &old)?;
     }
     Ok(0)
 }
 
-/// Sets a soft and a hard limit of the current process to `new`, if given. Returns the old ones.
-fn change_limit(k: &mut Kernel, resource: u32, new: Option<[u64; 2]>) -> Reply<[u64; 2]> {
+/// Sets a soft and a hard limit to `new`, if given. Returns the old ones.
+fn change_limit(
+    process: &mut UserProcess,
+    resource: u32,
+    new: Option<[u64; 2]>,
+) -> Reply<[u64; 2]> {
     let initial = match resource as _ {
-        libc::RLIMIT_NOFILE => FileTable::LIMIT_MAX,
+        libc::RLIMIT_NOFILE => Descriptors::LIMIT_MAX,
         ..=libc::RLIMIT_RTTIME => libc::RLIM_INFINITY,
         _ => return Err(Errno::EINVAL.into()),
     };
@@ -145,8 +147,7 @@ fn change_limit(k: &mut Kernel, resource: u32, new: Option<[u64; 2]>) -> Reply<[
         libc::RLIMIT_STACK => STACK_LIMIT,
         _ => initial,
     };
-    let old = k
-        .own_process()
+    let old = process
         .limits
         .get(&resource)
         .copied()
@@ -155,7 +156,7 @@ fn change_limit(k: &mut Kernel, resource: u32, new: Option<[u64; 2]>) -> Reply<[
         match resource as _ {
             _ if soft > hard => return Err(Errno::EINVAL.into()),
             _ if hard > old[1] => return Err(Errno::EPERM.into()),
-            libc::RLIMIT_NOFILE => k.files.limit = soft,
+            libc::RLIMIT_NOFILE => process.descriptors.limit = soft,
             libc::RLIMIT_AS | libc::RLIMIT_CPU | libc::RLIMIT_DATA | libc::RLIMIT_FSIZE
                 if soft != initial =>
             {
@@ -163,7 +164,7 @@ fn change_limit(k: &mut Kernel, resource: u32, new: Option<[u64; 2]>) -> Reply<[
             }
             _ => {}
         }
-        k.own_process().limits.insert(resource, [soft, hard]);
+        process.limits.insert(resource, [soft, hard]);
     }
     Ok(old)
 }

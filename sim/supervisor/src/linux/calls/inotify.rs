@@ -11,7 +11,7 @@ use crate::linux::{
 use nix::errno::Errno;
 
 fn instance(k: &mut Kernel, fd: i32) -> Result<&Inotify, Errno> {
-    match &k.files.get(fd)?.object {
+    match &k.file(fd)?.object {
         Object::Inotify(instance) => Ok(instance),
         _ => Err(Errno::EINVAL),
     }
@@ -23,7 +23,7 @@ pub(super) fn create(k: &mut Kernel, a: Args) -> Reply {
     }
     let edges = k.new_edges();
     let instance = Object::Inotify(k.fs.notifier.create(edges));
-    Ok(k.files.open(instance, libc::O_RDONLY | a.int(0))?.into())
+    Ok(k.open(instance, libc::O_RDONLY | a.int(0))?.into())
 }
 
 pub(super) fn subscribe(k: &mut Kernel, a: Args) -> Reply {

@@ -44,8 +44,8 @@ fn release(k: &mut Kernel, lock: &Lock) -> Reply {
 }
 
 pub(super) fn flock(k: &mut Kernel, a: Args) -> Reply {
-    let (id, operation) = (k.files.id(a.int(0))?, a.int(1) & !libc::LOCK_NB);
-    let status = k.files.get(a.int(0))?.status(id)?;
+    let (id, operation) = (k.file_id(a.int(0))?, a.int(1) & !libc::LOCK_NB);
+    let status = k.file(a.int(0))?.status(id)?;
     let lock = Lock {
         file: (status.volume.is_some(), status.inode),
         owner: LockOwner::Flock(id),
@@ -94,13 +94,13 @@ fn report_conflict(k: &Kernel, address: u64, wanted: &Lock) -> Reply {
 }
 
 pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
-    let (id, command, pid) = (k.files.id(a.int(0))?, a.int(1), k.pid());
+    let (id, command, pid) = (k.file_id(a.int(0))?, a.int(1), k.pid());
     let [kind_and_origin, start, len] = k.memory().read_words(a[2])?.map(|word| word as i64);
     let (kind, origin) = (
         i32::from(kind_and_origin as i16),
         i32::from((kind_and_origin >> 16) as i16),
     );
-    let open = k.files.get(a.int(0))?;
+    let open = k.file(a.int(0))?;
     let status = open.status(id)?;
     let start = start.saturating_add_unsigned(match origin {
         libc::SEEK_SET => 0,

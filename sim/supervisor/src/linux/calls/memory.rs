@@ -28,18 +28,17 @@ pub(super) fn mmap(k: &mut Kernel, a: Args) -> Reply {
     if a.int(3) & libc::MAP_ANONYMOUS != 0 {
         return k.execute(libc::SYS_mmap, args);
     }
-    let mappings = k.shared_mappings();
-    let (open, thread) = (k.files.get(a.int(4))?, &mut k.threads[k.current].traced);
+    let (tracee, id) = (k.tracee().clone(), k.file_id(a.int(4))?);
+    let (open, thread) = (k.files.get(id), &mut k.threads[k.current].traced);
     let address = match &open.object {
         _ if !open.is_readable() => return Err(Errno::EACCES.into()),
         Object::ReadOnlyFile(file) => {
-            return Ok(k.tracee.map_file(thread, &file.file, false, args)?);
+            return Ok(tracee.map_file(thread, &file.file, false, args)?);
         }
         Object::DataFile(file) => {
-            let mut mappings = mappings.lock().expect("this mutex is never poisoned");
+            let mut mappings = k.mappings.lock().expect("this mutex is never poisoned");
             let mirror = mappings.mirror(file).map_err(End::lost)?;
-            k.tracee
-                .map_file(thread, mirror, open.is_writable(), args)?
+            tracee.map_file(thread, mirror, open.is_writable(), args)?
         }
         Object::Device(Device::Zero) => {
             args[3] |= libc::MAP_ANONYMOUS as u64;

@@ -29,7 +29,7 @@ const KNOWN_FLAGS: i32 = libc::MSG_DONTWAIT
     | libc::MSG_CMSG_CLOEXEC;
 
 fn request(k: &mut Kernel, fd: i32, buffers: Buffers, flags: i32) -> Reply<Request> {
-    let is_udp = socket_of(&mut k.files, fd)?.socket_type.protocol == libc::IPPROTO_UDP;
+    let is_udp = socket_of(k, fd)?.socket_type.protocol == libc::IPPROTO_UDP;
     match flags {
         // Errors are reported by the next call, and never queued.
         _ if flags & libc::MSG_ERRQUEUE != 0 => Err(Errno::EAGAIN.into()),
@@ -123,7 +123,7 @@ fn transfer_many(
     let (fd, flags) = (a.int(0), a.int(3));
     let mut count = (a[2] as u32 as usize).min(libc::UIO_MAXIOV as usize);
     // The rest of a message may not fit in a stream, and then no other message may follow it.
-    if socket_of(&mut k.files, fd)?.is_stream() {
+    if socket_of(k, fd)?.is_stream() {
         count = count.min(1);
     }
     // Between waits, the call's progress is a number of messages rather than of bytes.

@@ -215,5 +215,5 @@ fn set_modified(k: &mut Kernel, a: Args, [seconds, nanos]: [i64; 2]) -> Reply {
 }
 
 pub(super) fn umask(k: &mut Kernel, a: Args) -> Reply {
-    Ok(std::mem::replace(&mut k.fs.umask, a[0] as u32 & 0o777).into())
+    Ok(std::mem::replace(&mut k.own_process().umask, a[0] as u32 & 0o777).into())
 }

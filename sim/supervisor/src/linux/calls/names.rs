@@ -22,10 +22,11 @@ pub(super) fn both_at(a: Args) -> Args {
 }
 
 /// Sets the type, the permissions and the time of a new file or directory.
-pub(super) fn initialize(k: &Kernel, status: Status, mode: u32) -> Result<(), Errno> {
+pub(super) fn initialize(k: &mut Kernel, status: Status, mode: u32) -> Result<(), Errno> {
+    let umask = k.own_process().umask;
     let is_link = mode & libc::S_IFMT == libc::S_IFLNK;
     k.fs.store(Status {
-        mode: if is_link { mode } else { mode & !k.fs.umask },
+        mode: if is_link { mode } else { mode & !umask },
         modified: k.clock.wall() as i64,
         ..status
     })
@@ -209,17 +210,17 @@ pub(super) fn linkat(k: &mut Kernel, a: Args) -> Reply {
 
 pub(super) fn chdir(k: &mut Kernel, a: Args) -> Reply {
     let location = locate(k, libc::AT_FDCWD, a[0], Last::Followed)?;
-    k.fs.working_dir = open_dir(k, &location)?;
+    k.own_process().working_dir = open_dir(k, &location)?;
     Ok(0)
 }
 
 pub(super) fn fchdir(k: &mut Kernel, a: Args) -> Reply {
-    k.fs.working_dir = directory(k, a.int(0))?;
+    k.own_process().working_dir = directory(k, a.int(0))?;
     Ok(0)
 }
 
 pub(super) fn getcwd(k: &mut Kernel, a: Args) -> Reply {
-    let path = k.fs.working_dir.path()? + "\0";
+    let path = k.own_process().working_dir.path()? + "\0";
     if path.len() as u64 > a[1] {
         return Err(Errno::ERANGE.into());
     }
@@ -229,14 +230,14 @@ pub(super) fn getcwd(k: &mut Kernel, a: Args) -> Reply {
 
 /// Reads directory entries. The descriptor's offset is the index of the next one.
 pub(super) fn getdents64(k: &mut Kernel, a: Args) -> Reply {
-    let open = k.files.get(a.int(0))?;
+    let open = k.file(a.int(0))?;
     let is_listed = open.offset > 0
         && matches!(&open.object, Object::Directory(_, entries) if !entries.is_empty());
     let listed = (!is_listed)
         .then(|| list(k, a.int(0)))
         .transpose()
         .map_err(host_error)?;
-    let open = k.files.get(a.int(0))?;
+    let open = k.file(a.int(0))?;
     let Object::Directory(_, entries) = &mut open.object else {
         return Err(Errno::ENOTDIR.into());
     };

@@ -37,10 +37,10 @@ pub(super) fn report_change(k: &mut Kernel, location: &Location, event: u32) {
 /// the same name.
 pub(super) fn report_descriptor(k: &mut Kernel, fd: i32, event: u32) {
     if !k.fs.notifier.is_idle()
-        && let Ok(open) = k.files.get(fd)
-        && let (Some(path), Ok(status)) = (&open.path, open.status(0))
+        && let Ok(open) = k.file(fd)
+        && let (Some(path), Ok(status)) = (open.path.clone(), open.status(0))
     {
-        let location = k.fs.locate(path);
+        let location = k.fs.locate(&path);
         match status_of(k, &location) {
             Ok(named) if named.id() == status.id() => report_change(k, &location, event),
             _ => k.fs.notifier.report(status.id(), event, ""),

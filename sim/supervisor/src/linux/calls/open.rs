@@ -5,7 +5,7 @@ use super::{
     names::{create_file, initialize},
     notify::report_change,
     paths::{Last, host_error, open_dir, prepare_change, read_path, resolve, status_of, wait_for},
-    proc_files::{self, ProcEntry, as_process},
+    proc_files::{self, ProcEntry},
 };
 use crate::linux::{
     fs::Location,
@@ -48,7 +48,7 @@ fn open_named_pipe(k: &mut Kernel, status: Status, flags: i32) -> Reply<Object> 
 
 /// Opens the object of a descriptor again.
 fn reopen(k: &mut Kernel, fd: i32, flags: i32) -> Reply<Object> {
-    Ok(match &k.files.get(fd)?.object {
+    Ok(match &k.file(fd)?.object {
         Object::DataFile(file) => Object::DataFile(file.clone()),
         Object::ReadOnlyFile(open) => Object::ReadOnlyFile(open.duplicate().map_err(host_error)?),
         Object::Device(device) => Object::Device(*device),
@@ -61,7 +61,7 @@ fn reopen(k: &mut Kernel, fd: i32, flags: i32) -> Reply<Object> {
 fn open_read_only(k: &mut Kernel, path: &str, status: Status) -> Result<Object, Errno> {
     match proc_files::find(k, path) {
         Some(ProcEntry::File(pid, generator)) => {
-            let bytes = as_process(k, pid, generator)?;
+            let bytes = generator(k, pid)?;
             Ok(Object::ReadOnlyFile(ReadOnlyFile::generated(
                 &bytes, status,
             )?))
@@ -124,7 +124,7 @@ pub(super) fn openat(k: &mut Kernel, a: Args) -> Reply {
     const ONLY_FOR_OPENING: i32 = libc::O_CREAT | libc::O_EXCL | libc::O_TRUNC | libc::O_NOCTTY;
     let (path, flags) = (read_path(k, a[1])?, a.int(2));
     let has = |flag: i32| flags & flag == flag;
-    k.files.lowest_free(0)?;
+    k.fds().lowest_free(0)?;
     if path.ends_with('/') && has(libc::O_CREAT) {
         return Err(Errno::EISDIR.into());
     }
@@ -136,13 +136,11 @@ pub(super) fn openat(k: &mut Kernel, a: Args) -> Reply {
         None => open_object(k, &location, flags, a[3])?,
     };
     let path = match location {
-        Location::Descriptor(fd) => k.files.get(fd)?.path.clone(),
+        Location::Descriptor(fd) => k.file(fd)?.path.clone(),
         _ => Some(location.path()),
     };
-    let fd = k
-        .files
-        .open(object, flags & !ONLY_FOR_OPENING | O_LARGEFILE)?;
-    k.files.get(fd)?.path = path;
+    let fd = k.open(object, flags & !ONLY_FOR_OPENING | O_LARGEFILE)?;
+    k.file(fd)?.path = path;
     Ok(fd.into())
 }
 
@@ -171,10 +169,10 @@ pub(super) fn memfd_create(k: &mut Kernel, a: Args) -> Reply {
     } else {
         0
     };
-    let fd = (k.files).open(
+    let fd = k.open(
         Object::DataFile(file),
         libc::O_RDWR | O_LARGEFILE | closes_on_exec,
     )?;
-    k.files.get(fd)?.path = Some(format!("/memfd:{name} (deleted)"));
+    k.file(fd)?.path = Some(format!("/memfd:{name} (deleted)"));
     Ok(fd.into())
 }

@@ -45,9 +45,9 @@ pub(super) fn path_text(bytes: Vec<u8>) -> Reply<String> {
 /// Returns the directory of `fd`, which may be `AT_FDCWD`.
 pub(super) fn directory(k: &mut Kernel, fd: i32) -> Result<Directory, Errno> {
     if fd == libc::AT_FDCWD {
-        return Ok(k.fs.working_dir.clone());
+        return Ok(k.own_process().working_dir.clone());
     }
-    match &k.files.get(fd)?.object {
+    match &k.file(fd)?.object {
         Object::Directory(dir, _) => Ok(dir.clone()),
         _ => Err(Errno::ENOTDIR),
     }
@@ -213,8 +213,8 @@ pub(super) fn status_of(k: &mut Kernel, location: &Location) -> Result<Status, E
             return Ok(status);
         }
         Location::Descriptor(fd) => {
-            let id = k.files.id(*fd)?;
-            return k.files.get(*fd)?.status(id);
+            let id = k.file_id(*fd)?;
+            return k.file(*fd)?.status(id);
         }
         Location::Link(path, target) => (path, libc::S_IFLNK | 0o777, target.len()),
         Location::Outside(path) => match proc_files::find(k, path) {

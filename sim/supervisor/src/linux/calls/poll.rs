@@ -11,7 +11,7 @@ use crate::linux::{
 use nix::errno::Errno;
 
 fn readiness(k: &mut Kernel, fd: i32) -> Result<u32, Errno> {
-    let id = k.files.id(fd)?;
+    let id = k.file_id(fd)?;
     Ok(k.files.readiness(id))
 }
 
@@ -26,7 +26,7 @@ fn report_time_left(k: &Kernel, address: u64, unit: u64, deadline: Option<Deadli
 
 fn poll_until(k: &mut Kernel, a: Args, deadline: Option<Deadline>) -> Reply {
     let count = u64::from(a[1] as u32);
-    if count > k.files.limit {
+    if count > k.fds().limit {
         return Err(Errno::EINVAL.into());
     }
     let (mut bytes, mut ready) = (k.memory().read(a[0], 8 * count as usize)?, 0);
@@ -65,7 +65,7 @@ fn select_with(k: &mut Kernel, a: Args, unit: u64) -> Reply {
     report_time_left(k, a[4], unit, deadline);
     let count = usize::try_from(a.int(0))
         .map_err(|_| Errno::EINVAL)?
-        .min(k.files.capacity());
+        .min(k.fds().capacity());
     let (mut sets, mut ready) = (Vec::new(), 0);
     // Nothing sends urgent data, so the third set is never ready.
     for (address, wanted) in [(a[1], IN | HUP | ERR), (a[2], OUT | ERR), (a[3], 0)] {

@@ -4,9 +4,9 @@
 use crate::linux::{
     fs::{MEMORY_SIZE, maps},
     kernel::{Kernel, TICK},
-    objects::{FileTable, Object, errno_of},
+    objects::{Descriptors, Object, errno_of},
     sys::{pages::PAGE, spawn::STACK_LIMIT},
-    tracee::USER_ID,
+    tracee::{Memory, USER_ID},
 };
 use nix::errno::Errno;
 
@@ -17,21 +17,25 @@ const RESIDENT_SIZE: u64 = MEMORY_SIZE / 128;
 /// The longest name of a process in bytes.
 const NAME_MAX: usize = 15;
 
-type Generator = fn(&mut Kernel) -> Result<Vec<u8>, Errno>;
+type Generator = fn(&mut Kernel, u32) -> Result<Vec<u8>, Errno>;
 
-/// The files in the directory of each process. That process is current while one is generated.
+/// The files in the directory of each process. A generator receives the id of that process.
 const PROCESS_FILES: [(&str, Generator); 8] = [
-    ("cgroup", |_| Ok("0::/\n".into())),
-    ("cmdline", |k| k.memory().command_line().map_err(errno_of)),
-    ("comm", |k| Ok(format!("{}\n", name(k)).into())),
-    ("limits", |k| Ok(limits(k).into())),
-    ("maps", |k| Ok(maps(k.memory()).map_err(errno_of)?.into())),
-    ("stat", |k| Ok(stat(k).into())),
-    ("statm", |_| {
+    ("cgroup", |_, _| Ok("0::/\n".into())),
+    ("cmdline", |k, pid| {
+        memory(k, pid).command_line().map_err(errno_of)
+    }),
+    ("comm", |k, pid| Ok(format!("{}\n", name(k, pid)).into())),
+    ("limits", |k, pid| Ok(limits(k, pid).into())),
+    ("maps", |k, pid| {
+        Ok(maps(memory(k, pid)).map_err(errno_of)?.into())
+    }),
+    ("stat", |k, pid| Ok(stat(k, pid).into())),
+    ("statm", |_, _| {
         let (size, resident) = (VIRTUAL_SIZE / PAGE, RESIDENT_SIZE / PAGE);
         Ok(format!("{size} {resident} 0 0 0 {resident} 0\n").into())
     }),
-    ("status", |k| Ok(status(k).into())),
+    ("status", |k, pid| Ok(status(k, pid).into())),
 ];
 
 /// The entries in the directory of each process that are not regular files.
@@ -39,12 +43,12 @@ const PROCESS_OTHERS: [&str; 7] = ["cwd", "exe", "fd", "mountinfo", "mounts", "n
 
 /// The files that describe the whole node.
 const NODE_FILES: [(&str, Generator); 3] = [
-    ("stat", |k| Ok(node_stat(k).into())),
-    ("uptime", |k| {
+    ("stat", |k, _| Ok(node_stat(k).into())),
+    ("uptime", |k, _| {
         let ticks = k.clock.now() / TICK;
         Ok(format!("{0}.{1:02} {0}.{1:02}\n", ticks / 100, ticks % 100).into())
     }),
-    ("sys/kernel/random/uuid", |k| {
+    ("sys/kernel/random/uuid", |k, _| {
         let hex = hex::encode(k.random_bytes(16));
         let parts = [
             &hex[..8],
@@ -68,18 +72,17 @@ pub(super) enum ProcEntry {
     Descriptor(i32, String),
 }
 
-fn name(k: &Kernel) -> &str {
-    let name =
-        k.fs.outside
-            .layout
-            .executable
-            .rsplit('/')
-            .next()
-            .unwrap_or_default();
+fn memory(k: &Kernel, pid: u32) -> &Memory {
+    &k.processes[&pid].tracee.memory
+}
+
+fn name(k: &Kernel, pid: u32) -> &str {
+    let path = &k.processes[&pid].executable;
+    let name = path.rsplit('/').next().unwrap_or_default();
     &name[..name.floor_char_boundary(NAME_MAX)]
 }
 
-fn limits(k: &Kernel) -> String {
+fn limits(k: &Kernel, pid: u32) -> String {
     let row = |name: &str, soft: &dyn ToString, hard: &dyn ToString, unit: &str| {
         format!(
             "{name:26}{:21}{:21}{unit:10}\n",
@@ -92,27 +95,27 @@ fn limits(k: &Kernel) -> String {
         + &row("Max processes", &"unlimited", &"unlimited", "processes")
         + &row(
             "Max open files",
-            &k.files.limit,
-            &FileTable::LIMIT_MAX,
+            &k.processes[&pid].descriptors.limit,
+            &Descriptors::LIMIT_MAX,
             "files",
         )
         + &row("Max address space", &"unlimited", &"unlimited", "bytes")
 }
 
-fn stat(k: &Kernel) -> String {
+fn stat(k: &Kernel, pid: u32) -> String {
     // The fields from the fourth, which is the parent, to the 52nd.
-    let (mut fields, member) = ([0; 49], k.family[&k.pid()]);
+    let (mut fields, member) = ([0; 49], k.family[&pid]);
     fields[..3].copy_from_slice(&[member.parent, member.group, member.session].map(u64::from));
-    (fields[10], fields[14]) = (k.clock.busy() / TICK, 20);
-    fields[16] = k.own_threads().count() as u64;
+    (fields[10], fields[14]) = (k.processes[&pid].busy / TICK, 20);
+    fields[16] = k.threads_in(pid).count() as u64;
     (fields[19], fields[20]) = (VIRTUAL_SIZE, RESIDENT_SIZE / PAGE);
     let fields = fields.map(|field| field.to_string()).join(" ");
-    format!("{} ({}) S {fields}\n", k.pid(), name(k))
+    format!("{pid} ({}) S {fields}\n", name(k, pid))
 }
 
-fn status(k: &Kernel) -> String {
-    let (pid, name, parent) = (k.pid(), name(k), k.family[&k.pid()].parent);
-    let (ids, threads) = (format!("\t{USER_ID}").repeat(4), k.own_threads().count());
+fn status(k: &Kernel, pid: u32) -> String {
+    let (name, parent) = (name(k, pid), k.family[&pid].parent);
+    let (ids, threads) = (format!("\t{USER_ID}").repeat(4), k.threads_in(pid).count());
     let (size, resident) = (VIRTUAL_SIZE >> 10, RESIDENT_SIZE >> 10);
     format!(
         "Name:\t{name}\nState:\tS (sleeping)\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t{parent}\n\
@@ -136,18 +139,9 @@ fn node_stat(k: &Kernel) -> String {
     )
 }
 
-/// Calls `act` while the live process `pid` is the current one.
-pub(super) fn as_process<T>(k: &mut Kernel, pid: u32, act: impl FnOnce(&mut Kernel) -> T) -> T {
-    let own = k.pid();
-    k.enter(pid);
-    let result = act(k);
-    k.enter(own);
-    result
-}
-
-fn descriptor(k: &mut Kernel, fd: i32) -> Option<ProcEntry> {
-    let id = k.files.id(fd).ok()?;
-    let open = k.files.get(fd).ok()?;
+fn descriptor(k: &mut Kernel, pid: u32, fd: i32) -> Option<ProcEntry> {
+    let id = k.processes[&pid].descriptors.id(fd).ok()?;
+    let open = k.files.get(id);
     let inode = open.status(id).ok()?.inode;
     let text = match (&open.object, &open.path) {
         (Object::Directory(dir, _), _) => return dir.path().ok().map(ProcEntry::Link),
@@ -167,9 +161,10 @@ fn numbers<T: ToString>(numbers: impl IntoIterator<Item = T>) -> Vec<String> {
         .collect()
 }
 
-/// Returns the entry at `path` below the directory of the current process.
-fn in_process(k: &mut Kernel, path: &[&str]) -> Option<ProcEntry> {
-    let has_thread = |id: &str| k.own_threads().any(|thread| id.parse() == Ok(thread.id));
+/// Returns the entry at `path` below the directory of the process `pid`.
+fn in_process(k: &mut Kernel, pid: u32, path: &[&str]) -> Option<ProcEntry> {
+    let process = &k.processes[&pid];
+    let has_thread = |id: &str| k.threads_in(pid).any(|thread| id.parse() == Ok(thread.id));
     Some(match *path {
         [] => {
             let files = PROCESS_FILES.map(|(name, _)| name);
@@ -181,18 +176,18 @@ fn in_process(k: &mut Kernel, path: &[&str]) -> Option<ProcEntry> {
                     .collect(),
             )
         }
-        ["cwd"] => ProcEntry::Link(k.fs.working_dir.path().ok()?),
-        ["exe"] => ProcEntry::Link(k.fs.outside.layout.executable.clone()),
+        ["cwd"] => ProcEntry::Link(process.working_dir.path().ok()?),
+        ["exe"] => ProcEntry::Link(process.executable.clone()),
         [shared @ ("mountinfo" | "mounts" | "net")] => ProcEntry::Link(format!("/proc/{shared}")),
-        ["fd"] => ProcEntry::Directory(numbers(k.files.all())),
-        ["fd", fd] => descriptor(k, fd.parse().ok()?)?,
-        ["task"] => ProcEntry::Directory(numbers(k.own_threads().map(|thread| thread.id))),
+        ["fd"] => ProcEntry::Directory(numbers(process.descriptors.all())),
+        ["fd", fd] => descriptor(k, pid, fd.parse().ok()?)?,
+        ["task"] => ProcEntry::Directory(numbers(k.threads_in(pid).map(|thread| thread.id))),
         ["task", id, ref rest @ ..] if has_thread(id) && rest.first() != Some(&"task") => {
-            in_process(k, rest)?
+            in_process(k, pid, rest)?
         }
         [file] => {
             let (_, generator) = PROCESS_FILES.into_iter().find(|(name, _)| *name == file)?;
-            ProcEntry::File(k.pid(), generator)
+            ProcEntry::File(pid, generator)
         }
         _ => return None,
     })
@@ -214,7 +209,7 @@ pub(super) fn find(k: &mut Kernel, path: &str) -> Option<ProcEntry> {
                 .parse()
                 .ok()
                 .filter(|pid| k.processes.contains_key(pid))?;
-            match as_process(k, pid, |k| in_process(k, rest))? {
+            match in_process(k, pid, rest)? {
                 ProcEntry::Descriptor(_, text) if pid != own => Some(ProcEntry::Link(text)),
                 entry => Some(entry),
             }

@@ -63,7 +63,8 @@ fn create(k: &mut Kernel, a: Args) -> Reply<u32> {
     // The supervisor writes the ids and suspends the parent itself.
     let real_flags = flags & (libc::CLONE_VM | libc::CLONE_SETTLS);
     let args = [real_flags as u64, a[1], 0, 0, a[4], 0];
-    let (tracee, main) = k.tracee.fork(&mut k.threads[k.current].traced, args)?;
+    let (parent, thread) = k.traced();
+    let (tracee, main) = parent.fork(thread, args)?;
     let child = k.add_child(tracee, main);
     // Linux also ignores bad addresses here.
     if has(libc::CLONE_PARENT_SETTID) {

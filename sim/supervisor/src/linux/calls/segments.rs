@@ -70,11 +70,8 @@ pub(super) fn shmat(k: &mut Kernel, a: Args) -> Reply {
         0,
         0,
     ];
-    let thread = &mut k.threads[k.current].traced;
-    match k
-        .tracee
-        .map_file(thread, &segment.memory, is_writable, args)?
-    {
+    let (tracee, thread) = (k.tracee().clone(), &mut k.threads[k.current].traced);
+    match tracee.map_file(thread, &segment.memory, is_writable, args)? {
         result if result == -(Errno::EEXIST as i64) => Err(Errno::EINVAL.into()),
         result => Ok(result),
     }

@@ -17,9 +17,9 @@ pub(super) fn signalfd4(k: &mut Kernel, a: Args) -> Reply {
     let [mask] = k.memory().read_words(a[1])?;
     if a.int(0) == -1 {
         let object = Object::SignalFd(k.signal_board.subscribe(mask));
-        return Ok(k.files.open(object, libc::O_RDWR | a.int(3))?.into());
+        return Ok(k.open(object, libc::O_RDWR | a.int(3))?.into());
     }
-    let Object::SignalFd(signals) = &mut k.files.get(a.int(0))?.object else {
+    let Object::SignalFd(signals) = &mut k.file(a.int(0))?.object else {
         return Err(Errno::EINVAL.into());
     };
     signals.mask = mask;
@@ -46,7 +46,7 @@ fn record(signal: Signal) -> [i32; RECORD_LEN / 4] {
 
 /// Reads as many pending signals as fit from the signal descriptor `fd`.
 pub(super) fn read(k: &mut Kernel, fd: i32, buffers: &Buffers) -> Reply {
-    let open = k.files.get(fd)?;
+    let open = k.file(fd)?;
     let (Object::SignalFd(signals), count @ 1..) = (&open.object, buffers.len() / RECORD_LEN)
     else {
         return Err(Errno::EINVAL.into());

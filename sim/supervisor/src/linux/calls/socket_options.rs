@@ -138,7 +138,7 @@ fn read_value(memory: &Memory, a: Args, kind: &Kind) -> Result<[i64; 2], Errno> 
 
 pub(super) fn setsockopt(k: &mut Kernel, a: Args) -> Reply {
     let (level, name) = (a.int(1), a.int(2));
-    let socket = socket_of(&mut k.files, a.int(0))?;
+    let socket = socket_of(k, a.int(0))?;
     let kind = kind_of(socket.socket_type, level, name)?;
     let mut options = socket.transport.options().clone();
     let value = read_value(k.memory(), a, &kind)?;
@@ -150,7 +150,7 @@ pub(super) fn setsockopt(k: &mut Kernel, a: Args) -> Reply {
             _ => {}
         }
     }
-    let transport = &mut socket_of(&mut k.files, a.int(0))?.transport;
+    let transport = &mut socket_of(k, a.int(0))?.transport;
     if (level, name) == (IPPROTO_IPV6, libc::IPV6_V6ONLY)
         && matches!(transport.local_address(), Address::Ip(bound) if bound.port() != 0)
     {
@@ -162,7 +162,7 @@ pub(super) fn setsockopt(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn getsockopt(k: &mut Kernel, a: Args) -> Reply {
-    let socket = socket_of(&mut k.files, a.int(0))?;
+    let socket = socket_of(k, a.int(0))?;
     let (socket_type, transport) = (socket.socket_type, &mut socket.transport);
     let int = |value: i64| (value as i32).to_le_bytes().to_vec();
     let bytes = match (a.int(1), a.int(2)) {

@@ -8,13 +8,13 @@ use super::{
 };
 use crate::linux::{
     kernel::{Args, Kernel, NANOS_PER_SECOND, OnSignal, Reply, Stop, Wait},
-    objects::{Address, FileTable, Object, Socket, SocketType, UnixName},
+    objects::{Address, Object, Socket, SocketType, UnixName},
 };
 use nix::errno::Errno;
 use squall_machine::BACKLOG;
 
-pub(super) fn socket_of(files: &mut FileTable, fd: i32) -> Result<&mut Socket, Errno> {
-    match &mut files.get(fd)?.object {
+pub(super) fn socket_of(k: &mut Kernel, fd: i32) -> Result<&mut Socket, Errno> {
+    match &mut k.file(fd)?.object {
         Object::Socket(socket) => Ok(socket),
         _ => Err(Errno::ENOTSOCK),
     }
@@ -25,7 +25,7 @@ pub(super) fn socket_of(files: &mut FileTable, fd: i32) -> Result<&mut Socket, E
 /// `errno`.
 pub(super) fn would_block(k: &mut Kernel, fd: i32, option: i32, errno: Errno) -> Stop {
     k.wait_on(fd);
-    let timeout = match k.files.get(fd) {
+    let timeout = match k.file(fd) {
         Err(errno) => return errno.into(),
         Ok(open) if open.has_flag(libc::O_NONBLOCK) => return errno.into(),
         Ok(open) => match &open.object {
@@ -57,7 +57,7 @@ fn socket_type(a: Args) -> SocketType {
 
 fn open_socket(k: &mut Kernel, socket: Socket, flags: i32) -> Reply {
     let flags = libc::O_RDWR | flags & CREATION_FLAGS;
-    Ok(k.files.open(Object::Socket(socket), flags)?.into())
+    Ok(k.open(Object::Socket(socket), flags)?.into())
 }
 
 pub(super) fn socket(k: &mut Kernel, a: Args) -> Reply {
@@ -68,8 +68,8 @@ pub(super) fn socket(k: &mut Kernel, a: Args) -> Reply {
 
 pub(super) fn socketpair(k: &mut Kernel, a: Args) -> Reply {
     let ends = (k.net).pair(socket_type(a), [k.new_edges(), k.new_edges()], k.pid())?;
-    let first = k.files.lowest_free(0)?;
-    let fds = [first, k.files.lowest_free(first as usize + 1)?];
+    let first = k.fds().lowest_free(0)?;
+    let fds = [first, k.fds().lowest_free(first as usize + 1)?];
     k.memory()
         .write(a[3], fds.map(i32::to_le_bytes).as_flattened())?;
     for end in ends {
@@ -79,7 +79,7 @@ pub(super) fn socketpair(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn bind(k: &mut Kernel, a: Args) -> Reply {
-    let own = socket_of(&mut k.files, a.int(0))?.transport.local_address();
+    let own = socket_of(k, a.int(0))?.transport.local_address();
     let (mut address, pid) = (read_address(k, a[1], a.int(2))?, k.pid());
     if own == Address::Unix(UnixName::default())
         && let (Some(location), Address::Unix(name)) =
@@ -90,17 +90,13 @@ pub(super) fn bind(k: &mut Kernel, a: Args) -> Reply {
             created => Some(created?.status()?.id()),
         };
     }
-    socket_of(&mut k.files, a.int(0))?
-        .transport
-        .bind(address, pid)?;
+    socket_of(k, a.int(0))?.transport.bind(address, pid)?;
     Ok(0)
 }
 
 pub(super) fn listen(k: &mut Kernel, a: Args) -> Reply {
     let (backlog, pid) = ((a[1] as u32 as usize).min(BACKLOG), k.pid());
-    socket_of(&mut k.files, a.int(0))?
-        .transport
-        .listen(backlog, pid)?;
+    socket_of(k, a.int(0))?.transport.listen(backlog, pid)?;
     Ok(0)
 }
 
@@ -108,8 +104,8 @@ pub(super) fn accept4(k: &mut Kernel, a: Args) -> Reply {
     if a.int(3) & !CREATION_FLAGS != 0 {
         return Err(Errno::EINVAL.into());
     }
-    k.files.lowest_free(0)?;
-    let listener = socket_of(&mut k.files, a.int(0))?;
+    k.fds().lowest_free(0)?;
+    let listener = socket_of(k, a.int(0))?;
     let socket_type = listener.socket_type;
     let (transport, peer) = match listener.transport.accept() {
         Err(Errno::EAGAIN) => {
@@ -131,13 +127,10 @@ pub(super) fn accept4(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn connect(k: &mut Kernel, a: Args) -> Reply {
-    socket_of(&mut k.files, a.int(0))?;
+    socket_of(k, a.int(0))?;
     let address = read_destination(k, a[1], a.int(2))?;
     let (pid, has_waited) = (k.pid(), k.call().has_waited);
-    let errno = match socket_of(&mut k.files, a.int(0))?
-        .transport
-        .connect(address, pid)
-    {
+    let errno = match socket_of(k, a.int(0))?.transport.connect(address, pid) {
         Ok(()) => return Ok(0),
         // The backlog of a Unix socket is full.
         Err(Errno::EAGAIN) => Errno::EAGAIN,
@@ -153,7 +146,7 @@ pub(super) fn connect(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn shutdown(k: &mut Kernel, a: Args) -> Reply {
-    let (socket, how) = (socket_of(&mut k.files, a.int(0))?, a.int(1));
+    let (socket, how) = (socket_of(k, a.int(0))?, a.int(1));
     if !(libc::SHUT_RD..=libc::SHUT_RDWR).contains(&how) {
         return Err(Errno::EINVAL.into());
     }
@@ -162,15 +155,13 @@ pub(super) fn shutdown(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn getsockname(k: &mut Kernel, a: Args) -> Reply {
-    let address = socket_of(&mut k.files, a.int(0))?.transport.local_address();
+    let address = socket_of(k, a.int(0))?.transport.local_address();
     write_sized(k, a[1], a[2], &address.encode())?;
     Ok(0)
 }
 
 pub(super) fn getpeername(k: &mut Kernel, a: Args) -> Reply {
-    let address = socket_of(&mut k.files, a.int(0))?
-        .transport
-        .peer_address()?;
+    let address = socket_of(k, a.int(0))?.transport.peer_address()?;
     write_sized(k, a[1], a[2], &address.encode())?;
     Ok(0)
 }

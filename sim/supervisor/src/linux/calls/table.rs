@@ -294,7 +294,7 @@ fn classify(call: Sysno) -> Class {
 pub(crate) fn dispatch(kernel: &mut Kernel, number: u64, args: Args) -> Reply {
     descriptors::release_passed_files(kernel);
     if let Some((fd, id)) = kernel.call().descriptor
-        && kernel.files.id(fd) != Ok(id)
+        && kernel.file_id(fd) != Ok(id)
     {
         return match kernel.call().transferred {
             0 => Err(Errno::EBADF.into()),

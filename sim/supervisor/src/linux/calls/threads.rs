@@ -37,9 +37,8 @@ pub(super) fn clone(k: &mut Kernel, a: Args) -> Reply {
         return Err(Errno::EAGAIN.into());
     }
     let args = [(flags & !IDS) as u64, a[1], a[2], a[3], a[4], a[5]];
-    let traced = k
-        .tracee
-        .clone_thread(&mut k.threads[k.current].traced, args)?;
+    let (tracee, parent) = k.traced();
+    let traced = tracee.clone_thread(parent, args)?;
     k.last_thread_id += 1;
     let mut thread = Thread::new(k.last_thread_id, k.pid(), traced);
     for (flag, address) in [
@@ -59,13 +58,13 @@ pub(super) fn clone(k: &mut Kernel, a: Args) -> Reply {
 }
 
 pub(super) fn exit(k: &mut Kernel, a: Args) -> Reply {
-    if k.own_threads().count() == 1 {
+    if k.threads_in(k.pid()).count() == 1 {
         return exit_group(k, a);
     }
     k.hand_over_signals(k.current, u64::MAX);
     let thread = k.threads.remove(k.current);
     robust::release(k, thread.id, thread.robust_list)?;
-    k.tracee.exit_thread(&thread.traced)?;
+    k.tracee().exit_thread(&thread.traced)?;
     if thread.exit_futex != 0 && k.memory().write_u32(thread.exit_futex, 0).is_ok() {
         futex::wake(k, thread.exit_futex, 1)?;
     }

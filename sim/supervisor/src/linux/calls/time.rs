@@ -73,7 +73,7 @@ pub(super) fn clock_gettime(k: &mut Kernel, a: Args) -> Reply {
     let time = match clock_kind(a.int(0))? {
         ClockKind::Wall => k.clock.wall(),
         ClockKind::Monotonic => k.clock.now(),
-        ClockKind::CpuTime => k.clock.busy(),
+        ClockKind::CpuTime => k.own_process().busy,
     };
     write_duration(k, a[1], TIMESPEC, time)?;
     Ok(0)
@@ -107,9 +107,9 @@ pub(super) fn time(k: &mut Kernel, a: Args) -> Reply {
 
 pub(super) fn times(k: &mut Kernel, a: Args) -> Reply {
     if a[0] != 0 {
-        let children = k.own_member().finished_busy;
+        let (own, children) = (k.own_process().busy, k.own_member().finished_busy);
         k.memory()
-            .write_words(a[0], &[k.clock.busy() / TICK, 0, children / TICK, 0])?;
+            .write_words(a[0], &[own / TICK, 0, children / TICK, 0])?;
     }
     Ok((k.clock.now() / TICK) as i64)
 }
@@ -122,7 +122,7 @@ pub(super) fn write_usage(k: &Kernel, address: u64, busy: u64) -> Result<(), Err
 
 pub(super) fn getrusage(k: &mut Kernel, a: Args) -> Reply {
     let busy = match a.int(0) {
-        libc::RUSAGE_SELF | libc::RUSAGE_THREAD => k.clock.busy(),
+        libc::RUSAGE_SELF | libc::RUSAGE_THREAD => k.own_process().busy,
         libc::RUSAGE_CHILDREN => k.own_member().finished_busy,
         _ => return Err(Errno::EINVAL.into()),
     };

@@ -14,7 +14,7 @@ use nix::errno::Errno;
 const VALUE_OFFSET: u64 = size_of::<libc::timespec>() as u64;
 
 fn timer_of(k: &mut Kernel, fd: i32) -> Result<&TimerFd, Errno> {
-    match &k.files.get(fd)?.object {
+    match &k.file(fd)?.object {
         Object::TimerFd(timer) => Ok(timer),
         _ => Err(Errno::EINVAL),
     }
@@ -30,7 +30,7 @@ pub(super) fn create(k: &mut Kernel, a: Args) -> Reply {
     };
     let edges = k.new_edges();
     let timer = Object::TimerFd(k.timer_fds.create(uses_wall_clock, edges));
-    Ok(k.files.open(timer, libc::O_RDWR | a.int(1))?.into())
+    Ok(k.open(timer, libc::O_RDWR | a.int(1))?.into())
 }
 
 fn report(k: &mut Kernel, fd: i32, address: u64) -> Reply {

@@ -44,7 +44,8 @@ fn setting(k: &mut Kernel, index: usize) -> Setting {
     let Timer {
         expiry, interval, ..
     } = k.own_process().timers[index];
-    let left = expiry.map(|expiry| expiry.time_left(&k.clock).max(TIMEVAL.into()));
+    let busy = k.own_process().busy;
+    let left = expiry.map(|expiry| expiry.time_left(&k.clock, busy).max(TIMEVAL.into()));
     Setting {
         interval,
         value: left.unwrap_or(0) as u64,
@@ -56,7 +57,7 @@ fn arm(k: &mut Kernel, index: usize, new: Setting, kind: ClockKind, is_absolute:
     let old = setting(k, index);
     let expiry = match (kind, is_absolute) {
         (ClockKind::CpuTime, true) => Expiry::Busy(new.value),
-        (ClockKind::CpuTime, false) => Expiry::Busy(k.clock.busy().saturating_add(new.value)),
+        (ClockKind::CpuTime, false) => Expiry::Busy(k.own_process().busy.saturating_add(new.value)),
         (ClockKind::Wall, true) => Expiry::At(Deadline::Wall(new.value)),
         (ClockKind::Monotonic, true) => Expiry::At(Deadline::Monotonic(new.value)),
         (_, false) => Expiry::At(k.clock.after(new.value)),
@@ -161,7 +162,7 @@ pub(super) fn timer_create(k: &mut Kernel, a: Args) -> Reply {
         libc::SIGEV_NONE => (None, None),
         _ if !(1..=64).contains(&signal.number) => return Err(Errno::EINVAL.into()),
         libc::SIGEV_SIGNAL | libc::SIGEV_THREAD => (Some(signal), None),
-        libc::SIGEV_THREAD_ID if k.own_threads().any(|own| own.id == thread as u32) => {
+        libc::SIGEV_THREAD_ID if k.threads_in(k.pid()).any(|own| own.id == thread as u32) => {
             (Some(signal), Some(thread as u32))
         }
         _ => return Err(Errno::EINVAL.into()),

@@ -58,7 +58,7 @@ impl Request {
     }
 
     fn at(self, k: &mut Kernel, offset: u64) -> Result<Request, Errno> {
-        match k.files.get(self.fd)?.is_seekable() {
+        match k.file(self.fd)?.is_seekable() {
             _ if (offset as i64) < 0 => Err(Errno::EINVAL),
             false => Err(Errno::ESPIPE),
             true => Ok(Request {
@@ -88,7 +88,7 @@ impl Request {
 
 /// Returns up to `len` bytes at `offset` of an object that has an offset.
 fn read_at(k: &mut Kernel, fd: i32, offset: u64, len: usize) -> Reply<Vec<u8>> {
-    Ok(match &k.files.get(fd)?.object {
+    Ok(match &k.file(fd)?.object {
         Object::DataFile(file) => {
             let file = file.clone();
             read_data(k, &file, offset, len)?
@@ -102,17 +102,17 @@ fn read_at(k: &mut Kernel, fd: i32, offset: u64, len: usize) -> Reply<Vec<u8>> {
 }
 
 fn read_file(k: &mut Kernel, request: &Request) -> Reply {
-    let offset = request.offset.unwrap_or(k.files.get(request.fd)?.offset);
+    let offset = request.offset.unwrap_or(k.file(request.fd)?.offset);
     let bytes = read_at(k, request.fd, offset, request.buffers.len())?;
     k.memory().scatter(&request.buffers, &bytes)?;
     if request.offset.is_none() {
-        k.files.get(request.fd)?.offset += bytes.len() as u64;
+        k.file(request.fd)?.offset += bytes.len() as u64;
     }
     Ok(bytes.len() as i64)
 }
 
 fn receive(k: &mut Kernel, request: Request) -> Reply {
-    let (open, len) = (k.files.get(request.fd)?, request.buffers.len());
+    let (open, len) = (k.files.get(k.file_id(request.fd)?), request.buffers.len());
     match open {
         _ if !open.is_readable() => return Err(Errno::EBADF.into()),
         _ if open.is_seekable() => return read_file(k, &request),
@@ -139,15 +139,12 @@ fn receive(k: &mut Kernel, request: Request) -> Reply {
 /// Receives from a socket. Returns the call's result, and the last message that it took.
 pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i64, Incoming)> {
     request.buffers.advance(k.call().transferred);
-    let is_stream = socket_of(&mut k.files, request.fd)?.is_stream();
+    let is_stream = socket_of(k, request.fd)?.is_stream();
     let peek = request.has_flag(libc::MSG_PEEK);
     let wants_all = is_stream && request.has_flag(libc::MSG_WAITALL);
     loop {
         let len = request.buffers.len();
-        let message = match socket_of(&mut k.files, request.fd)?
-            .transport
-            .receive(len, peek)
-        {
+        let message = match socket_of(k, request.fd)?.transport.receive(len, peek) {
             Err(Errno::EAGAIN) => {
                 return Ok((request.wait(k, libc::SO_RCVTIMEO)?, Incoming::default()));
             }
@@ -156,7 +153,7 @@ pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i6
         };
         let copied = message.bytes.len().min(len);
         if peek && wants_all && copied < len {
-            let id = k.files.id(request.fd)?;
+            let id = k.file_id(request.fd)?;
             if k.files.readiness(id) & RDHUP == 0
                 && let Err(blocked @ Stop::Blocked(_)) = request.wait(k, libc::SO_RCVTIMEO)
             {
@@ -187,14 +184,14 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
     if len > 0 && k.call().sync.is_none() {
         k.wait_on(request.fd);
         wait_for(k, file.volume)?;
-        let open = k.files.get(request.fd)?;
+        let open = k.file(request.fd)?;
         let offset = match open.has_flag(libc::O_APPEND) {
             true => file.status()?.len,
             false => request.offset.unwrap_or(open.offset),
         };
         write_data(k, &file, offset, &request.buffers)?;
         report_descriptor(k, request.fd, libc::IN_MODIFY);
-        let open = k.files.get(request.fd)?;
+        let open = k.file(request.fd)?;
         if request.offset.is_none() {
             open.offset = offset + len as u64;
         }
@@ -207,7 +204,7 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
 }
 
 pub(super) fn send(k: &mut Kernel, mut request: Request) -> Reply {
-    let open = k.files.get(request.fd)?;
+    let open = k.file(request.fd)?;
     match &open.object {
         _ if !open.is_writable() => return Err(Errno::EBADF.into()),
         Object::Device(_) => return Ok(request.buffers.len() as i64),
@@ -221,7 +218,7 @@ pub(super) fn send(k: &mut Kernel, mut request: Request) -> Reply {
         let len = request.buffers.len();
         let chunk = chunk_len(k, request.fd, len)?;
         let bytes = k.memory().gather(&request.buffers, chunk)?;
-        if let Object::EventFd(event) = &mut k.files.get(request.fd)?.object {
+        if let Object::EventFd(event) = &mut k.file(request.fd)?.object {
             return match event.write(&bytes) {
                 Err(Errno::EAGAIN) => request.wait(k, libc::SO_SNDTIMEO),
                 written => Ok(written? as i64),
@@ -249,7 +246,7 @@ fn chunk_len(k: &mut Kernel, fd: i32, len: usize) -> Result<usize, Errno> {
     if len <= libc::PIPE_BUF {
         return Ok(len);
     }
-    let open = k.files.get(fd)?;
+    let open = k.file(fd)?;
     Ok(len.min(match (open.space(), &open.object) {
         (Some(space), _) => space + libc::PIPE_BUF + 1,
         (None, Object::Socket(_)) => DATAGRAM_MAX,
@@ -265,7 +262,7 @@ fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize>
         files: &request.files,
         sender: k.pid(),
     };
-    let sent = match &mut k.files.get(request.fd)?.object {
+    let sent = match &mut k.files.get(k.file_id(request.fd)?).object {
         Object::Socket(socket) if !socket.is_stream() => {
             return Ok(socket.transport.send(message)?);
         }
@@ -290,8 +287,8 @@ fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize>
 /// which libraries read and write instead.
 pub(super) fn sendfile(k: &mut Kernel, a: Args) -> Reply {
     let (request, source) = (Request::plain(a), a.int(1));
-    let is_writable = k.files.get(request.fd)?.is_writable();
-    let offset = match k.files.get(source)? {
+    let is_writable = k.file(request.fd)?.is_writable();
+    let offset = match k.file(source)? {
         open if !open.is_readable() || !is_writable => return Err(Errno::EBADF.into()),
         open if !open.is_seekable() => return Err(Errno::EINVAL.into()),
         open if a[2] == 0 => open.offset,
@@ -307,7 +304,7 @@ pub(super) fn sendfile(k: &mut Kernel, a: Args) -> Reply {
         sent => sent? as u64,
     };
     match a[2] {
-        0 => k.files.get(source)?.offset = offset + sent,
+        0 => k.file(source)?.offset = offset + sent,
         address => k.memory().write_words(address, &[offset + sent])?,
     }
     Ok(sent as i64)

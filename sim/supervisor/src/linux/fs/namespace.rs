@@ -3,14 +3,14 @@
 use super::outside::{MEMORY_DIRS, Outside};
 use crate::{
     layout::below,
-    linux::objects::{Directory, NamedPipes, Notifier, Status, absolute_path, errno_of},
+    linux::objects::{NamedPipes, Notifier, Status, absolute_path, errno_of},
     program::DATA_DIR,
 };
 use futures_util::FutureExt;
 use nix::errno::Errno;
 use squall_env::{Disk, WallTime};
 use squall_machine::{FileAttributes, SimDisk, Volume};
-use std::{io, sync::Arc};
+use std::io;
 
 /// The thing that a resolved path refers to. It need not exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,8 +44,6 @@ pub(crate) struct FileSystem {
     nested_mounts: Vec<String>,
     pub(crate) named_pipes: NamedPipes,
     pub(crate) notifier: Notifier,
-    pub(crate) working_dir: Directory,
-    pub(crate) umask: u32,
 }
 
 impl FileSystem {
@@ -53,14 +51,12 @@ impl FileSystem {
         let is_nested = |at: &&String| MEMORY_DIRS.iter().any(|dir| below(at, dir).is_some());
         let mounts = outside.layout.mounts.keys().filter(is_nested);
         let fs = FileSystem {
-            working_dir: Directory::Writable(Arc::new(disk.open_dir("")?)),
             memory: disk.volume(Volume::Memory),
             disk,
             nested_mounts: mounts.cloned().collect(),
             outside,
             named_pipes: NamedPipes::default(),
             notifier: Notifier::default(),
-            umask: 0o022,
         };
         for dir in MEMORY_DIRS {
             fs.memory.create_dir(dir).now_or_never().transpose()?;

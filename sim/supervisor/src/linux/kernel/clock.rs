@@ -46,8 +46,6 @@ pub(crate) struct Clock {
     wall_offset: i64,
     /// The program's wall time minus its host's.
     date_offset: i64,
-    /// The virtual time that the current process has spent computing.
-    pub(super) busy: u64,
 }
 
 impl Clock {
@@ -83,10 +81,6 @@ impl Clock {
         }
     }
 
-    pub(crate) fn busy(&self) -> u64 {
-        self.busy
-    }
-
     /// Returns whether the program must wait for its host's clock.
     pub(crate) fn is_too_far_ahead(&self) -> bool {
         self.now > self.host_now + LEAD_MAX
@@ -95,7 +89,6 @@ impl Clock {
     /// Accounts for `nanos` of computing.
     pub(crate) fn spend(&mut self, nanos: u64) {
         self.now += nanos;
-        self.busy += nanos;
     }
 
     pub(crate) fn after(&self, nanos: u64) -> Deadline {

@@ -60,7 +60,9 @@ impl Kernel {
         let Some((signal, action)) = process.signals.take_handled(thread)? else {
             return Ok(None);
         };
-        self.tracee.send_signal(&mut thread.traced, signal.info())?;
+        process
+            .tracee
+            .send_signal(&mut thread.traced, signal.info())?;
         Ok(Some(action))
     }
 
@@ -174,11 +176,8 @@ impl Kernel {
             for timer in &mut process.timers {
                 // Only the current process has used CPU time since the last check.
                 if *pid == self.pid || matches!(timer.expiry, Some(Expiry::At(_))) {
-                    expired.extend(
-                        timer
-                            .poll(&self.clock)
-                            .map(|signal| (*pid, timer.thread, signal)),
-                    );
+                    let signal = timer.poll(&self.clock, process.busy);
+                    expired.extend(signal.map(|signal| (*pid, timer.thread, signal)));
                 }
                 if let Some(Expiry::At(deadline)) = timer.expiry {
                     next = next

@@ -7,19 +7,15 @@ use crate::linux::{
 };
 use std::{collections::BTreeMap, sync::Arc};
 
-/// The state of a process that is kept in the `Kernel` while the process is the current one.
-pub(super) struct Context {
-    pub(super) descriptors: Descriptors,
-    pub(super) working_dir: Directory,
-    pub(super) umask: u32,
-    pub(super) executable: String,
-    pub(super) busy: u64,
-}
-
 pub(crate) struct UserProcess {
     pub(crate) tracee: Arc<Tracee>,
-    /// `None` for the current process.
-    pub(super) context: Option<Context>,
+    pub(crate) descriptors: Descriptors,
+    pub(crate) working_dir: Directory,
+    pub(crate) umask: u32,
+    /// The path that `/proc/PID/exe` names.
+    pub(crate) executable: String,
+    /// The virtual time that the process has spent computing, in nanoseconds.
+    pub(crate) busy: u64,
     pub(crate) signals: Signals,
     pub(crate) timers: Vec<Timer>,
     /// The soft and hard resource limits that have been set.
@@ -35,10 +31,14 @@ pub(crate) struct UserProcess {
 }
 
 impl UserProcess {
-    pub(super) fn first(tracee: Arc<Tracee>) -> UserProcess {
+    pub(super) fn first(tracee: Tracee, executable: String, working_dir: Directory) -> UserProcess {
         UserProcess {
-            tracee,
-            context: None,
+            tracee: Arc::new(tracee),
+            descriptors: Descriptors::EMPTY,
+            working_dir,
+            umask: 0o022,
+            executable,
+            busy: 0,
             signals: Signals::new(),
             timers: Vec::new(),
             limits: BTreeMap::new(),

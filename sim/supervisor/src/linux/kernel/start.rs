@@ -16,10 +16,12 @@ use crate::{
     linux::{
         end::End,
         fs::{FileSystem, Locks, Outside},
-        objects::{Device, Edges, FileTable, Network, Object, Pipe, SignalBoard, TimerFds},
+        objects::{
+            Device, Directory, Edges, FileTable, Network, Object, Pipe, SignalBoard, TimerFds,
+        },
         tracee::{Launch, PROCESS_ID, TracedThread, Tracee},
     },
-    program::{DATA_DIR, Program},
+    program::{DATA_DIR, OutputStream, Program},
     script::{Entry, SCRIPT_PATH},
 };
 use squall_machine::{AbortKind, HostEvent, Process, SimDisk};
@@ -46,12 +48,12 @@ fn cannot_start(program: &Program, reason: impl Display) -> End {
     ))
 }
 
-/// Starts the real process, and sets the executable in `layout` to the one that it runs.
+/// Starts the real process. Also returns the path at which it sees its executable.
 fn launch(
     program: &Program,
-    layout: &mut Layout,
+    layout: &Layout,
     random: [u8; 16],
-) -> Result<(Tracee, TracedThread), End> {
+) -> Result<(Tracee, TracedThread, String), End> {
     let entry = Entry::find(program, layout).map_err(|reason| cannot_start(program, reason))?;
     let mut env = BTreeMap::from(DEFAULT_ENV);
     if entry.is_interpreter() {
@@ -84,8 +86,8 @@ fn launch(
         random,
         fixed_addresses: true,
     };
-    layout.executable = entry.path;
-    launch.start()
+    let (tracee, main) = launch.start()?;
+    Ok((tracee, main, entry.path))
 }
 
 impl Kernel {
@@ -122,18 +124,18 @@ impl Kernel {
         let disk = SimDisk::current();
         disk.set_guarantees(program.disk).map_err(failed)?;
         let net = Network::new(&process);
-        let mut outside = Outside::new(program, &process, net.ip());
+        let outside = Outside::new(program, &process, net.ip());
         let mut entropy = stream("entropy");
         let random = random_bytes(&mut entropy, 16).as_chunks().0[0];
-        let (tracee, main) = launch(program, &mut outside.layout, random)?;
-        let tracee = Arc::new(tracee);
+        let (tracee, main, executable) = launch(program, &outside.layout, random)?;
+        let data_dir = Directory::Writable(Arc::new(disk.open_dir("").map_err(failed)?));
+        let first = UserProcess::first(tracee, executable, data_dir);
         let mut kernel = Kernel {
-            processes: BTreeMap::from([(PROCESS_ID, UserProcess::first(tracee.clone()))]),
+            processes: BTreeMap::from([(PROCESS_ID, first)]),
             family: BTreeMap::from([(PROCESS_ID, Member::new(INIT, PROCESS_ID, PROCESS_ID))]),
             killed: VecDeque::new(),
             is_stopping: false,
             pid: PROCESS_ID,
-            tracee,
             threads: vec![Thread::new(PROCESS_ID, PROCESS_ID, main)],
             current: 0,
             last_thread_id: PROCESS_ID,
@@ -143,7 +145,7 @@ impl Kernel {
             timing: Timing::new(stream("threads")),
             entropy,
             signal_board: SignalBoard::new(Edges::new(&wakeups)),
-            files: FileTable::new(stdin),
+            files: FileTable::default(),
             fs: FileSystem::new(disk, outside).map_err(failed)?,
             locks: Locks::default(),
             segments: Segments::default(),
@@ -155,6 +157,15 @@ impl Kernel {
             wakeups,
             process,
         };
+        for (object, flags) in [
+            (stdin, libc::O_RDONLY),
+            (Object::Output(OutputStream::Stdout), libc::O_WRONLY),
+            (Object::Output(OutputStream::Stderr), libc::O_WRONLY),
+        ] {
+            kernel
+                .open(object, flags)
+                .expect("all descriptors are free");
+        }
         kernel.listen_to_host();
         kernel.clock.synchronize();
         let started = kernel.clock.after(kernel.timing.start_delay());

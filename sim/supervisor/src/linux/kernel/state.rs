@@ -15,11 +15,15 @@ use crate::{
     linux::{
         end::End,
         fs::{FileSystem, Locks, Mappings},
-        objects::{Edges, FileTable, Network, SignalBoard, TimerFds, Wakeups},
-        tracee::{Memory, Region, Tracee},
+        objects::{
+            Descriptors, Edges, FileId, FileTable, Network, Object, OpenFile, SignalBoard,
+            TimerFds, Wakeups,
+        },
+        tracee::{Memory, Region, TracedThread, Tracee},
     },
     program::CpuModel,
 };
+use nix::errno::Errno;
 use squall_history::SeededStream;
 use squall_machine::Process;
 use std::{
@@ -29,8 +33,8 @@ use std::{
 
 /// A running program, and everything that the supervisor simulates for it.
 ///
-/// One of the program's processes is the *current* one: that of the thread that runs. `tracee`, the
-/// descriptors in `files` and the working directory in `fs` are those of the current process.
+/// One of the program's processes is the *current* one: that of the thread that runs. A handler reaches
+/// them through [`Kernel::own_process`] and [`Kernel::thread`].
 pub(crate) struct Kernel {
     /// The machine's process, which represents the whole program.
     pub(crate) process: Arc<Process>,
@@ -43,7 +47,6 @@ pub(crate) struct Kernel {
     /// True once a fault has requested that the program stop.
     pub(crate) is_stopping: bool,
     pub(super) pid: u32,
-    pub(crate) tracee: Arc<Tracee>,
     /// The live threads of all processes, oldest first.
     pub(crate) threads: Vec<Thread>,
     /// The index in `threads` of the thread that runs.
@@ -61,7 +64,7 @@ pub(crate) struct Kernel {
     pub(crate) locks: Locks,
     pub(crate) segments: Segments,
     /// Shared with the host event listener, which flushes them before the process ends.
-    pub(super) mappings: Arc<Mutex<Mappings>>,
+    pub(crate) mappings: Arc<Mutex<Mappings>>,
     pub(crate) net: Network,
     pub(crate) timer_fds: TimerFds,
     pub(crate) input: Option<Input>,
@@ -79,8 +82,44 @@ pub(super) fn random_bytes(rng: &mut SeededStream, len: usize) -> Vec<u8> {
 }
 
 impl Kernel {
+    pub(crate) fn tracee(&self) -> &Arc<Tracee> {
+        &self.processes[&self.pid].tracee
+    }
+
     pub(crate) fn memory(&self) -> &Memory {
-        &self.tracee.memory
+        &self.tracee().memory
+    }
+
+    /// Returns the real process and thread behind the current ones.
+    pub(crate) fn traced(&mut self) -> (Arc<Tracee>, &mut TracedThread) {
+        (self.tracee().clone(), &mut self.thread().traced)
+    }
+
+    /// Returns the descriptors of the current process.
+    pub(crate) fn fds(&mut self) -> &mut Descriptors {
+        &mut self.own_process().descriptors
+    }
+
+    pub(crate) fn file_id(&self, fd: i32) -> Result<FileId, Errno> {
+        self.processes[&self.pid].descriptors.id(fd)
+    }
+
+    pub(crate) fn file(&mut self, fd: i32) -> Result<&mut OpenFile, Errno> {
+        Ok(self.files.get(self.file_id(fd)?))
+    }
+
+    /// Adds an open file and returns its descriptor. `flags` may include `O_CLOEXEC`.
+    pub(crate) fn open(&mut self, object: Object, flags: i32) -> Result<i32, Errno> {
+        let fd = self.fds().lowest_free(0)?;
+        let id = self.files.add(object, flags & !libc::O_CLOEXEC);
+        self.assign(fd, id, flags & libc::O_CLOEXEC != 0);
+        Ok(fd)
+    }
+
+    /// Makes the free descriptor `fd` refer to an open file.
+    pub(crate) fn assign(&mut self, fd: i32, id: FileId, closes_on_exec: bool) {
+        self.files.retain(id);
+        self.fds().insert(fd, id, closes_on_exec);
     }
 
     /// Returns the memory mappings of all processes.
@@ -96,14 +135,11 @@ impl Kernel {
         lock(&self.mappings)
     }
 
-    /// Returns a handle to the mappings that does not borrow the kernel.
-    pub(crate) fn shared_mappings(&self) -> Arc<Mutex<Mappings>> {
-        self.mappings.clone()
-    }
-
     /// Returns the thread that runs.
     pub(crate) fn thread(&mut self) -> &mut Thread {
-        &mut self.threads[self.current]
+        let thread = &mut self.threads[self.current];
+        assert_eq!(thread.pid, self.pid, "the process of the running thread");
+        thread
     }
 
     /// Returns the progress of the system call that is being handled.
@@ -133,7 +169,7 @@ impl Kernel {
     /// Ties the current call to the open file of `fd`. If the descriptor is closed while the call
     /// waits, the call ends rather than continuing on a file that has taken the same number.
     pub(crate) fn wait_on(&mut self, fd: i32) {
-        self.call().descriptor = self.files.id(fd).ok().map(|id| (fd, id));
+        self.call().descriptor = self.file_id(fd).ok().map(|id| (fd, id));
     }
 
     pub(crate) fn has_passed(&self, deadline: Option<Deadline>) -> bool {

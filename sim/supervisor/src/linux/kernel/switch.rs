@@ -1,13 +1,13 @@
-//! The current process, and the switch from one process to another.
+//! The current process, its children and its threads.
 
 use super::{
-    family::Member,
-    process::{Context, UserProcess},
+    family::{Change, Member},
+    process::UserProcess,
     state::Kernel,
     thread::Thread,
 };
 use crate::linux::tracee::{TracedThread, Tracee};
-use std::{mem::swap, sync::Arc};
+use std::collections::BTreeSet;
 
 impl Kernel {
     /// Returns the id of the current process.
@@ -28,65 +28,58 @@ impl Kernel {
             .expect("the current process must be alive")
     }
 
-    /// Returns the threads of the current process, oldest first.
-    pub(crate) fn own_threads(&self) -> impl Iterator<Item = &Thread> {
-        self.threads.iter().filter(|thread| thread.pid == self.pid)
+    /// Returns the threads of the process `pid`, oldest first.
+    pub(crate) fn threads_in(&self, pid: u32) -> impl Iterator<Item = &Thread> {
+        self.threads.iter().filter(move |thread| thread.pid == pid)
     }
 
     /// Makes the live process `pid` the current one.
     pub(crate) fn enter(&mut self, pid: u32) {
-        if pid == self.pid {
-            return;
-        }
-        let previous = std::mem::replace(&mut self.pid, pid);
-        self.tracee = self.own_process().tracee.clone();
-        let mut context = self
-            .own_process()
-            .context
-            .take()
-            .expect("the process was not current");
-        self.files.swap(&mut context.descriptors);
-        swap(&mut self.fs.working_dir, &mut context.working_dir);
-        swap(&mut self.fs.umask, &mut context.umask);
-        swap(
-            &mut self.fs.outside.layout.executable,
-            &mut context.executable,
-        );
-        swap(&mut self.clock.busy, &mut context.busy);
-        if let Some(previous) = self.processes.get_mut(&previous) {
-            previous.context = Some(context);
-        }
+        assert!(self.processes.contains_key(&pid), "process {pid} is dead");
+        self.pid = pid;
+    }
+
+    /// Asserts that the processes, their relations, their threads and their files agree.
+    pub(crate) fn audit(&self) {
+        let live: BTreeSet<u32> = self.processes.keys().copied().collect();
+        let mut members = self.family.clone();
+        members.retain(|_, member| !matches!(member.change, Some(Change::Exited(_))));
+        assert_eq!(live, members.into_keys().collect(), "live relatives");
+        let owners = self.threads.iter().map(|thread| thread.pid);
+        assert_eq!(live, owners.collect(), "processes with threads");
+        let tables = self.processes.values().map(|process| &process.descriptors);
+        self.files.audit(tables.flat_map(|table| table.files()));
     }
 
     /// Adds a fork of the current process, and returns its id.
     pub(crate) fn add_child(&mut self, tracee: Tracee, main: TracedThread) -> u32 {
         self.last_thread_id += 1;
         let (pid, Member { group, session, .. }) = (self.last_thread_id, *self.own_member());
-        let context = Context {
-            descriptors: self.files.inherit(),
-            working_dir: self.fs.working_dir.clone(),
-            umask: self.fs.umask,
-            executable: self.fs.outside.layout.executable.clone(),
-            busy: 0,
-        };
+        let parent = self.own_process();
+        let (executable, working_dir) = (parent.executable.clone(), parent.working_dir.clone());
         let child = UserProcess {
-            context: Some(context),
-            signals: self.own_process().signals.inherit(),
-            limits: self.own_process().limits.clone(),
+            descriptors: parent.descriptors.clone(),
+            umask: parent.umask,
+            signals: parent.signals.inherit(),
+            limits: parent.limits.clone(),
             is_main: false,
-            ..UserProcess::first(Arc::new(tracee))
+            ..UserProcess::first(tracee, executable, working_dir)
         };
+        for id in child.descriptors.files() {
+            self.files.retain(id);
+        }
         self.processes.insert(pid, child);
         self.family
             .insert(pid, Member::new(self.pid, group, session));
         self.threads.push(Thread::new(pid, pid, main));
+        self.audit();
         pid
     }
 
     /// Kills the real process behind the current one, and removes its threads. This releases a
     /// parent that waits in `vfork`.
     pub(crate) fn end_threads(&mut self) {
-        self.process.add_cpu_time(self.tracee.kill());
+        self.process.add_cpu_time(self.tracee().kill());
         let pid = self.pid;
         self.threads.retain(|thread| thread.pid != pid);
         for thread in &mut self.threads {

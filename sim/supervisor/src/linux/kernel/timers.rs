@@ -22,11 +22,11 @@ pub(crate) enum Expiry {
 }
 
 impl Expiry {
-    /// Returns the time left for the current process, which is negative after the expiry.
-    pub(crate) fn time_left(self, clock: &Clock) -> i128 {
+    /// Returns the time left for a process with the CPU time `busy`. It is negative after the expiry.
+    pub(crate) fn time_left(self, clock: &Clock, busy: u64) -> i128 {
         match self {
             Expiry::At(deadline) => i128::from(clock.monotonic(deadline)) - i128::from(clock.now()),
-            Expiry::Busy(time) => i128::from(time) - i128::from(clock.busy()),
+            Expiry::Busy(time) => i128::from(time) - i128::from(busy),
         }
     }
 
@@ -56,9 +56,9 @@ pub(crate) struct Timer {
 
 impl Timer {
     /// Advances the timer past the present. Returns its signal if it has expired.
-    pub(super) fn poll(&mut self, clock: &Clock) -> Option<Signal> {
+    pub(super) fn poll(&mut self, clock: &Clock, busy: u64) -> Option<Signal> {
         let expiry = self.expiry?;
-        let late = u64::try_from(-expiry.time_left(clock)).ok()?;
+        let late = u64::try_from(-expiry.time_left(clock, busy)).ok()?;
         let missed = late.checked_div(self.interval);
         self.expiry =
             missed.map(|missed| expiry.later_by((missed + 1).saturating_mul(self.interval)));

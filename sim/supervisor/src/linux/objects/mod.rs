@@ -2,6 +2,7 @@
 //!
 //! No operation here blocks. One that would have to wait fails with `EAGAIN`.
 
+mod descriptors;
 mod epoll;
 mod errors;
 mod events;
@@ -14,17 +15,18 @@ mod socket;
 mod table;
 mod timer;
 
+pub(crate) use descriptors::Descriptors;
 pub(crate) use epoll::{Epoll, Interest};
 pub(crate) use errors::errno_of;
 pub(crate) use events::{Edges, Wakeups, flags};
 pub(crate) use file::{DataFile, Device, DirEntry, Directory, ReadOnlyFile, Status, absolute_path};
 pub(crate) use notify::{Inotify, Notifier};
-pub(crate) use open_file::{EventFd, Object};
+pub(crate) use open_file::{EventFd, Object, OpenFile};
 pub(crate) use pipe::{NamedPipes, Pipe};
 pub(crate) use signal_fd::SignalBoard;
 pub(crate) use socket::{
     Address, Incoming, Interface, NAME_SERVER, Network, Outgoing, PassedFile, Socket, SocketType,
     UnixName, interfaces,
 };
-pub(crate) use table::{Descriptors, FileId, FileTable};
+pub(crate) use table::{FileId, FileTable};
 pub(crate) use timer::{Now, Schedule, TimerFd, TimerFds};

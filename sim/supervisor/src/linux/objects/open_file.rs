@@ -94,64 +94,69 @@ impl OpenFile {
     /// Returns whether the object has an offset. Such an object is always ready, and `epoll`
     /// rejects it.
     pub(crate) fn is_seekable(&self) -> bool {
-        matches!(
-            self.object,
-            Object::DataFile(_)
-                | Object::ReadOnlyFile(_)
-                | Object::Directory(..)
-                | Object::Device(_)
-        )
+        use Object::*;
+        match self.object {
+            DataFile(_) | ReadOnlyFile(_) | Directory(..) | Device(_) => true,
+            Socket(_) | Pipe(_) | Output(_) => false,
+            SignalFd(_) | EventFd(_) | Epoll(_) | Inotify(_) | TimerFd(_) => false,
+        }
     }
 
     /// Returns the object's metadata. An object without an inode number reports `id`.
     pub(crate) fn status(&self, id: u64) -> Result<Status, Errno> {
         let anonymous = |mode| Ok(Status::fixed((1 << 32) + id, mode, 0));
+        use Object::*;
         match &self.object {
-            Object::DataFile(file) => file.status(),
-            Object::ReadOnlyFile(file) => Ok(file.status),
-            Object::Directory(dir, _) => dir.status(),
-            Object::Device(device) => Ok(device.status()),
-            Object::Socket(_) => anonymous(libc::S_IFSOCK | 0o777),
-            Object::Pipe(_) | Object::Output(_) => anonymous(libc::S_IFIFO | 0o600),
-            _ => anonymous(0o600),
+            DataFile(file) => file.status(),
+            ReadOnlyFile(file) => Ok(file.status),
+            Directory(dir, _) => dir.status(),
+            Device(device) => Ok(device.status()),
+            Socket(_) => anonymous(libc::S_IFSOCK | 0o777),
+            Pipe(_) | Output(_) => anonymous(libc::S_IFIFO | 0o600),
+            SignalFd(_) | EventFd(_) | Epoll(_) | Inotify(_) | TimerFd(_) => anonymous(0o600),
         }
     }
 
     /// Returns the number of bytes that a write can take now, if that is limited.
     pub(crate) fn space(&self) -> Option<usize> {
+        use Object::*;
         match &self.object {
-            Object::Socket(socket) if socket.is_stream() => Some(socket.transport.space()),
-            Object::Pipe(pipe) => Some(pipe.space()),
-            _ => None,
+            Socket(socket) if socket.is_stream() => Some(socket.transport.space()),
+            Pipe(pipe) => Some(pipe.space()),
+            Socket(_) | Output(_) => None,
+            DataFile(_) | ReadOnlyFile(_) | Directory(..) | Device(_) => None,
+            SignalFd(_) | EventFd(_) | Epoll(_) | Inotify(_) | TimerFd(_) => None,
         }
     }
 
     /// Returns the readiness of any object but an `epoll` instance.
     pub(super) fn readiness(&mut self) -> u32 {
+        use Object::*;
         match &mut self.object {
-            Object::Socket(socket) => socket.transport.readiness(),
-            Object::TimerFd(timer) => when(timer.is_readable(), IN),
-            Object::Pipe(pipe) => pipe.readiness(),
-            Object::EventFd(event) => {
-                when(event.count > 0, IN) | when(event.count < u64::MAX - 1, OUT)
-            }
-            Object::Inotify(instance) => when(instance.available() > 0, IN),
-            Object::Output(_) => OUT,
-            Object::SignalFd(signals) => signals.readiness(),
-            _ => IN | OUT,
+            Socket(socket) => socket.transport.readiness(),
+            TimerFd(timer) => when(timer.is_readable(), IN),
+            Pipe(pipe) => pipe.readiness(),
+            EventFd(event) => when(event.count > 0, IN) | when(event.count < u64::MAX - 1, OUT),
+            Inotify(instance) => when(instance.available() > 0, IN),
+            Output(_) => OUT,
+            SignalFd(signals) => signals.readiness(),
+            DataFile(_) | ReadOnlyFile(_) | Directory(..) | Device(_) => IN | OUT,
+            // Only the table can examine the files of an instance.
+            Epoll(_) => IN | OUT,
         }
     }
 
     /// Returns the number of events so far of any object but an `epoll` instance.
     pub(super) fn edges(&self) -> u64 {
+        use Object::*;
         match &self.object {
-            Object::Socket(socket) => socket.transport.edges().count(),
-            Object::TimerFd(timer) => timer.edges(),
-            Object::Pipe(pipe) => pipe.edges(),
-            Object::Inotify(instance) => instance.edges(),
-            Object::EventFd(event) => event.edges.count(),
-            Object::SignalFd(signals) => signals.board.edges.count(),
-            _ => 0,
+            Socket(socket) => socket.transport.edges().count(),
+            TimerFd(timer) => timer.edges(),
+            Pipe(pipe) => pipe.edges(),
+            Inotify(instance) => instance.edges(),
+            EventFd(event) => event.edges.count(),
+            SignalFd(signals) => signals.board.edges.count(),
+            DataFile(_) | ReadOnlyFile(_) | Directory(..) | Device(_) | Output(_) | Epoll(_) => 0,
         }
     }
 }

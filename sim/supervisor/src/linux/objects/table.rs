@@ -1,28 +1,15 @@
-//! The open files of a program, and the descriptors of its current process.
+//! The open files of a program, which its processes share.
 
 use super::{
     epoll::Epoll,
     events::flags::{IN, when},
     open_file::{Object, OpenFile},
 };
-use crate::program::OutputStream;
-use nix::errno::Errno;
+
 use std::collections::BTreeMap;
 
 /// The id of an open file. Ids are never reused.
 pub(crate) type FileId = u64;
-
-#[derive(Clone, Copy)]
-struct Descriptor {
-    file: FileId,
-    closes_on_exec: bool,
-}
-
-/// The descriptors of a process that is not the current one.
-pub(crate) struct Descriptors {
-    slots: Vec<Option<Descriptor>>,
-    limit: u64,
-}
 
 /// The recipient of an open file's `SIGIO`.
 struct Owner {
@@ -31,134 +18,51 @@ struct Owner {
     edges_seen: u64,
 }
 
+#[derive(Default)]
 pub(crate) struct FileTable {
-    descriptors: Vec<Option<Descriptor>>,
     files: BTreeMap<FileId, OpenFile>,
     /// The number of references to each open file, from all processes.
-    references: BTreeMap<FileId, u32>,
+    references: BTreeMap<FileId, usize>,
     owners: BTreeMap<FileId, Owner>,
     last_id: FileId,
-    /// The soft limit `RLIMIT_NOFILE`.
-    pub(crate) limit: u64,
+    /// The number of references that messages hold, rather than descriptors.
+    pub(crate) passed: usize,
 }
 
 impl FileTable {
-    /// The initial and highest value of [`FileTable::limit`].
-    pub(crate) const LIMIT_MAX: u64 = 65_536;
-
-    /// Creates a table with `stdin` and the two output streams.
-    pub(crate) fn new(stdin: Object) -> FileTable {
-        let mut table = FileTable {
-            descriptors: Vec::new(),
-            files: BTreeMap::new(),
-            references: BTreeMap::new(),
-            owners: BTreeMap::new(),
-            last_id: 0,
-            limit: FileTable::LIMIT_MAX,
-        };
-        let output = |stream| (Object::Output(stream), libc::O_WRONLY);
-        for (object, flags) in [
-            (stdin, libc::O_RDONLY),
-            output(OutputStream::Stdout),
-            output(OutputStream::Stderr),
-        ] {
-            table
-                .open(object, flags)
-                .expect("a new table has free descriptors");
-        }
-        table
-    }
-
-    /// Returns a copy of the current descriptors for a new process.
-    pub(crate) fn inherit(&mut self) -> Descriptors {
-        let slots = self.descriptors.clone();
-        for descriptor in slots.iter().flatten() {
-            self.retain(descriptor.file);
-        }
-        Descriptors {
-            slots,
-            limit: self.limit,
-        }
-    }
-
-    /// Exchanges the current descriptors with those of another process.
-    pub(crate) fn swap(&mut self, other: &mut Descriptors) {
-        std::mem::swap(&mut self.descriptors, &mut other.slots);
-        std::mem::swap(&mut self.limit, &mut other.limit);
-    }
-
-    /// Returns the lowest free descriptor that is at least `first`.
-    pub(crate) fn lowest_free(&self, first: usize) -> Result<i32, Errno> {
-        let is_free = |fd: &usize| self.descriptors.get(*fd).is_none_or(Option::is_none);
-        let free = (first..self.limit as usize).find(is_free);
-        free.map(|fd| fd as i32).ok_or(Errno::EMFILE)
-    }
-
-    /// Adds an open file and returns its descriptor. `flags` may include `O_CLOEXEC`.
-    pub(crate) fn open(&mut self, object: Object, flags: i32) -> Result<i32, Errno> {
-        let fd = self.lowest_free(0)?;
+    /// Adds an open file, to which the caller must add a reference.
+    pub(crate) fn add(&mut self, object: Object, flags: i32) -> FileId {
         self.last_id += 1;
         let file = OpenFile {
             object,
-            flags: flags & !libc::O_CLOEXEC,
+            flags,
             offset: 0,
             path: None,
         };
         self.files.insert(self.last_id, file);
-        self.assign(fd, self.last_id, flags & libc::O_CLOEXEC != 0);
-        Ok(fd)
+        self.last_id
     }
 
-    /// Makes the free descriptor `fd` refer to an open file.
-    pub(crate) fn assign(&mut self, fd: i32, file: FileId, closes_on_exec: bool) {
-        self.retain(file);
-        let fd = fd as usize;
-        self.descriptors
-            .resize(self.descriptors.len().max(fd + 1), None);
-        self.descriptors[fd] = Some(Descriptor {
-            file,
-            closes_on_exec,
-        });
+    pub(crate) fn get(&mut self, id: FileId) -> &mut OpenFile {
+        self.files.get_mut(&id).expect("the file must be open")
     }
 
-    fn descriptor(&mut self, fd: i32) -> Result<&mut Descriptor, Errno> {
-        let slot = self.descriptors.get_mut(fd as usize);
-        slot.and_then(Option::as_mut).ok_or(Errno::EBADF)
-    }
-
-    pub(crate) fn id(&mut self, fd: i32) -> Result<FileId, Errno> {
-        Ok(self.descriptor(fd)?.file)
-    }
-
-    pub(crate) fn closes_on_exec(&mut self, fd: i32) -> Result<&mut bool, Errno> {
-        Ok(&mut self.descriptor(fd)?.closes_on_exec)
-    }
-
-    pub(crate) fn get(&mut self, fd: i32) -> Result<&mut OpenFile, Errno> {
-        let id = self.id(fd)?;
-        self.files.get_mut(&id).ok_or(Errno::EBADF)
-    }
-
-    /// Returns the size to which Linux would have grown the table.
-    pub(crate) fn capacity(&self) -> usize {
-        self.descriptors.len().next_power_of_two().max(64)
-    }
-
-    /// Returns the open descriptors in ascending order.
-    pub(crate) fn all(&self) -> Vec<i32> {
-        let numbered = (0..).zip(&self.descriptors);
-        numbered.filter_map(|(fd, slot)| slot.map(|_| fd)).collect()
-    }
-
-    /// Closes a descriptor. Returns true if it was the last one of its open file.
-    pub(crate) fn close(&mut self, fd: i32) -> Result<bool, Errno> {
-        let id = self.id(fd)?;
-        self.descriptors[fd as usize] = None;
-        Ok(self.release(id))
+    /// Asserts that the counts of references match `held`, the files of all descriptors.
+    pub(crate) fn audit(&self, held: impl Iterator<Item = FileId>) {
+        let mut left = self.references.clone();
+        assert!(left.keys().eq(self.files.keys()), "references {left:?}");
+        for id in held {
+            let count = left.entry(id).or_default();
+            assert!(*count > 0, "file {id} has an uncounted descriptor");
+            *count -= 1;
+        }
+        let total: usize = left.values().sum();
+        assert_eq!(total, self.passed, "leaked references in {left:?}");
     }
 
     /// Adds a reference that keeps an open file alive.
     pub(crate) fn retain(&mut self, id: FileId) {
+        assert!(self.files.contains_key(&id), "file {id} is closed");
         *self.references.entry(id).or_default() += 1;
     }
 

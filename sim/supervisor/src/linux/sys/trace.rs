@@ -6,7 +6,7 @@ use nix::{
     sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, sigaction},
     unistd::Pid,
 };
-use std::{mem::MaybeUninit, ptr::null_mut, time::Duration};
+use std::{ptr::null_mut, time::Duration};
 
 /// The reason why [`wait`] returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,9 +42,9 @@ pub(crate) enum Resume {
     Step,
 }
 
-fn wait_with(tid: Pid, usage: *mut libc::rusage) -> Result<Event, Errno> {
-    let mut status = 0;
-    // SAFETY: `status` is writable, and both callers pass a null or writable `usage`.
+fn wait_with(tid: Pid, usage: Option<&mut libc::rusage>) -> Result<Event, Errno> {
+    let (mut status, usage) = (0, usage.map_or(null_mut(), std::ptr::from_mut));
+    // SAFETY: `status` is writable, and `usage` is null or writable.
     match Errno::result(unsafe { libc::wait4(tid.as_raw(), &mut status, libc::__WALL, usage) }) {
         Err(Errno::EINTR) => return Ok(Event::Tick),
         other => other?,
@@ -65,23 +65,22 @@ fn wait_with(tid: Pid, usage: *mut libc::rusage) -> Result<Event, Errno> {
 
 /// Waits until the thread stops or exits, or until a signal interrupts the wait.
 pub(crate) fn wait(tid: Pid) -> Result<Event, Errno> {
-    wait_with(tid, null_mut())
+    wait_with(tid, None)
 }
 
 /// Waits until a dying thread is gone, and returns the CPU time that its process has used.
 pub(crate) fn reap(tid: Pid) -> Duration {
     // SIGKILL does not wake a thread that has stopped while it was already exiting.
     _ = resume(tid, Resume::Continue, 0);
-    let mut usage = MaybeUninit::<libc::rusage>::zeroed();
-    while let Ok(event) = wait_with(tid, usage.as_mut_ptr()) {
+    // SAFETY: `rusage` holds only integers, so zeros are a valid value.
+    let mut usage = unsafe { std::mem::zeroed::<libc::rusage>() };
+    while let Ok(event) = wait_with(tid, Some(&mut usage)) {
         match event {
             Event::Gone(_) => break,
             Event::Tick => {}
             _ => _ = resume(tid, Resume::Continue, 0),
         }
     }
-    // SAFETY: `rusage` holds only integers, so zeros are a valid value.
-    let usage = unsafe { usage.assume_init() };
     let duration =
         |time: libc::timeval| Duration::new(time.tv_sec as u64, time.tv_usec as u32 * 1_000);
     duration(usage.ru_utime) + duration(usage.ru_stime)

@@ -34,7 +34,7 @@ impl Buffers {
     pub(crate) fn advance(&mut self, mut bytes: usize) {
         for buffer in &mut self.0 {
             let taken = bytes.min(buffer.len);
-            (buffer.base, buffer.len) = (buffer.base + taken, buffer.len - taken);
+            (buffer.base, buffer.len) = (buffer.base.wrapping_add(taken), buffer.len - taken);
             bytes -= taken;
         }
     }
